@@ -34,7 +34,7 @@ static int ask(struct alerts *a, struct asking *asking, size_t broker, const str
 {
     const struct ask question = {.request = *request, .whom = ASK_ROUTE, .route = broker};
     asking->asked_ms = alerts_now(a);
-    return client_question(a->client, &question, on_answer, user, &asking->question);
+    return client_ask_async(a->client, &question, on_answer, user, &asking->question);
 }
 
 /* Abandons the open question, if any. Returns the error that explains the missing answer, or 0. */
@@ -375,7 +375,8 @@ static int begin(struct alerts *a, char *why, size_t why_size)
         return error;
     }
     a->clock_offset_ms = clock_wall_ms() - clock_ms();
-    for (size_t i = 0; i < CLIENT_ROUTES_MAX && (a->endpoints[i] = brokers_at(a->client, i)); i++)
+    for (size_t i = 0;
+         i < CLIENT_ROUTES_MAX && (a->endpoints[i] = brokers_endpoint_at(a->client, i)); i++)
         a->brokers[a->broker_count++] = (struct broker){.alerts = a, .index = i};
     for (size_t i = 0; i < a->rules->count; i++)
         if (!(a->runners[i] = runner_new(a, &a->rules->list[i])))

@@ -166,7 +166,7 @@ int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *repl
     char why[512];
     size_t cursor = 0;
     /* the first one of several brokers that cannot be reached */
-    const char *absent = brokers_absent(cli->client, &cursor, why, sizeof why);
+    const char *absent = brokers_next_absent(cli->client, &cursor, why, sizeof why);
     if (!absent)
         (void)client_trouble(cli->client, why, sizeof why);
     if (error == MUSTER_ENOBROKER) {
@@ -211,7 +211,7 @@ int cli_open(struct cli *cli)
 int cli_open_one(struct cli *cli, const char *command)
 {
     int status = cli_open(cli);
-    if (status || !brokers_at(cli->client, 1))
+    if (status || !brokers_endpoint_at(cli->client, 1))
         return status;
     return cli_usage(cli, command, "%s works with a single broker; choose one with --broker",
                      command);
@@ -258,7 +258,7 @@ void cli_tell_absent(const struct cli *cli)
     const char *endpoint;
     char why[512];
     size_t cursor = 0;
-    while ((endpoint = brokers_absent(cli->client, &cursor, why, sizeof why)))
+    while ((endpoint = brokers_next_absent(cli->client, &cursor, why, sizeof why)))
         cli_remark(cli, "the broker at %s is missing from this result: %s", endpoint,
                    *why ? why : "it does not answer");
 }
@@ -267,7 +267,7 @@ void cli_tell_alike(const struct cli *cli)
 {
     const char *alike[2];
     uint32_t shard;
-    if (brokers_alike(cli->client, alike, &shard))
+    if (brokers_find_same_shard(cli->client, alike, &shard))
         cli_remark(cli,
                    "the brokers at %s and %s have the same shard, %" PRIu32
                    ", so their jobs cannot be told apart; give each broker its own shard, or write "

@@ -274,7 +274,7 @@ static void tell(const struct attempt *a, struct cron_error *error)
         memcpy(error->timezone, a->timezone, sizeof error->timezone);
 }
 
-void cron_hint(struct slice text, struct cron_error *error)
+void cron_add_hint(struct slice text, struct cron_error *error)
 {
     static void (*const steps[])(struct attempt * a) = {
         take_zone_before, take_lines, take_characters, take_quotes,  take_zone_behind,

@@ -8,6 +8,6 @@
 /* Like cron_parse(), but an error only says where reading stopped. */
 int cron_read(struct slice text, struct cron *ret, struct cron_error *ret_error);
 /* Replaces the error for a text that cron_read() refused, if it is known what was meant. */
-void cron_hint(struct slice text, struct cron_error *error);
+void cron_add_hint(struct slice text, struct cron_error *error);
 
 #endif

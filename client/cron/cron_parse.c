@@ -469,7 +469,7 @@ int cron_parse(struct slice text, struct cron *ret, struct cron_error *ret_error
 {
     int error = cron_read(text, ret, ret_error);
     if (error)
-        cron_hint(text, ret_error);
+        cron_add_hint(text, ret_error);
     return error;
 }
 

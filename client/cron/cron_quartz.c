@@ -89,7 +89,7 @@ bool cron_quartz_weekdays(struct slice text, const struct cron *cron, char ret[C
     return true;
 }
 
-bool cron_doubt(struct slice text, const struct cron *cron, struct cron_error *ret)
+bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, struct cron_error *ret)
 {
     char here[CRON_QUARTZ_SIZE], there[CRON_QUARTZ_SIZE];
     size_t end = text.len, at = field_before(text, &end), month_end = at;

@@ -12,6 +12,6 @@
 bool cron_quartz_weekdays(struct slice text, const struct cron *cron, char ret[CRON_QUARTZ_SIZE]);
 /* An expression is valid, but has a "?" and numbers for weekdays, so it may come from Quartz. True:
  * *ret explains both meanings. */
-bool cron_doubt(struct slice text, const struct cron *cron, struct cron_error *ret);
+bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, struct cron_error *ret);
 
 #endif

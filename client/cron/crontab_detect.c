@@ -71,7 +71,7 @@ static bool read_line(struct slice line, struct crontab_entry *ret)
     return true;
 }
 
-bool crontab_read(struct slice file, struct crontab_entry *ret)
+bool crontab_parse_first_entry(struct slice file, struct crontab_entry *ret)
 {
     *ret = (struct crontab_entry){0};
     while (file.len) {

@@ -16,6 +16,6 @@ struct crontab_entry {
 };
 
 /* Whether the first meaningful line has times and a command, as in a crontab. */
-bool crontab_read(struct slice file, struct crontab_entry *ret);
+bool crontab_parse_first_entry(struct slice file, struct crontab_entry *ret);
 
 #endif

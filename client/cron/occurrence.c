@@ -8,14 +8,14 @@
 #include "proto/base/text/civil.h"
 #include "proto/base/text/text.h"
 
-void occurrence_utc(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
+void occurrence_format_utc(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
 {
     char with_ms[TIME_TEXT_BYTES];
     time_format((uint64_t)o->utc * 1000, with_ms);
     (void)snprintf(text, OCCURRENCE_TEXT_BYTES, "%.19sZ", with_ms);
 }
 
-void occurrence_local(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
+void occurrence_format_local(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
 {
     int64_t day = civil_floor_div(o->local, CIVIL_DAY_SECONDS);
     int second = (int)(o->local - day * CIVIL_DAY_SECONDS);
@@ -40,13 +40,13 @@ static void occurrence_note(const struct occurrence *o, char text[OCCURRENCE_TEX
                        o->dropped);
 }
 
-json_t *occurrence_json(const struct occurrence *o)
+json_t *occurrence_to_json(const struct occurrence *o)
 {
     static const char *const names[] = {
         [PLAN_DST_NONE] = NULL, [PLAN_DST_GAP] = "gap", [PLAN_DST_OVERLAP] = "overlap"};
     char utc[OCCURRENCE_TEXT_BYTES], local[OCCURRENCE_TEXT_BYTES];
-    occurrence_utc(o, utc);
-    occurrence_local(o, local);
+    occurrence_format_utc(o, utc);
+    occurrence_format_local(o, local);
     return json_pack("{s:s, s:s, s:s?}", "utc", utc, "local", local, "dst", names[o->dst]);
 }
 
@@ -60,12 +60,12 @@ static void brief_note(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYT
         (void)snprintf(text, OCCURRENCE_TEXT_BYTES, "%" PRIu32 " dropped", o->dropped);
 }
 
-json_t *occurrence_row(const struct occurrence *o)
+json_t *occurrence_to_table_row(const struct occurrence *o)
 {
     char utc[OCCURRENCE_TEXT_BYTES], local[OCCURRENCE_TEXT_BYTES], note[OCCURRENCE_TEXT_BYTES];
     char brief[OCCURRENCE_TEXT_BYTES];
-    occurrence_utc(o, utc);
-    occurrence_local(o, local);
+    occurrence_format_utc(o, utc);
+    occurrence_format_local(o, local);
     occurrence_note(o, note);
     brief_note(o, brief);
     return json_pack("{s:s, s:s, s:s, s:s}", "local", local, "utc", utc, "note", note, "brief",

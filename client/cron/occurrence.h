@@ -9,13 +9,13 @@
 #define OCCURRENCE_TEXT_BYTES 64
 
 /* "2026-03-29T01:00:00Z" */
-void occurrence_utc(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES]);
+void occurrence_format_utc(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES]);
 /* "2026-03-29T03:00:00+02:00", from 1969 on; the offset has seconds if necessary. */
-void occurrence_local(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES]);
+void occurrence_format_local(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES]);
 /* {"utc", "local", "dst"}; NULL: out of memory. */
-json_t *occurrence_json(const struct occurrence *o);
+json_t *occurrence_to_json(const struct occurrence *o);
 /* Returns a table row: {"local", "utc", "note"}. The note says if the local clock changes; "brief"
  * is a short form of it. NULL: out of memory. */
-json_t *occurrence_row(const struct occurrence *o);
+json_t *occurrence_to_table_row(const struct occurrence *o);
 
 #endif

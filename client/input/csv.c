@@ -6,7 +6,7 @@ static bool is_line_end(uint8_t c)
     return c == '\n' || c == '\r';
 }
 
-struct slice csv_line(struct slice text, size_t *ret_bytes)
+struct slice csv_first_line(struct slice text, size_t *ret_bytes)
 {
     size_t len = 0;
     while (!is_line_end(text.data[len]))
@@ -16,7 +16,7 @@ struct slice csv_line(struct slice text, size_t *ret_bytes)
     return slice_of(text.data, len);
 }
 
-uint64_t csv_line_ends(struct slice text)
+uint64_t csv_count_line_ends(struct slice text)
 {
     uint64_t count = 0;
     for (size_t i = 0; i < text.len; i++)
@@ -51,7 +51,7 @@ static const uint8_t *take_quoted(const uint8_t *begin, const uint8_t *end, uint
         return end;
     }
     ret->text = slice_of(begin + 1, (size_t)(at - begin) - 1);
-    uint64_t inner = csv_line_ends(ret->text);
+    uint64_t inner = csv_count_line_ends(ret->text);
     r->lines += inner;
     at++;
     while (*at == ' ' && delimiter != ' ')
@@ -91,7 +91,7 @@ static bool is_all_blank(struct slice text)
     return !text.len;
 }
 
-void csv_split(struct slice text, struct csv_dialect dialect, struct csv_record *ret)
+void csv_split_record(struct slice text, struct csv_dialect dialect, struct csv_record *ret)
 {
     const uint8_t *at = text.data, *end = at + text.len;
     ret->count = ret->used = 0;
@@ -109,13 +109,14 @@ void csv_split(struct slice text, struct csv_dialect dialect, struct csv_record 
             break;
     }
     size_t taken = (size_t)(at - text.data), bytes;
-    ret->text = slice_of(text.data, taken + csv_line(slice_of(at, text.len - taken), &bytes).len);
+    ret->text =
+        slice_of(text.data, taken + csv_first_line(slice_of(at, text.len - taken), &bytes).len);
     ret->bytes = taken + bytes;
     if (is_all_blank(ret->text))
         ret->used = 0;
 }
 
-struct slice csv_value(const struct csv_field *field, struct buf *scratch)
+struct slice csv_field_value(const struct csv_field *field, struct buf *scratch)
 {
     if (!field->escaped)
         return field->text;

@@ -38,12 +38,12 @@ struct csv_record {
 
 /* Reads the first record, which borrows from the text. A newline must follow the text in memory.
  * If the record takes all of the text, more text might have belonged to it. */
-void csv_split(struct slice text, struct csv_dialect dialect, struct csv_record *ret);
+void csv_split_record(struct slice text, struct csv_dialect dialect, struct csv_record *ret);
 /* Returns a field's value, which may be in `scratch`. */
-struct slice csv_value(const struct csv_field *field, struct buf *scratch);
+struct slice csv_field_value(const struct csv_field *field, struct buf *scratch);
 /* Returns the first line without its end, and its length with it. The same newline must follow. */
-struct slice csv_line(struct slice text, size_t *ret_bytes);
+struct slice csv_first_line(struct slice text, size_t *ret_bytes);
 /* Counts the line ends in a text. */
-uint64_t csv_line_ends(struct slice text);
+uint64_t csv_count_line_ends(struct slice text);
 
 #endif

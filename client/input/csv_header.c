@@ -92,11 +92,11 @@ static void find_width(struct sample *s)
 static void take_sample(struct rows *r, char delimiter, struct sample *s)
 {
     struct csv_record *c = &r->record;
-    struct slice all = decoder_ahead(&r->in), left = all;
+    struct slice all = decoder_unread_text(&r->in), left = all;
     r->dialect = (struct csv_dialect){(uint8_t)delimiter, r->options.quoting == QUOTING_OFF, false};
     *s = (struct sample){0};
     for (uint64_t line = r->line; left.len && s->count < SAMPLE_RECORDS; line += c->lines) {
-        csv_split(left, r->dialect, c);
+        csv_split_record(left, r->dialect, c);
         if (c->bytes == left.len && !r->in.end && s->count)
             break;
         bool json = slice_is(c->text, "[") || slice_is(c->text, "{") ||
@@ -120,7 +120,7 @@ static void take_sample(struct rows *r, char delimiter, struct sample *s)
 static void take_sep_line(struct rows *r)
 {
     size_t bytes;
-    struct slice line = csv_line(decoder_ahead(&r->in), &bytes);
+    struct slice line = csv_first_line(decoder_unread_text(&r->in), &bytes);
     size_t quote = line.len && *line.data == '"';
     if (line.len != strlen("sep=;") + 2 * quote ||
         strncasecmp((const char *)line.data + quote, "sep=", strlen("sep=")) != 0)
@@ -168,11 +168,11 @@ static void say_columns(const struct rows *r, const char *names)
     for (size_t i = 0; i < DELIMITERS; i++)
         name = delimiters[i].delimiter == r->options.delimiter ? delimiters[i].name : name;
     if (r->columns == 1)
-        rows_say(r, "1 column: %s", names);
+        rows_remark(r, "1 column: %s", names);
     else
-        rows_say(r, "%zu columns, separated by %s%s: %s%s", r->columns, name,
-                 r->dialect.padded ? " and spaces" : "", names,
-                 r->columns > SHOWN_COLUMNS ? ", ..." : "");
+        rows_remark(r, "%zu columns, separated by %s%s: %s%s", r->columns, name,
+                    r->dialect.padded ? " and spaces" : "", names,
+                    r->columns > SHOWN_COLUMNS ? ", ..." : "");
 }
 
 /* ---- the header ---- */
@@ -237,8 +237,8 @@ static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
     if (unsure && first->count > 1)
         return refuse_title(r, first);
     for (const struct shape *title = first; title < at; title++)
-        rows_say(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64,
-                 title->line, at->line);
+        rows_remark(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64,
+                    title->line, at->line);
     r->in.at += at->at;
     r->line = at->line;
     return 0;
@@ -280,8 +280,8 @@ static int add_column(struct rows *r, struct taken *taken, struct slice written,
     while (last && idmap_get(&taken->by_hash, key_of(name)))
         (void)snprintf(name + len, sizeof name - (size_t)len, "_%u", ++*last);
     if (!spare && (last || !written.len))
-        rows_say(r, "column %zu has %s, and is called %s", index + 1,
-                 written.len ? "the name of an earlier one" : "no name", name);
+        rows_remark(r, "column %zu has %s, and is called %s", index + 1,
+                    written.len ? "the name of an earlier one" : "no name", name);
     size_t shown = strlen(taken->shown);
     if (!spare && index < SHOWN_COLUMNS)
         (void)snprintf(taken->shown + shown, sizeof taken->shown - shown, "%s%.*s",
@@ -303,7 +303,7 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
     struct row header;
     char why[DECODER_WHY_BYTES];
     bool warned = false;
-    int error = rows_record(r, &header);
+    int error = rows_read_record(r, &header);
     if (error == MUSTER_EINVAL) {
         memcpy(why, r->in.why, sizeof why);
         return decoder_fail(&r->in, MUSTER_EPROTO, "line %" PRIu64 ": %s", header.line, why);
@@ -314,12 +314,12 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
         struct slice name = SLICE_EMPTY;
         bool spare = i >= c->used && i >= s->used;
         if (i < CSV_FIELDS_MAX)
-            name = blanks_trim(csv_value(&c->fields[i], &r->scratch));
+            name = blanks_trim(csv_field_value(&c->fields[i], &r->scratch));
         else if (spare)
             break;
         if (r->options.skip && is_data(name) && !warned) {
-            rows_say(r, "line %" PRIu64 " is the header now; if it is a row, add --columns",
-                     header.line);
+            rows_remark(r, "line %" PRIu64 " is the header now; if it is a row, add --columns",
+                        header.line);
             warned = true;
         }
         if (!r->options.skips && is_data(name))
@@ -333,7 +333,7 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
     return error;
 }
 
-int rows_header(struct rows *r)
+int rows_read_header(struct rows *r)
 {
     struct sample s;
     struct taken taken = {0};

@@ -228,7 +228,7 @@ static int convert(struct decoder *d)
     return 0;
 }
 
-int decoder_more(struct decoder *d)
+int decoder_read_more(struct decoder *d)
 {
     drop(&d->text, d->at);
     d->at = 0;
@@ -326,7 +326,7 @@ static bool has_utf8_letter(struct slice text)
     return false;
 }
 
-int decoder_refuse(struct decoder *d, struct slice line)
+int decoder_refuse_non_text(struct decoder *d, struct slice line)
 {
     char shown[SAMPLE_BYTES];
     if (memchr(line.data, 0, line.len))

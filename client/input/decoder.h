@@ -26,16 +26,16 @@ struct decoder {
 int decoder_open(struct decoder *d, int fd, const char *encoding) MUSTER_MUSTCHECK;
 void decoder_close(struct decoder *d);
 /* Adds to the text, or sets `end`. Earlier slices become invalid. */
-int decoder_more(struct decoder *d) MUSTER_MUSTCHECK;
+int decoder_read_more(struct decoder *d) MUSTER_MUSTCHECK;
 /* Writes `why`, and returns the error. */
 int decoder_fail(struct decoder *d, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Explains in `why` that a line is not text, and how it reads in the likely encoding. Returns
  * MUSTER_EINVAL. */
-int decoder_refuse(struct decoder *d, struct slice line);
+int decoder_refuse_non_text(struct decoder *d, struct slice line);
 
 /* The text from `at` on. A newline follows it, so that loops need not check for its end. */
-static inline struct slice decoder_ahead(const struct decoder *d)
+static inline struct slice decoder_unread_text(const struct decoder *d)
 {
     return slice_of(d->text.data + d->at, d->text.len - d->at);
 }

@@ -242,7 +242,7 @@ static int add_example(struct parser *p, int error)
 {
     char example[ROW_HINT_BYTES];
     struct slice first = SLICE_EMPTY;
-    if (plain_row_example(buf_slice(&p->line->packed), judge_pair, p->line, &first, example))
+    if (row_hint_write_example(buf_slice(&p->line->packed), judge_pair, p->line, &first, example))
         (void)snprintf(p->why, p->why_size,
                        "unknown key \"%.*s\"; %sput the job's data under args: %s",
                        first.len < 64 ? (int)first.len : 64, (const char *)first.data,
@@ -305,7 +305,7 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
     }
     p.key = NULL;
     char conflict[JOB_OPTIONS_CONFLICT_SIZE];
-    if (job_options_agree(&l->job.options, false, conflict))
+    if (job_options_check_conflicts(&l->job.options, false, conflict))
         return wrong(&p, MUSTER_EINVAL, "%s", conflict);
     return l->job.kind ? 0
                        : wrong(&p, MUSTER_EINVAL, "no \"kind\"%s",

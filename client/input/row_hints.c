@@ -59,8 +59,8 @@ static int write_example(struct map_writer *job, const struct map_writer *data,
     return error;
 }
 
-bool plain_row_example(struct slice line, row_hint_fn *judge, void *user, struct slice *ret_first,
-                       char out[ROW_HINT_BYTES])
+bool row_hint_write_example(struct slice line, row_hint_fn *judge, void *user,
+                            struct slice *ret_first, char out[ROW_HINT_BYTES])
 {
     struct buf job_bytes, data_bytes;
     buf_init(&job_bytes, LINE_MAX_BYTES);

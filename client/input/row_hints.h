@@ -15,7 +15,7 @@ typedef enum row_hint_pair row_hint_fn(void *user, struct slice key, struct slic
 
 /* Writes the line as it should be, cut if it is long, and gives the first key that is data. False
  * when the line has args already, or no such key. `line` is a msgpack map. */
-bool plain_row_example(struct slice line, row_hint_fn *judge, void *user, struct slice *ret_first,
-                       char out[ROW_HINT_BYTES]);
+bool row_hint_write_example(struct slice line, row_hint_fn *judge, void *user,
+                            struct slice *ret_first, char out[ROW_HINT_BYTES]);
 
 #endif

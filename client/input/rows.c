@@ -13,7 +13,7 @@
 
 #define JOINS_SHOWN 10
 
-void rows_say(const struct rows *r, const char *format, ...)
+void rows_remark(const struct rows *r, const char *format, ...)
 {
     char text[300];
     va_list args;
@@ -26,18 +26,18 @@ void rows_say(const struct rows *r, const char *format, ...)
 /* Whether something of this length may go on in what is not read yet. */
 static bool is_cut(const struct rows *r, size_t bytes)
 {
-    return !r->in.end && bytes >= decoder_ahead(&r->in).len;
+    return !r->in.end && bytes >= decoder_unread_text(&r->in).len;
 }
 
 static bool is_too_long(const struct rows *r)
 {
-    return decoder_ahead(&r->in).len > r->options.max_bytes * JSON_GROWTH;
+    return decoder_unread_text(&r->in).len > r->options.max_bytes * JSON_GROWTH;
 }
 
 static int read_on(struct rows *r)
 {
     if (!is_too_long(r))
-        return decoder_more(&r->in);
+        return decoder_read_more(&r->in);
     return decoder_fail(&r->in, MUSTER_ETOOBIG,
                         "line %" PRIu64 ": the row does not end within %zu bytes", r->line,
                         r->options.max_bytes * JSON_GROWTH);
@@ -54,7 +54,8 @@ static int take_line(struct rows *r, struct row *ret)
 {
     for (;;) {
         size_t bytes;
-        *ret = (struct row){.line = r->line, .text = csv_line(decoder_ahead(&r->in), &bytes)};
+        *ret = (struct row){.line = r->line,
+                            .text = csv_first_line(decoder_unread_text(&r->in), &bytes)};
         if (!is_cut(r, bytes)) {
             advance(r, bytes, 1);
             return bytes ? 0 : MUSTER_ENOTFOUND;
@@ -82,11 +83,11 @@ static int refuse_quote(struct rows *r, uint64_t line)
                         line + c->quote_line, c->count, hint);
 }
 
-int rows_record(struct rows *r, struct row *ret)
+int rows_read_record(struct rows *r, struct row *ret)
 {
     struct csv_record *c = &r->record;
     for (;;) {
-        csv_split(decoder_ahead(&r->in), r->dialect, c);
+        csv_split_record(decoder_unread_text(&r->in), r->dialect, c);
         *ret = (struct row){.line = r->line, .text = c->text};
         if (is_cut(r, c->bytes) && !(c->fault == CSV_OPEN_QUOTE && is_too_long(r))) {
             int error = read_on(r);
@@ -98,7 +99,7 @@ int rows_record(struct rows *r, struct row *ret)
         if (c->fault)
             return refuse_quote(r, ret->line);
         if (c->used)
-            return utf8_is_text(c->text) ? 0 : decoder_refuse(&r->in, c->text);
+            return utf8_is_text(c->text) ? 0 : decoder_refuse_non_text(&r->in, c->text);
         if (!c->bytes)
             return MUSTER_ENOTFOUND;
     }
@@ -134,7 +135,7 @@ static int check_joined(struct rows *r, uint64_t line)
     if (r->options.delimiter == '\t' || r->options.delimiter == '|')
         return error;
     r->joins++;
-    rows_say(r, "%s", r->in.why);
+    rows_remark(r, "%s", r->in.why);
     return 0;
 }
 
@@ -152,7 +153,7 @@ static int refuse_width(struct rows *r)
 static int next_csv(struct rows *r, struct row *ret)
 {
     const struct csv_record *c = &r->record;
-    int error = rows_record(r, ret);
+    int error = rows_read_record(r, ret);
     error = error ? error : check_joined(r, ret->line);
     if (error)
         return error;
@@ -161,12 +162,12 @@ static int next_csv(struct rows *r, struct row *ret)
         return refuse_width(r);
     size_t width = spare ? c->used : r->columns;
     if (spare && !r->said_spare)
-        rows_say(r, "line %" PRIu64 " has a value in unnamed column %zu", ret->line, width);
+        rows_remark(r, "line %" PRIu64 " has a value in unnamed column %zu", ret->line, width);
     r->said_spare |= spare;
     wire_map(&r->value, (uint32_t)width);
     for (size_t i = 0, at = 0; i < width; at = r->name_ends[i++]) {
         wire_raw(&r->value, slice_of(r->names.data + at, r->name_ends[i] - at));
-        wire_str(&r->value, csv_value(&c->fields[i], &r->scratch));
+        wire_str(&r->value, csv_field_value(&c->fields[i], &r->scratch));
     }
     ret->value = buf_slice(&r->value);
     return 0;
@@ -179,7 +180,7 @@ static int pack_json(struct rows *r, struct slice text, struct row *ret)
     static const uint8_t levels[] = {0x91, 0x91}; /* as deep as in a slice */
     char why[300];
     if (!utf8_is_text(text))
-        return decoder_refuse(&r->in, text);
+        return decoder_refuse_non_text(&r->in, text);
     (void)buf_append(&r->value, levels, sizeof levels);
     if (json_to_msgpack((const char *)text.data, text.len, &r->value, why, sizeof why)) {
         const char *column = strstr(why, ", column "),
@@ -210,12 +211,12 @@ static int next_ndjson(struct rows *r, struct row *ret)
 static int pass(struct rows *r, const char *passed)
 {
     for (;;) {
-        struct slice ahead = decoder_ahead(&r->in);
+        struct slice ahead = decoder_unread_text(&r->in);
         size_t len = 0;
         while (len < ahead.len && ahead.data[len] && strchr(passed, ahead.data[len]))
             len++;
         if (!is_cut(r, len)) {
-            advance(r, len, csv_line_ends(slice_of(ahead.data, len)));
+            advance(r, len, csv_count_line_ends(slice_of(ahead.data, len)));
             return len < ahead.len ? 0 : MUSTER_ENOTFOUND;
         }
         int error = read_on(r);
@@ -248,7 +249,8 @@ static size_t value_bytes(struct slice text)
 static int next_value(struct rows *r, struct row *ret)
 {
     int error = pass(r, ", \t\r\n");
-    if (!error && r->format == ROWS_ARRAY && !r->closed && *decoder_ahead(&r->in).data == ']') {
+    if (!error && r->format == ROWS_ARRAY && !r->closed &&
+        *decoder_unread_text(&r->in).data == ']') {
         r->closed = true;
         advance(r, 1, 0);
         error = pass(r, " \t\r\n");
@@ -262,13 +264,13 @@ static int next_value(struct rows *r, struct row *ret)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "line %" PRIu64 ": the file ends within the JSON array", r->line);
     size_t bytes = 0;
-    while (!error && is_cut(r, bytes = value_bytes(decoder_ahead(&r->in))))
+    while (!error && is_cut(r, bytes = value_bytes(decoder_unread_text(&r->in))))
         error = read_on(r);
     if (error)
         return error;
     ret->line = r->line > r->last_line ? r->line : r->last_line + 1;
-    ret->text = slice_of(decoder_ahead(&r->in).data, bytes);
-    advance(r, bytes, csv_line_ends(ret->text));
+    ret->text = slice_of(decoder_unread_text(&r->in).data, bytes);
+    advance(r, bytes, csv_count_line_ends(ret->text));
     return pack_json(r, ret->text, ret);
 }
 
@@ -297,12 +299,13 @@ static struct slice key_of_rows(struct slice text)
 static int check_single_object(struct rows *r)
 {
     struct slice text;
-    for (int error = 0;; error = decoder_more(&r->in)) {
+    for (int error = 0;; error = decoder_read_more(&r->in)) {
         if (error)
             return error;
         size_t bytes;
-        text = blanks_trim(decoder_ahead(&r->in));
-        if ((r->format == ROWS_NDJSON ? csv_line(text, &bytes).len : value_bytes(text)) < text.len)
+        text = blanks_trim(decoder_unread_text(&r->in));
+        if ((r->format == ROWS_NDJSON ? csv_first_line(text, &bytes).len : value_bytes(text)) <
+            text.len)
             return 0;
         if (r->in.end || is_too_long(r))
             break;
@@ -314,7 +317,7 @@ static int check_single_object(struct rows *r)
                             "Otherwise extract the rows with jq; the first candidate, at any "
                             "depth, is the array under \"%.*s\"",
                             SLICE_FMT(key));
-    rows_say(r, "it is a single JSON object, so it has one row");
+    rows_remark(r, "it is a single JSON object, so it has one row");
     return 0;
 }
 
@@ -330,10 +333,10 @@ static bool is_markup(struct slice text)
 static enum rows_format format_of(const struct rows *r)
 {
     size_t bytes;
-    struct slice text = blanks_trim(decoder_ahead(&r->in));
+    struct slice text = blanks_trim(decoder_unread_text(&r->in));
     if (r->options.delimiter || r->options.columns || !text.len)
         return ROWS_CSV;
-    struct slice line = blanks_trim(csv_line(text, &bytes));
+    struct slice line = blanks_trim(csv_first_line(text, &bytes));
     if (*text.data == '{')
         return line.len == 1 || line.data[line.len - 1] == '[' ? ROWS_OBJECTS : ROWS_NDJSON;
     return *text.data == '[' ? ROWS_ARRAY : ROWS_CSV;
@@ -350,17 +353,17 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
     while (!error && r->line <= options->skip)
         error = take_line(r, &skipped);
     if (!error && options->skip && !r->in.end)
-        error = decoder_more(&r->in);
+        error = decoder_read_more(&r->in);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!options->skips && is_markup(blanks_trim(decoder_ahead(&r->in))))
+    if (!options->skips && is_markup(blanks_trim(decoder_unread_text(&r->in))))
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "it is HTML or XML; convert it to CSV (if it is CSV: --skip 0)");
-    if (!options->skips && slice_is(blanks_trim(decoder_ahead(&r->in)), "null"))
+    if (!options->skips && slice_is(blanks_trim(decoder_unread_text(&r->in)), "null"))
         return decoder_fail(&r->in, MUSTER_EPROTO, "it is only null, as jq prints for a wrong key");
     r->format = format_of(r);
     if (r->format == ROWS_CSV)
-        return rows_header(r);
+        return rows_read_header(r);
     if (r->format == ROWS_ARRAY && !pass(r, " \t\r\n"))
         advance(r, 1, 0);
     return r->format == ROWS_ARRAY || options->skips ? 0 : check_single_object(r);

@@ -56,10 +56,11 @@ int rows_next(struct rows *r, struct row *ret) MUSTER_MUSTCHECK;
 /* ---- between rows.c and csv_header.c ---- */
 
 /* Passes a remark to `say`. */
-void rows_say(const struct rows *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void rows_remark(const struct rows *r, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Reads the next record that is not empty, and moves behind it. Errors are those of rows_next(). */
-int rows_record(struct rows *r, struct row *ret) MUSTER_MUSTCHECK;
+int rows_read_record(struct rows *r, struct row *ret) MUSTER_MUSTCHECK;
 /* Finds the delimiter and the columns, and moves to the first row. */
-int rows_header(struct rows *r) MUSTER_MUSTCHECK;
+int rows_read_header(struct rows *r) MUSTER_MUSTCHECK;
 
 #endif

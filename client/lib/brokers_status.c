@@ -8,7 +8,7 @@
 
 #define UNREADY_MS 10000 /* enough to try its other addresses and come back */
 
-const char *brokers_at(muster_client_t *handle, size_t index)
+const char *brokers_endpoint_at(muster_client_t *handle, size_t index)
 {
     struct client *c;
     if (client_enter(handle, &c))
@@ -29,7 +29,7 @@ size_t brokers_count(muster_client_t *handle, uint64_t until_ms)
     return count;
 }
 
-bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info)
+bool brokers_get_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info)
 {
     struct client *c;
     if (client_enter(handle, &c))
@@ -41,7 +41,7 @@ bool brokers_info(muster_client_t *handle, size_t index, struct muster_broker_in
     return there;
 }
 
-bool brokers_unready(muster_client_t *handle, size_t index)
+bool brokers_is_unready(muster_client_t *handle, size_t index)
 {
     struct client *c;
     if (client_enter(handle, &c))
@@ -63,7 +63,7 @@ int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint
         c, call_ask(c, request, TO_ROUTE, index, client_until(timeout_ms), ret_reply));
 }
 
-const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size)
+const char *brokers_next_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size)
 {
     const char *endpoint = NULL;
     struct client *c;
@@ -78,7 +78,7 @@ const char *brokers_absent(muster_client_t *handle, size_t *cursor, char *why, s
     return endpoint;
 }
 
-bool brokers_missing(muster_client_t *handle, size_t index, int *ret_shard)
+bool brokers_is_missing(muster_client_t *handle, size_t index, int *ret_shard)
 {
     struct client *c;
     if (client_enter(handle, &c))
@@ -91,7 +91,7 @@ bool brokers_missing(muster_client_t *handle, size_t index, int *ret_shard)
     return missing;
 }
 
-const char *brokers_replied(muster_client_t *handle, const muster_reply_t *reply)
+const char *brokers_reply_endpoint(muster_client_t *handle, const muster_reply_t *reply)
 {
     struct client *c;
     if (client_enter(handle, &c))
@@ -101,7 +101,7 @@ const char *brokers_replied(muster_client_t *handle, const muster_reply_t *reply
     return endpoint;
 }
 
-const char *brokers_first(muster_client_t *handle, struct muster_broker_info *ret_info)
+const char *brokers_first_connected(muster_client_t *handle, struct muster_broker_info *ret_info)
 {
     const char *endpoint = NULL;
     struct client *c;
@@ -117,7 +117,8 @@ const char *brokers_first(muster_client_t *handle, struct muster_broker_info *re
     return endpoint;
 }
 
-bool brokers_alike(muster_client_t *handle, const char *ret_endpoints[2], uint32_t *ret_shard)
+bool brokers_find_same_shard(muster_client_t *handle, const char *ret_endpoints[2],
+                             uint32_t *ret_shard)
 {
     const char *first[256] = {0}; /* by shard */
     bool found = false;

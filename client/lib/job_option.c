@@ -37,11 +37,11 @@
 #define UNSAID_BATCHES  UNSAID_VALUE
 #define UNSAID_HANDLER  UNSAID_VALUE
 
-const struct job_options job_options_unsaid = {.values = {
+const struct job_options job_options_none = {.values = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     [JOB_OPTION_##key] = UNSAID_##KIND(unsaid),
 #include "proto/model/job_options.def"
-                                               }};
+                                             }};
 
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     _Static_assert(!JOB_OPTION_HAS_TEXT(JOB_OPTION_IS_##KIND) || (most) < JOB_OPTION_TEXT_BYTES,   \
@@ -158,7 +158,7 @@ static int read_value(const struct job_option_row *row, const char *text, struct
 int job_option_set(struct job_options *options, enum job_option option, const char *text,
                    char why[JOB_OPTION_WHY_SIZE])
 {
-    struct job_value value = job_options_unsaid.values[option];
+    struct job_value value = job_options_none.values[option];
     if (!job_option_is_none(option, slice_str(text))) {
         int error = read_value(&job_option_rows[option], text, &value, why);
         if (error)
@@ -175,15 +175,15 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
 
 void job_option_unset(struct job_options *options, enum job_option option)
 {
-    options->values[option] = job_options_unsaid.values[option];
+    options->values[option] = job_options_none.values[option];
     options->own &= ~JOB_OPTION_BIT(option);
     options->flow &= ~JOB_OPTION_BIT(option);
 }
 
 /* ---- all ---- */
 
-int job_options_agree(const struct job_options *options, bool flags,
-                      char why[JOB_OPTIONS_CONFLICT_SIZE])
+int job_options_check_conflicts(const struct job_options *options, bool flags,
+                                char why[JOB_OPTIONS_CONFLICT_SIZE])
 {
     const struct job_value *values = options->values;
     if (!options->flow && !options->own)
@@ -199,7 +199,7 @@ int job_options_agree(const struct job_options *options, bool flags,
 }
 
 /* A unique key without a group makes the job ordered, and of debounced args the last ones win. */
-bool job_options_in_order(const struct job_options *options)
+bool job_options_need_order(const struct job_options *options)
 {
     const struct job_value *values = options->values;
     return values[JOB_OPTION_ordered].number || values[JOB_OPTION_debounce].number ||
@@ -207,7 +207,7 @@ bool job_options_in_order(const struct job_options *options)
            (values[JOB_OPTION_unique_key].number && !values[JOB_OPTION_group_key].number);
 }
 
-const char *job_options_too_new(const struct job_options *options, uint64_t capabilities)
+const char *job_options_why_unsupported(const struct job_options *options, uint64_t capabilities)
 {
     uint32_t of_groups = options->flow & (JOB_OPTION_BIT(JOB_OPTION_BATCHES) - 1);
     if (options->flow != of_groups && !(capabilities & CAN_BATCHES))

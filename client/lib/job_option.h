@@ -38,7 +38,7 @@ static inline struct slice job_option_text(const struct job_options *options,
 }
 
 /* No option is requested. */
-extern const struct job_options job_options_unsaid;
+extern const struct job_options job_options_none;
 
 /* Sets an option to the value in the text, which may be borrowed. Returns MUSTER_EINVAL or
  * MUSTER_ETOOBIG with the error in `why`. */
@@ -48,12 +48,12 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
 void job_option_unset(struct job_options *options, enum job_option option);
 
 /* job_options_conflict() for these options. */
-int job_options_agree(const struct job_options *options, bool flags,
-                      char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
+int job_options_check_conflicts(const struct job_options *options, bool flags,
+                                char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
 /* Whether the job must not be stored before those that were sent earlier. */
-bool job_options_in_order(const struct job_options *options);
+bool job_options_need_order(const struct job_options *options);
 /* Returns why a broker with these capabilities cannot take the job; NULL if it can. */
-const char *job_options_too_new(const struct job_options *options, uint64_t capabilities);
+const char *job_options_why_unsupported(const struct job_options *options, uint64_t capabilities);
 
 /* The functions below ignore the values of the kind KEY, which differ from job to job. */
 

@@ -60,8 +60,8 @@ static int read_value(struct msg_limit_set *to, enum limit_setting setting, cons
     }
 }
 
-int limit_read_setting(struct msg_limit_set *to, enum limit_setting setting, const char *text,
-                       bool flags, char why[LIMIT_WHY_SIZE])
+int limit_parse_setting(struct msg_limit_set *to, enum limit_setting setting, const char *text,
+                        bool flags, char why[LIMIT_WHY_SIZE])
 {
     char mistake[LIMIT_WHY_SIZE];
     const char *name = (flags ? setting_flags : limit_setting_names)[setting];
@@ -81,7 +81,7 @@ int limit_read_setting(struct msg_limit_set *to, enum limit_setting setting, con
 
 /* ---- whose limit ---- */
 
-const char *group_key_fault(const char *group_key)
+const char *group_key_why_invalid(const char *group_key)
 {
     if (!*group_key)
         return "must not be empty";
@@ -95,7 +95,7 @@ static int check_scope(const struct limit_texts *l, bool flags, char *why)
     const char *dashes = flags ? "--" : "", *name = l->queue ? l->queue : l->kind;
     const char *group = flags ? "--group" : "group_key";
     const char *each = flags ? "--each-group" : "each_group";
-    const char *fault = l->group_key ? group_key_fault(l->group_key) : NULL;
+    const char *fault = l->group_key ? group_key_why_invalid(l->group_key) : NULL;
     if ((l->group_key || l->each_group) && (l->kind || !l->queue))
         return refuse(why, "%s needs %squeue%s: a group belongs to a queue, across its kinds",
                       l->group_key ? group : each, dashes, l->kind ? ", and no kind" : "");
@@ -113,8 +113,8 @@ static int check_scope(const struct limit_texts *l, bool flags, char *why)
     return fault ? refuse(why, "%s: %s", group, fault) : 0;
 }
 
-int limit_read(const struct limit_texts *limit, bool flags, struct msg_limit_set *ret,
-               char why[LIMIT_WHY_SIZE])
+int limit_parse(const struct limit_texts *limit, bool flags, struct msg_limit_set *ret,
+                char why[LIMIT_WHY_SIZE])
 {
     const char *dashes = flags ? "--" : "";
     *ret = (struct msg_limit_set){.queue = slice_str(limit->queue),
@@ -124,7 +124,7 @@ int limit_read(const struct limit_texts *limit, bool flags, struct msg_limit_set
     int error = check_scope(limit, flags, why);
     for (enum limit_setting i = 0; i < LIMIT_SETTINGS && !error; i++)
         if (limit->settings[i])
-            error = limit_read_setting(ret, i, limit->settings[i], flags, why);
+            error = limit_parse_setting(ret, i, limit->settings[i], flags, why);
     if (error)
         return error;
     if (!ret->has && !ret->unset)
@@ -165,7 +165,7 @@ static int set_limit(muster_client_t *client, const struct limit_texts *texts, u
 {
     struct msg_limit_set set;
     char why[LIMIT_WHY_SIZE];
-    if (!limit_read(texts, false, &set, why)) {
+    if (!limit_parse(texts, false, &set, why)) {
         struct ask a = ask_limit_set(&set);
         return question_ask(client, &a, timeout_ms, ret_reply);
     }

@@ -28,14 +28,14 @@ extern const char *const limit_setting_names[LIMIT_SETTINGS];
 
 /* Adds one setting to the message; "none" removes it. Returns 0, or MUSTER_EINVAL with the mistake
  * in `why`, which begins with the setting's key or, with `flags`, its flag. */
-int limit_read_setting(struct msg_limit_set *to, enum limit_setting setting, const char *text,
-                       bool flags, char why[LIMIT_WHY_SIZE]) MUSTER_MUSTCHECK;
+int limit_parse_setting(struct msg_limit_set *to, enum limit_setting setting, const char *text,
+                        bool flags, char why[LIMIT_WHY_SIZE]) MUSTER_MUSTCHECK;
 /* Reads whose limit it is, and all its settings, of which there must be one. The message borrows
  * the names. Errors as above. */
-int limit_read(const struct limit_texts *limit, bool flags, struct msg_limit_set *ret,
-               char why[LIMIT_WHY_SIZE]) MUSTER_MUSTCHECK;
+int limit_parse(const struct limit_texts *limit, bool flags, struct msg_limit_set *ret,
+                char why[LIMIT_WHY_SIZE]) MUSTER_MUSTCHECK;
 /* Returns what is wrong with the name of a group, or NULL. The words continue the option's name. */
-const char *group_key_fault(const char *group_key);
+const char *group_key_why_invalid(const char *group_key);
 
 /* For a queue or kind it goes to every broker, and the answer is the first one's. For groups it
  * goes to the broker that has their jobs. */

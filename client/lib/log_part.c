@@ -3,7 +3,7 @@
 
 #include "client/lib/reply_fields.h"
 
-struct log_part log_part_of(struct slice body)
+struct log_part log_part_parse(struct slice body)
 {
     struct wire_token log = field_token(body, "log");
     return (struct log_part){.state = field_job_state(body),

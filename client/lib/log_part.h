@@ -13,6 +13,6 @@ struct log_part {
     struct slice log;
 };
 
-struct log_part log_part_of(struct slice body);
+struct log_part log_part_parse(struct slice body);
 
 #endif

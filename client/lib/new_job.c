@@ -14,7 +14,7 @@ static struct job_value text_value(const char *text)
     return (struct job_value){text, text ? strlen(text) : 0};
 }
 
-int new_job_of(const struct muster_job *job, struct new_job *ret)
+int new_job_from_public(const struct muster_job *job, struct new_job *ret)
 {
     if (!job || (!job->args && job->args_bytes) || (!job->meta && job->meta_bytes))
         return MUSTER_EINVAL;
@@ -23,7 +23,7 @@ int new_job_of(const struct muster_job *job, struct new_job *ret)
     /* Member by member: an initializer would first clear the options, for every job. */
     ret->kind = job->kind;
     ret->args = slice_of(job->args, job->args_bytes);
-    ret->options = job_options_unsaid;
+    ret->options = job_options_none;
     ret->source = (struct job_source){0};
     ret->within = NULL;
     ret->temporary_key = ret->awaited = false;
@@ -60,7 +60,7 @@ int muster_job_new(const char *kind, muster_job_t **ret_job)
     if (!own)
         return MUSTER_ENOMEM;
     memcpy(own->kind, kind, strlen(kind) + 1);
-    own->job = (struct new_job){.kind = own->kind, .options = job_options_unsaid};
+    own->job = (struct new_job){.kind = own->kind, .options = job_options_none};
     *ret_job = own;
     return 0;
 }

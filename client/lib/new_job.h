@@ -31,7 +31,7 @@ struct new_job {
 
 /* Converts a job, from which the result borrows. MUSTER_EINVAL, MUSTER_ETOOBIG: a length is
  * impossible. */
-int new_job_of(const struct muster_job *job, struct new_job *ret) MUSTER_MUSTCHECK;
+int new_job_from_public(const struct muster_job *job, struct new_job *ret) MUSTER_MUSTCHECK;
 
 /* The job of a program, with everything it borrows from. */
 struct muster_new_job {

@@ -221,7 +221,7 @@ int question_new(struct client *c, const struct ask *a, question_fn *on_answer, 
     q->open = count + 1;
     error = post_all(q, a, targets, count);
     if (error) {
-        (void)question_take(q, 0, &none);
+        (void)question_finish(q, 0, &none);
         muster_reply_destroy(&none);
         return error;
     }
@@ -229,7 +229,7 @@ int question_new(struct client *c, const struct ask *a, question_fn *on_answer, 
     q->on_answer = on_answer;
     q->user = user;
     *ret = q; /* before anybody is told */
-    question_replied(q);
+    question_on_reply(q);
     client_unlock(c);
     return 0;
 }
@@ -257,7 +257,8 @@ static bool is_unanswered(int error)
            error == MUSTER_ETIMEOUT;
 }
 
-bool ask_next_broker(muster_client_t *client, struct ask *a, int error, const muster_reply_t *reply)
+bool ask_redirect_to_next(muster_client_t *client, struct ask *a, int error,
+                          const muster_reply_t *reply)
 {
     size_t next = a->whom == ASK_FROM ? question_next_route(client, a->route) : SIZE_MAX;
     if (reply || !is_unanswered(error) || next == SIZE_MAX)
@@ -300,7 +301,7 @@ static int merge(struct question *q, int error, muster_reply_t **ret_reply)
     return error;
 }
 
-int question_take(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply)
+int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply)
 {
     struct client *c = q->client;
     *ret_reply = NULL;
@@ -317,7 +318,7 @@ int question_take(struct question *q, uint64_t until_ms, muster_reply_t **ret_re
     return error;
 }
 
-void question_replied(struct question *q)
+void question_on_reply(struct question *q)
 {
     if (--q->open == 0 && q->on_answer) {
         list_push_back(&q->client->told_questions, &q->link);
@@ -327,7 +328,7 @@ void question_replied(struct question *q)
 
 /* ---- told in a loop of the caller's ---- */
 
-bool question_tell(struct client *c)
+bool question_run_next_callback(struct client *c)
 {
     muster_reply_t *reply;
     client_lock(c);
@@ -338,20 +339,20 @@ bool question_tell(struct client *c)
     if (!on_answer)
         return false;
     void *user = q->user;
-    int error = question_take(q, 0, &reply);
+    int error = question_finish(q, 0, &reply);
     on_answer(user, error, reply);
     return true;
 }
 
-int client_question(muster_client_t *client, const struct ask *a, question_fn *on_answer,
-                    void *user, struct question **ret)
+int client_ask_async(muster_client_t *client, const struct ask *a, question_fn *on_answer,
+                     void *user, struct question **ret)
 {
     struct client *c;
     int error = client_begin(client, &c);
     return error ? error : client_finish(c, question_new(c, a, on_answer, user, ret));
 }
 
-bool question_in_doubt(const struct question *q)
+bool question_is_in_doubt(const struct question *q)
 {
     bool sent = false;
     client_lock(q->client);
@@ -361,14 +362,15 @@ bool question_in_doubt(const struct question *q)
     return sent;
 }
 
-int client_take_part(muster_client_t *client, struct question *q, muster_reply_t **ret_part)
+int client_stop_asking_partial(muster_client_t *client, struct question *q,
+                               muster_reply_t **ret_part)
 {
     struct client *c;
     muster_reply_t *reply;
     int error = client_begin(client, &c);
     if (error)
         return error;
-    error = question_take(q, 0, &reply);
+    error = question_finish(q, 0, &reply);
     if (ret_part && reply && reply->partial)
         *ret_part = reply;
     else
@@ -378,5 +380,5 @@ int client_take_part(muster_client_t *client, struct question *q, muster_reply_t
 
 int client_stop_asking(muster_client_t *client, struct question *q)
 {
-    return client_take_part(client, q, NULL);
+    return client_stop_asking_partial(client, q, NULL);
 }

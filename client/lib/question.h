@@ -49,8 +49,8 @@ struct ask ask_parked_all(enum muster_parked_action action, const struct muster_
 struct ask ask_cancel_all(const struct muster_filter *filter, const muster_reply_t *before);
 void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t *reply);
 /* If the broker of an ask_cancel_all() has not answered, redirects it to the next one, if any. */
-bool ask_next_broker(muster_client_t *client, struct ask *a, int error,
-                     const muster_reply_t *reply);
+bool ask_redirect_to_next(muster_client_t *client, struct ask *a, int error,
+                          const muster_reply_t *reply);
 /* Limits a LIST, or a CANCEL or PARKED by filter, to the members of a batch; a * at the end of the
  * name matches any rest. NULL changes nothing. */
 void ask_only_batch(struct ask *a, const char *name);
@@ -81,26 +81,27 @@ struct question;
 
 /* Sends it without waiting; ASK_CONNECTED are the brokers that are connected now. 0, MUSTER_EINVAL,
  * MUSTER_ECLOSED, MUSTER_ENOMEM. client_begin() before. `on_answer`: see below; NULL for
- * question_take(). */
+ * question_finish(). */
 typedef void question_fn(void *user, int error, muster_reply_t *reply);
 int question_new(struct client *c, const struct ask *a, question_fn *on_answer, void *user,
                  struct question **ret) MUSTER_MUSTCHECK;
 /* Waits for the answer until then, and ends the question: as call_collect(). */
-int question_take(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply);
+int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply);
 /* All replies are there. Locked, in the handle's thread. */
-void question_replied(struct question *q);
+void question_on_reply(struct question *q);
 /* Runs on_answer of the next one that is answered, in muster_client_process(); false: none is. */
-bool question_tell(struct client *c);
+bool question_run_next_callback(struct client *c);
 
 /* For callers with their own event loop: `on_answer` runs once, in muster_client_process(), and
  * owns the reply, which may be NULL. client_stop_asking() ends the question earlier and returns why
  * there is no answer. */
-int client_question(muster_client_t *client, const struct ask *a, question_fn *on_answer,
-                    void *user, struct question **ret) MUSTER_MUSTCHECK;
+int client_ask_async(muster_client_t *client, const struct ask *a, question_fn *on_answer,
+                     void *user, struct question **ret) MUSTER_MUSTCHECK;
 int client_stop_asking(muster_client_t *client, struct question *q);
 /* The same, but sets *ret_part if it is wanted and there is a `partial` reply. */
-int client_take_part(muster_client_t *client, struct question *q, muster_reply_t **ret_part);
+int client_stop_asking_partial(muster_client_t *client, struct question *q,
+                               muster_reply_t **ret_part);
 /* Whether it was sent to a broker that has not answered, and so may yet be carried out. */
-bool question_in_doubt(const struct question *q);
+bool question_is_in_doubt(const struct question *q);
 
 #endif

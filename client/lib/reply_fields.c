@@ -37,7 +37,7 @@ bool field_list_next(struct field_list *entries, struct slice *ret_entry)
     return true;
 }
 
-struct slice field_first(const muster_reply_t *reply)
+struct slice field_first_entry(const muster_reply_t *reply)
 {
     struct field_list entries = field_list_of(reply);
     struct slice entry;
@@ -142,7 +142,7 @@ bool field_bool(struct slice entry, const char *name, bool absent)
     return token.kind == WIRE_BOOL ? token.boolean : absent;
 }
 
-bool field_job_check(struct slice entry, const muster_reply_t *reply, int *ret_error)
+bool field_is_job(struct slice entry, const muster_reply_t *reply, int *ret_error)
 {
     if (field_text(entry, "state").len)
         return true;
@@ -153,10 +153,10 @@ bool field_job_check(struct slice entry, const muster_reply_t *reply, int *ret_e
     return false;
 }
 
-bool field_job_gone(struct slice entry, const muster_reply_t *reply)
+bool field_job_is_gone(struct slice entry, const muster_reply_t *reply)
 {
     int error;
-    return !field_job_check(entry, reply, &error) &&
+    return !field_is_job(entry, reply, &error) &&
            (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND);
 }
 

@@ -20,7 +20,7 @@ bool field_list_next(struct field_list *list, struct slice *ret_entry);
 struct field_list field_pairs_of(struct slice map);
 bool field_pair_next(struct field_list *pairs, struct slice *ret_key, struct slice *ret_value);
 /* The first, or empty. */
-struct slice field_first(const muster_reply_t *reply);
+struct slice field_first_entry(const muster_reply_t *reply);
 /* The value of a key, as bytes; empty if the map has none. */
 struct slice field_value(struct slice map, const char *name);
 /* The same, decoded; WIRE_NIL if the map has none. */
@@ -39,9 +39,9 @@ uint64_t field_time_ms(struct slice map, const char *name);
 bool field_bool(struct slice entry, const char *name, bool absent);
 /* Whether the entry is a job. Otherwise sets the error that it contains instead: "not_found",
  * "gone" and so on. */
-bool field_job_check(struct slice entry, const muster_reply_t *reply, int *ret_error);
+bool field_is_job(struct slice entry, const muster_reply_t *reply, int *ret_error);
 /* Whether the broker says that it has no such job, or no longer. */
-bool field_job_gone(struct slice entry, const muster_reply_t *reply);
+bool field_job_is_gone(struct slice entry, const muster_reply_t *reply);
 /* The state; JOB_STATE_COUNT if this program does not know it. */
 enum job_state field_job_state(struct slice entry);
 /* Whether the broker may have dropped the job's args when it ended. */

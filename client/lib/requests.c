@@ -51,7 +51,7 @@ int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_
         client_unlock(c);
     }
     error = question_new(c, a, NULL, NULL, &q);
-    return client_finish(c, error ? error : question_take(q, until_ms, ret_reply));
+    return client_finish(c, error ? error : question_finish(q, until_ms, ret_reply));
 }
 
 /* ---- by ids ---- */
@@ -336,7 +336,7 @@ int client_cancel_all(muster_client_t *client, const struct muster_filter *filte
     ask_only_batch(&a, search->batch);
     int error, skipped = before ? before->skipped : 0;
     while ((error = question_ask(client, &a, timeout_ms, ret_reply)) && ret_reply &&
-           ask_next_broker(client, &a, error, *ret_reply))
+           ask_redirect_to_next(client, &a, error, *ret_reply))
         skipped = error;
     if (error || !*ret_reply)
         return error;

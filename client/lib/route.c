@@ -65,7 +65,7 @@ static void send_message(struct route *r, const struct msg *message)
 
 static void send_submit(struct route *r, struct outbox_batch *b, uint64_t confirmed)
 {
-    const char *too_new = job_options_too_new(&b->template.options, r->core.capabilities);
+    const char *too_new = job_options_why_unsupported(&b->template.options, r->core.capabilities);
     if (too_new) {
         client_core_refuse(&r->core, &b->submit, MUSTER_EUNKNOWN_TYPE, slice_str(too_new));
         return;
@@ -242,7 +242,7 @@ static void finish_call(struct route *r, struct call *call, int error, const str
     else
         client_changed(c);
     if (call->of)
-        question_replied(call->of);
+        question_on_reply(call->of);
     client_unlock(c);
     if (abandoned)
         call_free(call);

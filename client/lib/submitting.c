@@ -122,7 +122,7 @@ static int check_own(const struct new_job *job, char why[JOB_OPTIONS_CONFLICT_SI
     const struct job_value *key = &job->options.values[JOB_OPTION_idempotency_key];
     if (job->args.data && wire_value_check(job->args))
         return MUSTER_EINVAL;
-    if (job_options_agree(&job->options, false, why))
+    if (job_options_check_conflicts(&job->options, false, why))
         return MUSTER_EINVAL;
     return utf8_is_text(slice_of(key->text, key->number)) ? 0 : MUSTER_EINVAL;
 }
@@ -199,7 +199,7 @@ bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void
 int muster_submit(muster_client_t *client, const struct muster_job *job)
 {
     struct new_job own;
-    int error = new_job_of(job, &own);
+    int error = new_job_from_public(job, &own);
     return error ? error : client_submit(client, &own);
 }
 
@@ -352,7 +352,7 @@ int muster_submit_wait(muster_client_t *client, const struct muster_job *job, ui
                        struct muster_ack *ret_ack, char *text, size_t text_bytes)
 {
     struct new_job own;
-    int error = new_job_of(job, &own);
+    int error = new_job_from_public(job, &own);
     return submit_wait(client, &own, error, timeout_ms, ret_ack, text, text_bytes);
 }
 

@@ -250,7 +250,7 @@ int told_process(struct client *c)
         count_processed(c, NULL);
         count++;
     }
-    while (question_tell(c))
+    while (question_run_next_callback(c))
         count++;
     return count;
 }

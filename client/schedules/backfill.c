@@ -229,7 +229,7 @@ int backfill_on_reply(struct backfill_run *run, struct slice body, bool more)
 
 json_t *backfill_time_json(const struct occurrence *o, const char *was)
 {
-    json_t *one = occurrence_json(o);
+    json_t *one = occurrence_to_json(o);
     (void)json_object_set_new(one, "was", *was ? json_string(was) : json_null());
     return one;
 }

@@ -304,7 +304,7 @@ static int read_tree(struct yaml_tree *ret, const char *path, struct yaml_faults
     *ret = (struct yaml_tree){0};
     int error = yaml_file_read(path, &bytes, faults);
     if (!error)
-        error = crontab_read(buf_slice(&bytes), &first)
+        error = crontab_parse_first_entry(buf_slice(&bytes), &first)
                     ? refuse_crontab(&first, faults)
                     : yaml_tree_parse(ret, buf_slice(&bytes), faults);
     buf_fini(&bytes);

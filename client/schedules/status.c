@@ -142,7 +142,7 @@ static json_t *next_json(const struct schedule_status *seen, unsigned count)
     struct occurrence next;
     bool more = !seen->stored.paused && schedule_next(seen, &next);
     for (unsigned i = 0; i < count && more; i++, more = plan_next(&seen->plan, next.utc, &next))
-        (void)json_array_append_new(times, occurrence_json(&next));
+        (void)json_array_append_new(times, occurrence_to_json(&next));
     return times;
 }
 

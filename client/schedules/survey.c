@@ -48,7 +48,7 @@ json_t *survey_find_duplicate(muster_client_t *client, uint64_t until_ms)
     struct search s = {.shards = json_object()};
     const struct schedules_reader reader = {.take = note_name, .user = &s};
     for (size_t i = brokers_count(client, until_ms); i-- > 0;) {
-        if (!brokers_info(client, i, &info) || (i == 0 && !json_object_size(s.shards)))
+        if (!brokers_get_info(client, i, &info) || (i == 0 && !json_object_size(s.shards)))
             continue;
         s.shard = info.shard;
         survey_broker(client, i, NULL, &reader, until_ms);

@@ -211,7 +211,7 @@ static bool check_coding(struct request *r)
 /* The handler can ask for the job again, since its queue never changes. */
 static void on_job(struct request *r, int error, muster_reply_t *reply)
 {
-    struct slice job = field_first(reply);
+    struct slice job = field_first_entry(reply);
     error = error || job.len ? error : MUSTER_EPROTO;
     if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
         follow_auth_wait(r); /* browsers do not reconnect after a refusal */

@@ -22,7 +22,8 @@ endfunction()
 
 muster_fuzzer(cron muster_cron)
 muster_fuzzer(json muster_proto)
-muster_fuzzer(rows muster_rows muster_input PkgConfig::ZLIB -Wl,--wrap=read,--wrap=decoder_more)
+muster_fuzzer(rows muster_rows muster_input PkgConfig::ZLIB
+              -Wl,--wrap=read,--wrap=decoder_read_more)
 muster_fuzzer(wire muster_run muster_schedules)
 muster_fuzzer(zone muster_cron)
 if(MUSTER_ALERTS)

@@ -43,7 +43,7 @@ static void as_expression(struct slice text)
         check_advice(&error);
         return;
     }
-    if (cron_doubt(text, &plan.cron, &error))
+    if (cron_check_quartz_weekdays(text, &plan.cron, &error))
         check_advice(&error);
     CHECK(cron_next(&plan.cron, NOW_S, &next)); /* one that never fires is refused */
     check_times(&plan, NOW_S);
@@ -64,6 +64,6 @@ void fuzz(struct slice input)
     struct crontab_entry entry;
     as_expression(input);
     as_interval(input);
-    if (crontab_read(input, &entry))
+    if (crontab_parse_first_entry(input, &entry))
         CHECK(name_valid(slice_str(entry.name)));
 }

@@ -32,12 +32,13 @@ ssize_t __wrap_read(int fd, void *to, size_t bytes)
 }
 
 /* The decoder's own steps are larger than any input, so the text is cut once more behind it. */
-int __real_decoder_more(struct decoder *d);
-int __wrap_decoder_more(struct decoder *d)
+int __real_decoder_read_more(struct decoder *d);
+int __wrap_decoder_read_more(struct decoder *d)
 {
     if (!withheld.len)
-        return __real_decoder_more(d);
-    size_t bytes = piece + decoder_ahead(d).len / 8; /* a long row is scanned again each time */
+        return __real_decoder_read_more(d);
+    size_t bytes =
+        piece + decoder_unread_text(d).len / 8; /* a long row is scanned again each time */
     bytes = bytes < withheld.len ? bytes : withheld.len;
     memcpy(d->text.data + d->text.len, withheld.data, bytes);
     d->text.len += bytes;
@@ -50,8 +51,8 @@ int __wrap_decoder_more(struct decoder *d)
 /* Returns the memory of the withheld text, which the caller frees. */
 static char *withhold(struct decoder *d)
 {
-    char *copy = slice_dup(decoder_ahead(d));
-    withheld = slice_of(copy, decoder_ahead(d).len);
+    char *copy = slice_dup(decoder_unread_text(d));
+    withheld = slice_of(copy, decoder_unread_text(d).len);
     d->text.len = d->at;
     d->text.data[d->at] = '\n';
     d->end = !withheld.len;

@@ -62,7 +62,7 @@ static void to_client(struct slice body)
     if (ledger_page_read(body, &before_ms, &rows) == 0)
         for (struct slice row; field_list_next(&rows, &row);)
             json_decref(schedule_ledger_json(row));
-    CHECK(log_part_of(body).log.len <= body.len);
+    CHECK(log_part_parse(body).log.len <= body.len);
 }
 
 void fuzz(struct slice input)

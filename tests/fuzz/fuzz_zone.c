@@ -25,7 +25,7 @@ static void check_times(const struct zone *zone, const char *expression, int64_t
         CHECK(next.utc > after && next.local == next.utc + period.offset);
         CHECK(next.dst == PLAN_DST_GAP || cron_matches(&plan.cron, next.local));
         CHECK(plan_previous(&plan, next.utc + 1, &previous) && previous.utc == next.utc);
-        occurrence_local(&next, text);
+        occurrence_format_local(&next, text);
         after = next.utc;
     }
 }

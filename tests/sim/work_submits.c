@@ -266,7 +266,7 @@ static void choose_options(struct draft *d)
 
 void submit_some(struct process *client)
 {
-    struct draft d = {.job.options = job_options_unsaid, .batch = NO_NAME};
+    struct draft d = {.job.options = job_options_none, .batch = NO_NAME};
     d.count = 1 + one_of(JOBS_MOST);
     choose_options(&d);
     for (unsigned i = 0; i < d.count; i++) {

@@ -200,7 +200,7 @@ static int read_members(struct look *l, muster_reply_t **reply)
 
 static int take_member(struct look *l, muster_reply_t **reply)
 {
-    struct message_group g = group_of_job(l, field_first(*reply));
+    struct message_group g = group_of_job(l, field_first_entry(*reply));
     bool gone = !g.kind.len, matches = concerns(l, &g);
     g.name = field_text(l->entry, "name");
     if (gone) {
@@ -208,7 +208,7 @@ static int take_member(struct look *l, muster_reply_t **reply)
         matches = access_covers(&l->watch->rule->queues, g.queue) &&
                   watch_covers(l->watch, l->broker, l->member_ms);
     } else if (!g.code.len) {
-        g.code = field_text(field_first(*reply), "state");
+        g.code = field_text(field_first_entry(*reply), "state");
     }
     if (matches)
         watch_event(l->watch, l->broker, &g, l->member_ms);

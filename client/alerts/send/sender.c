@@ -88,16 +88,17 @@ static void on_job_ack(void *user, const struct muster_ack *ack)
 static bool is_shard_away(const struct sender *s, const struct muster_job *job)
 {
     struct new_job own;
-    return !new_job_of(job, &own) && client_check_shard(s->client, &own) == MUSTER_ESHARD_AWAY;
+    return !new_job_from_public(job, &own) &&
+           client_check_shard(s->client, &own) == MUSTER_ESHARD_AWAY;
 }
 
 static void log_missing_shards(const struct sender *s, const struct delivery *d, const char *id)
 {
     const char *endpoint;
-    for (size_t i = 0; (endpoint = brokers_at(s->client, i)); i++) {
+    for (size_t i = 0; (endpoint = brokers_endpoint_at(s->client, i)); i++) {
         char name[32] = "the broker";
         int shard;
-        if (!brokers_missing(s->client, i, &shard))
+        if (!brokers_is_missing(s->client, i, &shard))
             continue;
         if (shard >= 0)
             (void)snprintf(name, sizeof name, "shard %d", shard);

@@ -30,7 +30,8 @@ static json_t *ask_broker(struct cli *cli, size_t index)
     static const char *const told[] = {"shard", "epoch", "host", "standbys", "version", "commit"};
     json_t *stats, *row = json_object();
     (void)ask_stats(cli, index, cli_timeout_ms(cli), &stats);
-    (void)json_object_set_new(row, "endpoint", json_string(brokers_at(cli->client, index)));
+    (void)json_object_set_new(row, "endpoint",
+                              json_string(brokers_endpoint_at(cli->client, index)));
     (void)json_object_set_new(row, "state", json_string(stats ? "serving" : "away"));
     for (size_t i = 0; i < sizeof told / sizeof told[0]; i++) {
         json_t *value = json_object_get(stats, told[i]);
@@ -71,7 +72,7 @@ static int run_brokers(struct cli *cli, const void *values, char **args, int cou
         return cli_reply_error(cli, error, NULL, "");
     cli_tell_alike(cli);
     json_t *rows = json_array();
-    for (size_t i = 0; brokers_at(cli->client, i); i++)
+    for (size_t i = 0; brokers_endpoint_at(cli->client, i); i++)
         (void)json_array_append_new(rows, ask_broker(cli, i));
     if (cli->json)
         table_print_json(rows);

@@ -191,7 +191,7 @@ static int order(struct cli *cli, const struct msg *sets, size_t count, bool rep
     if (status)
         return status;
     buf_init(&o.done, SIZE_MAX / 2);
-    for (size_t i = 0; (endpoint = brokers_at(cli->client, i)); i++) {
+    for (size_t i = 0; (endpoint = brokers_endpoint_at(cli->client, i)); i++) {
         int failed = order_at(&o, i, endpoint);
         status = status ? status : failed;
     }
@@ -276,7 +276,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     muster_reply_t *first = NULL;
     const char *endpoint, *told = NULL;
     int status = cli_open(cli), failed = 0;
-    for (size_t i = 0; !status && (endpoint = brokers_at(cli->client, i)); i++) {
+    for (size_t i = 0; !status && (endpoint = brokers_endpoint_at(cli->client, i)); i++) {
         muster_reply_t *reply;
         struct msg m = {.type = MSG_DEFAULTS};
         int error = brokers_ask(cli->client, i, &m, cli_timeout_ms(cli), &reply);

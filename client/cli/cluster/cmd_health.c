@@ -136,12 +136,12 @@ static int ask_brokers(const struct cli *cli, json_t *health, uint64_t until_ms)
     struct question *questions[CLIENT_ROUTES_MAX] = {0};
     struct ask a = {.request.type = MSG_STATS, .whom = ASK_ROUTE};
     int worst = EXIT_DONE;
-    for (; brokers_at(cli->client, a.route); a.route++)
-        (void)!client_question(cli->client, &a, NULL, NULL, &questions[a.route]);
+    for (; brokers_endpoint_at(cli->client, a.route); a.route++)
+        (void)!client_ask_async(cli->client, &a, NULL, NULL, &questions[a.route]);
     for (size_t i = 0; i < a.route; i++) {
         muster_reply_t *reply = NULL;
-        const char *endpoint = a.route > 1 ? brokers_at(cli->client, i) : NULL;
-        int error = questions[i] ? question_take(questions[i], until_ms, &reply) : MUSTER_ENOMEM;
+        const char *endpoint = a.route > 1 ? brokers_endpoint_at(cli->client, i) : NULL;
+        int error = questions[i] ? question_finish(questions[i], until_ms, &reply) : MUSTER_ENOMEM;
         int status = add_broker(cli, health, endpoint, error, reply);
         worst = status > worst ? status : worst;
         muster_reply_destroy(&reply);
@@ -164,7 +164,7 @@ static int run_health(struct cli *cli, const void *values, char **args, int coun
     if (status == EXIT_DONE) /* otherwise, a store may hang */
         warn_of_schedules(cli, health, until_ms);
     /* With --json, there is always an object, so that readers need not check for errors, too. */
-    if (cli->json || status <= EXIT_JOBS || brokers_at(cli->client, 1))
+    if (cli->json || status <= EXIT_JOBS || brokers_endpoint_at(cli->client, 1))
         print_health(cli, health);
     json_decref(health);
     return status;

@@ -65,7 +65,7 @@ static int ask_rows(const struct cli *cli, struct ask a, json_t *rows, char *ret
         status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
     else if (ret_next)
         (void)snprintf(ret_next, KEY_MAX_BYTES + 1, "%s", reply->more ? reply->after_name : "");
-    if (error && a.whom == ASK_EVERYBODY && brokers_at(cli->client, 1))
+    if (error && a.whom == ASK_EVERYBODY && brokers_endpoint_at(cli->client, 1))
         cli_remark(cli, "the limit may have changed at some brokers; repeat the command");
     json_decref(body);
     muster_reply_destroy(&reply);
@@ -182,7 +182,7 @@ static int change_all(struct cli *cli, const struct msg *sets, size_t count, boo
     }
     if (!status)
         print_limits(cli, rows);
-    if (!status && at_each_broker && brokers_at(cli->client, 1))
+    if (!status && at_each_broker && brokers_endpoint_at(cli->client, 1))
         cli_remark(cli, "each broker applies the limit of a queue or kind to its own jobs, so "
                         "together they allow more");
     json_decref(rows);
@@ -193,8 +193,8 @@ static int change_one(struct cli *cli, const char *command, const struct limit_t
 {
     struct msg set;
     char why[LIMIT_WHY_SIZE];
-    return limit_read(limit, true, &set.limit_set, why) ? cli_usage(cli, command, "%s", why)
-                                                        : change_all(cli, &set, 1, false);
+    return limit_parse(limit, true, &set.limit_set, why) ? cli_usage(cli, command, "%s", why)
+                                                         : change_all(cli, &set, 1, false);
 }
 
 static int run_set(struct cli *cli, const void *values, char **args, int count)
@@ -286,9 +286,9 @@ static int run_groups(struct cli *cli, const void *values, char **args, int coun
     (void)count;
     if (!name_valid(filter.queue))
         return cli_usage(cli, "groups", "invalid queue name \"%s\"", args[0]);
-    if (v->group_key && (fault = group_key_fault(v->group_key)))
+    if (v->group_key && (fault = group_key_why_invalid(v->group_key)))
         return cli_usage(cli, "groups", "--group: %s", fault);
-    if (filter.after.len && (fault = group_key_fault(v->after)))
+    if (filter.after.len && (fault = group_key_why_invalid(v->after)))
         return cli_usage(cli, "groups", "--after: %s", fault);
     int status = cli_open(cli);
     json_t *rows = json_array();

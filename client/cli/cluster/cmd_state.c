@@ -24,7 +24,7 @@ static int ask(struct cli *cli, ask_fn *question, bool of_one, json_t **ret_tree
     if (error)
         status = cli_reply_error(cli, error, reply, "");
     else if (of_one)
-        cli_tell_one(cli, brokers_replied(cli->client, reply));
+        cli_tell_one(cli, brokers_reply_endpoint(cli->client, reply));
     if (!error && cli->json)
         cli_print_json(reply_body(reply));
     else if (!error && !(*ret_tree = msgpack_to_jansson(reply_body(reply))))

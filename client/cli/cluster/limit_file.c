@@ -17,7 +17,7 @@ static void take_setting(struct scope_file *f, const struct yaml_pair *pair,
                     key);
     else if (pair->value->kind != YAML_TEXT)
         SCOPE_FAULT(f, pair->value, "%s takes one value", key);
-    else if (limit_read_setting(to, i, yaml_cstr(&f->tree, pair->value), false, why))
+    else if (limit_parse_setting(to, i, yaml_cstr(&f->tree, pair->value), false, why))
         SCOPE_FAULT(f, pair->value, "%s", why);
 }
 

@@ -28,7 +28,7 @@ static json_t *combine(const char *key, json_t *a, json_t *b)
 
 void totals_merge(const struct cli *cli, json_t *rows, const char *const *identity)
 {
-    if (!brokers_at(cli->client, 1))
+    if (!brokers_endpoint_at(cli->client, 1))
         return;
     size_t i;
     const char *key;

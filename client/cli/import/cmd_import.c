@@ -90,8 +90,9 @@ static int check_values(struct import *im)
                               .quoting = quoting_of(v->quoting),
                               .skips = v->skip.given,
                               .skip = v->skip.value};
-    return job_options_agree(&im->job.options, true, why) ? cli_usage(im->cli, "import", "%s", why)
-                                                          : 0;
+    return job_options_check_conflicts(&im->job.options, true, why)
+               ? cli_usage(im->cli, "import", "%s", why)
+               : 0;
 }
 
 static void name_batch(struct import *im, const char *path)

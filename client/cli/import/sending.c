@@ -46,7 +46,7 @@ static int look_up(const struct import *im, struct known *ret)
                            muster_reply_text(reply));
     else if (error && error != MUSTER_ENOTFOUND)
         status = cli_reply_error(im->cli, error, reply, "");
-    struct slice batch = field_first(reply);
+    struct slice batch = field_first_entry(reply);
     (void)snprintf(source, sizeof source, "%016" PRIx64, im->source);
     *ret = (struct known){.exists = !error,
                           .same = slice_is(field_text(batch, "source"), source),
@@ -104,7 +104,7 @@ static struct new_job member_job(const struct import *im)
 static struct new_job then_job(const struct import *im)
 {
     char why[JOB_OPTION_WHY_SIZE];
-    struct new_job job = {.kind = im->values->submit.then, .options = job_options_unsaid};
+    struct new_job job = {.kind = im->values->submit.then, .options = job_options_none};
     job.options.values[JOB_OPTION_queue] = im->job.options.values[JOB_OPTION_queue];
     (void)!job_option_set(&job.options, JOB_OPTION_after, im->batch, why);
     if (!im->jobs)

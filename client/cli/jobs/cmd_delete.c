@@ -35,7 +35,7 @@ struct deleting {
 static void report_kept(struct deleting *d, struct slice entry, const muster_reply_t *reply)
 {
     int error = MUSTER_EPROTO;
-    (void)field_job_check(entry, reply, &error);
+    (void)field_is_job(entry, reply, &error);
     const char *why = error != MUSTER_ESTATE ? jobs_error_text(error)
                                              : "it has not finished; see muster cancel, or muster "
                                                "parked delete";

@@ -21,8 +21,8 @@
 static int tell_one(const struct cli *cli, const muster_reply_t *reply, const char *word)
 {
     int error = 0;
-    struct slice entry = field_first(reply);
-    if (!field_job_check(entry, reply, &error))
+    struct slice entry = field_first_entry(reply);
+    if (!field_is_job(entry, reply, &error))
         return cli_error(cli, error, "job %s: %s", word, jobs_error_text(error));
     if (cli->json) {
         cli_print_json(entry);
@@ -92,7 +92,7 @@ static int show_by_key(struct cli *cli, const struct show_values *v)
         return status;
     int error = client_list(cli->client, &filter, &search, 0, cli_timeout_ms(cli), &reply);
     uint32_t count = error ? 0 : field_list_of(reply).count;
-    uint64_t id = field_id(field_first(reply));
+    uint64_t id = field_id(field_first_entry(reply));
     if (error)
         status = cli_reply_error(cli, error, reply, v->key);
     else if (count == 0)
@@ -275,7 +275,7 @@ static int cancel_listed(void *cancelled, const uint64_t *ids, size_t count)
     int ignored, error = muster_cancel(c->cli->client, ids, count, cli_timeout_ms(c->cli), &reply);
     struct field_list jobs = field_list_of(reply);
     while (field_list_next(&jobs, &job)) {
-        if (!field_job_check(job, reply, &ignored) || !field_bool(job, "changed", true))
+        if (!field_is_job(job, reply, &ignored) || !field_bool(job, "changed", true))
             continue;
         c->count++;
         c->running += field_bool(job, "stopping", false);

@@ -87,9 +87,9 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     const char *key = v->key ? v->key : v->unique_key;
     if (v->unique_key && (!v->queue || !v->kind || v->key))
         return cli_usage(cli, command, "--unique needs --queue and --kind, and no other key");
-    if (key && group_key_fault(key))
+    if (key && group_key_why_invalid(key))
         return cli_usage(cli, command, "--%s: %s", v->key ? "idempotency-key" : "unique",
-                         group_key_fault(key));
+                         group_key_why_invalid(key));
     struct client_search search = search_of(&v->found);
     search.unique_key = v->unique_key;
     search.key = v->key;

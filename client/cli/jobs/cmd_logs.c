@@ -323,7 +323,7 @@ static int read_all(struct reading *r)
         else if (error && !(r->follow && error == MUSTER_ETIMEOUT))
             status = cli_reply_error(r->cli, error, reply, r->word);
         else if (!error) {
-            struct log_part p = log_part_of(reply_body(reply));
+            struct log_part p = log_part_parse(reply_body(reply));
             r->absent = false;
             status = look(r, &p);
         }

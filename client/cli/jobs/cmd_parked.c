@@ -133,7 +133,7 @@ static int tell_deleted(struct jobs_out *out, const muster_reply_t *before,
     while (field_list_next(&old, &was)) {
         if (field_job_state(was) != JOB_PARKED || !field_list_next(&new, &is))
             continue;
-        if (field_job_check(is, after, &ignored))
+        if (field_is_job(is, after, &ignored))
             continue;
         if (field_bool(is, "changed", true)) /* older brokers do not say it */
             jobs_take(out, was);
@@ -155,7 +155,7 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
     for (uint32_t i = 0; i < IDS_PER_REQUEST && field_list_next(&entries, &entry); i++) {
         int error = MUSTER_EPROTO;
         uint64_t id = field_id(entry);
-        if (!field_job_check(entry, list, &error) || !id) {
+        if (!field_is_job(entry, list, &error) || !id) {
             if (ids)
                 jobs_miss(out, ids[i], error);
         } else if (field_job_state(entry) != JOB_PARKED) {

@@ -36,7 +36,7 @@ static int ask(const struct cli *cli, const char *name, uint64_t timeout_ms, jso
 {
     const struct muster_batch_filter filter = {.name = name};
     int error = muster_batches(cli->client, &filter, timeout_ms, ret_reply);
-    json_t *found = error ? NULL : msgpack_to_jansson(field_first(*ret_reply));
+    json_t *found = error ? NULL : msgpack_to_jansson(field_first_entry(*ret_reply));
     if (!found)
         return error ? error : MUSTER_EPROTO;
     json_decref(*batch);
@@ -89,7 +89,7 @@ static void put_obstacle(const struct waiting *w, char *text, size_t size)
     (void)snprintf(text, size, "%s", is_incomplete(w->batch) ? "its import has not ended" : "");
     if (!job_id_parse(json_text(last, "id"), &id) &&
         !muster_get(w->cli->client, &id, 1, PAUSE_MOST_MS, &reply))
-        wait_display_put_obstacle(field_first(reply), text, size);
+        wait_display_put_obstacle(field_first_entry(reply), text, size);
     muster_reply_destroy(&reply);
 }
 

@@ -323,7 +323,7 @@ int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *
             return cli_unreadable(out->cli);
         if (!ids && !field_bool(entry, "changed", true))
             continue; /* an order for all matching jobs, which had nothing to do for this one */
-        if (field_job_check(entry, reply, &error))
+        if (field_is_job(entry, reply, &error))
             jobs_take(out, entry);
         else if (ids)
             jobs_miss(out, ids[i], error);

@@ -24,8 +24,8 @@ bool search_given(const struct search_values *v)
 
 static int check(const struct cli *cli, const char *command, const struct search_values *v)
 {
-    if (v->group && group_key_fault(v->group))
-        return cli_usage(cli, command, "--group: %s", group_key_fault(v->group));
+    if (v->group && group_key_why_invalid(v->group))
+        return cli_usage(cli, command, "--group: %s", group_key_why_invalid(v->group));
     if (v->batch && (!*v->batch || !access_pattern_valid(slice_str(v->batch))))
         return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, v->batch);
     if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* it would match every job */
@@ -63,7 +63,7 @@ int search_whole(const struct cli *cli, const struct search_values *v)
     size_t cursor = 0;
     if (v && v->batch) /* one broker has all members */
         return 0;
-    return brokers_absent(cli->client, &cursor, why, sizeof why)
+    return brokers_next_absent(cli->client, &cursor, why, sizeof why)
                ? cli_reply_error(cli, MUSTER_ENOBROKER, NULL, "")
                : 0;
 }

@@ -261,7 +261,7 @@ void wait_display_look(struct wait_display *w, const muster_reply_t *reply)
     else if (w->total > 1)
         look_at_all(w, jobs);
     else if (jobs.count)
-        look_at_one(w, field_first(reply));
+        look_at_one(w, field_first_entry(reply));
 }
 
 int wait_display_for(struct wait_display *w, const uint64_t *ids, size_t count, uint64_t timeout_ms,

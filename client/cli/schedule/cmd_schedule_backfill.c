@@ -189,8 +189,8 @@ static void tell_time(void *filling, const struct occurrence *o, const char *was
         return;
     }
     char utc[OCCURRENCE_TEXT_BYTES], local[OCCURRENCE_TEXT_BYTES];
-    occurrence_utc(o, utc);
-    occurrence_local(o, local);
+    occurrence_format_utc(o, utc);
+    occurrence_format_local(o, local);
     if (!f->run.would_fire)
         printf("%s%-25s  %-20s  %s%s\n", cli_colour(f->cli, "bold"), "LOCAL", "UTC", "WAS",
                cli_colour(f->cli, "reset"));

@@ -96,7 +96,7 @@ static int tell_faults(const struct check *c, int error)
 
 static json_t *line_of(const struct msg_schedule *s, const struct occurrence *o)
 {
-    json_t *row = occurrence_row(o);
+    json_t *row = occurrence_to_table_row(o);
     (void)json_object_set_new(row, "name", json_stringn((const char *)s->name.data, s->name.len));
     if (s->paused) {
         (void)json_object_set_new(row, "note", json_string("paused"));
@@ -113,8 +113,8 @@ static json_t *times_of(const struct check *c, const struct msg_schedule *s,
     struct occurrence next = {.utc = c->from};
     int failed = 0;
     for (uint64_t n = 0; n < c->count && !failed && plan_next(plan, next.utc, &next); n++)
-        failed =
-            json_array_append_new(times, c->cli->json ? occurrence_json(&next) : line_of(s, &next));
+        failed = json_array_append_new(times, c->cli->json ? occurrence_to_json(&next)
+                                                           : line_of(s, &next));
     if (!failed && !c->cli->json && json_array_size(times) == 0)
         failed = json_array_append_new(times, json_pack("{s:s%, s:s, s:s}", "name", s->name.data,
                                                         s->name.len, "note", "it has ended",

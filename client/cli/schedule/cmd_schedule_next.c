@@ -44,13 +44,13 @@ static void print_json(const struct plan *plan, struct occurrence next, uint64_t
 {
     bool more = true;
     for (uint64_t i = 0; i < count && more; i++, more = plan_next(plan, next.utc, &next))
-        table_print_entry(occurrence_json(&next), i);
+        table_print_entry(occurrence_to_json(&next), i);
     printf("]\n");
 }
 
 static json_t *row_of(const struct plan *plan, const struct occurrence *o)
 {
-    json_t *row = occurrence_row(o);
+    json_t *row = occurrence_to_table_row(o);
     struct zone_period period;
     zone_period_at(plan->zone, o->utc, &period);
     (void)json_object_set_new(row, "day", json_string(weekday_of(o)));

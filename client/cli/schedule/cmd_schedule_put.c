@@ -99,8 +99,8 @@ static int tell(struct cli *cli, struct zones *zones, const char *name, bool cha
         if (seen.stored.paused) {
             printf(", paused\n");
         } else if (schedule_next(&seen, &next)) {
-            occurrence_utc(&next, utc);
-            occurrence_local(&next, local);
+            occurrence_format_utc(&next, utc);
+            occurrence_format_local(&next, local);
             printf(", next: %s", utc);
             if (next.offset)
                 printf(" (%s)", local);

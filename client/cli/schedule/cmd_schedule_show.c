@@ -90,7 +90,7 @@ static void print_times(const struct cli *cli, const struct schedule_status *see
     if (!more && seen->planned)
         print_text(cli, "next", json_string("none"));
     for (unsigned i = 0; i < TIMES && more; i++, more = plan_next(&seen->plan, next.utc, &next)) {
-        json_t *row = occurrence_row(&next);
+        json_t *row = occurrence_to_table_row(&next);
         if (seen->stored.paused)
             (void)json_object_set_new(row, "note", json_string("paused"));
         (void)json_array_append_new(times, row);

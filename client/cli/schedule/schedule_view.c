@@ -35,7 +35,7 @@ json_t *schedule_local(const struct schedule_status *seen, uint64_t unix_ms)
     zone_period_at(seen->plan.zone, o.utc, &period);
     o.offset = period.offset;
     o.local = o.utc + o.offset;
-    occurrence_local(&o, text);
+    occurrence_format_local(&o, text);
     return json_string(text);
 }
 

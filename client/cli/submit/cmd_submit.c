@@ -40,7 +40,7 @@ static const char *text_of(const struct submit_values *v, enum job_option option
 
 struct new_job submit_job(const struct submit_values *v, const char *kind)
 {
-    struct new_job job = {.kind = kind, .options = job_options_unsaid};
+    struct new_job job = {.kind = kind, .options = job_options_none};
     char why[JOB_OPTION_WHY_SIZE];
     int error = 0;
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
@@ -104,7 +104,7 @@ static void warn(const struct cli *cli, const struct submit_values *v,
 
 int submit_check_options(const struct cli *cli, const char *command, const struct submit_values *v)
 {
-    struct job_options options = job_options_unsaid;
+    struct job_options options = job_options_none;
     char why[JOB_OPTION_WHY_SIZE];
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
         if (text_of(v, i) && job_option_set(&options, i, text_of(v, i), why))
@@ -119,7 +119,8 @@ static int check_values(const struct cli *cli, const struct submit_values *v)
     if (status)
         return status;
     struct job_options options = submit_job(v, NULL).options;
-    if (!v->file && job_options_agree(&options, true, why)) /* a line may add what is missing */
+    if (!v->file &&
+        job_options_check_conflicts(&options, true, why)) /* a line may add what is missing */
         return cli_usage(cli, "submit", "%s", why);
     const char *key = v->asked[JOB_OPTION_idempotency_key];
     if (key && strlen(key) > key_room(v))

@@ -19,8 +19,8 @@ static struct holder ask(const struct cli *cli, uint64_t id)
     (void)fflush(stdout); /* print what is known, whatever happens next */
     muster_id_format(id, h.id);
     h.error = muster_get(cli->client, &id, 1, cli_timeout_ms(cli), &reply);
-    struct slice job = field_first(reply);
-    if (!h.error && field_job_check(job, reply, &h.error)) {
+    struct slice job = field_first_entry(reply);
+    if (!h.error && field_is_job(job, reply, &h.error)) {
         (void)snprintf(h.state, sizeof h.state, "%.*s", SLICE_FMT(field_text(job, "state")));
         h.stopping = field_bool(job, "stopping", false);
     }

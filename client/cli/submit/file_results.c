@@ -210,7 +210,7 @@ static void look_for_obstacle(struct file_results *f, uint64_t left_ms)
     int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
-        wait_display_put_obstacle(field_first(reply), f->obstacle, sizeof f->obstacle);
+        wait_display_put_obstacle(field_first_entry(reply), f->obstacle, sizeof f->obstacle);
     else if (error == MUSTER_ENOBROKER)
         cli_put_absence(f->cli, f->cli->broker, f->obstacle);
     muster_reply_destroy(&reply);
@@ -247,7 +247,7 @@ static void take_look(struct file_results *f, const uint64_t *ids, uint64_t look
         if (!there)
             return;
         ids++;
-        bool missing = field_job_gone(job, reply);
+        bool missing = field_job_is_gone(job, reply);
         if (!missing && !field_text(job, "expires_at").len && !field_text(job, "total_timeout").len)
             state->look_ms += RARE_MS;
         judge(f, state, missing);
@@ -322,7 +322,7 @@ static void count_ends(struct file_results *f, const muster_reply_t *reply)
         int error;
         char id[MUSTER_ID_TEXT_BYTES];
         struct slice why = field_value(job, "error");
-        bool there = field_job_check(job, reply, &error);
+        bool there = field_is_job(job, reply, &error);
         f->gone += !there;
         f->ended += !there;
         (void)snprintf(id, sizeof id, "%.*s", SLICE_FMT(field_text(job, "id")));

@@ -10,7 +10,7 @@ void submit_tell_batch_end(const struct cli *cli, const char *name)
     muster_reply_t *reply = NULL;
     struct muster_batch_filter filter = {.name = name};
     if (name && !muster_batches(cli->client, &filter, cli_timeout_ms(cli), &reply)) {
-        struct slice batch = field_first(reply), ended = field_text(batch, "ended_at");
+        struct slice batch = field_first_entry(reply), ended = field_text(batch, "ended_at");
         if (ended.len)
             cli_remark(cli, "batch %s ended at %.*s; see muster batch show %s", name,
                        SLICE_FMT(ended), name);

@@ -243,7 +243,7 @@ static void print_job(const struct single *s, struct slice entry)
 static int tell_job(const struct single *s, const muster_reply_t *reply)
 {
     char state[16], code[CODE_MAX_BYTES + 1], message[MESSAGE_MAX_BYTES + 1];
-    struct slice entry = field_first(reply), error = field_value(entry, "error");
+    struct slice entry = field_first_entry(reply), error = field_value(entry, "error");
     (void)snprintf(state, sizeof state, "%.*s", SLICE_FMT(field_text(entry, "state")));
     (void)snprintf(code, sizeof code, "%.*s", SLICE_FMT(field_text(error, "code")));
     (void)snprintf(message, sizeof message, "%.*s", SLICE_FMT(field_text(error, "message")));
@@ -273,7 +273,7 @@ static int wait_duplicate(struct single *s)
         status = late(s);
     else if (error)
         status = cli_reply_error(s->cli, error, reply, "");
-    else if (!field_job_check(field_first(reply), reply, &ignored))
+    else if (!field_is_job(field_first_entry(reply), reply, &ignored))
         status = cli_error(s->cli, MUSTER_EGONE, "the job was already submitted: %s",
                            err_text(MUSTER_EGONE));
     else
@@ -304,7 +304,7 @@ static int await_end(struct single *s, const struct new_job *job, muster_reply_t
         int error = muster_get(s->cli->client, &s->ack.id, 1, CLI_TIMEOUT_MS, ret_reply);
         if (error == MUSTER_EDENIED)
             return error;
-        bool gone = *ret_reply && field_job_gone(field_first(*ret_reply), *ret_reply);
+        bool gone = *ret_reply && field_job_is_gone(field_first_entry(*ret_reply), *ret_reply);
         if (!gone)
             wait_display_look(&s->waiting, *ret_reply);
         muster_reply_destroy(ret_reply);
@@ -357,7 +357,7 @@ static int wait_single(struct single *s, const struct new_job *job)
     if (!s->cli->json)
         return tell_end(s, s->state, s->code, s->message, buf_slice(&s->result));
     error = muster_get(s->cli->client, &s->ack.id, 1, cli_timeout_ms(s->cli), &reply);
-    if (!error && field_job_check(field_first(reply), reply, &ignored))
+    if (!error && field_is_job(field_first_entry(reply), reply, &ignored))
         status = tell_job(s, reply);
     else
         status = tell_end_json(s, job);

@@ -158,7 +158,7 @@ static void print_waiting(void *user, const char *queue, const char *kind)
     muster_reply_t *reply = NULL;
     struct slice id = SLICE_EMPTY;
     if (muster_list(d->cli->client, &first, CLI_TIMEOUT_MS, &reply) == 0)
-        id = field_text(field_first(reply), "id");
+        id = field_text(field_first_entry(reply), "id");
     print_head(d->cli, "waiting");
     printf(WAITING_JOBS_FORMAT, kind, queue);
     if (id.len)
@@ -192,7 +192,7 @@ static void show_event(const struct display *d, const char *word, const json_t *
         strcmp(word, "completed") == 0 && clock_wall_ms() > time_of(event, "time") + BEHIND_MS;
     if (!behind && muster_id_parse(json_text(event, "id"), &id) == 0 &&
         muster_get(d->cli->client, &id, 1, CLI_TIMEOUT_MS, &reply) == 0)
-        job = msgpack_to_jansson(field_first(reply));
+        job = msgpack_to_jansson(field_first_entry(reply));
     if (strcmp(word, "skipped") == 0)
         print_skipped(d, event, job);
     else

@@ -251,7 +251,7 @@ static struct slice without_offset(struct slice name)
     return slice_of(name.data + skipped, name.len - skipped);
 }
 
-const char *zone_alias(struct slice written)
+const char *zone_of_alias(struct slice written)
 {
     struct slice name = without_offset(written), region = SLICE_EMPTY;
     const uint8_t *slash = name.len ? memchr(name.data, '/', name.len) : NULL;

@@ -7,7 +7,7 @@
 
 /* Returns tzdata's zone for "W. Europe Standard Time", "Eastern Time (US & Canada)", "Boston" or
  * "America/Boston", in any case; NULL: unknown. */
-const char *zone_alias(struct slice written);
+const char *zone_of_alias(struct slice written);
 /* Returns a place that has the clock usually meant by an abbreviation such as PST; NULL:
  * unknown. */
 const char *zone_of_abbreviation(struct slice written);

@@ -119,7 +119,7 @@ const char *zones_error(const struct zones *zs)
 /* Returns a zone by its name in other systems, if this machine has it. */
 static const char *alias_of(struct zones *zs, struct slice name)
 {
-    const char *zone = zone_alias(name);
+    const char *zone = zone_of_alias(name);
     return zone && zone_names_nearest(&zs->names, slice_str(zone)) ? zone : NULL;
 }
 

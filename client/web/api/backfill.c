@@ -36,7 +36,7 @@ static json_t *second_json(int64_t second)
 {
     struct occurrence o = {.utc = second};
     char text[OCCURRENCE_TEXT_BYTES];
-    occurrence_utc(&o, text);
+    occurrence_format_utc(&o, text);
     return second ? json_string(text) : json_null();
 }
 

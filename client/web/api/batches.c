@@ -93,7 +93,7 @@ struct waiting {
 static void on_batch(struct request *r, int error, muster_reply_t *reply)
 {
     struct waiting *w = r->state;
-    struct slice batch = field_first(reply), state = field_text(batch, "state");
+    struct slice batch = field_first_entry(reply), state = field_text(batch, "state");
     struct buf shown;
     if (!token_scope_require_batch(r, error, reply))
         return;

@@ -20,10 +20,10 @@
 static void tell_ordered(struct request *r, int error, muster_reply_t *reply, unsigned wanted,
                          const char *idle)
 {
-    struct slice job = field_first(reply);
+    struct slice job = field_first_entry(reply);
     if (!job.len) {
         answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
-    } else if (!field_job_check(job, reply, &error)) {
+    } else if (!field_is_job(job, reply, &error)) {
         answer_no_job(r, error);
     } else if (wanted & 1u << field_job_state(job)) {
         answer_msgpack(r, 200, job);
@@ -50,7 +50,7 @@ void web_cancel(struct request *r)
 /* The states of a job that an order has sent on its way. */
 static unsigned on_its_way(const muster_reply_t *reply)
 {
-    bool changed = field_bool(field_first(reply), "changed", true);
+    bool changed = field_bool(field_first_entry(reply), "changed", true);
     return changed ? 1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING : 0;
 }
 
@@ -98,7 +98,7 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
 {
     int ignored;
     struct buf text;
-    if (error || field_job_check(field_first(reply), reply, &ignored)) {
+    if (error || field_is_job(field_first_entry(reply), reply, &ignored)) {
         answer_broker_error(r, error ? error : MUSTER_ESTATE, reply, r->name);
         return;
     }
@@ -110,9 +110,9 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
 /* Parked and finished jobs need different requests, so this gets the job first. */
 static void delete_found(struct request *r, int error, muster_reply_t *reply)
 {
-    struct slice job = field_first(reply);
+    struct slice job = field_first_entry(reply);
     uint64_t id;
-    if (!job.len || !field_job_check(job, reply, &error) || field_job_state(job) < JOB_COMPLETED) {
+    if (!job.len || !field_is_job(job, reply, &error) || field_job_state(job) < JOB_COMPLETED) {
         tell_ordered(r, error, reply, 0, "only parked and finished jobs can be deleted");
         return;
     }
@@ -167,7 +167,7 @@ static void on_slice(struct request *r, int error, muster_reply_t *reply)
 {
     struct order *o = r->state;
     r->skipped = error ? error : r->skipped;
-    if (ask_next_broker(r->web->client, &o->slice, error, reply)) {
+    if (ask_redirect_to_next(r->web->client, &o->slice, error, reply)) {
         pending_ask(r, &o->slice, on_slice);
         return;
     }

@@ -173,7 +173,7 @@ static void finish(struct request *r, int error)
 static void count(struct chosen *c, uint64_t id, struct slice job, const muster_reply_t *reply)
 {
     int error;
-    bool there = field_job_check(job, reply, &error);
+    bool there = field_is_job(job, reply, &error);
     bool deletes = c->action == MUSTER_PARKED_DELETE;
     if (!there && deletes && (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)) {
         c->done++;
@@ -217,7 +217,7 @@ static void order(struct request *r)
 static bool is_there(const struct request *r, struct slice job, const muster_reply_t *reply,
                      int *ret_error)
 {
-    if (!field_job_check(job, reply, ret_error))
+    if (!field_is_job(job, reply, ret_error))
         return false;
     *ret_error = MUSTER_EGONE;
     return grant_reaches(&r->grant, field_text(job, "queue"));
@@ -290,7 +290,7 @@ static void finished_deleted(struct request *r, int error, muster_reply_t *reply
     for (int why; field_list_next(&jobs, &job);) {
         if (field_bool(job, "deleted", false))
             c->done++;
-        else if (!field_job_check(job, reply, &why))
+        else if (!field_is_job(job, reply, &why))
             refuse(c, field_id(job), why,
                    why == MUSTER_ESTATE ? "it has not finished" : problem_text(why));
     }

@@ -26,12 +26,12 @@ static void tell_watched(struct request *r, struct slice job)
 
 static void tell_job(struct request *r, int error, muster_reply_t *reply)
 {
-    struct slice job = field_first(reply);
+    struct slice job = field_first_entry(reply);
     if (!job.len) {
         answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
         return;
     }
-    if (!field_job_check(job, reply, &error))
+    if (!field_is_job(job, reply, &error))
         answer_no_job(r, error);
     else if (r->grant.job)
         tell_watched(r, job);

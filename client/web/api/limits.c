@@ -26,7 +26,7 @@ static void change(struct request *r, const struct limit_texts *limit)
 {
     char why[LIMIT_WHY_SIZE];
     struct msg_limit_set set;
-    if (limit_read(limit, false, &set, why)) {
+    if (limit_parse(limit, false, &set, why)) {
         answer_problem(r, MUSTER_EINVAL, "%s", why);
         return;
     }

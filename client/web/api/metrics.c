@@ -44,7 +44,7 @@ static int write_page(const struct scrape *s, struct buf *page)
         told[i / METRICS_ASKS].bodies[i % METRICS_ASKS] = reply_body(s->parts[i].reply);
     }
     for (size_t i = 0; i < s->brokers; i++)
-        told[i].name = brokers_at(w->client, i);
+        told[i].name = brokers_endpoint_at(w->client, i);
     buf_init(&overdue, 64);
     if (schedules)
         overdue_check_page(&w->overdue, w->zones, schedules, &overdue);
@@ -98,9 +98,9 @@ static void late(struct pending *p, int error)
 static size_t answerable(muster_client_t *client, size_t broker)
 {
     struct muster_broker_info info;
-    if (brokers_info(client, broker, &info))
+    if (brokers_get_info(client, broker, &info))
         return broker ? METRICS_SCHEDULES : METRICS_ASKS; /* only the first one has schedules */
-    return brokers_unready(client, broker) ? METRICS_STATS + 1 : 0;
+    return brokers_is_unready(client, broker) ? METRICS_STATS + 1 : 0;
 }
 
 /* Brokers that do not answer are reported as down. */
@@ -121,7 +121,7 @@ static void ask_broker(struct scrape *s, size_t broker)
         part->scrape = s;
         asks[i].whom = ASK_ROUTE;
         asks[i].route = broker;
-        if (!client_question(w->client, &asks[i], on_answer, part, &part->question))
+        if (!client_ask_async(w->client, &asks[i], on_answer, part, &part->question))
             s->open++;
     }
 }

@@ -64,7 +64,7 @@ static void reply_done(struct request *r)
 static uint32_t max_payload(const struct request *r)
 {
     struct muster_broker_info broker;
-    bool known = brokers_info(r->web->client, 0, &broker) ||
+    bool known = brokers_get_info(r->web->client, 0, &broker) ||
                  !muster_client_ready(r->web->client, 0, &broker);
     return known ? broker.max_payload : 0;
 }

@@ -242,7 +242,7 @@ static void look(struct request *r, int error, muster_reply_t *reply)
     if (error)
         no_schedule(r, error, reply);
     else
-        go_on(r, trigger_on_ledger_row(&t->trigger, field_first(reply)));
+        go_on(r, trigger_on_ledger_row(&t->trigger, field_first_entry(reply)));
 }
 
 static void ask_ledger(struct request *r)
@@ -351,7 +351,7 @@ void web_trigger(struct request *r)
 
 static void acted(struct request *r, int error, const muster_reply_t *reply, bool paused)
 {
-    struct slice code = field_text(field_first(reply), "code");
+    struct slice code = field_text(field_first_entry(reply), "code");
     if (!error && code.len)
         error = err_parse(code);
     if (error) {

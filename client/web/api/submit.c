@@ -137,7 +137,7 @@ int submit_timeout_cause(const struct web *w)
 
 struct new_job submit_template(const struct request *r)
 {
-    struct new_job job = {.options = job_options_unsaid};
+    struct new_job job = {.options = job_options_none};
     const char *trace = http_header(r, "traceparent");
     char why[JOB_OPTION_WHY_SIZE];
     if (trace)
@@ -147,7 +147,7 @@ struct new_job submit_template(const struct request *r)
 
 bool submit_parse_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
 {
-    struct job_options any = job_options_unsaid;
+    struct job_options any = job_options_none;
     char why[JOB_OPTION_WHY_SIZE];
     const char *text = http_header(r, "Idempotency-Key");
     size_t len = text ? strlen(text) : 0;

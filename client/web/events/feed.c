@@ -300,9 +300,10 @@ static void open_line(struct line *l, uint64_t now_ms)
 {
     struct muster_broker_info info;
     muster_client_t *client = l->feed->options.web->client;
-    if (!brokers_info(client, l->index, &info) || !info.feed[0])
+    if (!brokers_get_info(client, l->index, &info) || !info.feed[0])
         return; /* retried at each tick, to start listening as soon as it is available */
-    feed_endpoint(brokers_at(client, l->index), info.feed, l->endpoint, sizeof l->endpoint);
+    feed_endpoint(brokers_endpoint_at(client, l->index), info.feed, l->endpoint,
+                  sizeof l->endpoint);
     l->reopen_ms = UINT64_MAX;
     conn_open(&l->conn, now_ms);
 }
@@ -410,7 +411,7 @@ bool feed_is_live(const struct feed *f, const struct feed_watch *w)
     struct muster_broker_info info;
     size_t live = 0;
     for (size_t i = 0; i < f->line_count; i++) {
-        if (!w->parts[i].live && brokers_info(f->options.web->client, i, &info))
+        if (!w->parts[i].live && brokers_get_info(f->options.web->client, i, &info))
             return false;
         live += w->parts[i].live;
     }
@@ -427,7 +428,7 @@ bool feed_is_refused(const struct feed *f)
 
 static int add_lines(struct feed *f)
 {
-    while (brokers_at(f->options.web->client, f->line_count))
+    while (brokers_endpoint_at(f->options.web->client, f->line_count))
         f->line_count++;
     f->lines = calloc(f->line_count, sizeof *f->lines);
     for (size_t i = 0; f->lines && i < f->line_count; i++) {

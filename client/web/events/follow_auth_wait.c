@@ -65,8 +65,8 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
 {
     struct unknown *u = user;
     const struct grant *g = &u->stream.request->grant;
-    struct slice job = field_first(reply);
-    bool there = job.len && field_job_check(job, reply, &error);
+    struct slice job = field_first_entry(reply);
+    bool there = job.len && field_is_job(job, reply, &error);
     bool known = there || (job.len && problem_status(error) < 503);
     u->question = NULL;
     u->ask_ms = clock_ms() + AGAIN_MS;
@@ -88,7 +88,7 @@ void follow_auth_wait_tick(struct events *e, uint64_t now_ms)
             continue;
         stop_asking(u);
         struct ask a = ask_get(&u->id, 1);
-        if (client_question(e->web->client, &a, on_answer, u, &u->question))
+        if (client_ask_async(e->web->client, &a, on_answer, u, &u->question))
             u->question = NULL;
         u->ask_ms = now_ms + (u->question ? e->web->options.timeout_ms : AGAIN_MS);
     }

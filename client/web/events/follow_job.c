@@ -273,7 +273,7 @@ static void end_look(struct look *l, int error, const muster_reply_t *reply)
         bool there = field_list_next(&jobs, &job);
         if (!f)
             continue;
-        if (there && field_job_check(job, reply, &why))
+        if (there && field_is_job(job, reply, &why))
             take_job(f, job);
         else
             take_absence(f, why);
@@ -310,7 +310,7 @@ static void look(struct follows *all)
         gather(all, l);
         struct ask a = ask_get(l->ids, l->count);
         if (!l->count ||
-            client_question(all->events->web->client, &a, on_answer, l, &l->question)) {
+            client_ask_async(all->events->web->client, &a, on_answer, l, &l->question)) {
             free(l); /* they will be polled later */
             return;
         }

@@ -93,7 +93,7 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     if (error == MUSTER_ENOTFOUND || error == MUSTER_EGONE || error == MUSTER_EUNKNOWN_TYPE)
         l->over = true;
     if (!error) {
-        struct log_part p = log_part_of(reply_body(reply));
+        struct log_part p = log_part_parse(reply_body(reply));
         take(l, &p);
     }
     muster_reply_destroy(&reply);
@@ -108,6 +108,6 @@ void job_log_tick(struct job_log *l, uint64_t now_ms)
     const struct log_place place = {
         .id = l->job, .attempt = l->attempt, .offset = l->offset, .hold_ms = HOLD_MS};
     struct ask a = ask_log(&place);
-    if (client_question(l->web->client, &a, on_answer, l, &l->question))
+    if (client_ask_async(l->web->client, &a, on_answer, l, &l->question))
         l->question = NULL;
 }

@@ -23,7 +23,7 @@ void sampler_ask(struct sampler *s, struct ask question, sampler_reply_fn *then)
 {
     s->then = then;
     s->until_ms = clock_ms() + s->web->options.timeout_ms;
-    int error = client_question(s->web->client, &question, on_answer, s, &s->question);
+    int error = client_ask_async(s->web->client, &question, on_answer, s, &s->question);
     if (error)
         on_answer(s, error, NULL);
 }

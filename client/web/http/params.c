@@ -111,7 +111,7 @@ bool param_batch(struct request *r, const char *name, const char **ret)
 bool param_key(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
-    const char *fault = *ret ? group_key_fault(*ret) : NULL;
+    const char *fault = *ret ? group_key_why_invalid(*ret) : NULL;
     if (fault)
         answer_problem(r, MUSTER_EINVAL, "%s: %s", name, fault);
     return !fault;

@@ -26,7 +26,7 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     s->question = NULL;
     s->error = error == MUSTER_ENOTFOUND ? 0 : error;
     s->missing = s->missing || error == MUSTER_ENOTFOUND;
-    if (!error && !grant_reaches(&s->request->grant, field_text(field_first(reply), "queue")))
+    if (!error && !grant_reaches(&s->request->grant, field_text(field_first_entry(reply), "queue")))
         s->error = MUSTER_EDENIED;
     muster_reply_destroy(&reply);
 }
@@ -50,7 +50,7 @@ int job_batch_scope_check(struct job_batch_scope *s, const struct request *r, st
     for (struct slice name; !s->question && !s->error && item_take(&s->unseen, &name);) {
         struct ask a = ask_batches(&(struct msg_batches){.name = name});
         if (name.len)
-            s->error = client_question(r->web->client, &a, on_answer, s, &s->question);
+            s->error = client_ask_async(r->web->client, &a, on_answer, s, &s->question);
     }
     if (s->error == MUSTER_EDENIED) {
         (void)snprintf(why, why_size,

@@ -110,8 +110,8 @@ void pending_note_missing_shards(struct request *r)
     if (list->len)
         return;
     buf_init(list, MISSING_MAX_BYTES);
-    for (size_t i = 0; (endpoint = brokers_at(r->web->client, i)); i++) {
-        if (!brokers_missing(r->web->client, i, &shard))
+    for (size_t i = 0; (endpoint = brokers_endpoint_at(r->web->client, i)); i++) {
+        if (!brokers_is_missing(r->web->client, i, &shard))
             continue;
         (void)buf_printf(list, "%s%s", list->len ? ", " : "", endpoint);
         if (shard >= 0)
@@ -128,7 +128,7 @@ static int ask_now(struct asked *a, const struct ask *question)
     if (question->whom == ASK_CONNECTED || question->whom == ASK_EVERYBODY)
         pending_note_missing_shards(a->pending.request);
     int error =
-        client_question(a->pending.request->web->client, question, on_answer, a, &a->question);
+        client_ask_async(a->pending.request->web->client, question, on_answer, a, &a->question);
     if (!error && a->turns)
         a->turns->busy++;
     return error;
@@ -172,8 +172,8 @@ static void late(struct pending *p, int error)
     struct asked *a = CONTAINER_OF(p, struct asked, pending);
     muster_reply_t *part = NULL;
     muster_reply_t **wanted = a->is_order && !error ? &part : NULL;
-    p->request->in_doubt |= a->is_order && a->question && question_in_doubt(a->question);
-    int why = a->question ? client_take_part(p->request->web->client, a->question, wanted)
+    p->request->in_doubt |= a->is_order && a->question && question_is_in_doubt(a->question);
+    int why = a->question ? client_stop_asking_partial(p->request->web->client, a->question, wanted)
               : a->error  ? a->error
                           : MUSTER_EBUSY;
     end(a, error ? error : why, part);
@@ -221,10 +221,10 @@ const char *pending_error_text(struct request *r, int error)
         !status.connected)
         return problem_text(error);
     pending_note_missing_shards(r);
-    for (size_t i = 0; used < size && (endpoint = brokers_at(r->web->client, i)); i++) {
+    for (size_t i = 0; used < size && (endpoint = brokers_endpoint_at(r->web->client, i)); i++) {
         const char *lead = used ? "," : "no answer from";
         size_t room = (size_t)(size - used);
-        if (brokers_missing(r->web->client, i, &shard))
+        if (brokers_is_missing(r->web->client, i, &shard))
             used += shard < 0
                         ? snprintf(text + used, room, "%s %s", lead, endpoint)
                         : snprintf(text + used, room, "%s shard %d (%s)", lead, shard, endpoint);

@@ -15,7 +15,7 @@ void submit_queue_wait(struct web *w, struct queued_submit *r)
 
 void submit_queue_retry(struct web *w)
 {
-    unsigned failures = 0, most = brokers_at(w->client, 1) ? FAILURES_MAX : 1;
+    unsigned failures = 0, most = brokers_endpoint_at(w->client, 1) ? FAILURES_MAX : 1;
     LIST_FOREACH_SAFE (it, &w->queued) {
         struct queued_submit *r = CONTAINER_OF(it, struct queued_submit, link);
         if (!r->again(r) && ++failures == most)

@@ -26,7 +26,7 @@ bool token_scope_require_job(struct request *r, struct slice job, const muster_r
 {
     char why[ACCESS_WHY_BYTES];
     int error = 0;
-    if (field_job_check(job, reply, &error)) {
+    if (field_is_job(job, reply, &error)) {
         if (token_scope_allows_queue(r, field_text(job, "queue"), why, sizeof why))
             return true;
         error = MUSTER_EGONE; /* as the broker answers for keys of other queues */
@@ -43,7 +43,8 @@ bool token_scope_require_batch(struct request *r, int error, const muster_reply_
         answer_broker_error(r, error, reply, "");
         return false;
     }
-    if (!error && access_covers(&r->grant.token->queues, field_text(field_first(reply), "queue")))
+    if (!error &&
+        access_covers(&r->grant.token->queues, field_text(field_first_entry(reply), "queue")))
         return true;
     (void)snprintf(why, sizeof why, "this token is not for the queue of this batch");
     admission_log_refusal(r, why);

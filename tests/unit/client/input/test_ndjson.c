@@ -36,7 +36,7 @@ static int teardown(void **state)
 
 static int parse(const char *text, const char *kind)
 {
-    struct new_job defaults = {.kind = kind, .options = job_options_unsaid};
+    struct new_job defaults = {.kind = kind, .options = job_options_none};
     defaults.options.values[JOB_OPTION_queue] = (struct job_value){"q", 1};
     defaults.options.values[JOB_OPTION_delay].number = 7;
     return ndjson_parse(&line, text, strlen(text), &defaults, why, sizeof why);
@@ -48,7 +48,7 @@ static void test_delay_and_at_go_together(void **state)
     (void)state;
     assert_int_equal(parse("{\"at\":\"2030-01-31T09:00:00Z\"}", "k"), 0);
     assert_int_equal(VALUE(delay).number, 0);
-    struct new_job defaults = {.kind = "k", .options = job_options_unsaid};
+    struct new_job defaults = {.kind = "k", .options = job_options_none};
     defaults.options.values[JOB_OPTION_at].number = 5;
     const char *text = "{\"delay\":\"1s\",\"idempotency_key\":\"\"}";
     assert_int_equal(ndjson_parse(&line, text, strlen(text), &defaults, why, sizeof why), 0);

@@ -280,7 +280,7 @@ static void test_each_byte_at_the_end_of_a_read(void **state)
         while (file.len + 2000 < READ_BYTES)
             buf_printf(&file, "%1000s\n", "");
         buf_printf(&file, "%*s\n", (int)(READ_BYTES - file.len) - shift - 1, "");
-        uint64_t first = 1 + csv_line_ends(buf_slice(&file));
+        uint64_t first = 1 + csv_count_line_ends(buf_slice(&file));
         buf_printf(&file, "%s", row);
         read_all(buf_slice(&file), (struct rows_options){0});
         buf_reset(&wanted);

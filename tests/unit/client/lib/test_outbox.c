@@ -30,7 +30,7 @@ static int teardown(void **state)
 static int add_job(const struct muster_job *job)
 {
     struct new_job own;
-    int error = new_job_of(job, &own);
+    int error = new_job_from_public(job, &own);
     return error ? error : outbox_add(&box, &own);
 }
 
@@ -146,7 +146,7 @@ static void test_many_options_gather_side_by_side(void **state)
 static void test_options_with_the_same_hash_do_not_mix(void **state)
 {
     (void)state;
-    struct new_job job = {.kind = "k", .options = job_options_unsaid, .source.hash = 2};
+    struct new_job job = {.kind = "k", .options = job_options_none, .source.hash = 2};
     struct new_job twin = job;
     twin.source.hash = 1;
     twin.temporary_key = true;
@@ -337,7 +337,7 @@ static struct msg_submit sent_new(const struct new_job *job, struct buf *frame)
 static struct msg_submit sent(const struct muster_job *job, struct buf *frame)
 {
     struct new_job own;
-    assert_int_equal(new_job_of(job, &own), 0);
+    assert_int_equal(new_job_from_public(job, &own), 0);
     return sent_new(&own, frame);
 }
 
@@ -394,7 +394,7 @@ static void test_zero_is_said_where_it_is_not_the_default(void **state)
 static uint64_t no_default_of(enum job_option option, const char *text, struct buf *frame)
 {
     char why[JOB_OPTION_WHY_SIZE];
-    struct new_job job = {.kind = "k", .options = job_options_unsaid};
+    struct new_job job = {.kind = "k", .options = job_options_none};
     if (job_option_set(&job.options, option, text, why))
         fail_msg("%s=%s: %s", job_option_rows[option].key, text, why);
     struct msg_submit m = sent_new(&job, frame);
@@ -451,7 +451,7 @@ static void test_each_option_parts_batches(void **state)
     };
     char why[JOB_OPTION_WHY_SIZE];
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
-        struct new_job job = {.kind = "k", .options = job_options_unsaid};
+        struct new_job job = {.kind = "k", .options = job_options_none};
         assert_int_equal(outbox_add(&box, &job), 0);
         size_t sets = 1;
         for (size_t t = 0; t < 2 && texts[job_option_rows[i].kind][t]; t++, sets++) {
@@ -470,7 +470,7 @@ static void test_each_option_parts_batches(void **state)
 static void add_grouped(const char *kind, const char *group, const char *ordered)
 {
     char why[JOB_OPTION_WHY_SIZE];
-    struct new_job job = {.kind = kind, .options = job_options_unsaid};
+    struct new_job job = {.kind = kind, .options = job_options_none};
     assert_int_equal(job_option_set(&job.options, JOB_OPTION_group_key, group, why), 0);
     assert_int_equal(job_option_set(&job.options, JOB_OPTION_ordered, ordered, why), 0);
     assert_int_equal(outbox_add(&box, &job), 0);
@@ -501,7 +501,7 @@ static void test_ordered_jobs_keep_their_order(void **state)
 static void add_with(const char *kind, enum job_option option, const char *text)
 {
     char why[JOB_OPTION_WHY_SIZE];
-    struct new_job job = {.kind = kind, .options = job_options_unsaid};
+    struct new_job job = {.kind = kind, .options = job_options_none};
     assert_int_equal(job_option_set(&job.options, option, text, why), 0);
     assert_int_equal(outbox_add(&box, &job), 0);
 }
@@ -529,7 +529,7 @@ static void test_temporary_keys_have_their_own_batch(void **state)
 {
     (void)state;
     for (int i = 0; i < 4; i++) {
-        struct new_job job = {.kind = "k", .options = job_options_unsaid, .temporary_key = i % 2};
+        struct new_job job = {.kind = "k", .options = job_options_none, .temporary_key = i % 2};
         assert_int_equal(outbox_add(&box, &job), 0);
     }
     assert_int_equal(box.open_count, 2);

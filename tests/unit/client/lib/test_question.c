@@ -75,7 +75,7 @@ static void test_one_answer_of_both(void **state)
     struct question *q;
     size_t bytes;
     (void)state;
-    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
     assert_int_equal(answers, 0); /* only when it is processed */
     process(1);
     assert_int_equal(last_error, 0);
@@ -92,7 +92,7 @@ static void test_many_at_once(void **state)
     for (uint64_t i = 0; i < 500; i++) {
         uint64_t id = 256 + i % BROKERS;
         struct ask a = ask_get(&id, 1);
-        assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+        assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
     }
     process(500);
     assert_int_equal(answers, 500);
@@ -106,11 +106,11 @@ static void test_given_up(void **state)
     struct question *q;
     (void)state;
     brokers[1].mute = true;
-    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
     int error = client_stop_asking(client, q); /* it may not even have been sent */
     assert_true(error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER);
     brokers[1].mute = false;
-    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
     process(1);
     assert_int_equal(answers, 1);
 }
@@ -123,11 +123,11 @@ static void test_closed(void **state)
     struct question *q;
     (void)state;
     brokers[0].mute = brokers[1].mute = true;
-    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
     assert_int_equal(muster_client_destroy(&client), 0);
     assert_int_equal(answers, 1);
     assert_int_equal(last_error, MUSTER_ECLOSED);
-    assert_int_equal(client_question(client, &a, on_answer, &answers, &q), MUSTER_EINVAL);
+    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), MUSTER_EINVAL);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

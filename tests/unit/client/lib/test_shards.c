@@ -443,7 +443,7 @@ static void test_a_key_whose_broker_never_came(void **state)
 static struct new_job ordered_job(const char *kind)
 {
     char why[JOB_OPTION_WHY_SIZE];
-    struct new_job job = {.kind = kind, .options = job_options_unsaid, .on_ack = count_ack};
+    struct new_job job = {.kind = kind, .options = job_options_none, .on_ack = count_ack};
     assert_int_equal(job_option_set(&job.options, JOB_OPTION_group_key, "acme", why), 0);
     assert_int_equal(job_option_set(&job.options, JOB_OPTION_ordered, "true", why), 0);
     return job;
