@@ -2,6 +2,7 @@
  * and how many more to request. */
 #include "worker/lib/session/held.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -27,6 +28,7 @@ static void add_result(struct worker_core *c, const struct result_entry *e)
 /* Ends a job that has not started. */
 static void settle(struct worker_core *c, struct job *job, enum outcome outcome)
 {
+    assert(job->fate == FATE_HELD && c->held_jobs > 0);
     add_result(c,
                &(struct result_entry){.id = job->id, .run = job->run, .outcome = (uint8_t)outcome});
     job->fate = FATE_SETTLED;
@@ -45,6 +47,7 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
 {
     struct job_bundle *b;
 
+    assert(c->state == LINK_SERVING);
     if (c->draining) {
         release_all(c, m);
         return true;
@@ -157,6 +160,7 @@ static void tell_abandoned(struct worker_core *c, const struct job *job)
 
 static void abandon_one(struct worker_core *c, struct job *job)
 {
+    assert(job->fate == FATE_HELD && c->held_jobs > 0);
     c->held_jobs--;
     if (job_claim(job, STAGE_REVOKED)) {
         job->fate = FATE_SETTLED;
@@ -291,6 +295,7 @@ static void finished_run(struct worker_core *c, struct job *job)
     if (job->lease_over && !c->lease_over)
         on_lease_over(c);
     if (job->fate != FATE_HELD) {
+        assert(job->fate == FATE_ABANDONED && c->abandoned > 0);
         c->abandoned--;
         learn_room(c, job);
         return;
@@ -312,6 +317,16 @@ static void finished_run(struct worker_core *c, struct job *job)
         measure(c, job->run_us);
 }
 
+/* The counts are checked for each bundle, because checking them for each job would cost too much.
+ */
+static void free_bundle(struct worker_core *c, struct job_bundle *b)
+{
+    assert(!list_empty(&b->link));
+    job_bundle_free(b);
+    if (list_empty(&c->fresh) && list_empty(&c->old))
+        assert(c->held_jobs == 0 && c->abandoned == 0);
+}
+
 void worker_core_finished(struct worker_core *c, struct job *job)
 {
     struct job_bundle *b = job->bundle;
@@ -321,7 +336,7 @@ void worker_core_finished(struct worker_core *c, struct job *job)
     log_requests_end(c, job);
     job_clear(job);
     if (--b->out == 0)
-        job_bundle_free(b);
+        free_bundle(c, b);
 }
 
 /* ---- credit ---- */
@@ -400,6 +415,7 @@ int held_list_make(const struct worker_core *c, uint64_t now, struct held_list *
         at = list_bundle(bundle_of(it), now * 1000, ret, at);
     LIST_FOREACH (it, &c->fresh)
         at = list_bundle(bundle_of(it), now * 1000, ret, at);
+    assert(at <= count);
     ret->count = at;
     return 0;
 }

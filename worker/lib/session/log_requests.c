@@ -1,6 +1,7 @@
 /* log_requests.c: there are few questions, so all are checked in each round. */
 #include "worker/lib/session/log_requests.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "worker/lib/session/held.h"
@@ -30,6 +31,7 @@ static void answer(struct worker_core *c, uint64_t number, uint64_t offset, stru
 
 static void forget(struct worker_core *c, struct log_request *q)
 {
+    assert(c->log_request_count > 0);
     list_remove(&q->link);
     c->log_request_count--;
     free(q);
@@ -107,4 +109,5 @@ void log_requests_drop(struct worker_core *c)
 {
     LIST_FOREACH_SAFE (it, &c->log_requests)
         forget(c, question_at(it));
+    assert(c->log_request_count == 0);
 }

@@ -1,6 +1,7 @@
 /* report_sender.c: finds jobs with new reports, and writes the columns of messages. */
 #include "worker/lib/session/report_sender.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define COLUMN_MAX (BATCH_BYTES_TARGET * 2)
@@ -34,10 +35,12 @@ void report_sender_init(struct report_sender *o)
 /* Sends nothing more about it. If its run is over, it belongs to us and is freed. */
 static void forget(struct report_sender *o, struct report *r)
 {
+    assert(!list_empty(&r->link));
     list_remove(&r->link);
     idmap_remove(&o->by_id, r->id);
     if (r->job)
         return;
+    assert(o->over > 0 && o->over_bytes >= r->checkpoint_len);
     o->over--;
     o->over_bytes -= r->checkpoint_len;
     report_free(r);
@@ -47,6 +50,7 @@ void report_sender_fini(struct report_sender *o)
 {
     LIST_FOREACH_SAFE (it, &o->all)
         forget(o, report_at(it));
+    assert(o->by_id.count == 0 && o->over == 0 && o->over_bytes == 0);
     idmap_fini(&o->by_id);
     for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++)
         buf_fini(&o->columns[i]);
@@ -58,6 +62,7 @@ void report_sender_hear(struct report_sender *o, struct report *r)
 {
     struct report *older = idmap_get(&o->by_id, r->id);
 
+    assert(r->job && list_empty(&r->link));
     if (older)
         forget(o, older); /* an earlier run, whose reports were received or are no longer of use */
     if (idmap_put(&o->by_id, r->id, r))
@@ -85,6 +90,7 @@ void report_sender_end(struct report_sender *o, struct job *job, bool resumable)
 
     if (!r || list_empty(&r->link))
         return;
+    assert(r->job == job);
     if (!resumable)
         r->number_sent = r->number_acked = r->number;
     if (all_told(r)) {

@@ -2,6 +2,7 @@
  * sent or waiting to be sent. */
 #include "worker/lib/session/results.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "proto/wire/wire.h"
@@ -71,6 +72,7 @@ static struct result_frame *frame_new(struct results *o)
     struct result_frame *f;
 
     if (!list_empty(&o->spare)) {
+        assert(o->spare_count > 0);
         f = frame_of(o->spare.next);
         list_remove(&f->link);
         o->spare_count--;
@@ -109,6 +111,8 @@ static size_t frame_bytes(const struct result_frame *f)
 
 static void close_open(struct results *o)
 {
+    assert(o->open->count > 0);
+    assert(list_empty(&o->frames) || frame_of(o->frames.prev)->number + 1 == o->next_number);
     o->open->number = o->next_number++;
     list_push_back(&o->frames, &o->open->link);
     o->open = NULL;
@@ -269,13 +273,17 @@ static void drop_first(struct results *o)
     struct result_frame *f = frame_of(o->frames.next);
     size_t bytes = frame_bytes(f);
 
+    assert(o->bytes >= bytes && o->jobs >= f->count);
     o->bytes -= bytes;
     if (f->sent) {
+        assert(o->unacked_frames > 0 && o->unacked_bytes >= bytes);
         o->unacked_bytes -= bytes;
         o->unacked_frames--;
     }
     o->jobs -= f->count;
     frame_recycle(o, f);
+    if (list_empty(&o->frames) && !o->open)
+        assert(o->jobs == 0 && o->bytes == 0 && o->unacked_bytes == 0);
 }
 
 void results_ack(struct results *o, uint64_t number)
@@ -312,6 +320,7 @@ static void frame_cut(struct results *o, struct result_frame *f)
         }
         from += len;
     }
+    assert(!f->sent && from == f->results.len);
     o->bytes -= from - to;
     f->results.len = to;
 }

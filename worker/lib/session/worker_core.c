@@ -2,6 +2,7 @@
  * handles its jobs. */
 #include "worker/lib/session/worker_core.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -124,6 +125,7 @@ static void greet(struct worker_core *c, uint64_t now)
 {
     struct held_list list;
 
+    assert(c->state != LINK_CLOSED && c->state != LINK_ENDED);
     if (held_list_make(c, now, &list)) {
         worker_core_lost(c, "out of memory", now);
         return;
@@ -393,6 +395,7 @@ static void send_results(struct worker_core *c)
 {
     struct msg m = {.type = MSG_RESULTS};
 
+    assert(c->state == LINK_SERVING);
     if (c->results.cut)
         tell_cut(c);
     while (results_next(&c->results, held_eager(c), &m.results)) {
@@ -437,6 +440,7 @@ static bool end_if_drained(struct worker_core *c)
 
     if (!c->draining || !is_idle(c))
         return false;
+    assert(c->results.unacked_frames == 0 && c->reports.over_bytes == 0);
     if (greeted)
         c->ops->send(c->ctx, &m);
     if (c->state != LINK_CLOSED)
