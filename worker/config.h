@@ -19,7 +19,7 @@ struct config {
     struct endpoints brokers;
     struct exec_setting *execs;
     size_t exec_count;
-    struct queue_list queues, queue_slots; /* they own their names */
+    struct queue_list queues, queue_slots; /* these lists own their names */
     uint64_t strict, with_default_queue;
     uint64_t slots; /* 0: the number of usable cores */
     uint64_t drain_ms, stop_ms;
@@ -32,14 +32,16 @@ struct config {
 
 extern const struct setting_table config_settings;
 
-/* All defaults. MUSTER_ENOMEM. */
+/* Sets every setting to its default. Returns 0 or MUSTER_ENOMEM. */
 int config_init(struct config *c) MUSTER_MUSTCHECK;
 void config_fini(struct config *c);
-/* Stores one value: setting_take_fn for a struct config. Lists get another entry. */
+/* Stores one value in the struct config; this is the callback of the table of settings. A setting
+ * that is a list gets another entry. */
 int config_take(void *config, const struct setting *row, const char *value, char *why,
                 size_t why_size) MUSTER_MUSTCHECK;
-/* The queues of --queue and --queue-slots, which borrow their names. Without --queue, there are
- * none for an application, which names them. Returns false if they are too many. */
+/* Lists the queues of --queue and --queue-slots; the names are borrowed from `c`. With --app and
+ * without --queue, the list is empty, since the application names its queues. Returns false if
+ * there are too many. */
 bool config_queues(const struct config *c, struct queue_list *ret);
 
 #endif

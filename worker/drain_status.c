@@ -1,4 +1,4 @@
-/* drain_status.c: logs a few lines, and sends EXTEND_TIMEOUT_USEC with each. */
+/* drain_status.c: logs what a draining worker waits for, and asks systemd for more time to stop. */
 #include "worker/drain_status.h"
 
 #include <stdio.h>
@@ -9,14 +9,16 @@
 #include "proto/base/text/text.h"
 #include "worker/exec/log_out.h"
 
-#define LOG_MS    60000u
-#define LAST_MS   1000u               /* a line this close to the end would be pointless */
-#define EXTEND_MS (6 * DRAIN_TELL_MS) /* also enough for the end after the last line */
+#define LOG_MS  60000u
+#define LAST_MS 1000u /* nothing is logged this close to the end of the drain */
+/* The extension lasts beyond the next call, and also covers the exit after the last one. */
+#define EXTEND_MS (6 * DRAIN_TELL_MS)
 
-static uint64_t logged_ms; /* the last line; 0: there was nothing to wait for */
+static uint64_t logged_ms; /* when the last line was logged; 0: there was nothing to wait for */
 
-/* "2 running jobs to finish (mail.send, resize) and for a broker to take 1 result" */
-static void add_what(struct buf *text, const struct worker_wait *wait)
+/* Appends a text such as "2 running jobs to finish (mail.send, resize) and for a broker to take 1
+ * result". */
+static void append_pending_work(struct buf *text, const struct worker_wait *wait)
 {
     if (wait->jobs)
         (void)buf_printf(text, "%u running job%s to finish (", wait->jobs,
@@ -31,7 +33,7 @@ static void add_what(struct buf *text, const struct worker_wait *wait)
 }
 
 /* After Ctrl-C, explains why the program is still running. */
-static void log_wait(const struct worker_wait *wait, const char *signal, const char *until)
+static void log_waiting(const struct worker_wait *wait, const char *signal, const char *until)
 {
     char most[DURATION_TEXT_BYTES];
     struct buf text;
@@ -44,7 +46,7 @@ static void log_wait(const struct worker_wait *wait, const char *signal, const c
         (void)buf_printf(&text, "still waiting, until %s, for ", until);
     else
         (void)buf_printf(&text, "waiting up to %s, until %s, for ", most, until);
-    add_what(&text, wait);
+    append_pending_work(&text, wait);
     if (!wait->left_ms)
         (void)buf_printf(&text, "; unfinished jobs run again later");
     else if (!logged_ms)
@@ -55,7 +57,7 @@ static void log_wait(const struct worker_wait *wait, const char *signal, const c
     buf_fini(&text);
 }
 
-static void extend(const struct worker_wait *wait, const char *until)
+static void extend_systemd_timeout(const struct worker_wait *wait, const char *until)
 {
     char state[200];
 
@@ -65,22 +67,22 @@ static void extend(const struct worker_wait *wait, const char *until)
     notify_state(state);
 }
 
-void drain_tell(const struct worker_wait *wait, const char *signal)
+void drain_status_report(const struct worker_wait *wait, const char *signal)
 {
     uint64_t now = clock_ms();
     char until[TIME_TEXT_BYTES];
 
     time_format(clock_wall_ms() + wait->left_ms, until);
-    extend(wait, until);
+    extend_systemd_timeout(wait, until);
     if (!wait->jobs && !wait->results)
         return;
     if (wait->left_ms && (wait->left_ms < LAST_MS || (logged_ms && now < logged_ms + LOG_MS)))
         return;
-    log_wait(wait, signal, until);
+    log_waiting(wait, signal, until);
     logged_ms = now;
 }
 
-void drain_tell_end(void)
+void drain_status_log_end(void)
 {
     if (logged_ms)
         log_out_line("info", "no job is running any more, and every result is acknowledged");

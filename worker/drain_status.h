@@ -5,9 +5,10 @@
 
 #include "worker/lib/worker.h"
 
-/* Called by worker_on_drain(). `signal` stops the worker at once if it is sent again. */
-void drain_tell(const struct worker_wait *wait, const char *signal);
-/* Everything is done and acknowledged. */
-void drain_tell_end(void);
+/* Reports what the drain still waits for. Call this from the worker's `on_drain` callback. `signal`
+ * names the signal that stops the worker at once if it is sent again. */
+void drain_status_report(const struct worker_wait *wait, const char *signal);
+/* Logs that the drain is complete, if it had to wait for anything. */
+void drain_status_log_end(void);
 
 #endif

@@ -66,7 +66,7 @@ static void on_ready(void *user, const char *name, const char *session, uint32_t
 static void on_drain(void *user, const struct worker_wait *wait)
 {
     (void)user;
-    drain_tell(wait, atomic_load(&last_signal) == SIGINT ? "Ctrl-C" : "SIGTERM");
+    drain_status_report(wait, atomic_load(&last_signal) == SIGINT ? "Ctrl-C" : "SIGTERM");
 }
 
 /* The first signal lets handlers finish, the second does not. */
@@ -244,7 +244,7 @@ static void raise_descriptors(void)
 
 static void check_descriptors(unsigned slots, size_t served)
 {
-    unsigned needed = slots * slot_fds(served) + OTHER_FDS;
+    unsigned needed = slots * fds_per_slot(served) + OTHER_FDS;
     struct rlimit limit;
     char text[200];
 
@@ -310,7 +310,7 @@ static int work(muster_worker_t *worker)
     take_signals();
     err = muster_worker_run(worker);
     if (!err)
-        drain_tell_end();
+        drain_status_log_end();
     if (err == MUSTER_ETIMEOUT)
         log_out_line("error", "stopped with unacknowledged work, which will run again elsewhere");
     return err;
@@ -325,7 +325,7 @@ static int run(const struct config *config, const struct supervisor *supervisor)
         .brokers = (const char *const *)config->brokers.list,
         .broker_count = config->brokers.count,
         .strict = config->strict,
-        .slots = queue_list_slots(&runners.queues, (uint32_t)config->slots),
+        .slots = queue_list_total_slots(&runners.queues, (uint32_t)config->slots),
         .name = config->name,
         .drain_ms = config->drain_ms ? config->drain_ms : 1, /* there, 0 means the default */
         .key = config->key,
@@ -351,7 +351,7 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     atomic_store(&the_worker, NULL);
     if (err == MUSTER_ETIMEOUT)
         supervisor_end(supervisor); /* does not wait for commands that cannot be ended */
-    while (runners.app && !err && !got_second_signal() && !app_leave(runners.app))
+    while (runners.app && !err && !got_second_signal() && !app_shut_down(runners.app))
         continue;
     muster_worker_destroy(&worker);
     handlers_fini(&runners.handlers, err || got_second_signal() ? 0 : LEAVE_MS);

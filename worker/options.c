@@ -91,7 +91,8 @@ static void check_queues(struct config *c)
         program_refuse(&program, "--queue-slots: " TOO_MANY_QUEUES);
     if (c->exec_count && !c->slots)
         c->slots = cpu_count_usable();
-    if (queue_list_slots(queues.count ? &queues : &c->queue_slots, (uint32_t)c->slots) > SLOTS_MAX)
+    if (queue_list_total_slots(queues.count ? &queues : &c->queue_slots, (uint32_t)c->slots) >
+        SLOTS_MAX)
         program_refuse(&program, "--queue-slots: " TOO_MANY_SLOTS);
 }
 

@@ -62,10 +62,10 @@ static void read_hello(struct slice line)
     const struct app_options options = {
         .token = "secret", .processes = 2, .queues = &none, .queue_slots = &none};
     struct app_hello hello;
-    if (app_hello_read(line, &options, &hello))
+    if (app_hello_parse(line, &options, &hello))
         return;
     CHECK(hello.slots && hello.kind_count && hello.queues.count);
-    CHECK(queue_list_slots(&hello.queues, 1) <= SLOTS_MAX);
+    CHECK(queue_list_total_slots(&hello.queues, 1) <= SLOTS_MAX);
     for (uint32_t i = 0; i < hello.kind_count; i++)
         CHECK(app_hello_has_kind(&hello, hello.kinds[i]));
     app_hello_fini(&hello);
@@ -82,7 +82,7 @@ static void read_channel(struct slice text)
         struct slice piece = take_piece(&text), line;
         CHECK(write(ends[1], piece.data, piece.len) == (ssize_t)piece.len);
         CHECK(channel_read(&process));
-        for (; channel_line(&process, &line); process.greeted = true) {
+        for (; channel_next_line(&process, &line); process.greeted = true) {
             CHECK(slice_eq(line, fuzz_take_line(&expected)));
             if (process.greeted)
                 read_answer(line, true);
@@ -101,7 +101,7 @@ static void read_channel(struct slice text)
 /* Returns all that came of the text: log, snooze, progress and checkpoint. */
 static struct buf read_reports(struct slice text, bool in_pieces)
 {
-    struct report report = {.told = true, .lock = PTHREAD_MUTEX_INITIALIZER};
+    struct report report = {.is_announced = true, .lock = PTHREAD_MUTEX_INITIALIZER};
     struct job job = {.value = HANDLE_RUN, .report = &report};
     struct report_lines lines;
     struct capture log;
@@ -113,7 +113,7 @@ static struct buf read_reports(struct slice text, bool in_pieces)
         report_lines_read(&lines, take_piece(&text));
     report_lines_read(&lines, text);
     report_lines_end(&lines);
-    report_lines_repeat(&lines);
+    report_lines_repeat_warnings(&lines);
     run_leave();
 
     const struct progress *progress = &report.progress;

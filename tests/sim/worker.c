@@ -112,7 +112,7 @@ static bool decide_by_steps(const struct replay *r, struct job *job)
 static void write_checkpoint(struct job *job)
 {
     uint8_t room[16];
-    uint32_t number = job->report ? job->report->number + 1 : 1;
+    uint32_t number = job->report ? job->report->checkpoint_number + 1 : 1;
     int length =
         snprintf((char *)room + 1, sizeof room - 1, "%" PRIu32, model_checkpoint(job->run, number));
     if (report_checkpoint(job, text_value(room, length)) != 0 ||
@@ -290,7 +290,7 @@ static void choose_slots(struct host *h, struct worker_identity *who)
     bool divides = USES(queue_slots) && chance(70);
     for (uint32_t i = 0; i < h->queues.count; i++)
         h->queues.slots[i] = divides ? one_of(OWN_MOST + 1) : 0;
-    worker_serve(who, &h->queues, queue_list_slots(&h->queues, 1 + one_of(SHARED_MOST)));
+    worker_serve(who, &h->queues, queue_list_total_slots(&h->queues, 1 + one_of(SHARED_MOST)));
 }
 
 /* The first worker takes everything. */

@@ -1,5 +1,5 @@
-/* app.c: the functions of pool.h. One call of take() reads all answers that have come, fills the
- * free slots, and writes once to each process. */
+/* app.c: implements struct pool_ops for --app. One call of app_collect_finished() reads all answers
+ * that have arrived, fills the free slots, and writes once to each process. */
 #include "worker/app/app.h"
 
 #include <errno.h>
@@ -36,7 +36,7 @@ static void app_submit(struct pool *pool, struct job_bundle *b)
     *a->queue_end = NULL;
 }
 
-static void note_events(const struct app *a)
+static void poll_events(const struct app *a)
 {
     struct epoll_event events[EVENTS_MAX];
     int count = epoll_wait(a->pool.fd, events, EVENTS_MAX, 0);
@@ -45,7 +45,7 @@ static void note_events(const struct app *a)
         *(uint32_t *)events[i].data.ptr = events[i].events;
 }
 
-static struct job *app_take(struct pool *pool, bool readable)
+static struct job *app_collect_finished(struct pool *pool, bool readable)
 {
     struct app *a = app_of(pool);
     struct job *done;
@@ -53,18 +53,18 @@ static struct job *app_take(struct pool *pool, bool readable)
     a->pending = false;
     a->now_us = clock_us();
     if (readable)
-        note_events(a);
+        poll_events(a);
     processes_read(a);
     runs_expire(a);
-    dispatch(a);
-    processes_tend(a);
+    dispatch_jobs(a);
+    processes_maintain(a);
     done = a->done;
     a->done = NULL;
     a->done_end = &a->done;
     return done;
 }
 
-static struct report *app_reports(struct pool *pool)
+static struct report *app_collect_reports(struct pool *pool)
 {
     struct app *a = app_of(pool);
     struct report *reports = a->reports;
@@ -73,7 +73,7 @@ static struct report *app_reports(struct pool *pool)
     return reports;
 }
 
-static void app_reported(struct pool *pool, struct report *r)
+static void app_add_report(struct pool *pool, struct report *r)
 {
     struct app *a = app_of(pool);
 
@@ -81,13 +81,14 @@ static void app_reported(struct pool *pool, struct report *r)
     a->reports = r;
 }
 
-/* Jobs are revoked in the order in which they came, so dispatch() finds them first. */
+/* Only asks for another turn. Jobs are revoked in the order in which they came, so dispatch_jobs()
+ * finds them at the head of the queue. */
 static void app_purge(struct pool *pool)
 {
     app_of(pool)->pending = true;
 }
 
-static uint64_t app_look_us(struct pool *pool)
+static uint64_t app_next_poll_us(struct pool *pool)
 {
     const struct app *a = app_of(pool);
 
@@ -96,19 +97,20 @@ static uint64_t app_look_us(struct pool *pool)
     return min_u64(processes_due(a), a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
 }
 
-/* take() does it, after it has read the answers that came in time. */
+/* Only returns the next deadline. Jobs are stopped by app_collect_finished(), after it has read the
+ * answers that came in time. */
 static uint64_t app_expire(struct pool *pool, uint64_t now_us)
 {
     (void)now_us;
     return app_of(pool)->deadline_us;
 }
 
-static uint32_t app_running(struct pool *pool)
+static uint32_t app_count_running(struct pool *pool)
 {
     return (uint32_t)app_of(pool)->runs.count;
 }
 
-static size_t app_kinds(struct pool *pool, struct slice *ret, size_t max)
+static size_t app_list_running_kinds(struct pool *pool, struct slice *ret, size_t max)
 {
     size_t count = 0;
 
@@ -118,7 +120,7 @@ static size_t app_kinds(struct pool *pool, struct slice *ret, size_t max)
     return count;
 }
 
-static const struct pool_offer *app_offer(struct pool *pool)
+static const struct pool_offer *app_get_offer(struct pool *pool)
 {
     struct app *a = app_of(pool);
 
@@ -135,7 +137,7 @@ static void app_stop(struct pool *pool, struct job *job)
 
     a->now_us = clock_us();
     if (r)
-        run_tell_stop(a, r);
+        run_send_stop(a, r);
 }
 
 static void app_stop_all(struct pool *pool, enum job_stop why)
@@ -153,7 +155,7 @@ static void app_drain(struct pool *pool)
     a->now_us = clock_us();
     a->draining = a->pending = true;
     LIST_FOREACH_SAFE (it, &a->waiting)
-        run_give_back(a, run_at(it));
+        run_release(a, run_at(it));
     LIST_FOREACH (it, &a->processes)
         process_retire(process_at(it));
 }
@@ -161,12 +163,13 @@ static void app_drain(struct pool *pool)
 void app_reload(struct app *a)
 {
     if (!a->options.command) {
-        command_say(&a->command, false, ": SIGHUP changes nothing; restart the application");
+        command_log(&a->command, false, ": SIGHUP changes nothing; restart the application");
         return;
     }
-    command_say(&a->command, false, ": reloading");
+    command_log(&a->command, false, ": reloading");
     a->now_us = clock_us();
-    a->start_us = a->failures = 0;
+    a->start_us = 0;
+    a->failures = 0;
     a->broken = false;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
@@ -177,7 +180,7 @@ void app_reload(struct app *a)
     }
 }
 
-bool app_leave(struct app *a)
+bool app_shut_down(struct app *a)
 {
     a->now_us = clock_us();
     LIST_FOREACH (it, &a->processes)
@@ -192,14 +195,14 @@ bool app_leave(struct app *a)
         if (ended < 0 && errno == EINTR)
             return false;
         if (ended <= 0)
-            channel_overdue(p);
+            channel_kill_overdue(p);
     }
     return true;
 }
 
 /* ---- the pool ---- */
 
-/* A reaper kills its process when its socket is closed. */
+/* Processes that still run are killed by their reapers when the sockets are closed here. */
 static void app_free(struct pool *pool)
 {
     struct app *a = app_of(pool);
@@ -211,7 +214,7 @@ static void app_free(struct pool *pool)
             run_free(run_at(it));
         channel_free(process_at(at));
     }
-    command_sum_up(&a->command);
+    command_log_failure_count(&a->command);
     if (a->handle) {
         handle_retire(a->handle);
         handle_free(a->handle);
@@ -228,18 +231,18 @@ static void app_free(struct pool *pool)
 static const struct pool_ops ops = {
     .free = app_free,
     .submit = app_submit,
-    .take = app_take,
-    .reports = app_reports,
-    .reported = app_reported,
+    .take = app_collect_finished,
+    .reports = app_collect_reports,
+    .reported = app_add_report,
     .purge = app_purge,
-    .look_us = app_look_us,
+    .look_us = app_next_poll_us,
     .stop = app_stop,
     .stop_all = app_stop_all,
     .expire = app_expire,
-    .running = app_running,
-    .kinds = app_kinds,
+    .running = app_count_running,
+    .kinds = app_list_running_kinds,
     .drain = app_drain,
-    .offer = app_offer,
+    .offer = app_get_offer,
 };
 
 static int start_listening(struct app *a, char *why, size_t why_size)
@@ -247,7 +250,9 @@ static int start_listening(struct app *a, char *why, size_t why_size)
     struct listen_options where = {a->options.listen, "--app-listen", "tcp", NULL, NULL};
     int err = listen_at(&where, &a->listener, a->address, sizeof a->address, why, why_size);
 
-    return err || channel_watch(a, a->listener, &a->listener_events) ? err : MUSTER_EIO;
+    if (err)
+        return err;
+    return channel_watch(a, a->listener, &a->listener_events) ? 0 : MUSTER_EIO;
 }
 
 int app_new(const struct app_options *options, struct app **ret, char *why, size_t why_size)

@@ -9,14 +9,17 @@
 
 #define APP_TOKEN_VARIABLE "MUSTER_CHANNEL_TOKEN"
 
-/* Texts, lists and host are borrowed as long as the pool exists. */
+/* The strings, the lists and `host` are borrowed as long as the pool exists. */
 struct app_options {
     const struct command_host *host;
-    const char *command;        /* the supervisor's first one; NULL: processes connect instead */
-    const char *listen, *token; /* HOST:PORT where they do, and their secret */
+    /* The command to start, which must be the supervisor's first. NULL: processes connect
+     * instead. */
+    const char *command;
+    const char *listen, *token; /* HOST:PORT to connect to, and the secret for that */
     uint32_t processes;
-    uint32_t slots;                                /* of each process; 0: what it asks for */
-    const struct queue_list *queues, *queue_slots; /* unless empty, they replace its own */
+    uint32_t slots; /* per process; 0: as its hello says */
+    /* Unless these lists are empty, they replace those in a process's hello. */
+    const struct queue_list *queues, *queue_slots;
     bool with_default_queue;
     uint64_t max_memory; /* of each process, in bytes; 0: no limit */
     uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
@@ -27,14 +30,15 @@ struct app;
 
 /* Returns 0, or an error, which `why` may explain. Processes start when the worker runs. */
 int app_new(const struct app_options *options, struct app **ret, char *why, size_t why_size);
-/* Freeing this frees all. */
+/* Freeing the pool also frees the app. */
 struct pool *app_pool(struct app *a);
-/* "tcp://HOST:PORT", if it listens. */
+/* Returns "tcp://HOST:PORT" with --app-listen, otherwise "". */
 const char *app_address(const struct app *a);
 /* Replaces the processes with new ones. */
 void app_reload(struct app *a);
-/* When the worker has stopped: closes the channels, and gives the processes stop_ms to end by
- * themselves. Returns false if a signal has interrupted that; call it again to go on. */
-bool app_leave(struct app *a);
+/* Closes the channels, and gives the processes stop_ms to exit by themselves. Call this after the
+ * worker has stopped. Returns false if a signal has interrupted the wait; call it again to go
+ * on. */
+bool app_shut_down(struct app *a);
 
 #endif

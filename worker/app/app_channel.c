@@ -1,4 +1,5 @@
-/* app_channel.c: the channel of a process, and the socket to its reaper. */
+/* app_channel.c: opens, reads, writes and closes the channel to a process of --app, and the socket
+ * to its reaper. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -18,22 +19,22 @@
 #include "worker/process/pipes.h"
 #include "worker/process/tree.h"
 
-#define READ_BYTES    262144u          /* about what a socket holds */
+#define READ_BYTES    262144u          /* about the size of a socket's buffer */
 #define KEEP_BYTES    (4 * READ_BYTES) /* larger buffers are freed when they are empty */
 #define BACKLOG       16
 #define EXCERPT_BYTES 80u
-#define CLOSED_US     SECOND_US /* from the end of its channel to its own */
+#define EXIT_GRACE_US SECOND_US /* how long a process may outlive its channel */
 
 /* ---- start ---- */
 
 bool channel_watch(struct app *a, int fd, uint32_t *events)
 {
-    struct epoll_event wish = {.events = EPOLLIN, .data.ptr = events};
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = events};
 
-    return epoll_ctl(a->pool.fd, EPOLL_CTL_ADD, fd, &wish) == 0;
+    return epoll_ctl(a->pool.fd, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
-static void unwatch(const struct app_process *p, int *fd)
+static void unwatch_and_close(const struct app_process *p, int *fd)
 {
     if (*fd >= 0)
         (void)epoll_ctl(p->app->pool.fd, EPOLL_CTL_DEL, *fd, NULL);
@@ -50,20 +51,19 @@ static struct app_process *process_new(struct app *a)
     p->channel = p->control = p->listener = -1;
     p->started_us = a->now_us;
     list_init(&p->runs);
-    buf_init(&p->in, SIZE_MAX / 2);  /* see channel_line() */
-    buf_init(&p->out, SIZE_MAX / 2); /* see app_dispatch.c */
+    buf_init(&p->in, SIZE_MAX / 2);  /* channel_next_line() limits the size */
+    buf_init(&p->out, SIZE_MAX / 2); /* UNWRITTEN_MAX limits the size */
     list_push_back(&a->processes, &p->link);
     return p;
 }
 
-/* Keeps errno. */
 void channel_free(struct app_process *p)
 {
     int saved = errno;
 
-    unwatch(p, &p->channel);
-    unwatch(p, &p->control);
-    unwatch(p, &p->listener);
+    unwatch_and_close(p, &p->channel);
+    unwatch_and_close(p, &p->control);
+    unwatch_and_close(p, &p->listener);
     buf_fini(&p->in);
     buf_fini(&p->out);
     list_remove(&p->link);
@@ -71,13 +71,13 @@ void channel_free(struct app_process *p)
     errno = saved;
 }
 
-static void set_option(int fd, int level, int name, int value)
+static void set_socket_option(int fd, int level, int name, int value)
 {
     (void)setsockopt(fd, level, name, &value, sizeof value);
 }
 
-/* The socket is abstract, so that no file is ever left. Its name fills the address, because some
- * runtimes pad shorter ones and others do not. */
+/* The listener is an abstract socket, so that no file is ever left behind. Its name fills the whole
+ * address, because some runtimes pad shorter names and others do not. */
 static bool open_listener(struct app_process *p, char name[SOCKET_NAME_BYTES])
 {
     static const char prefix[] = "muster-";
@@ -103,7 +103,7 @@ static bool open_streams(struct app_process *p, int streams[LAUNCH_FDS])
         return false;
     p->channel = pair[0];
     streams[LAUNCH_CHANNEL] = pair[1];
-    set_option(p->channel, SOL_SOCKET, SO_PASSCRED, 1);
+    set_socket_option(p->channel, SOL_SOCKET, SO_PASSCRED, 1);
     streams[0] = open("/dev/null", O_RDONLY | O_CLOEXEC);
     return streams[0] >= 0 && channel_watch(p->app, p->channel, &p->channel_events);
 }
@@ -125,7 +125,7 @@ struct app_process *channel_spawn(struct app *a)
     saved = err == MUSTER_ECLOSED ? ESRCH : errno;
     close_fd(&streams[0]);
     close_fd(&streams[LAUNCH_CHANNEL]);
-    close_fd(&reaper.said);
+    close_fd(&reaper.reports);
     errno = saved;
     if (err)
         channel_free(p);
@@ -143,13 +143,14 @@ struct app_process *channel_accept(struct app *a)
         channel_free(p);
         return NULL;
     }
-    set_option(p->channel, IPPROTO_TCP, TCP_NODELAY, 1);
-    set_option(p->channel, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_socket_option(p->channel, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_socket_option(p->channel, SOL_SOCKET, SO_KEEPALIVE, 1);
     return p;
 }
 
-/* Every user can see the listener's name, so it is only for processes that the worker started. */
-void channel_switch(struct app_process *p)
+/* Every user of the machine can see the listener's name, so only processes that the worker has
+ * started are accepted. */
+void channel_switch_to_connection(struct app_process *p)
 {
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC);
     struct ucred peer;
@@ -161,17 +162,17 @@ void channel_switch(struct app_process *p)
         close_fd(&fd);
         return;
     }
-    unwatch(p, &p->listener);
-    unwatch(p, &p->channel);
+    unwatch_and_close(p, &p->listener);
+    unwatch_and_close(p, &p->channel);
     p->channel = fd;
     p->pid = peer.pid;
-    p->in.len = p->taken = p->searched = 0;
+    p->in.len = p->consumed = p->searched = 0;
 }
 
-void channel_greeted(struct app_process *p)
+void channel_on_hello(struct app_process *p)
 {
     p->greeted = true;
-    unwatch(p, &p->listener);
+    unwatch_and_close(p, &p->listener);
 }
 
 /* ---- end ---- */
@@ -181,8 +182,8 @@ void channel_close(struct app_process *p, enum app_cause cause, const char *why,
     if (p->stage >= APP_ENDING)
         return;
     channel_flush(p);
-    unwatch(p, &p->channel);
-    unwatch(p, &p->listener);
+    unwatch_and_close(p, &p->channel);
+    unwatch_and_close(p, &p->listener);
     p->stage = p->control < 0 ? APP_ENDED : APP_ENDING;
     p->cause = cause;
     p->due_us = p->app->now_us + grace_us;
@@ -190,22 +191,23 @@ void channel_close(struct app_process *p, enum app_cause cause, const char *why,
     snprintf(p->why, sizeof p->why, "%s", why);
 }
 
-void channel_refuse(struct app_process *p, const char *rule, struct slice line)
+void channel_reject_line(struct app_process *p, const char *rule, struct slice line)
 {
     char excerpt[EXCERPT_BYTES + 1], why[APP_WHY_BYTES];
-    bool stranger = !p->greeted && !p->app->options.command; /* its line may contain a token */
+    /* The line of an unknown peer is not logged, since it may contain a token. */
+    bool is_unknown_peer = !p->greeted && !p->app->options.command;
 
-    line.len = stranger ? 0 : min_u64(line.len, 2 * EXCERPT_BYTES);
+    line.len = is_unknown_peer ? 0 : min_u64(line.len, 2 * EXCERPT_BYTES);
     clean_line(line, excerpt, sizeof excerpt);
     snprintf(why, sizeof why, "wrote an invalid line on the channel (%.250s)%s%s", rule,
              *excerpt ? ": " : "", excerpt);
-    if (stranger) {
+    if (is_unknown_peer) {
         json_t *refusal = json_pack("{ss}", "refused", rule);
         if (refusal && !json_print(refusal, &p->out))
             (void)buf_append(&p->out, "\n", 1);
         json_decref(refusal);
     }
-    channel_close(p, CAUSE_BAD_LINE, why, CLOSED_US);
+    channel_close(p, CAUSE_BAD_LINE, why, EXIT_GRACE_US);
 }
 
 void channel_kill(struct app_process *p)
@@ -216,20 +218,20 @@ void channel_kill(struct app_process *p)
     (void)!send(p->control, &sig, sizeof sig, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-void channel_overdue(struct app_process *p)
+void channel_kill_overdue(struct app_process *p)
 {
     char timeout[DURATION_TEXT_BYTES];
 
     duration_format(p->app->options.stop_ms, timeout);
     if (p->cause == CAUSE_UNNEEDED && p->greeted)
-        command_say(&p->app->command, true,
+        command_log(&p->app->command, true,
                     ": killing a process that has not exited %s after its channel was closed; "
                     "check its stop hooks, or raise stop-timeout",
                     timeout);
     channel_kill(p);
 }
 
-bool channel_ended(struct app_process *p)
+bool channel_read_exit(struct app_process *p)
 {
     char words[EXIT_TEXT_BYTES];
     bool killed = p->stage == APP_ENDING && p->due_us == NEVER;
@@ -237,12 +239,12 @@ bool channel_ended(struct app_process *p)
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return false;
-    unwatch(p, &p->control);
+    unwatch_and_close(p, &p->control);
     if (p->cause != CAUSE_ITSELF || killed)
         return true;
     p->has_status = n == (ssize_t)sizeof p->end && !p->end.error;
     if (p->has_status)
-        snprintf(p->why, sizeof p->why, "ended (%s)", exit_status_words(p->end.status, words));
+        snprintf(p->why, sizeof p->why, "ended (%s)", exit_status_describe(p->end.status, words));
     else if (n == (ssize_t)sizeof p->end)
         snprintf(p->why, sizeof p->why, "could not be created (%s)", strerror(p->end.error));
     else
@@ -252,8 +254,9 @@ bool channel_ended(struct app_process *p)
 
 /* ---- reading ---- */
 
-/* The command may be a shell or a launcher; what counts is the process that writes. */
-static ssize_t receive_first(struct app_process *p, void *room)
+/* Receives bytes before the hello, and records the sender's process ID. The command may be a shell
+ * or a launcher, so the application is whichever process writes to the channel. */
+static ssize_t receive_with_sender_pid(struct app_process *p, void *room)
 {
     union {
         struct cmsghdr align;
@@ -271,19 +274,19 @@ static ssize_t receive_first(struct app_process *p, void *room)
     if (c && c->cmsg_type == SCM_CREDENTIALS) {
         memcpy(&who, CMSG_DATA(c), sizeof who);
         p->pid = who.pid;
-        set_option(p->channel, SOL_SOCKET, SO_PASSCRED, 0);
+        set_socket_option(p->channel, SOL_SOCKET, SO_PASSCRED, 0);
     }
     return n;
 }
 
-static void drop_taken(struct app_process *p)
+static void drop_consumed_input(struct app_process *p)
 {
-    if (!p->taken)
+    if (!p->consumed)
         return;
-    p->in.len -= p->taken;
-    p->searched -= p->taken;
-    memmove(p->in.data, p->in.data + p->taken, p->in.len);
-    p->taken = 0;
+    p->in.len -= p->consumed;
+    p->searched -= p->consumed;
+    memmove(p->in.data, p->in.data + p->consumed, p->in.len);
+    p->consumed = 0;
     if (!p->in.len)
         buf_clear(&p->in, KEEP_BYTES);
 }
@@ -295,25 +298,28 @@ bool channel_read(struct app_process *p)
 
     if (p->channel < 0)
         return false;
-    drop_taken(p);
+    drop_consumed_input(p);
     room = buf_reserve(&p->in, READ_BYTES);
     if (!room) {
-        channel_refuse(p, "out of memory", buf_slice(&p->in));
+        channel_reject_line(p, "out of memory", buf_slice(&p->in));
         return false;
     }
-    n = p->listener < 0 ? recv(p->channel, room, READ_BYTES, MSG_DONTWAIT) : receive_first(p, room);
+    n = p->listener < 0 ? recv(p->channel, room, READ_BYTES, MSG_DONTWAIT)
+                        : receive_with_sender_pid(p, room);
     if (n > 0) {
         p->in.len += (size_t)n;
     } else if (n == 0 && p->listener >= 0) {
-        unwatch(p, &p->channel); /* a launcher has closed it */
+        /* A launcher has closed the channel, but the application may still connect to the
+         * listener. */
+        unwatch_and_close(p, &p->channel);
     } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
         p->unread = p->unread || (n < 0 && errno == ECONNRESET);
-        channel_close(p, CAUSE_ITSELF, "closed its channel", CLOSED_US);
+        channel_close(p, CAUSE_ITSELF, "closed its channel", EXIT_GRACE_US);
     }
     return n > 0;
 }
 
-bool channel_line(struct app_process *p, struct slice *ret)
+bool channel_next_line(struct app_process *p, struct slice *ret)
 {
     size_t most = p->greeted ? serve_line_max(p->app->value_max) : HELLO_LINE_MAX;
     const uint8_t *end = NULL;
@@ -322,25 +328,25 @@ bool channel_line(struct app_process *p, struct slice *ret)
         end = memchr(p->in.data + p->searched, '\n', p->in.len - p->searched);
     if (!end) {
         p->searched = p->in.len;
-        if (p->in.len - p->taken > most)
-            channel_refuse(p, "the line is too long",
-                           slice_of(p->in.data + p->taken, p->in.len - p->taken));
+        if (p->in.len - p->consumed > most)
+            channel_reject_line(p, "the line is too long",
+                                slice_of(p->in.data + p->consumed, p->in.len - p->consumed));
         return false;
     }
-    *ret = slice_of(p->in.data + p->taken, (size_t)(end - p->in.data) - p->taken);
-    p->taken = p->searched = (size_t)(end - p->in.data) + 1;
+    *ret = slice_of(p->in.data + p->consumed, (size_t)(end - p->in.data) - p->consumed);
+    p->consumed = p->searched = (size_t)(end - p->in.data) + 1;
     return true;
 }
 
 /* ---- writing ---- */
 
-static void set_blocked(struct app_process *p, bool blocked)
+static void set_write_blocked(struct app_process *p, bool blocked)
 {
-    struct epoll_event wish = {.events = EPOLLIN | (blocked ? EPOLLOUT : 0),
-                               .data.ptr = &p->channel_events};
+    struct epoll_event event = {.events = EPOLLIN | (blocked ? EPOLLOUT : 0),
+                                .data.ptr = &p->channel_events};
 
     if (blocked != p->blocked)
-        (void)epoll_ctl(p->app->pool.fd, EPOLL_CTL_MOD, p->channel, &wish);
+        (void)epoll_ctl(p->app->pool.fd, EPOLL_CTL_MOD, p->channel, &event);
     p->blocked = blocked;
 }
 
@@ -355,7 +361,8 @@ void channel_flush(struct app_process *p)
     if (n < 0 && errno != EAGAIN && errno != EINTR) {
         p->unread = true;
         n = (ssize_t)left;
-        shutdown(p->channel, SHUT_RD); /* its last lines are still read, and then the end */
+        /* The last lines of the process can still be read, followed by the end of file. */
+        shutdown(p->channel, SHUT_RD);
     }
     p->written += n > 0 ? (size_t)n : 0;
     left = p->out.len - p->written;
@@ -366,12 +373,12 @@ void channel_flush(struct app_process *p)
     }
     if (!left)
         buf_clear(&p->out, KEEP_BYTES);
-    set_blocked(p, left > 0);
+    set_write_blocked(p, left > 0);
 }
 
 /* ---- memory ---- */
 
-uint64_t channel_memory(const struct app_process *p)
+uint64_t channel_resident_bytes(const struct app_process *p)
 {
     char text[128];
     const char *resident;

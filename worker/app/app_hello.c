@@ -1,4 +1,5 @@
-/* app_hello.c: reads and checks a hello. */
+/* app_hello.c: parses and checks the first line of a process, and merges it with the worker's
+ * options. */
 #include "worker/app/app_hello.h"
 
 #include <stdlib.h>
@@ -19,13 +20,13 @@ static const char queue_slots_rule[] =
     "\"queue_slots\" is like {\"video\":1}: names of queues, each with 1 to 65536 slots";
 static const char memory_rule[] = "out of memory";
 
-static struct slice text_of(const json_t *value)
+static struct slice json_string_slice(const json_t *value)
 {
     return slice_of(json_string_value(value), json_string_length(value));
 }
 
-/* The time that this takes does not tell how much of the token was right. */
-static bool is_token(struct slice given, struct slice token)
+/* Compares in constant time, so that the timing does not reveal how much of the token was right. */
+static bool token_matches(struct slice given, struct slice token)
 {
     unsigned differs = given.len != token.len;
 
@@ -34,24 +35,24 @@ static bool is_token(struct slice given, struct slice token)
     return !differs;
 }
 
-static int by_name(const void *left, const void *right)
+static int compare_names(const void *left, const void *right)
 {
     const struct slice *a = left, *b = right;
 
     return a->len != b->len ? (a->len < b->len ? -1 : 1) : memcmp(a->data, b->data, a->len);
 }
 
-/* Null is the same as an absent key. */
-static json_t *member(const struct app_hello *h, const char *key)
+/* Returns the value of a key of the hello, or NULL. A JSON null counts as an absent key. */
+static json_t *get_hello_field(const struct app_hello *h, const char *key)
 {
     json_t *value = json_object_get(h->tree, key);
 
     return json_is_null(value) ? NULL : value;
 }
 
-static const char *read_kinds(struct app_hello *h)
+static const char *parse_kinds(struct app_hello *h)
 {
-    const json_t *kinds = member(h, "kinds");
+    const json_t *kinds = get_hello_field(h, "kinds");
     size_t count = json_array_size(kinds);
 
     if (!count || count > KINDS_PER_WORKER)
@@ -60,7 +61,7 @@ static const char *read_kinds(struct app_hello *h)
     if (!h->kinds)
         return memory_rule;
     for (size_t i = 0; i < count; i++) {
-        struct slice name = text_of(json_array_get(kinds, i));
+        struct slice name = json_string_slice(json_array_get(kinds, i));
         uint32_t at = 0;
 
         if (!name_valid(name) && !slice_is(name, "*"))
@@ -70,18 +71,18 @@ static const char *read_kinds(struct app_hello *h)
         if (at == h->kind_count)
             h->kinds[h->kind_count++] = name;
     }
-    qsort(h->kinds, h->kind_count, sizeof *h->kinds, by_name);
+    qsort(h->kinds, h->kind_count, sizeof *h->kinds, compare_names);
     return NULL;
 }
 
-static const char *read_queues(struct app_hello *h, const struct app_options *o)
+static const char *parse_queues(struct app_hello *h, const struct app_options *o)
 {
-    const json_t *queues = member(h, "queues");
+    const json_t *queues = get_hello_field(h, "queues");
 
     if (queues && (!json_is_array(queues) || json_array_size(queues) > QUEUES_PER_WORKER))
         return queues_rule;
     for (size_t i = 0; i < json_array_size(queues); i++) {
-        struct slice name = text_of(json_array_get(queues, i));
+        struct slice name = json_string_slice(json_array_get(queues, i));
         if (!name_valid(name) || !queue_list_put(&h->queues, name, 0))
             return queues_rule;
     }
@@ -97,10 +98,11 @@ static bool is_slot_count(const json_t *value)
     return json_integer_value(value) >= 1 && json_integer_value(value) <= SLOTS_MAX;
 }
 
-/* They add no queue to those of --queue, which is how queues are divided among workers. */
-static const char *read_queue_slots(struct app_hello *h, const struct app_options *o)
+/* With --queue, "queue_slots" cannot add other queues, because --queue is how an operator divides
+ * the queues among workers. */
+static const char *parse_queue_slots(struct app_hello *h, const struct app_options *o)
 {
-    json_t *value, *map = member(h, "queue_slots");
+    json_t *value, *map = get_hello_field(h, "queue_slots");
     const char *key;
 
     if (map && !json_is_object(map))
@@ -118,26 +120,32 @@ static const char *read_queue_slots(struct app_hello *h, const struct app_option
     return queue_list_merge(&h->queues, o->queue_slots) ? NULL : TOO_MANY_QUEUES;
 }
 
-static const char *read_offer(struct app_hello *h, const struct app_options *o)
+static const char *parse_offer(struct app_hello *h, const struct app_options *o)
 {
-    const json_t *slots = member(h, "slots");
+    const json_t *slots = get_hello_field(h, "slots");
     uint32_t shared = slots ? (uint32_t)json_integer_value(slots) : 1;
     const char *rule;
 
     if (slots && !is_slot_count(slots))
         return slots_rule;
-    if ((rule = read_kinds(h)) || (rule = read_queues(h, o)) || (rule = read_queue_slots(h, o)))
+    rule = parse_kinds(h);
+    if (!rule)
+        rule = parse_queues(h, o);
+    if (!rule)
+        rule = parse_queue_slots(h, o);
+    if (rule)
         return rule;
-    h->slots = queue_list_slots(&h->queues, o->slots ? o->slots : shared);
-    if (queue_list_slots(&h->queues, 0) && h->slots > SLOTS_MAX / o->processes)
+    h->slots = queue_list_total_slots(&h->queues, o->slots ? o->slots : shared);
+    if (queue_list_total_slots(&h->queues, 0) && h->slots > SLOTS_MAX / o->processes)
         return TOO_MANY_SLOTS;
     for (uint32_t i = 0; i < h->queues.count; i++)
         h->queues.slots[i] *= o->processes;
     return NULL;
 }
 
-/* The order of names does not count, since it may differ between processes with the same code. */
-static uint64_t hash_of(const struct app_hello *h)
+/* The hash ignores the order of names, since that may differ between processes with the same
+ * code. */
+static uint64_t hash_hello(const struct app_hello *h)
 {
     uint64_t hash = h->slots;
 
@@ -148,25 +156,26 @@ static uint64_t hash_of(const struct app_hello *h)
     return hash;
 }
 
-const char *app_hello_read(struct slice line, const struct app_options *o, struct app_hello *ret)
+const char *app_hello_parse(struct slice line, const struct app_options *o, struct app_hello *ret)
 {
     const char *token = o->command ? NULL : o->token, *rule;
 
     (void)encoding_begin(&line);
     *ret = (struct app_hello){0};
     (void)json_load(line, 0, &ret->tree, NULL);
-    if (!json_is_integer(member(ret, "hello")))
+    if (!json_is_integer(get_hello_field(ret, "hello")))
         rule = hello_rule;
-    else if (token && !is_token(text_of(member(ret, "token")), slice_str(token)))
+    else if (token &&
+             !token_matches(json_string_slice(get_hello_field(ret, "token")), slice_str(token)))
         rule = token_rule;
-    else if (json_integer_value(member(ret, "hello")) != 1)
+    else if (json_integer_value(get_hello_field(ret, "hello")) != 1)
         rule = version_rule;
     else
-        rule = read_offer(ret, o);
+        rule = parse_offer(ret, o);
     if (rule)
         app_hello_fini(ret);
     else
-        ret->hash = hash_of(ret);
+        ret->hash = hash_hello(ret);
     return rule;
 }
 
@@ -177,12 +186,12 @@ void app_hello_fini(struct app_hello *h)
     *h = (struct app_hello){0};
 }
 
-static bool lists(const struct app_hello *h, struct slice kind)
+static bool lists_kind(const struct app_hello *h, struct slice kind)
 {
-    return h->kind_count && bsearch(&kind, h->kinds, h->kind_count, sizeof kind, by_name);
+    return h->kind_count && bsearch(&kind, h->kinds, h->kind_count, sizeof kind, compare_names);
 }
 
 bool app_hello_has_kind(const struct app_hello *h, struct slice kind)
 {
-    return lists(h, kind) || lists(h, slice_str("*"));
+    return lists_kind(h, kind) || lists_kind(h, slice_str("*"));
 }

@@ -12,14 +12,15 @@ struct app_hello {
     uint32_t slots;      /* of one process, for all queues */
     struct slice *kinds; /* sorted; none occurs twice */
     uint32_t kind_count;
-    struct queue_list queues; /* with the slots of all processes */
-    uint64_t hash;            /* the same for all that say the same */
+    struct queue_list queues; /* their slots are the totals over all processes */
+    uint64_t hash;            /* equal for hellos with the same content */
 };
 
-/* Reads the line, and replaces what the worker's options replace. Returns NULL, or the rule that
- * the line breaks; then there is nothing to free. */
-const char *app_hello_read(struct slice line, const struct app_options *o, struct app_hello *ret);
+/* Parses a hello; the worker's options override what it says. Returns NULL on success. Otherwise
+ * returns the rule that the line breaks, and there is nothing to free. */
+const char *app_hello_parse(struct slice line, const struct app_options *o, struct app_hello *ret);
 void app_hello_fini(struct app_hello *h);
+/* Whether the hello lists this kind, or "*" for any kind. */
 bool app_hello_has_kind(const struct app_hello *h, struct slice kind);
 
 #endif

@@ -1,10 +1,11 @@
-/* app_large_values.c: finds values by counting brackets. */
+/* app_large_values.c: finds oversized arrays and objects in a line by counting brackets, without
+ * parsing them, and turns them into strings. */
 #include "worker/app/app_large_values.h"
 
 #include "proto/json/json.h"
 #include "proto/json/json_repair.h"
 
-static void put_quoted(struct slice value, struct buf *out)
+static void append_as_json_string(struct slice value, struct buf *out)
 {
     uint8_t *room = buf_reserve(out, 2 * value.len + 2), *at = room;
 
@@ -20,25 +21,31 @@ static void put_quoted(struct slice value, struct buf *out)
     out->len += (size_t)(at - room);
 }
 
-struct slice app_large_quote(struct slice line, size_t most, struct buf *out)
+struct slice app_quote_large_values(struct slice line, size_t max_bytes, struct buf *out)
 {
     size_t copied = 0, from = 0, depth = 0;
 
-    if (line.len / JSON_GROWTH <= most)
+    if (line.len / JSON_GROWTH <= max_bytes)
         return line;
     for (size_t at = 0; at < line.len;) {
         uint8_t c = line.data[at];
 
         at = c == '"' ? json_string_end((const char *)line.data, line.len, at) : at + 1;
-        if ((c == '[' || c == '{') && ++depth == 2)
-            from = at - 1;
-        if ((c != ']' && c != '}') || !depth || --depth != 1)
+        if (c == '[' || c == '{') {
+            depth++;
+            if (depth == 2)
+                from = at - 1;
+        }
+        if ((c != ']' && c != '}') || !depth)
+            continue;
+        depth--;
+        if (depth != 1)
             continue;
         struct slice value = slice_of(line.data + from, at - from);
-        if (json_least(value) <= most)
+        if (json_least(value) <= max_bytes)
             continue;
         (void)buf_append(out, line.data + copied, from - copied);
-        put_quoted(value, out);
+        append_as_json_string(value, out);
         copied = at;
     }
     if (!copied || buf_append(out, line.data + copied, line.len - copied))

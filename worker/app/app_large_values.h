@@ -5,8 +5,9 @@
 
 #include "proto/base/buf.h"
 
-/* Returns the line or, in `out`, a copy in which each array or object of the line's object that
- * needs more than `most` bytes as msgpack is a string with its JSON. */
-struct slice app_large_quote(struct slice line, size_t most, struct buf *out);
+/* Replaces each array or object among the line's fields that would need more than `max_bytes` as
+ * msgpack by a string with its JSON. Returns the new line, which is in `out`, or `line` itself if
+ * nothing was replaced. */
+struct slice app_quote_large_values(struct slice line, size_t max_bytes, struct buf *out);
 
 #endif

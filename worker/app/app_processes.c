@@ -1,5 +1,5 @@
-/* app_processes.c: keeps as many processes as are wanted, and replaces those that have ended, have
- * old code or a stuck job, have grown too large, or ask for it. */
+/* app_processes.c: keeps the wanted number of processes running. It replaces those that have ended,
+ * run old code, have a stuck job, have grown too large, or ask to be replaced. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/epoll.h>
@@ -10,21 +10,24 @@
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/script_hints.h"
 
-#define REST_READS    64u /* chunks after its end; a socket holds less */
-#define HELLO_US      (10 * SECOND_US)
-#define STEADY_US     (10 * SECOND_US) /* a process that lived this long did not end early */
-#define RESTART_US    (SECOND_US / 10) /* the first delay after an early end */
-#define RETRY_US      SECOND_US        /* the same if it did not even say hello */
-#define DELAY_MAX_US  (30 * SECOND_US)
-#define MEMORY_US     (SECOND_US / 4)
-#define REFUSAL_US    (10 * SECOND_US)
-#define EXTRAS_MAX    4u  /* or --processes; each halving can leave one busy */
-#define STRANGERS_MAX 16u /* connections without a hello */
+/* Chunks to read after a process has ended; this is more than a socket holds. */
+#define FINAL_READS      64u
+#define HELLO_TIMEOUT_US (10 * SECOND_US)
+#define STEADY_US        (10 * SECOND_US) /* a process that lived this long did not end early */
+#define RESTART_US       (SECOND_US / 10) /* the first delay after an early end */
+#define RETRY_US         SECOND_US        /* the first delay after an end without a hello */
+#define DELAY_MAX_US     (30 * SECOND_US)
+#define MEMORY_CHECK_US  (SECOND_US / 4)
+#define REFUSAL_LOG_US   (10 * SECOND_US)
+/* The most extra processes, unless --processes is higher. Each halving of a group of suspects can
+ * keep one busy. */
+#define EXTRAS_MAX    4u
+#define UNGREETED_MAX 16u /* connections without a hello */
 
 /* Processes that run jobs or soon will. */
 struct process_counts {
     uint32_t starting, serving, outdated; /* outdated ones are also serving */
-    uint32_t extras, idle_extras;         /* not counted above */
+    uint32_t extras, idle_extras;         /* extra processes count only here */
 };
 
 static struct process_counts count_processes(const struct app *a)
@@ -35,11 +38,17 @@ static struct process_counts count_processes(const struct app *a)
         const struct app_process *p = process_at(it);
         if (p->stage > APP_SERVING)
             continue;
-        c.extras += p->extra;
-        c.idle_extras += p->extra && !p->run_count && !is_late(p);
-        c.starting += !p->extra && p->stage == APP_STARTING;
-        c.serving += !p->extra && p->stage == APP_SERVING;
-        c.outdated += p->outdated;
+        if (p->outdated)
+            c.outdated++;
+        if (p->extra) {
+            c.extras++;
+            if (!p->run_count && !is_hello_overdue(p))
+                c.idle_extras++;
+        } else if (p->stage == APP_STARTING) {
+            c.starting++;
+        } else {
+            c.serving++;
+        }
     }
     return c;
 }
@@ -54,14 +63,14 @@ void process_retire(struct app_process *p)
     p->app->pending = true;
     (void)buf_printf(&p->out, "{\"draining\":true}\n");
     if (p->app->draining)
-        return; /* the session stops the jobs */
+        return; /* when the whole worker drains, the session stops the jobs */
     LIST_FOREACH (it, &p->runs)
         run_stop_resumable(p->app, run_at(it));
 }
 
 /* ---- hello ---- */
 
-static void make_offer(struct app *a, struct app_hello *hello)
+static void update_offer(struct app *a, struct app_hello *hello)
 {
     app_hello_fini(&a->hello);
     a->hello = *hello;
@@ -75,9 +84,9 @@ static void make_offer(struct app *a, struct app_hello *hello)
     };
 }
 
-/* The newest code counts: retires processes that offer something else, and the oldest if there are
- * too many. */
-static void retire_surplus(struct app *a)
+/* Retires processes whose hello differs from the latest one, since they run older code. If too many
+ * are left, it also retires the oldest. */
+static void retire_surplus_processes(struct app *a)
 {
     uint32_t serving = count_processes(a).serving;
 
@@ -86,57 +95,60 @@ static void retire_surplus(struct app *a)
         if (p->stage != APP_SERVING)
             continue;
         if (p->hello_hash != a->hello.hash || (!p->extra && serving > a->options.processes)) {
-            serving -= !p->extra;
+            if (!p->extra)
+                serving--;
             process_retire(p);
         }
     }
 }
 
-static void take_hello(struct app_process *p, struct slice line)
+static void on_hello(struct app_process *p, struct slice line)
 {
     struct app *a = p->app;
     struct app_hello hello;
-    const char *rule = app_hello_read(line, &a->options, &hello);
+    const char *rule = app_hello_parse(line, &a->options, &hello);
 
     if (rule) {
-        channel_refuse(p, rule, line);
+        channel_reject_line(p, rule, line);
         return;
     }
     p->stage = APP_SERVING;
-    channel_greeted(p);
+    channel_on_hello(p);
     p->due_us = NEVER;
     p->hello_hash = hello.hash;
     if (a->offer.version && hello.hash == a->hello.hash)
         app_hello_fini(&hello);
     else
-        make_offer(a, &hello);
-    retire_surplus(a);
+        update_offer(a, &hello);
+    retire_surplus_processes(a);
     if (a->broken)
-        command_say(&a->command, false, " can be started again");
+        command_log(&a->command, false, " can be started again");
     a->broken = false;
 }
 
-/* ---- ends ---- */
+/* ---- processes that have ended ---- */
 
-static void start_later(struct app *a, uint64_t first_us)
+/* Delays the next start. The delay begins at `first_us`, and doubles with each failure in a row. */
+static void delay_next_start(struct app *a, uint64_t first_us)
 {
     if (a->now_us < a->start_us)
-        return; /* it was started together with one that has failed */
+        /* Processes that were started together count as one failure. */
+        return;
     a->start_us = a->now_us + min_u64(first_us << min_u64(a->failures, 10), DELAY_MAX_US);
     a->failures++;
 }
 
-static void start_failed(struct app *a, const char *why)
+static void on_start_failed(struct app *a, const char *why)
 {
-    start_later(a, RETRY_US);
+    delay_next_start(a, RETRY_US);
     if (!a->broken)
-        command_say(&a->command, true, " cannot be started: %s; %s", why,
+        command_log(&a->command, true, " cannot be started: %s; %s", why,
                     count_processes(a).outdated ? "the old code keeps running until the next reload"
                                                 : "trying again, while its jobs wait");
     a->broken = true;
 }
 
-static void ended_without_hello(const struct app_process *p)
+static void on_exit_before_hello(const struct app_process *p)
 {
     struct app *a = p->app;
     char why[MESSAGE_MAX_BYTES];
@@ -145,40 +157,41 @@ static void ended_without_hello(const struct app_process *p)
         snprintf(why, sizeof why, "it %s%s", p->why,
                  p->cause == CAUSE_ITSELF ? " before it said hello on the channel" : "");
         if (p->has_status && WIFEXITED(p->end.status))
-            script_hint(a->command.text, exec_not_executable(p->end.status), why, sizeof why);
-        start_failed(a, why);
+            script_hint_append(a->command.text, exec_not_executable(p->end.status), why,
+                               sizeof why);
+        on_start_failed(a, why);
     } else if (p->cause == CAUSE_BAD_LINE && a->now_us >= a->refusal_us) {
-        a->refusal_us = a->now_us + REFUSAL_US;
-        command_say(&a->command, true, ": refused a process that %s", p->why);
+        a->refusal_us = a->now_us + REFUSAL_LOG_US;
+        command_log(&a->command, true, ": refused a process that %s", p->why);
     }
 }
 
-static void tell_end(const struct app_process *p)
+static void log_process_end(const struct app_process *p)
 {
     bool planned = p->cause == CAUSE_ITSELF &&
                    (!p->app->options.command || (p->has_status && !p->end.status && p->had_job));
 
     if (p->run_count)
-        command_say(&p->app->command, true, ": a process with %u running job%s %s", p->run_count,
+        command_log(&p->app->command, true, ": a process with %u running job%s %s", p->run_count,
                     p->run_count == 1 ? "" : "s", p->why);
     else if (!planned && !p->app->draining)
-        command_say(&p->app->command, true, ": a process without jobs %s", p->why);
+        command_log(&p->app->command, true, ": a process without jobs %s", p->why);
 }
 
-static void remove_ended(struct app_process *p)
+static void remove_ended_process(struct app_process *p)
 {
     struct app *a = p->app;
 
     if (p->had_job || (p->greeted && a->now_us - p->started_us >= STEADY_US))
         a->failures = 0;
     if (p->cause != CAUSE_UNNEEDED && !p->greeted) {
-        ended_without_hello(p);
+        on_exit_before_hello(p);
     } else if (p->cause != CAUSE_UNNEEDED) {
-        tell_end(p);
+        log_process_end(p);
         if (!p->had_job && a->options.command)
-            start_later(a, RESTART_US);
+            delay_next_start(a, RESTART_US);
     }
-    runs_orphan(p);
+    runs_end_orphans(p);
     channel_free(p);
 }
 
@@ -186,13 +199,13 @@ static void remove_ended(struct app_process *p)
 
 /* A process that asks to drain before its first job may do so at every start, so its replacement
  * is delayed. */
-static void on_draining(struct app_process *p)
+static void on_drain_request(struct app_process *p)
 {
     if (p->stage != APP_SERVING)
         return;
-    command_say(&p->app->command, false, ": a process wants no more jobs, as after SIGTERM");
+    command_log(&p->app->command, false, ": a process wants no more jobs, as after SIGTERM");
     if (!p->had_job)
-        start_later(p->app, RESTART_US);
+        delay_next_start(p->app, RESTART_US);
     process_retire(p);
 }
 
@@ -204,58 +217,61 @@ static bool read_lines(struct app_process *p)
 
     if (!channel_read(p))
         return false;
-    while (channel_line(p, &line)) {
+    while (channel_next_line(p, &line)) {
         if (serve_line_blank(line))
             continue;
         if (!p->greeted)
-            take_hello(p, line);
-        else if (runs_take_line(p, line))
-            on_draining(p);
+            on_hello(p, line);
+        else if (runs_on_line(p, line))
+            on_drain_request(p);
     }
     return true;
 }
 
-static void take_end(struct app_process *p)
+static void on_reaper_event(struct app_process *p)
 {
-    for (unsigned i = 0; i < REST_READS && read_lines(p); i++)
+    for (unsigned i = 0; i < FINAL_READS && read_lines(p); i++)
         continue;
     channel_close(p, CAUSE_ITSELF, "", 0);
-    if (channel_ended(p))
+    if (channel_read_exit(p))
         p->stage = APP_ENDED;
 }
 
-static void accept_one(struct app *a)
+static void accept_connection(struct app *a)
 {
     struct app_process *p = channel_accept(a);
-    uint32_t strangers = count_processes(a).starting;
+    uint32_t ungreeted = count_processes(a).starting;
 
     if (p)
-        p->due_us = a->now_us + HELLO_US;
+        p->due_us = a->now_us + HELLO_TIMEOUT_US;
     if (p && a->draining)
         process_retire(p);
-    LIST_FOREACH (it, &a->processes)
-        if (process_at(it)->stage == APP_STARTING && strangers-- > STRANGERS_MAX)
+    LIST_FOREACH (it, &a->processes) {
+        if (process_at(it)->stage == APP_STARTING && ungreeted > UNGREETED_MAX) {
             process_retire(process_at(it));
+            ungreeted--;
+        }
+    }
 }
 
 void processes_read(struct app *a)
 {
     if (a->listener_events)
-        accept_one(a);
+        accept_connection(a);
     a->listener_events = 0;
     LIST_FOREACH_SAFE (it, &a->processes) {
         struct app_process *p = process_at(it);
         if (p->listener_events)
-            channel_switch(p);
+            channel_switch_to_connection(p);
         if (p->channel_events & EPOLLOUT)
             channel_flush(p);
         if (p->control_events)
-            take_end(p);
+            on_reaper_event(p);
         else if (p->channel_events)
             (void)read_lines(p);
         p->channel_events = p->control_events = p->listener_events = 0;
         if (p->stage == APP_ENDED)
-            remove_ended(p);
+            remove_ended_process(p);
     }
 }
 
@@ -271,7 +287,7 @@ static bool needs_process(const struct app *a, bool *ret_extra)
         return false;
     c = count_processes(a);
     *ret_extra = c.starting + c.serving - (a->broken ? 0 : c.outdated) >= wanted;
-    return !*ret_extra || (needs_extras(a) && a->waiting_count && !c.idle_extras &&
+    return !*ret_extra || (needs_extra_processes(a) && a->waiting_count && !c.idle_extras &&
                            c.extras < (wanted > EXTRAS_MAX ? wanted : EXTRAS_MAX));
 }
 
@@ -282,7 +298,7 @@ bool processes_expect_extra(const struct app *a)
     return count_processes(a).idle_extras || (a->now_us >= a->start_us && needs_process(a, &extra));
 }
 
-static void start_wanted(struct app *a)
+static void start_missing_processes(struct app *a)
 {
     bool extra;
 
@@ -290,27 +306,28 @@ static void start_wanted(struct app *a)
         struct app_process *p = channel_spawn(a);
         if (p) {
             p->extra = extra;
-            p->due_us = a->now_us + HELLO_US;
+            p->due_us = a->now_us + HELLO_TIMEOUT_US;
         } else if (errno == ESRCH) {
             a->start_us = NEVER;
             a->options.host->on_orphaned(a->options.host->user);
         } else {
-            start_failed(a, strerror(errno));
+            on_start_failed(a, strerror(errno));
         }
     }
 }
 
-/* A process that is too large from its start still gets some work done. */
+/* Retires a process that exceeds --max-memory, but only after its first job, so that one that is
+ * too large from the start still gets some work done. */
 static void check_memory(struct app_process *p)
 {
     uint64_t most = p->app->options.max_memory;
-    uint64_t used = p->stage == APP_SERVING && p->had_job ? channel_memory(p) : 0;
+    uint64_t used = p->stage == APP_SERVING && p->had_job ? channel_resident_bytes(p) : 0;
     char limit[32];
 
     if (used <= most)
         return;
     size_format(most, limit, sizeof limit);
-    command_say(&p->app->command, false,
+    command_log(&p->app->command, false,
                 ": replacing a process that uses %llu MiB, more than --max-memory %s",
                 (unsigned long long)(used >> 20), limit);
     process_retire(p);
@@ -320,7 +337,7 @@ static void on_late_hello(struct app_process *p)
 {
     p->due_us = NEVER;
     if (p->app->options.command)
-        command_say(&p->app->command, true,
+        command_log(&p->app->command, true,
                     " has not said hello on the channel after 10 s, and gets no jobs until it "
                     "does; it is still loading, or a start hook hangs, or it does not call its "
                     "library's function that runs jobs, such as work()");
@@ -328,7 +345,7 @@ static void on_late_hello(struct app_process *p)
         process_retire(p);
 }
 
-static void tend(struct app_process *p)
+static void maintain_process(struct app_process *p)
 {
     const struct app *a = p->app;
 
@@ -343,23 +360,23 @@ static void tend(struct app_process *p)
     if (p->stage == APP_DRAINING && !p->run_count)
         channel_close(p, CAUSE_UNNEEDED, "", p->app->options.stop_ms * 1000);
     if (p->stage == APP_ENDING && a->now_us >= p->due_us)
-        channel_overdue(p);
+        channel_kill_overdue(p);
     if (!p->blocked)
         channel_flush(p);
 }
 
-void processes_tend(struct app *a)
+void processes_maintain(struct app *a)
 {
     bool memory_is_due = a->now_us >= a->memory_us;
 
     if (memory_is_due)
-        a->memory_us = a->now_us + MEMORY_US;
+        a->memory_us = a->now_us + MEMORY_CHECK_US;
     LIST_FOREACH (it, &a->processes) {
         if (memory_is_due)
             check_memory(process_at(it));
-        tend(process_at(it));
+        maintain_process(process_at(it));
     }
-    start_wanted(a);
+    start_missing_processes(a);
 }
 
 uint64_t processes_due(const struct app *a)

@@ -16,22 +16,24 @@
 #include "worker/lib/handler/run.h"
 #include "worker/serve/serve_outcome.h"
 
-#define WAIT_US        (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2) /* of a suspect, for a process */
-#define REPORT_MS      5000u           /* to get a job, kill it and report it */
-#define SUSPECTS_MAX   (2 * SLOTS_MAX) /* some never come again, since other workers run them */
+/* How long a suspect waits for a process. */
+#define WAIT_US   (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2)
+#define REPORT_MS 5000u /* the margin for receiving a job, killing it and reporting it */
+/* The suspects need a limit, because those that other workers run are never removed. */
+#define SUSPECTS_MAX   (2 * SLOTS_MAX)
 #define OTHERS_NAMED   3u
 #define OTHERS_BYTES   640u
 #define RESULT_WAS_CUT "muster: the result was cut, since it exceeds the broker's max-payload\n"
 #define KEEP_BYTES     262144u
 
-/* Two runs of a job can meet in a process. */
-static uint64_t key_of(uint64_t id, uint32_t run)
+/* The key includes the run, because two runs of one job can be in this worker at the same time. */
+static uint64_t run_key(uint64_t id, uint32_t run)
 {
     return id + (uint64_t)(run - 1) * UINT64_C(0x9e3779b97f4a7c15);
 }
 
 /* Lets the muster_run_* functions refer to this job, until run_leave(). */
-static muster_run_t *enter(const struct app_run *r)
+static muster_run_t *enter_run(const struct app_run *r)
 {
     run_enter(r->job);
     return run_of(r->job);
@@ -39,7 +41,7 @@ static muster_run_t *enter(const struct app_run *r)
 
 /* ---- beginning and end ---- */
 
-void run_return(struct app *a, struct job *job)
+void app_return_job(struct app *a, struct job *job)
 {
     if (!job->decided)
         job->outcome = OUTCOME_RELEASED;
@@ -48,8 +50,9 @@ void run_return(struct app *a, struct job *job)
     a->done_end = &job->next;
 }
 
-/* Followers of a log get an answer in every turn of the I/O thread. */
-static void on_log_news(void *unused)
+/* There is no thread to wake: the I/O thread itself writes these logs, and answers their readers in
+ * every turn. */
+static void on_log_append(void *unused)
 {
     (void)unused;
 }
@@ -59,11 +62,11 @@ struct app_run *run_new(struct app *a, struct job *job)
     struct app_run *r = calloc(1, sizeof *r);
 
     if (!r) {
-        run_return(a, job);
+        app_return_job(a, job);
         return NULL;
     }
     r->place.pool = &a->pool;
-    live_log_init(&r->place.log, on_log_news, NULL);
+    live_log_init(&r->place.log, on_log_append, NULL);
     list_init(&r->link);
     r->job = job;
     r->claimed_us = a->now_us;
@@ -84,18 +87,18 @@ void run_free(struct app_run *r)
     free(r);
 }
 
-static void keep_log(struct app_run *r)
+static void store_log(struct app_run *r)
 {
     struct slice log;
 
-    report_lines_repeat(&r->reports);
+    report_lines_repeat_warnings(&r->reports);
     log = capture_slice(&r->log);
     if (log.len)
         muster_run_set_log(run_of(r->job), log.data, log.len);
     run_hide_log(&r->log);
 }
 
-static void name_others(struct job_note *note, const char *others)
+static void append_other_jobs(struct job_note *note, const char *others)
 {
     char own[MESSAGE_MAX_BYTES - OTHERS_BYTES];
 
@@ -103,39 +106,41 @@ static void name_others(struct job_note *note, const char *others)
     snprintf(note->message, sizeof note->message, "%s%.*s", own, (int)OTHERS_BYTES, others);
 }
 
-/* Call this after enter(), when the job has its outcome. */
-static void finish(struct app *a, struct app_run *r)
+/* Frees the run and passes its job back to the session. Call this after enter_run(), when the job
+ * has its outcome. */
+static void finish_run(struct app *a, struct app_run *r)
 {
     struct app_process *p = r->process;
     struct job *job = r->job;
 
     if (r->log.bytes)
-        keep_log(r);
+        store_log(r);
     run_leave();
     if (r->others && job->outcome == OUTCOME_TIMEOUT && job->note)
-        name_others(job->note, r->others);
+        append_other_jobs(job->note, r->others);
     if (job->decided && job->outcome != OUTCOME_COMPLETED)
-        command_attempted(&a->command, job);
+        command_on_attempt_end(&a->command, job);
     if (p) {
         job->run_us = (uint32_t)min_u64(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
-        idmap_remove(&a->runs, key_of(job->id, job->run));
+        idmap_remove(&a->runs, run_key(job->id, job->run));
         p->run_count--;
-        p->stuck_count -= r->stuck;
+        if (r->stuck)
+            p->stuck_count--;
         if (!p->run_count)
             p->group_size = 0;
     }
     run_free(r);
-    run_return(a, job);
+    app_return_job(a, job);
 }
 
-static void stop_waiting(struct app *a, struct app_run *r)
+static void remove_from_waiting(struct app *a, struct app_run *r)
 {
     if (!list_empty(&r->link))
         a->waiting_count--;
     list_remove(&r->link);
 }
 
-void run_wait(struct app *a, struct app_run *r, uint32_t group_size)
+void run_wait_for_process(struct app *a, struct app_run *r, uint32_t group_size)
 {
     r->group_size = group_size;
     r->due_us = a->now_us + WAIT_US;
@@ -143,33 +148,33 @@ void run_wait(struct app *a, struct app_run *r, uint32_t group_size)
     a->waiting_count++;
 }
 
-void run_give_back(struct app *a, struct app_run *r)
+void run_release(struct app *a, struct app_run *r)
 {
-    muster_run_t *run = enter(r);
+    muster_run_t *run = enter_run(r);
 
-    stop_waiting(a, r);
+    remove_from_waiting(a, r);
     if (run_stop(run) == STOP_CANCEL)
         run_stopped(run, OUTCOME_CANCELLED, "cancelled", "");
-    finish(a, r);
+    finish_run(a, r);
 }
 
 void run_start(struct app_run *r, struct app_process *p)
 {
     struct app *a = p->app;
     struct job *job = r->job;
-    uint64_t key = key_of(job->id, job->run);
+    uint64_t key = run_key(job->id, job->run);
     size_t before = p->out.len;
-    muster_run_t *run = enter(r);
+    muster_run_t *run = enter_run(r);
     bool begins = job_may_begin(job, a->boot_us) && !idmap_get(&a->runs, key);
     int err = begins ? serve_line_job(run, &p->out) : MUSTER_ESTATE;
 
-    stop_waiting(a, r);
+    remove_from_waiting(a, r);
     if (err == MUSTER_EPROTO)
         muster_run_fail(run, "invalid_args", "the args could not be written as JSON", 0);
     if (err || idmap_put(&a->runs, key, r)) {
         p->out.len = before;
         p->out.error = 0;
-        finish(a, r);
+        finish_run(a, r);
         return;
     }
     run_leave();
@@ -186,9 +191,9 @@ void run_start(struct app_run *r, struct app_process *p)
 
 /* ---- stopping ---- */
 
-void run_tell_stop(struct app *a, struct app_run *r)
+void run_send_stop(struct app *a, struct app_run *r)
 {
-    static const char *const words[] = {
+    static const char *const reasons[] = {
         [STOP_RESUMABLE] = "drain", [STOP_DRAIN] = "drain",     [STOP_TIMEOUT] = "timeout",
         [STOP_CANCEL] = "cancel",   [STOP_ABANDON] = "abandon", [STOP_NOW] = "drain",
     };
@@ -197,11 +202,11 @@ void run_tell_stop(struct app *a, struct app_run *r)
 
     a->pending = true;
     if (!r->process) {
-        run_give_back(a, r);
+        run_release(a, r);
         return;
     }
-    (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"}\n", words[stop],
-                     muster_run_token(enter(r), token));
+    (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"}\n", reasons[stop],
+                     muster_run_token(enter_run(r), token));
     run_leave();
     r->due_us = min_u64(r->due_us, a->now_us + command_grace_ms(&a->command, stop) * 1000);
     a->deadline_us = min_u64(a->deadline_us, r->due_us);
@@ -211,12 +216,13 @@ void run_stop_resumable(struct app *a, struct app_run *r)
 {
     const struct report *report = r->job->report;
 
-    if (report && atomic_load(&report->number) && job_ask_stop(r->job, STOP_RESUMABLE))
-        run_tell_stop(a, r);
+    if (report && atomic_load(&report->checkpoint_number) && job_ask_stop(r->job, STOP_RESUMABLE))
+        run_send_stop(a, r);
 }
 
-/* One of them may have kept the process busy. The text fits into OTHERS_BYTES. */
-static char *list_others(const struct app_run *r)
+/* Names the other jobs in the process of a job that has timed out, since one of them may have
+ * blocked it. Returns at most OTHERS_BYTES for the caller to free, or NULL. */
+static char *describe_other_jobs(const struct app_run *r)
 {
     const struct app_process *p = r->process;
     char id[JOB_ID_TEXT_BYTES];
@@ -230,8 +236,8 @@ static char *list_others(const struct app_run *r)
         if (other == r->job)
             continue;
         job_id_format(other->id, id);
-        (void)buf_printf(&text, "%s %s (%.*s)", named++ ? "," : "", id,
-                         SLICE_FMT(other->lane->kind));
+        (void)buf_printf(&text, "%s %s (%.*s)", named ? "," : "", id, SLICE_FMT(other->lane->kind));
+        named++;
     }
     if (p->run_count - 1 > named)
         (void)buf_printf(&text, " and %u more", p->run_count - 1 - named);
@@ -241,7 +247,7 @@ static char *list_others(const struct app_run *r)
     return NULL;
 }
 
-static void end_stuck(const struct app_run *r)
+static void end_stuck_process(const struct app_run *r)
 {
     char id[JOB_ID_TEXT_BYTES], why[APP_WHY_BYTES];
 
@@ -254,8 +260,9 @@ static void end_stuck(const struct app_run *r)
     channel_close(r->process, CAUSE_STUCK, why, 0);
 }
 
-/* When the job must be killed. Soon after, the broker would let it run elsewhere. */
-static uint64_t last_moment_us(const struct app_run *r)
+/* Returns the latest time to kill the job. Soon afterwards, the broker would let it run
+ * elsewhere. */
+static uint64_t kill_deadline_us(const struct app_run *r)
 {
     uint64_t limit_ms = (uint64_t)r->job->run_timeout_ms + RUN_TIMEOUT_GRACE_MS - REPORT_MS;
 
@@ -271,15 +278,16 @@ static void on_stop_ignored(struct app *a, struct app_run *r)
     char id[JOB_ID_TEXT_BYTES];
 
     if (r->stuck || (stop != STOP_CANCEL && stop != STOP_TIMEOUT)) {
-        end_stuck(r);
+        end_stuck_process(r);
         return;
     }
     r->stuck = true;
-    r->due_us = min_u64(a->now_us + a->options.drain_ms * 1000, last_moment_us(r));
-    if (++p->stuck_count == p->run_count)
+    r->due_us = min_u64(a->now_us + a->options.drain_ms * 1000, kill_deadline_us(r));
+    p->stuck_count++;
+    if (p->stuck_count == p->run_count)
         return;
     job_id_format(r->job->id, id);
-    command_say(&a->command, true,
+    command_log(&a->command, true,
                 ": job %s (%.*s) does not stop; its process gets no new jobs, and is ended when "
                 "its other jobs are done",
                 id, SLICE_FMT(r->job->lane->kind));
@@ -288,17 +296,17 @@ static void on_stop_ignored(struct app *a, struct app_run *r)
 void runs_end_if_stuck(struct app_process *p)
 {
     if (p->stuck_count == p->run_count)
-        end_stuck(run_at(p->runs.next));
+        end_stuck_process(run_at(p->runs.next));
 }
 
-static void expire_run(struct app *a, struct app_run *r)
+static void check_run_deadlines(struct app *a, struct app_run *r)
 {
     struct job *job = r->job;
 
     if (job_deadline_us(job) <= a->now_us && job_expire(job, a->now_us)) {
         if (r->process->run_count > 1)
-            r->others = list_others(r);
-        run_tell_stop(a, r);
+            r->others = describe_other_jobs(r);
+        run_send_stop(a, r);
     }
     if (r->due_us <= a->now_us)
         on_stop_ignored(a, r);
@@ -315,7 +323,7 @@ void runs_expire(struct app *a)
     LIST_FOREACH (at, &a->processes) {
         struct app_process *p = process_at(at);
         for (struct list *it = p->runs.next; it != &p->runs && p->stage < APP_ENDING; it = it->next)
-            expire_run(a, run_at(it));
+            check_run_deadlines(a, run_at(it));
     }
 }
 
@@ -337,11 +345,11 @@ static struct app_run *find_run(const struct app_process *p, struct slice token)
     run = strtoul(text + JOB_ID_TEXT_BYTES, &end, 10);
     if (*end || job_id_parse(text, &id))
         return NULL;
-    r = idmap_get(&p->app->runs, key_of(id, (uint32_t)run));
+    r = idmap_get(&p->app->runs, run_key(id, (uint32_t)run));
     return r && r->process == p && r->job->id == id && r->job->run == run ? r : NULL;
 }
 
-static void take_reports(struct app_run *r, const struct serve_answer *said)
+static void apply_reports(struct app_run *r, const struct serve_answer *answer)
 {
     if (!r->log.bytes) {
         if (capture_init(&r->log, LOG_LAST_BYTES, true))
@@ -349,67 +357,69 @@ static void take_reports(struct app_run *r, const struct serve_answer *said)
         report_lines_init(&r->reports, run_of(r->job), &r->log);
         run_show_log(&r->log);
     }
-    if (said->log.len) {
-        capture_add(&r->log, said->log.data, said->log.len);
+    if (answer->log.len) {
+        capture_add(&r->log, answer->log.data, answer->log.len);
         report_alive(r->job);
     }
-    report_lines_take(&r->reports, said);
+    report_lines_apply(&r->reports, answer);
 }
 
-static void take_said(struct app_run *r, const struct serve_answer *said, const char *inexact)
+static void apply_answer(struct app_run *r, const struct serve_answer *answer, const char *inexact)
 {
     struct app_process *p = r->process;
     struct app *a = p->app;
-    muster_run_t *run = enter(r);
+    muster_run_t *run = enter_run(r);
 
-    if (said->log.len || said->progress.len || said->checkpoint.len)
-        take_reports(r, said);
-    if (said->verdict == SERVE_NOTHING) {
+    if (answer->log.len || answer->progress.len || answer->checkpoint.len)
+        apply_reports(r, answer);
+    if (answer->verdict == SERVE_NOTHING) {
         run_leave();
-        if (p->stage == APP_DRAINING && !a->draining) /* then the session does it */
+        /* When the whole worker drains, the session stops the job instead. */
+        if (p->stage == APP_DRAINING && !a->draining)
             run_stop_resumable(a, r);
         return;
     }
-    if (said->verdict == SERVE_OK && said->result.len > muster_run_result_max(run))
-        take_reports(r, &(struct serve_answer){.log = slice_str(RESULT_WAS_CUT)});
+    if (answer->verdict == SERVE_OK && answer->result.len > muster_run_result_max(run))
+        apply_reports(r, &(struct serve_answer){.log = slice_str(RESULT_WAS_CUT)});
     if (*inexact && a->now_us >= a->inexact_us) {
         exec_tell_near(run, &a->command, inexact);
-        a->inexact_us = a->now_us + SECOND_US; /* a slow log would hold up this thread */
+        /* This is logged once a second at most, because a slow log would hold up the I/O thread. */
+        a->inexact_us = a->now_us + SECOND_US;
     }
     p->has_answered = true;
-    serve_outcome_answer(run, &a->command, said);
+    serve_outcome_answer(run, &a->command, answer);
     if (a->suspects.count)
         idmap_remove(&a->suspects, r->job->id);
-    finish(a, r);
+    finish_run(a, r);
 }
 
-bool runs_take_line(struct app_process *p, struct slice line)
+bool runs_on_line(struct app_process *p, struct slice line)
 {
     struct app *a = p->app;
-    struct serve_answer said;
+    struct serve_answer answer;
     char why[200] = "";
     struct app_run *r;
     struct buf copy;
     int err;
 
     buf_init(&copy, 3 * line.len);
-    err = serve_line_channel(app_large_quote(line, a->value_max, &copy), &a->scratch, &said, why,
-                             sizeof why);
+    err = serve_line_channel(app_quote_large_values(line, a->value_max, &copy), &a->scratch,
+                             &answer, why, sizeof why);
     buf_fini(&copy);
-    r = err ? NULL : find_run(p, said.id);
+    r = err ? NULL : find_run(p, answer.id);
     if (err)
-        channel_refuse(p, *why ? why : err_text(err), line);
+        channel_reject_line(p, *why ? why : err_text(err), line);
     else if (r)
-        take_said(r, &said, why);
-    else if (said.verdict != SERVE_NOTHING) /* a late report does no harm */
-        channel_refuse(p, "no running job has this token", line);
+        apply_answer(r, &answer, why);
+    else if (answer.verdict != SERVE_NOTHING) /* a report after the job's end is ignored */
+        channel_reject_line(p, "no running job has this token", line);
     buf_clear(&a->scratch, KEEP_BYTES);
-    return !err && said.draining;
+    return !err && answer.draining;
 }
 
 /* ---- the process has ended ---- */
 
-static void suspect(struct app *a, const struct job *job, uintptr_t group_size)
+static void add_suspect(struct app *a, const struct job *job, uintptr_t group_size)
 {
     if (a->suspects.count >= SUSPECTS_MAX) {
         idmap_fini(&a->suspects);
@@ -418,26 +428,27 @@ static void suspect(struct app *a, const struct job *job, uintptr_t group_size)
     (void)idmap_put(&a->suspects, job->id, (void *)group_size);
 }
 
-/* Whether its only job is known to have ended the process. */
-static bool is_culprit(const struct app_process *p)
+/* Whether the only job of a process is known to have caused its end. */
+static bool is_only_job_culprit(const struct app_process *p)
 {
     if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
         return false;
     if (p->extra) /* a job can end its process even after its answer */
         return !p->has_answered;
-    if (p->unread && p->has_answered) /* it may exit after a number of jobs */
+    /* The process may have exited after a fixed number of jobs, without reading this one. */
+    if (p->unread && p->has_answered)
         return false;
     return p->group_size == 1 || (p->app->slots == 1 && !p->unread);
 }
 
-static void conclude_orphan(struct app_run *r, muster_run_t *run, bool alone, bool culprit)
+static void set_orphan_outcome(struct app_run *r, muster_run_t *run, bool alone, bool culprit)
 {
     const struct app_process *p = r->process;
     enum job_stop stop = run_stop(run);
     bool stuck = p->cause == CAUSE_STUCK;
     char text[APP_WHY_BYTES + 80];
 
-    /* it may have reached its limit only because another job has blocked the process */
+    /* The job may have timed out only because another job blocked the process. */
     if (stuck && stop == STOP_TIMEOUT && !alone)
         stop = STOP_NONE;
     snprintf(text, sizeof text, "its process %s", p->why);
@@ -451,19 +462,19 @@ static void conclude_orphan(struct app_run *r, muster_run_t *run, bool alone, bo
         return;
     }
     if (p->has_status)
-        exit_status_note(run, p->end.status);
+        exit_status_record(run, p->end.status);
     muster_run_fail(run, p->cause == CAUSE_BAD_LINE ? "bad_output" : "process_died", text, 0);
 }
 
-void runs_orphan(struct app_process *p)
+void runs_end_orphans(struct app_process *p)
 {
-    bool alone = p->run_count == 1, culprit = alone && is_culprit(p);
+    bool alone = p->run_count == 1, culprit = alone && is_only_job_culprit(p);
     uint32_t half = (p->run_count + 1) / 2;
 
     LIST_FOREACH_SAFE (it, &p->runs) {
         struct app_run *r = run_at(it);
-        suspect(p->app, r->job, atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
-        conclude_orphan(r, enter(r), alone, culprit);
-        finish(p->app, r);
+        add_suspect(p->app, r->job, atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
+        set_orphan_outcome(r, enter_run(r), alone, culprit);
+        finish_run(p->app, r);
     }
 }

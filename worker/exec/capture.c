@@ -235,7 +235,7 @@ static struct slice last_line(const struct capture *c, char *out, size_t out_siz
         const uint8_t *end = memrchr(left.data, '\n', left.len);
         size_t from = end ? (size_t)(end - left.data) + 1 : 0;
         if (!is_remark(c, left.data + from))
-            terminal_line(slice_of(left.data + from, left.len - from), out, out_size);
+            terminal_line_render(slice_of(left.data + from, left.len - from), out, out_size);
         if (*out)
             break;
         left.len = end ? from - 1 : 0;
@@ -252,7 +252,7 @@ void capture_reason(const struct capture *c, char *out, size_t out_size)
 {
     struct slice left = last_line(c, out, out_size);
 
-    terminal_line(stack_trace_reason(left), out, out_size);
+    terminal_line_render(stack_trace_reason(left), out, out_size);
     if (!*out) /* a terminal shows nothing of the line above the trace */
         capture_last_line(c, out, out_size);
 }

@@ -1,4 +1,4 @@
-/* command.c: log messages about commands. */
+/* command.c: tracks whether a command can be started, and logs its failures at a limited rate. */
 #include "worker/exec/command.h"
 
 #include <stdarg.h>
@@ -9,10 +9,11 @@
 #include "proto/base/text/text.h"
 
 #define NAME_BYTES 100
-#define TEXT_BYTES (MESSAGE_MAX_BYTES + 200) /* cut by whoever prints it, between characters */
-#define STARTS     3u
-#define MINUTE_MS  60000u
-#define TOLD_MOST  10u /* failed attempts per minute */
+/* Longer than a message, so that the printer of the line can cut it between characters. */
+#define TEXT_BYTES        (MESSAGE_MAX_BYTES + 200)
+#define FAILED_STARTS_MAX 3u /* a command is broken after so many failures in a row */
+#define MINUTE_MS         60000u
+#define LOGGED_MAX        10u /* failed attempts that are logged per minute */
 
 uint64_t command_grace_ms(const struct command *c, enum job_stop stop)
 {
@@ -20,7 +21,7 @@ uint64_t command_grace_ms(const struct command *c, enum job_stop stop)
 
     switch (stop) {
     case STOP_RESUMABLE:
-        return DELAY_MAX_MS; /* the drain ends earlier */
+        return DELAY_MAX_MS; /* no limit of its own: the drain timeout comes first */
     case STOP_CANCEL:
         return g->cancel_ms;
     case STOP_DRAIN:
@@ -32,7 +33,7 @@ uint64_t command_grace_ms(const struct command *c, enum job_stop stop)
     }
 }
 
-void command_say(const struct command *c, bool trouble, const char *format, ...)
+void command_log(const struct command *c, bool trouble, const char *format, ...)
 {
     char name[NAME_BYTES], text[TEXT_BYTES], line[NAME_BYTES + TEXT_BYTES + 300],
         clean[sizeof line];
@@ -44,45 +45,45 @@ void command_say(const struct command *c, bool trouble, const char *format, ...)
     clean_line(slice_str(c->text), name, sizeof name);
     snprintf(line, sizeof line, "%s \"%s%s%s\"%s", c->option, c->kind ? c->kind : "",
              c->kind ? "=" : "", name, text);
-    clean_line(slice_str(line), clean, sizeof clean); /* it may quote output of a command */
+    clean_line(slice_str(line), clean, sizeof clean); /* the line may quote a command's output */
     c->host->on_log(c->host->user, trouble, clean);
 }
 
-void command_failed(struct command *c, bool final, const char *why)
+void command_on_start_failed(struct command *c, bool final, const char *why)
 {
-    bool plain = atomic_fetch_add(&c->failures, 1) + 1 >= STARTS || final;
+    bool is_certain = atomic_fetch_add(&c->failures, 1) + 1 >= FAILED_STARTS_MAX || final;
 
-    if (plain && !atomic_exchange(&c->is_broken, true))
-        command_say(c, true, " cannot be started here: %s", why);
+    if (is_certain && !atomic_exchange(&c->is_broken, true))
+        command_log(c, true, " cannot be started here: %s", why);
 }
 
-void command_works(struct command *c)
+void command_on_started(struct command *c)
 {
     if (atomic_load_explicit(&c->failures, memory_order_relaxed))
         atomic_store(&c->failures, 0);
     if (atomic_load_explicit(&c->is_broken, memory_order_relaxed) &&
         atomic_exchange(&c->is_broken, false))
-        command_say(c, false, " can be started again");
+        command_log(c, false, " can be started again");
 }
 
-void command_put_off(struct command *c, const char *why)
+void command_log_no_room(struct command *c, const char *why)
 {
-    uint64_t now = clock_ms(), next = atomic_load(&c->put_off_ms);
+    uint64_t now = clock_ms(), next = atomic_load(&c->no_room_log_ms);
 
-    if (now >= next && atomic_compare_exchange_strong(&c->put_off_ms, &next, now + MINUTE_MS))
-        command_say(c, true,
+    if (now >= next && atomic_compare_exchange_strong(&c->no_room_log_ms, &next, now + MINUTE_MS))
+        command_log(c, true,
                     " cannot run more jobs at once now: %s; jobs beyond that go back to the broker",
                     why);
 }
 
 /* ---- failed attempts ---- */
 
-void command_sum_up(struct command *c)
+void command_log_failure_count(struct command *c)
 {
     unsigned failed = atomic_exchange(&c->attempts_failed, 0);
 
-    if (failed > TOLD_MOST)
-        command_say(c, true, ": %u more attempts failed", failed - TOLD_MOST);
+    if (failed > LOGGED_MAX)
+        command_log(c, true, ": %u more attempts failed", failed - LOGGED_MAX);
 }
 
 static bool has_failed(const struct job *job)
@@ -91,7 +92,7 @@ static bool has_failed(const struct job *job)
            job->outcome == OUTCOME_TIMEOUT;
 }
 
-static void tell_failure(const struct command *c, const struct job *job, bool last)
+static void log_failed_attempt(const struct command *c, const struct job *job, bool last)
 {
     char id[JOB_ID_TEXT_BYTES], text[TEXT_BYTES];
     const char *why = job->note && *job->note->message ? job->note->message : "no message";
@@ -103,16 +104,17 @@ static void tell_failure(const struct command *c, const struct job *job, bool la
     c->host->on_log(c->host->user, true, text);
 }
 
-void command_attempted(struct command *c, const struct job *job)
+void command_on_attempt_end(struct command *c, const struct job *job)
 {
     uint64_t now = clock_ms(), minute = atomic_load(&c->minute_ms);
     unsigned before;
 
     if (now >= minute + MINUTE_MS && atomic_compare_exchange_strong(&c->minute_ms, &minute, now))
-        command_sum_up(c);
-    if (!has_failed(job) || atomic_load(&c->is_broken)) /* that was logged */
+        command_log_failure_count(c);
+    /* A broken command has been logged already, so its failures are not. */
+    if (!has_failed(job) || atomic_load(&c->is_broken))
         return;
     before = atomic_fetch_add(&c->attempts_failed, 1);
-    if (before < TOLD_MOST)
-        tell_failure(c, job, before + 1 == TOLD_MOST);
+    if (before < LOGGED_MAX)
+        log_failed_attempt(c, job, before + 1 == LOGGED_MAX);
 }

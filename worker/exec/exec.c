@@ -137,7 +137,7 @@ static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
     struct job_env job;
     struct slice name;
 
-    memset(&job, 0, JOB_ENV_LEAST);
+    memset(&job, 0, JOB_ENV_MIN_BYTES);
     muster_run_id(x->run, job.job_id);
     muster_run_token(x->run, job.token);
     name.data = (const uint8_t *)muster_run_kind(x->run, &name.len);
@@ -245,7 +245,7 @@ static bool read_output(int *fd, struct capture *c)
 static bool read_said_chunk(struct exec *x)
 {
     uint8_t chunk[PIPE_CHUNK];
-    ssize_t n = read(x->reaper.said, chunk, sizeof chunk);
+    ssize_t n = read(x->reaper.reports, chunk, sizeof chunk);
 
     if (n > 0)
         report_lines_read(&x->reports, slice_of(chunk, (size_t)n));
@@ -255,7 +255,7 @@ static bool read_said_chunk(struct exec *x)
 /* Reads everything that the command has left there. */
 static void read_said(struct exec *x)
 {
-    while (x->reaper.said >= 0 && read_said_chunk(x))
+    while (x->reaper.reports >= 0 && read_said_chunk(x))
         continue;
     report_lines_end(&x->reports);
 }
@@ -285,7 +285,7 @@ static void handle_events(struct exec *x)
         [ON_IN] = {-1, POLLOUT, 0},
         [ON_OUT] = {-1, POLLIN, 0},
         [ON_ERR] = {-1, POLLIN, 0},
-        [ON_SAID] = {x->reaper.said, POLLIN, 0},
+        [ON_SAID] = {x->reaper.reports, POLLIN, 0},
     };
 
     while (!x->ended) {
@@ -317,7 +317,7 @@ static void read_rest(struct exec *x)
         continue;
     for (unsigned i = 0; i < DRAIN_MOST && x->err >= 0 && read_output(&x->err, &x->log); i++)
         continue;
-    for (unsigned i = 0; i < DRAIN_MOST && x->reaper.said >= 0 && read_said_chunk(x); i++)
+    for (unsigned i = 0; i < DRAIN_MOST && x->reaper.reports >= 0 && read_said_chunk(x); i++)
         continue;
     report_lines_end(&x->reports);
 }
@@ -351,7 +351,7 @@ static void could_not_start(struct exec *x, int err, int system_error)
 
 static void conclude(struct exec *x)
 {
-    report_lines_repeat(&x->reports);
+    report_lines_repeat_warnings(&x->reports);
     if (!x->ended || x->end_unknown) {
         struct slice said = capture_slice(&x->log);
         muster_run_set_log(x->run, said.data, said.len);
@@ -380,7 +380,8 @@ static int run_command(struct exec *x)
     do {
         err = try_start(x);
         if (err == MUSTER_EIO && (errno == EMFILE || errno == ENFILE)) {
-            idle_reapers_close(x->command->host->supervisor->reapers); /* they have descriptors */
+            idle_reapers_close_all(
+                x->command->host->supervisor->reapers); /* they have descriptors */
             err = try_start(x);
         }
         if (!err)
@@ -416,6 +417,6 @@ void exec_run(muster_run_t *run, void *user)
         read_rest(&x);
         conclude(&x);
     }
-    command_attempted(user, run_current());
+    command_on_attempt_end(user, run_current());
     exec_fini(&x);
 }

@@ -52,7 +52,7 @@ static void describe(int status, const struct capture *log, char *out, size_t ou
     capture_reason(log, out, out_size);
     if (*out)
         return;
-    exit_status_words(status, words);
+    exit_status_describe(status, words);
     if (signal_has_name(code - 128))
         snprintf(out, out_size, "%s: one of its processes was probably ended by %s", words,
                  signal_name(code - 128, name));
@@ -65,7 +65,7 @@ void exec_tell_near(const muster_run_t *run, const struct command *command, cons
     char id[MUSTER_RUN_ID_BYTES];
 
     if (*why)
-        command_say(command, true, ", job %s: its result was stored as closely as possible: %s",
+        command_log(command, true, ", job %s: its result was stored as closely as possible: %s",
                     muster_run_id(run, id), why);
 }
 
@@ -151,11 +151,11 @@ bool exec_is_shortage(int system_error)
 bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int system_error)
 {
     if (system_error == EAGAIN) /* idle reapers are processes, too */
-        idle_reapers_close(command->host->supervisor->reapers);
+        idle_reapers_close_all(command->host->supervisor->reapers);
     if (!exec_is_shortage(system_error) || !pool_no_room(run_current()))
         return false;
     muster_run_release(run);
-    command_put_off(command, strerror(system_error));
+    command_log_no_room(command, strerror(system_error));
     return true;
 }
 
@@ -165,7 +165,7 @@ void exec_outcome_unstarted(muster_run_t *run, struct command *command, int syst
 
     if (exec_outcome_if_put_off(run, command, system_error))
         return;
-    command_failed(command, true, strerror(system_error));
+    command_on_start_failed(command, true, strerror(system_error));
     snprintf(text, sizeof text, "the command could not be started: %s", strerror(system_error));
     muster_run_fail(run, "cannot_start", text, 0);
 }
@@ -182,14 +182,14 @@ void exec_outcome(muster_run_t *run, struct command *command, int status, struct
 
     if (said.len)
         muster_run_set_log(run, said.data, said.len);
-    exit_status_note(run, status);
+    exit_status_record(run, status);
     describe(status, log, message, sizeof message);
     if (WIFEXITED(status) && outcome == OUTCOME_FAILED)
-        script_hint(command->text, exec_not_executable(status), message, sizeof message);
+        script_hint_append(command->text, exec_not_executable(status), message, sizeof message);
     if (exec_not_executable(status))
-        command_failed(command, true, message);
+        command_on_start_failed(command, true, message);
     else
-        command_works(command);
+        command_on_started(command);
 
     if (stop == STOP_TIMEOUT)
         capture_last_line(log, message, sizeof message);

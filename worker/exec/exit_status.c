@@ -31,7 +31,8 @@ const char *signal_name(int sig, char out[SIGNAL_NAME_BYTES])
     return out;
 }
 
-static const char *put(int status, const char *by_signal, const char *by_itself, char *out)
+static const char *format_exit_status(int status, const char *by_signal, const char *by_itself,
+                                      char *out)
 {
     char name[SIGNAL_NAME_BYTES];
 
@@ -42,17 +43,17 @@ static const char *put(int status, const char *by_signal, const char *by_itself,
     return out;
 }
 
-const char *exit_status_words(int status, char out[EXIT_TEXT_BYTES])
+const char *exit_status_describe(int status, char out[EXIT_TEXT_BYTES])
 {
-    return put(status, "ended by ", "exit status ", out);
+    return format_exit_status(status, "ended by ", "exit status ", out);
 }
 
 const char *exit_status_code(int status, char out[EXIT_TEXT_BYTES])
 {
-    return put(status, "signal_", "exit_", out);
+    return format_exit_status(status, "signal_", "exit_", out);
 }
 
-void exit_status_note(muster_run_t *run, int status)
+void exit_status_record(muster_run_t *run, int status)
 {
     char name[SIGNAL_NAME_BYTES];
 

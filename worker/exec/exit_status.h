@@ -9,13 +9,13 @@
 #define EXIT_TEXT_BYTES   (SIGNAL_NAME_BYTES + 16)
 
 bool signal_has_name(int sig);
-/* "SIGKILL", or "SIG40". Returns `out`, like the next two functions. */
+/* Writes a name such as "SIGKILL", or "SIG40" for a signal without one. Returns `out`. */
 const char *signal_name(int sig, char out[SIGNAL_NAME_BYTES]);
-/* For people: "ended by SIGKILL", "exit status 3". */
-const char *exit_status_words(int status, char out[EXIT_TEXT_BYTES]);
-/* The code of a failure: "signal_SIGKILL", "exit_3". */
+/* Writes a text for people, such as "ended by SIGKILL" or "exit status 3". Returns `out`. */
+const char *exit_status_describe(int status, char out[EXIT_TEXT_BYTES]);
+/* Writes the error code of the failure, such as "signal_SIGKILL" or "exit_3". Returns `out`. */
 const char *exit_status_code(int status, char out[EXIT_TEXT_BYTES]);
-/* Records it with the attempt. */
-void exit_status_note(muster_run_t *run, int status);
+/* Records the exit status or the signal in the run's attempt. */
+void exit_status_record(muster_run_t *run, int status);
 
 #endif

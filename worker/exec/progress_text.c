@@ -1,14 +1,14 @@
-/* progress_text.c: accepts numbers of any size without overflow. Anything above the total counts as
- * all of it. */
+/* progress_text.c: parses the progress that a command reports. Numbers of any size are accepted
+ * without overflow, and a value above the total counts as the total. */
 #include "worker/exec/progress_text.h"
 
 #include "proto/base/text/clean.h"
 #include "proto/base/text/words.h"
 #include "proto/wire/wire.h"
 
-static const char form[] =
+static const char text_rule[] =
     "report progress as \"progress 420/1000 TEXT\", \"progress 420 TEXT\" or \"progress 42%\"";
-static const char value_form[] = "progress is {\"done\": 420, \"total\": 1000, \"text\": TEXT}, "
+static const char value_rule[] = "progress is {\"done\": 420, \"total\": 1000, \"text\": TEXT}, "
                                  "where total may be left out, or {\"percent\": 42}";
 static const char no_total[] = "the total must be above 0; leave it out if it is not known";
 
@@ -18,7 +18,7 @@ static void skip_blanks(struct slice *s)
         slice_skip(s, 1);
 }
 
-struct slice progress_word(struct slice *text)
+struct slice progress_next_word(struct slice *text)
 {
     struct slice word;
 
@@ -32,9 +32,9 @@ struct slice progress_word(struct slice *text)
     return word;
 }
 
-/* Reads digits; returns false if there are none. A number that is too large becomes the largest
- * one. */
-static bool take_number(struct slice *s, uint64_t *ret)
+/* Consumes a decimal number, and returns false if there is no digit. A number that is too large
+ * becomes UINT64_MAX. */
+static bool parse_number(struct slice *s, uint64_t *ret)
 {
     bool any = false;
 
@@ -47,7 +47,7 @@ static bool take_number(struct slice *s, uint64_t *ret)
     return any;
 }
 
-static bool take_character(struct slice *s, char c)
+static bool skip_character(struct slice *s, char c)
 {
     if (!s->len || *s->data != c)
         return false;
@@ -55,12 +55,12 @@ static bool take_character(struct slice *s, char c)
     return true;
 }
 
-/* In 42.5, reads ".5" as 50 hundredths. */
-static uint64_t take_hundredths(struct slice *s)
+/* Consumes a fraction such as ".5", and returns it in hundredths; 0 if there is none. */
+static uint64_t parse_hundredths(struct slice *s)
 {
     uint64_t hundredths = 0, worth = 10;
 
-    if (!take_character(s, '.'))
+    if (!skip_character(s, '.'))
         return 0;
     for (; s->len && *s->data >= '0' && *s->data <= '9'; worth /= 10) {
         hundredths += (*s->data - '0') * worth;
@@ -69,7 +69,7 @@ static uint64_t take_hundredths(struct slice *s)
     return hundredths;
 }
 
-static void set(struct progress *p, uint64_t done, uint64_t total, struct slice text)
+static void set_progress(struct progress *p, uint64_t done, uint64_t total, struct slice text)
 {
     uint64_t all = total ? total : PROGRESS_PERCENT_ALL;
 
@@ -78,36 +78,36 @@ static void set(struct progress *p, uint64_t done, uint64_t total, struct slice 
     p->text_len = (uint32_t)clean_line(text, p->text, sizeof p->text);
 }
 
-const char *progress_of_text(struct slice text, struct progress *ret)
+const char *progress_parse_text(struct slice text, struct progress *ret)
 {
-    struct slice word = progress_word(&text);
+    struct slice word = progress_next_word(&text);
     uint64_t done, total = 0, hundredths;
 
-    if (!take_number(&word, &done))
-        return form;
+    if (!parse_number(&word, &done))
+        return text_rule;
     if (!word.len) {
         if (text.len && (*text.data == '%' || *text.data == '/')) /* "42 %" is no count */
-            return form;
+            return text_rule;
         total = PROGRESS_COUNT;
-    } else if (take_character(&word, '/')) {
-        if (!take_number(&word, &total) || word.len)
-            return form;
+    } else if (skip_character(&word, '/')) {
+        if (!parse_number(&word, &total) || word.len)
+            return text_rule;
         if (!total)
             return no_total;
     } else {
-        hundredths = take_hundredths(&word);
-        if (!take_character(&word, '%') || word.len)
-            return form;
+        hundredths = parse_hundredths(&word);
+        if (!skip_character(&word, '%') || word.len)
+            return text_rule;
         done = done < 100 ? done * 100 + hundredths : PROGRESS_PERCENT_ALL;
     }
-    set(ret, done, total, text);
+    set_progress(ret, done, total, text);
     return NULL;
 }
 
-/* ---- as a value ---- */
+/* ---- progress as a msgpack map ---- */
 
-/* Some languages have no integers, and write 420.0. */
-static bool read_number(const struct wire_token *t, double scale, uint64_t *ret)
+/* Floats are accepted, because some languages have no integers and write 420.0. */
+static bool read_scaled_number(const struct wire_token *t, double scale, uint64_t *ret)
 {
     double real = (t->kind == WIRE_UINT ? (double)t->uint : t->real) * scale;
 
@@ -121,14 +121,14 @@ static bool read_number(const struct wire_token *t, double scale, uint64_t *ret)
     return true;
 }
 
-struct reading {
+struct progress_fields {
     uint64_t done, total, percent;
     bool has_done, has_total, has_percent;
     struct slice text;
 };
 
-/* Reads one pair; unknown keys are ignored. */
-static bool read_pair(struct wire_reader *r, struct reading *into)
+/* Parses one key of the map with its value. Unknown keys are ignored. */
+static bool parse_field(struct wire_reader *r, struct progress_fields *into)
 {
     struct wire_token key, value;
     struct slice bytes;
@@ -140,36 +140,37 @@ static bool read_pair(struct wire_reader *r, struct reading *into)
     if (key.kind != WIRE_STR || wire_read(&inner, &value))
         return false;
     if (slice_is(key.bytes, "done"))
-        return into->has_done = read_number(&value, 1, &into->done);
+        return into->has_done = read_scaled_number(&value, 1, &into->done);
     if (slice_is(key.bytes, "total"))
-        return value.kind == WIRE_NIL || (into->has_total = read_number(&value, 1, &into->total));
+        return value.kind == WIRE_NIL ||
+               (into->has_total = read_scaled_number(&value, 1, &into->total));
     if (slice_is(key.bytes, "percent"))
-        return into->has_percent = read_number(&value, 100, &into->percent);
+        return into->has_percent = read_scaled_number(&value, 100, &into->percent);
     if (slice_is(key.bytes, "text") && value.kind == WIRE_STR)
         into->text = value.bytes;
     return true;
 }
 
-const char *progress_of_value(struct slice value, struct progress *ret)
+const char *progress_parse_value(struct slice value, struct progress *ret)
 {
     struct wire_reader r = {value};
-    struct reading got = {0};
+    struct progress_fields got = {0};
     struct wire_token map;
 
     if (wire_read(&r, &map) || map.kind != WIRE_MAP)
-        return value_form;
+        return value_rule;
     for (uint32_t i = 0; i < map.count; i++)
-        if (!read_pair(&r, &got))
-            return value_form;
+        if (!parse_field(&r, &got))
+            return value_rule;
     if (got.has_done && got.has_total && !got.total)
         return no_total;
     if (got.has_done && got.has_total)
-        set(ret, got.done, got.total, got.text);
+        set_progress(ret, got.done, got.total, got.text);
     else if (got.has_percent)
-        set(ret, got.percent, 0, got.text);
+        set_progress(ret, got.percent, 0, got.text);
     else if (got.has_done)
-        set(ret, got.done, PROGRESS_COUNT, got.text);
+        set_progress(ret, got.done, PROGRESS_COUNT, got.text);
     else
-        return value_form;
+        return value_rule;
     return NULL;
 }

@@ -1,4 +1,5 @@
-/* report_lines.c: converts lines and values to reports, log lines and complaints. */
+/* report_lines.c: turns the lines that a running command reports into progress, checkpoints and log
+ * lines, and warns in the job's log about invalid ones. */
 #include "worker/exec/report_lines.h"
 
 #include "proto/base/text/clean.h"
@@ -6,9 +7,9 @@
 #include "proto/json/json.h"
 #include "worker/exec/progress_text.h"
 
-#define LINE_MAX_BYTES   (CHECKPOINT_MAX_BYTES * JSON_GROWTH + 1024)
-#define COMPLAINTS_BYTES 4096u
-#define EXCERPT_BYTES    80
+#define LINE_MAX_BYTES (CHECKPOINT_MAX_BYTES * JSON_GROWTH + 1024)
+#define WARNINGS_BYTES 4096u
+#define EXCERPT_BYTES  80
 
 static const char line_rule[] =
     "a line on descriptor 3 is \"progress 420/1000 TEXT\", \"progress 42%\", \"checkpoint JSON\", "
@@ -24,116 +25,119 @@ static const char hold_rule[] =
     "\"hold\" needs a duration such as 30s, and may end with group, kind or queue";
 static const char memory_rule[] = "out of memory; the previous value stays";
 
-void report_lines_init(struct report_lines *h, muster_run_t *run, struct capture *log)
+void report_lines_init(struct report_lines *lines, muster_run_t *run, struct capture *log)
 {
-    memset(h, 0, sizeof *h);
-    h->run = run;
-    h->log = log;
-    buf_init(&h->line, LINE_MAX_BYTES);
-    buf_init(&h->scratch, LINE_MAX_BYTES);
-    buf_init(&h->complaints, COMPLAINTS_BYTES);
+    memset(lines, 0, sizeof *lines);
+    lines->run = run;
+    lines->log = log;
+    buf_init(&lines->line, LINE_MAX_BYTES);
+    buf_init(&lines->scratch, LINE_MAX_BYTES);
+    buf_init(&lines->warnings, WARNINGS_BYTES);
 }
 
-void report_lines_fini(struct report_lines *h)
+void report_lines_fini(struct report_lines *lines)
 {
-    buf_fini(&h->line);
-    buf_fini(&h->scratch);
-    buf_fini(&h->complaints);
+    buf_fini(&lines->line);
+    buf_fini(&lines->scratch);
+    buf_fini(&lines->warnings);
 }
 
-/* `what` broke the rule, which is a static text. */
-static void complain(struct report_lines *h, const char *rule, struct slice what)
+/* Warns in the job's log that `what` breaks the rule, once per rule. Rules are told apart by their
+ * address, so `rule` must be a static string. */
+static void log_warning(struct report_lines *lines, const char *rule, struct slice what)
 {
     char excerpt[EXCERPT_BYTES + 1];
-    size_t i = 0, from = h->complaints.len;
+    size_t i = 0, from = lines->warnings.len;
 
-    while (i < CAPTURE_REMARKS && h->broken[i] && h->broken[i] != rule)
+    while (i < CAPTURE_REMARKS && lines->broken_rules[i] && lines->broken_rules[i] != rule)
         i++;
-    if (i == CAPTURE_REMARKS || h->broken[i])
+    if (i == CAPTURE_REMARKS || lines->broken_rules[i])
         return;
-    h->broken[i] = rule;
+    lines->broken_rules[i] = rule;
     clean_line(slice_of(what.data, what.len < 2 * EXCERPT_BYTES ? what.len : 2 * EXCERPT_BYTES),
                excerpt, sizeof excerpt);
-    if (buf_printf(&h->complaints, "muster: %s%s%s\n", rule, *excerpt ? "; it was: " : "", excerpt))
+    if (buf_printf(&lines->warnings, "muster: %s%s%s\n", rule, *excerpt ? "; it was: " : "",
+                   excerpt))
         return;
-    capture_remark(h->log, i, slice_of(h->complaints.data + from, h->complaints.len - from));
+    capture_remark(lines->log, i,
+                   slice_of(lines->warnings.data + from, lines->warnings.len - from));
 }
 
-void report_lines_repeat(const struct report_lines *h)
+void report_lines_repeat_warnings(const struct report_lines *lines)
 {
-    struct slice left = buf_slice(&h->complaints);
+    struct slice left = buf_slice(&lines->warnings);
     const uint8_t *end;
 
     for (size_t i = 0; left.len && (end = memchr(left.data, '\n', left.len)); i++) {
         size_t len = (size_t)(end - left.data) + 1;
-        capture_remark(h->log, i, slice_of(left.data, len));
+        capture_remark(lines->log, i, slice_of(left.data, len));
         slice_skip(&left, len);
     }
 }
 
-/* ---- what is said ---- */
+/* ---- the kinds of reports ---- */
 
-static void take_progress(struct report_lines *h, const char *rule, const struct progress *p,
-                          struct slice said)
+static void apply_progress(struct report_lines *lines, const char *rule, const struct progress *p,
+                           struct slice text)
 {
     if (rule) {
-        complain(h, rule, said);
+        log_warning(lines, rule, text);
         return;
     }
-    if (p->total == h->last.total && p->done < h->last.done)
-        complain(h, backwards_rule, said);
-    h->last.done = p->done;
-    h->last.total = p->total;
+    if (p->total == lines->last.total && p->done < lines->last.done)
+        log_warning(lines, backwards_rule, text);
+    lines->last.done = p->done;
+    lines->last.total = p->total;
     if (report_progress(run_current(), p))
-        complain(h, memory_rule, said);
+        log_warning(lines, memory_rule, text);
 }
 
-static void take_progress_value(struct report_lines *h, struct slice value)
+static void on_progress_value(struct report_lines *lines, struct slice value)
 {
     struct progress p;
-    const char *rule = progress_of_value(value, &p);
+    const char *rule = progress_parse_value(value, &p);
 
-    take_progress(h, rule, &p, SLICE_EMPTY);
+    apply_progress(lines, rule, &p, SLICE_EMPTY);
 }
 
-static void take_checkpoint(struct report_lines *h, struct slice value)
+static void save_checkpoint(struct report_lines *lines, struct slice value)
 {
-    int err = muster_run_checkpoint(h->run, value.data, value.len);
+    int err = muster_run_checkpoint(lines->run, value.data, value.len);
 
     if (err == MUSTER_ETOOBIG)
-        complain(h, size_rule, SLICE_EMPTY);
+        log_warning(lines, size_rule, SLICE_EMPTY);
     else if (err)
-        complain(h, err == MUSTER_ENOMEM ? memory_rule : checkpoint_rule, SLICE_EMPTY);
+        log_warning(lines, err == MUSTER_ENOMEM ? memory_rule : checkpoint_rule, SLICE_EMPTY);
 }
 
-static void take_progress_text(struct report_lines *h, struct slice text)
+static void on_progress_line(struct report_lines *lines, struct slice text)
 {
     struct progress p;
-    const char *rule = progress_of_text(text, &p);
+    const char *rule = progress_parse_text(text, &p);
 
-    take_progress(h, rule, &p, text);
+    apply_progress(lines, rule, &p, text);
 }
 
-static void take_checkpoint_text(struct report_lines *h, struct slice text)
+static void on_checkpoint_line(struct report_lines *lines, struct slice text)
 {
     char why[160];
 
-    buf_reset(&h->scratch);
-    if (json_to_msgpack((const char *)text.data, text.len, &h->scratch, why, sizeof why))
-        complain(h, checkpoint_rule, text);
+    buf_reset(&lines->scratch);
+    if (json_to_msgpack((const char *)text.data, text.len, &lines->scratch, why, sizeof why))
+        log_warning(lines, checkpoint_rule, text);
     else
-        take_checkpoint(h, buf_slice(&h->scratch));
+        save_checkpoint(lines, buf_slice(&lines->scratch));
 }
 
-static void take_log(struct report_lines *h, struct slice text)
+static void on_log_line(struct report_lines *lines, struct slice text)
 {
-    capture_add(h->log, text.data, text.len);
-    capture_add(h->log, "\n", 1);
+    capture_add(lines->log, text.data, text.len);
+    capture_add(lines->log, "\n", 1);
     report_alive(run_current());
 }
 
-/* Returns 0 if the text is not a duration. */
-static uint64_t delay_ms_of(struct slice text)
+/* Returns the delay in milliseconds, or 0 if the text is not a duration. */
+static uint64_t parse_delay_ms(struct slice text)
 {
     char duration[DURATION_TEXT_BYTES];
     uint64_t ms;
@@ -142,126 +146,126 @@ static uint64_t delay_ms_of(struct slice text)
     return duration_parse(duration, &ms) ? 0 : run_delay_ms(ms);
 }
 
-static void take_again(struct report_lines *h, struct slice text)
+static void on_again_line(struct report_lines *lines, struct slice text)
 {
-    uint64_t delay_ms = delay_ms_of(text);
+    uint64_t delay_ms = parse_delay_ms(text);
 
     if (delay_ms)
-        h->snooze = (struct snooze){.delay_ms = delay_ms};
+        lines->snooze = (struct snooze){.delay_ms = delay_ms};
     else
-        complain(h, again_rule, text);
+        log_warning(lines, again_rule, text);
 }
 
-static void take_hold(struct report_lines *h, struct slice text)
+static void on_hold_line(struct report_lines *lines, struct slice text)
 {
-    struct slice rest = text, duration = progress_word(&rest), scope = progress_word(&rest);
-    struct snooze snooze = {delay_ms_of(duration),
+    struct slice rest = text, duration = progress_next_word(&rest),
+                 scope = progress_next_word(&rest);
+    struct snooze snooze = {parse_delay_ms(duration),
                             scope.len ? run_hold_scope(scope) : MUSTER_HOLD_GROUP};
 
     if (snooze.delay_ms && snooze.hold && !rest.len)
-        h->snooze = snooze;
+        lines->snooze = snooze;
     else
-        complain(h, hold_rule, text);
+        log_warning(lines, hold_rule, text);
 }
 
-static const struct said_row {
+static const struct line_handler {
     const char *word;
-    void (*take)(struct report_lines *h, struct slice text);
-} said_rows[] = {
-    {"progress", take_progress_text},
-    {"checkpoint", take_checkpoint_text},
-    {"log", take_log},
-    {"again", take_again},
-    {"hold", take_hold},
+    void (*handle)(struct report_lines *lines, struct slice text);
+} line_handlers[] = {
+    {"progress", on_progress_line}, {"checkpoint", on_checkpoint_line},
+    {"log", on_log_line},           {"again", on_again_line},
+    {"hold", on_hold_line},
 };
 
-void report_lines_take(struct report_lines *h, const struct serve_answer *said)
+void report_lines_apply(struct report_lines *lines, const struct serve_answer *answer)
 {
-    if (said->progress.len)
-        take_progress_value(h, said->progress);
-    if (said->checkpoint.len)
-        take_checkpoint(h, said->checkpoint);
+    if (answer->progress.len)
+        on_progress_value(lines, answer->progress);
+    if (answer->checkpoint.len)
+        save_checkpoint(lines, answer->checkpoint);
 }
 
-void report_lines_report(struct report_lines *h, const struct serve_answer *said, struct slice line)
+void report_lines_apply_if_own(struct report_lines *lines, const struct serve_answer *answer,
+                               struct slice line)
 {
     char id[MUSTER_RUN_ID_BYTES];
 
-    if (slice_is(said->id, muster_run_id(h->run, id)))
-        report_lines_take(h, said);
+    if (slice_is(answer->id, muster_run_id(lines->run, id)))
+        report_lines_apply(lines, answer);
     else
-        complain(h, other_rule, line);
+        log_warning(lines, other_rule, line);
 }
 
-static void take_object(struct report_lines *h, struct slice line)
+static void on_json_line(struct report_lines *lines, struct slice line)
 {
-    struct serve_answer said;
+    struct serve_answer answer;
     char why[160];
 
-    if (serve_line_answer(line, &h->scratch, &said, why, sizeof why) ||
-        said.verdict != SERVE_NOTHING)
-        complain(h, line_rule, line);
+    if (serve_line_answer(line, &lines->scratch, &answer, why, sizeof why) ||
+        answer.verdict != SERVE_NOTHING)
+        log_warning(lines, line_rule, line);
     else
-        report_lines_report(h, &said, line);
+        report_lines_apply_if_own(lines, &answer, line);
 }
 
-static void take_line(struct report_lines *h, struct slice line)
+static void handle_line(struct report_lines *lines, struct slice line)
 {
-    struct slice text = line, word = progress_word(&text);
+    struct slice text = line, word = progress_next_word(&text);
 
     if (!word.len)
         return;
     if (*word.data == '{') {
-        take_object(h, line);
+        on_json_line(lines, line);
         return;
     }
-    for (size_t i = 0; i < sizeof said_rows / sizeof *said_rows; i++) {
-        if (slice_is(word, said_rows[i].word)) {
-            said_rows[i].take(h, text);
+    for (size_t i = 0; i < sizeof line_handlers / sizeof *line_handlers; i++) {
+        if (slice_is(word, line_handlers[i].word)) {
+            line_handlers[i].handle(lines, text);
             return;
         }
     }
-    complain(h, line_rule, line);
+    log_warning(lines, line_rule, line);
 }
 
 /* ---- lines ---- */
 
-/* Keeps the beginning of an incomplete line. */
-static void keep(struct report_lines *h, struct slice part)
+/* Keeps a part of a line until its newline arrives. A line that grows too long is skipped. */
+static void buffer_partial_line(struct report_lines *lines, struct slice part)
 {
-    if (h->passing || !part.len || buf_append(&h->line, part.data, part.len) == 0)
+    if (lines->skipping || !part.len || buf_append(&lines->line, part.data, part.len) == 0)
         return;
-    complain(h, length_rule, buf_slice(&h->line));
-    h->passing = true;
+    log_warning(lines, length_rule, buf_slice(&lines->line));
+    lines->skipping = true;
 }
 
-static void end_line(struct report_lines *h, struct slice part)
+static void finish_line(struct report_lines *lines, struct slice part)
 {
-    if (!h->line.len && !h->passing) {
-        take_line(h, part); /* the usual case: the line arrived in one piece */
+    if (!lines->line.len && !lines->skipping) {
+        handle_line(lines, part); /* the usual case: the line arrived in one piece */
         return;
     }
-    keep(h, part);
-    if (!h->passing)
-        take_line(h, buf_slice(&h->line));
-    h->passing = false;
-    buf_reset(&h->line);
+    buffer_partial_line(lines, part);
+    if (!lines->skipping)
+        handle_line(lines, buf_slice(&lines->line));
+    lines->skipping = false;
+    buf_reset(&lines->line);
 }
 
-void report_lines_read(struct report_lines *h, struct slice bytes)
+void report_lines_read(struct report_lines *lines, struct slice bytes)
 {
     const uint8_t *end;
 
     while (bytes.len && (end = memchr(bytes.data, '\n', bytes.len))) {
         size_t len = (size_t)(end - bytes.data);
-        end_line(h, slice_of(bytes.data, len));
+        finish_line(lines, slice_of(bytes.data, len));
         bytes = slice_of(end + 1, bytes.len - len - 1);
     }
-    keep(h, bytes);
+    buffer_partial_line(lines, bytes);
 }
 
-void report_lines_end(struct report_lines *h)
+void report_lines_end(struct report_lines *lines)
 {
-    if (h->line.len)
-        end_line(h, SLICE_EMPTY);
+    if (lines->line.len)
+        finish_line(lines, SLICE_EMPTY);
 }

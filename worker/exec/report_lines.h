@@ -14,30 +14,31 @@
 struct report_lines {
     muster_run_t *run;
     struct capture *log; /* of the job */
-    struct buf line;     /* an incomplete one */
-    bool passing;        /* it is too long, so the rest is skipped */
+    struct buf line;     /* a line whose newline has not arrived yet */
+    bool skipping;       /* that line is too long, so its rest is skipped */
     struct buf scratch;
-    struct progress last;                /* total and done 0: none */
-    struct snooze snooze;                /* if the command exits with 75 */
-    const char *broken[CAPTURE_REMARKS]; /* rules that were complained about */
-    struct buf complaints;               /* one line for each */
+    struct progress last;                      /* the previous progress; all 0: none */
+    struct snooze snooze;                      /* applies if the command exits with 75 */
+    const char *broken_rules[CAPTURE_REMARKS]; /* the rules that the log has warned about */
+    struct buf warnings;                       /* one line for each of those rules */
 };
 
 /* Allocates nothing, so commands that report nothing cost nothing. */
-void report_lines_init(struct report_lines *h, muster_run_t *run, struct capture *log);
-void report_lines_fini(struct report_lines *h);
+void report_lines_init(struct report_lines *lines, muster_run_t *run, struct capture *log);
+void report_lines_fini(struct report_lines *lines);
 
 /* Handles bytes from descriptor 3. */
-void report_lines_read(struct report_lines *h, struct slice bytes);
-/* There will be no more. The last line may have no newline. */
-void report_lines_end(struct report_lines *h);
-/* Handles reports in a JSON object, with or without an answer; `line` is all of it. */
-void report_lines_report(struct report_lines *h, const struct serve_answer *said,
-                         struct slice line);
-/* The same, if it is known that they are this job's. */
-void report_lines_take(struct report_lines *h, const struct serve_answer *said);
-/* Call this before the job's log is set. Repeats complaints that the log no longer contains because
- * much was logged after them. */
-void report_lines_repeat(const struct report_lines *h);
+void report_lines_read(struct report_lines *lines, struct slice bytes);
+/* Handles a last line that has no newline. Call this when the command's output has ended. */
+void report_lines_end(struct report_lines *lines);
+/* Applies the progress and checkpoint of a parsed line if it has this job's ID, and warns
+ * otherwise. `line` is quoted in that warning. */
+void report_lines_apply_if_own(struct report_lines *lines, const struct serve_answer *answer,
+                               struct slice line);
+/* Applies the progress and checkpoint of a parsed line that is known to be for this job. */
+void report_lines_apply(struct report_lines *lines, const struct serve_answer *answer);
+/* Adds warnings to the log again if later output has pushed them out. Call this before the job's
+ * log is stored. */
+void report_lines_repeat_warnings(const struct report_lines *lines);
 
 #endif

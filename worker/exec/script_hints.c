@@ -1,4 +1,4 @@
-/* script_hints.c: looks at the first bytes of files. */
+/* script_hints.c: finds out from the first bytes of a script why it could not be run. */
 #include "worker/exec/script_hints.h"
 
 #include <fcntl.h>
@@ -11,7 +11,7 @@
 
 #define HEAD_BYTES 256
 #define PATH_BYTES 512
-#define WORDS_MOST 64u
+#define WORDS_MAX  64u
 #define SEPARATORS " \t\r\n:;|&()<>='\"`"
 
 /* A file mentioned in a command. */
@@ -19,12 +19,12 @@ struct script {
     const char *path;
     char text[HEAD_BYTES + 1];
     struct slice line; /* the first line, without byte-order mark and line end */
-    bool has_mark, is_dos;
-    const char *wide; /* if the script is in UTF-16: the message for that */
+    bool has_bom, has_crlf;
+    const char *utf16_message; /* for a script in UTF-16, the message that says so; or NULL */
 };
 
 /* Whether a text begins with #!, with two bytes per character. */
-static bool is_wide_script(struct slice text)
+static bool is_utf16_script(struct slice text)
 {
     char begin[3] = "";
     size_t len = 0;
@@ -53,7 +53,7 @@ static bool read_head(struct script *s)
     return true;
 }
 
-static bool look(struct script *s, const char *path)
+static bool inspect_script(struct script *s, const char *path)
 {
     const uint8_t *end;
     const char *other;
@@ -64,18 +64,19 @@ static bool look(struct script *s, const char *path)
         return false;
     whole = s->line.len;
     other = encoding_begin(&s->line);
-    s->wide = is_wide_script(s->line) ? other : NULL;
-    s->has_mark = s->line.len < whole;
+    s->utf16_message = is_utf16_script(s->line) ? other : NULL;
+    s->has_bom = s->line.len < whole;
     end = memchr(s->line.data, '\n', s->line.len);
     if (end)
         s->line.len = (size_t)(end - s->line.data);
-    s->is_dos = end && s->line.len && end[-1] == '\r';
-    s->line.len -= s->is_dos;
+    s->has_crlf = end && s->line.len && end[-1] == '\r';
+    if (s->has_crlf)
+        s->line.len--;
     return true;
 }
 
-/* Returns the interpreter in its #! line, or an empty text. */
-static void interpreter(const struct script *s, char out[HEAD_BYTES + 1])
+/* Writes the interpreter that the script's #! line names, or an empty string. */
+static void get_interpreter(const struct script *s, char out[HEAD_BYTES + 1])
 {
     snprintf(out, HEAD_BYTES + 1, "%.*s", SLICE_FMT(s->line));
     if (strncmp(out, "#!", 2) == 0) {
@@ -94,55 +95,57 @@ static bool ends_with(const char *text, const char *end)
     return len >= end_len && strcmp(text + len - end_len, end) == 0;
 }
 
-/* If the script reports an error in one of its lines, as in "run.sh: 24: muster: not found" or
- * "run.sh: line 24: ...", it is running. */
-static bool runs(const char *behind)
+/* Whether a line number follows the script's name in a message, as in "run.sh: 24: muster: not
+ * found" or "run.sh: line 24: ...". If so, the script itself was started. */
+static bool has_line_number(const char *after_name)
 {
-    return strncmp(behind, ": line ", 7) == 0 ||
-           (strncmp(behind, ": ", 2) == 0 && behind[2] >= '0' && behind[2] <= '9');
+    return strncmp(after_name, ": line ", 7) == 0 ||
+           (strncmp(after_name, ": ", 2) == 0 && after_name[2] >= '0' && after_name[2] <= '9');
 }
 
-/* Whether the shell has searched its PATH for a file that is here. */
-static bool lacks_directory(const struct script *s, const char *behind)
+/* Whether the shell has searched its PATH in vain for a file that is in the current directory. */
+static bool lacks_directory(const struct script *s, const char *after_name)
 {
-    return !strchr(s->path, '/') && (strncmp(behind, ": not found", 11) == 0 ||
-                                     strncmp(behind, ": command not found", 19) == 0);
+    return !strchr(s->path, '/') && (strncmp(after_name, ": not found", 11) == 0 ||
+                                     strncmp(after_name, ": command not found", 19) == 0);
 }
 
 /* Whether the shell has read a script of another language. */
-static bool is_foreign(const struct script *s, const char *behind)
+static bool is_other_language(const struct script *s, const char *after_name)
 {
     static const char *const ends[] = {".py", ".rb", ".js", ".pl", ".php"};
     bool foreign = false;
 
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
         foreign = foreign || ends_with(s->path, ends[i]);
-    return foreign && strncmp((const char *)s->line.data, "#!", 2) != 0 && runs(behind) &&
-           (strcasestr(behind, ": syntax error") || strstr(behind, ": not found"));
+    return foreign && strncmp((const char *)s->line.data, "#!", 2) != 0 &&
+           has_line_number(after_name) &&
+           (strcasestr(after_name, ": syntax error") || strstr(after_name, ": not found"));
 }
 
-/* Writes what is wrong with the script, if that explains a failure. `behind`: what follows its name
- * in a message. `unexecuted`: something could not be executed. */
-static bool explain(const struct script *s, const char *behind, bool unexecuted, char *out,
-                    size_t out_size)
+/* Writes what is wrong with the script, and returns false if nothing explains the failure.
+ * `after_name` is what follows the script's name in the message. `exec_failed` means that the shell
+ * could not execute something. */
+static bool explain_script(const struct script *s, const char *after_name, bool exec_failed,
+                           char *out, size_t out_size)
 {
-    bool blamed = unexecuted && !runs(behind);
+    bool blamed = exec_failed && !has_line_number(after_name);
     char program[HEAD_BYTES + 1];
 
-    interpreter(s, program);
-    if (blamed && lacks_directory(s, behind))
+    get_interpreter(s, program);
+    if (blamed && lacks_directory(s, after_name))
         snprintf(out, out_size, "write ./%s", s->path);
-    else if (is_foreign(s, behind))
+    else if (is_other_language(s, after_name))
         snprintf(out, out_size, "%s has no #! line, so the shell took it for a shell script",
                  s->path);
-    else if (s->wide)
-        snprintf(out, out_size, "%s is %s", s->path, s->wide);
-    else if (s->has_mark && *program)
+    else if (s->utf16_message)
+        snprintf(out, out_size, "%s is %s", s->path, s->utf16_message);
+    else if (s->has_bom && *program)
         snprintf(out, out_size,
                  "%s begins with a byte-order mark, which hides its #! line; remove it with sed -i "
                  "'1s/^\\xEF\\xBB\\xBF//' %s",
                  s->path, s->path);
-    else if (s->is_dos && (ends_with(program, "sh") || ends_with(s->path, ".sh") || blamed))
+    else if (s->has_crlf && (ends_with(program, "sh") || ends_with(s->path, ".sh") || blamed))
         snprintf(out, out_size,
                  "%s has Windows line endings (CR LF); convert it: sed -i 's/\\r$//' %s", s->path,
                  s->path);
@@ -155,16 +158,16 @@ static bool explain(const struct script *s, const char *behind, bool unexecuted,
     return true;
 }
 
-static bool explain_words(const char *text, bool unexecuted, char *out, size_t out_size)
+static bool explain_named_scripts(const char *text, bool exec_failed, char *out, size_t out_size)
 {
     char path[PATH_BYTES];
     struct script script;
 
-    for (unsigned i = 0; *text && i < WORDS_MOST; i++) {
+    for (unsigned i = 0; *text && i < WORDS_MAX; i++) {
         size_t len = strcspn(text, SEPARATORS);
         snprintf(path, sizeof path, "%.*s", (int)len, text);
-        if (len && len < sizeof path && look(&script, path) &&
-            explain(&script, text + len, unexecuted, out, out_size))
+        if (len && len < sizeof path && inspect_script(&script, path) &&
+            explain_script(&script, text + len, exec_failed, out, out_size))
             return true;
         text += len;
         text += strspn(text, SEPARATORS);
@@ -172,15 +175,15 @@ static bool explain_words(const char *text, bool unexecuted, char *out, size_t o
     return false;
 }
 
-void script_hint(const char *command, bool unexecuted, char *message, size_t message_size)
+void script_hint_append(const char *command, bool exec_failed, char *message, size_t message_size)
 {
-    /* with "#!/usr/bin/env python3" and a Windows line end, env does not find the program, and does
-     * not name the file */
-    bool by_env = unexecuted && strstr(message, "env: ");
+    /* With "#!/usr/bin/env python3" and a Windows line ending, env does not find the program, and
+     * its message does not name the script. */
+    bool by_env = exec_failed && strstr(message, "env: ");
     char why[PATH_BYTES * 2 + 128];
     size_t len = strlen(message);
 
-    if (explain_words(message, unexecuted, why, sizeof why) ||
-        explain_words(command, by_env, why, sizeof why))
+    if (explain_named_scripts(message, exec_failed, why, sizeof why) ||
+        explain_named_scripts(command, by_env, why, sizeof why))
         snprintf(message + len, message_size - len, "; %s", why);
 }

@@ -7,8 +7,8 @@
 #include <stddef.h>
 
 /* Checks the files that a failed command's message and its command line mention. If one has a
- * problem, adds that to the message, and what to do. `unexecuted`: the shell could not execute
- * something. */
-void script_hint(const char *command, bool unexecuted, char *message, size_t message_size);
+ * problem, appends the problem and its remedy to the message. `exec_failed` means that the shell
+ * could not execute something. */
+void script_hint_append(const char *command, bool exec_failed, char *message, size_t message_size);
 
 #endif

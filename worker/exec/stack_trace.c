@@ -1,29 +1,32 @@
-/* stack_trace.c: one table of what runtimes print. Whatever is not in it is a program's own last
- * line. */
+/* stack_trace.c: finds the error message in the report of an uncaught error, with a table of what
+ * known runtimes print. For any other log, the last line is the message. */
 #include "worker/exec/stack_trace.h"
 
 #include <fnmatch.h>
 #include <stdbool.h>
 #include <stdio.h>
 
-#define LINE_BYTES 256 /* of a line are compared */
+#define LINE_BYTES 256 /* only this much of a line is matched against patterns */
 
-enum place { ITSELF, BELOW, ABOVE }; /* BELOW: the next line with text; ABOVE: see above_trace() */
+/* Where the error message is, seen from the line that matches `near`: that line itself, the next
+ * line with text, or the nearest line above the trace. */
+enum place { ITSELF, BELOW, ABOVE };
 
-#define POINTER "^" /* as `near`: a line for which is_pointer() is true */
+#define CARET_LINE "^" /* as a `near` pattern, this matches what is_caret_line() accepts */
 
-/* If a log ends with a line like `last`, the reason is at the nearest line like `near`. The first
- * row counts for which there is one. */
+/* If the last line of a log matches `last`, the search goes up to the nearest line that matches
+ * `near`, and `place` says where the message is from there. The first row that finds a message
+ * wins. */
 static const struct trace {
     const char *last, *near;
     enum place place;
 } traces[] = {
-    {"Node.js v*", POINTER, BELOW}, /* Node prints the source, a ^ below it, and the error */
+    {"Node.js v*", CARET_LINE, BELOW}, /* Node prints the source, a ^ below it, and the error */
     {"Node.js v*", "*", ABOVE},
-    {"Bun v*", POINTER, BELOW},
+    {"Bun v*", CARET_LINE, BELOW},
     {"Bun v*", "*", ABOVE},
     {"}", "    at *", ABOVE}, /* console.error() of an error with a code */
-    {"    at *", "*", ABOVE}, /* the same without one; Deno */
+    {"    at *", "*", ABOVE}, /* console.error() of an error without a code; Deno */
     {"   at *", "*", ABOVE},  /* .NET */
     {"\tat *", "*", ABOVE},   /* Java: the last cause */
     {"\t... * more", "*", ABOVE},
@@ -36,10 +39,10 @@ static const struct trace {
     {"\t* +0x*", "panic: *", ITSELF},                   /* Go */
     {"\t* +0x*", "fatal error: *", ITSELF},
     {"note: *`RUST_BACKTRACE=*", "*panicked at *:", BELOW}, /* Rust */
-    {"note: *`RUST_BACKTRACE=*", "*panicked at *", ITSELF}, /* before 1.73 */
+    {"note: *`RUST_BACKTRACE=*", "*panicked at *", ITSELF}, /* Rust before 1.73 */
 };
 
-static bool is_like(struct slice line, const char *pattern)
+static bool matches_pattern(struct slice line, const char *pattern)
 {
     char text[LINE_BYTES];
 
@@ -47,7 +50,7 @@ static bool is_like(struct slice line, const char *pattern)
     return fnmatch(pattern, text, 0) == 0;
 }
 
-static bool is_blank(struct slice line)
+static bool is_blank_line(struct slice line)
 {
     for (size_t i = 0; i < line.len; i++)
         if (line.data[i] != ' ' && line.data[i] != '\t')
@@ -55,8 +58,8 @@ static bool is_blank(struct slice line)
     return true;
 }
 
-/* Whether it only points at something in the line above. */
-static bool is_pointer(struct slice line)
+/* Whether the line only points with ^ at something in the line above. */
+static bool is_caret_line(struct slice line)
 {
     bool points = false;
 
@@ -68,86 +71,88 @@ static bool is_pointer(struct slice line)
     return points;
 }
 
-static struct slice without_return(struct slice line)
+static struct slice strip_carriage_return(struct slice line)
 {
-    line.len -= line.len && line.data[line.len - 1] == '\r';
+    if (line.len && line.data[line.len - 1] == '\r')
+        line.len--;
     return line;
 }
 
-/* Takes the last line off the log. Returns false if there is none. */
-static bool take_last(struct slice *log, struct slice *ret)
+/* Removes the last line from the log, and stores it in *ret. Returns false if the log is empty. */
+static bool pop_last_line(struct slice *log, struct slice *ret)
 {
     const uint8_t *end = log->len ? memrchr(log->data, '\n', log->len) : NULL;
     size_t from = end ? (size_t)(end - log->data) + 1 : 0;
 
     if (!log->len)
         return false;
-    *ret = without_return(slice_of(log->data + from, log->len - from));
+    *ret = strip_carriage_return(slice_of(log->data + from, log->len - from));
     log->len = end ? from - 1 : 0;
     return true;
 }
 
-static bool is_near(struct slice line, const char *near)
+static bool matches_near_pattern(struct slice line, const char *near)
 {
-    return strcmp(near, POINTER) == 0 ? is_pointer(line) : is_like(line, near);
+    return strcmp(near, CARET_LINE) == 0 ? is_caret_line(line) : matches_pattern(line, near);
 }
 
-/* Whether it can be a part of a stack trace: it is blank, indented or the end of a block. */
-static bool is_inner(struct slice line)
+/* Whether the line can be a part of a stack trace: it is blank, indented or the end of a block. */
+static bool is_trace_line(struct slice line)
 {
-    return is_blank(line) || strchr(" \t}", *line.data);
+    return is_blank_line(line) || strchr(" \t}", *line.data);
 }
 
-/* Whether it stands between an error and its trace (Ruby), or in the middle of one (.NET). */
-static bool is_aside(struct slice line)
+/* Whether the line is a remark between an error and its trace (Ruby), or within a trace (.NET). */
+static bool is_trace_remark(struct slice line)
 {
-    return is_like(line, "Did you mean\\?*") || is_like(line, "--- End of *");
+    return matches_pattern(line, "Did you mean\\?*") || matches_pattern(line, "--- End of *");
 }
 
-/* The nearest line that is not a part of a trace, nor source with a ^ below. */
-static struct slice above_trace(struct slice log)
+/* Returns the last line of the log that is neither a part of a trace nor source code with a ^ below
+ * it. */
+static struct slice find_line_above_trace(struct slice log)
 {
     struct slice line;
 
-    while (take_last(&log, &line)) {
-        if (is_pointer(line))
-            (void)take_last(&log, &line);
-        else if (!is_inner(line) && !is_aside(line))
+    while (pop_last_line(&log, &line)) {
+        if (is_caret_line(line))
+            (void)pop_last_line(&log, &line);
+        else if (!is_trace_line(line) && !is_trace_remark(line))
             return line;
     }
     return SLICE_EMPTY;
 }
 
-/* The first line with text after `line`. */
-static struct slice below(struct slice log, struct slice line)
+/* Returns the first line with text after `line`, or an empty slice. */
+static struct slice find_line_below(struct slice log, struct slice line)
 {
     const uint8_t *end = log.data + log.len, *at = line.data + line.len;
 
     while (at < end) {
         const uint8_t *next = memchr(at, '\n', (size_t)(end - at));
-        line = without_return(slice_of(at, (size_t)((next ? next : end) - at)));
-        if (!is_blank(line))
+        line = strip_carriage_return(slice_of(at, (size_t)((next ? next : end) - at)));
+        if (!is_blank_line(line))
             return line;
         at = next ? next + 1 : end;
     }
     return SLICE_EMPTY;
 }
 
-static struct slice find(struct slice log, const struct trace *trace)
+static struct slice find_error_line(struct slice log, const struct trace *trace)
 {
     struct slice above = log, line;
 
-    while (take_last(&above, &line)) {
-        if (!is_near(line, trace->near)) {
-            if (trace->place == ABOVE && !is_inner(line))
-                break; /* what stands above it is older than the end of the log */
+    while (pop_last_line(&above, &line)) {
+        if (!matches_near_pattern(line, trace->near)) {
+            if (trace->place == ABOVE && !is_trace_line(line))
+                break; /* lines further up do not belong to this trace */
             continue;
         }
         if (trace->place == ITSELF)
             return line;
         if (trace->place == BELOW)
-            return below(log, line);
-        return above_trace(is_pointer(line) ? log : above);
+            return find_line_below(log, line);
+        return find_line_above_trace(is_caret_line(line) ? log : above);
     }
     return SLICE_EMPTY;
 }
@@ -156,11 +161,11 @@ struct slice stack_trace_reason(struct slice log)
 {
     struct slice rest = log, last = log, reason;
 
-    (void)take_last(&rest, &last);
+    (void)pop_last_line(&rest, &last);
     for (size_t i = 0; i < sizeof traces / sizeof *traces; i++) {
-        if (!is_like(last, traces[i].last))
+        if (!matches_pattern(last, traces[i].last))
             continue;
-        reason = find(log, &traces[i]);
+        reason = find_error_line(log, &traces[i]);
         if (reason.len)
             return reason;
     }

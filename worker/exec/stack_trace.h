@@ -5,8 +5,8 @@
 
 #include "proto/base/slice.h"
 
-/* Returns the line that says what went wrong, for a log that ends with its last line and without a
- * newline: that line itself, unless it is known to end the report of a runtime. */
+/* Returns the line of the log that says what went wrong. That is the last line, unless the log ends
+ * with the report of a known runtime. The log must not end with a newline. */
 struct slice stack_trace_reason(struct slice log);
 
 #endif

@@ -1,24 +1,24 @@
-/* terminal_line.c: one row of characters and a cursor. */
+/* terminal_line.c: emulates one row of a terminal, with its characters and a cursor. */
 #include "worker/exec/terminal_line.h"
 
 #include "proto/base/limits.h"
 #include "proto/base/text/clean.h"
 
-#define COLUMNS   MESSAGE_MAX_BYTES /* a message has no room for more */
-#define CHARACTER 4u                /* maximum size of a character */
+#define COLUMNS         MESSAGE_MAX_BYTES /* a message has no room for more */
+#define CHARACTER_BYTES 4u                /* maximum size of a character */
 
 struct screen {
-    char cells[COLUMNS][CHARACTER]; /* shorter ones end with NUL */
+    char cells[COLUMNS][CHARACTER_BYTES]; /* a character of fewer bytes ends with NUL */
     size_t len, cursor;
 };
 
-static void put(struct screen *s, struct slice character)
+static void put_character(struct screen *s, struct slice character)
 {
     if (s->cursor == COLUMNS)
         return;
     while (s->len <= s->cursor)
-        memcpy(s->cells[s->len++], " \0\0", CHARACTER);
-    memset(s->cells[s->cursor], 0, CHARACTER);
+        memcpy(s->cells[s->len++], " \0\0", CHARACTER_BYTES);
+    memset(s->cells[s->cursor], 0, CHARACTER_BYTES);
     memcpy(s->cells[s->cursor++], character.data, character.len);
 }
 
@@ -47,25 +47,28 @@ static void write_line(struct screen *s, struct slice line)
         if (control) {
             apply_escape(s, slice_of(line.data, control));
         } else if (c >= ' ' || c == '\t') {
-            put(s, clean_character(&line));
+            put_character(s, clean_character(&line));
             continue;
         } else {
             control = 1;
-            s->cursor = c == '\r' ? 0 : s->cursor - (c == '\b' && s->cursor);
+            if (c == '\r')
+                s->cursor = 0;
+            else if (c == '\b' && s->cursor)
+                s->cursor--;
         }
         slice_skip(&line, control);
     }
 }
 
-void terminal_line(struct slice line, char *out, size_t out_size)
+void terminal_line_render(struct slice line, char *out, size_t out_size)
 {
-    char text[COLUMNS * CHARACTER];
+    char text[COLUMNS * CHARACTER_BYTES];
     struct screen s = {.len = 0};
     size_t at = 0;
 
     write_line(&s, line);
     for (size_t i = 0; i < s.len; i++) {
-        size_t bytes = strnlen(s.cells[i], CHARACTER);
+        size_t bytes = strnlen(s.cells[i], CHARACTER_BYTES);
         memcpy(text + at, s.cells[i], bytes);
         at += bytes;
     }

@@ -5,8 +5,8 @@
 #include "proto/base/slice.h"
 
 /* Copies the line, which must have no newline, as it would finally look on a terminal: progress
- * bars overwrite themselves, and colors are gone. Without spaces at both ends, and cut if it is too
+ * bars overwrite themselves, and colors are gone. The copy is trimmed, and cut if it is too
  * long. */
-void terminal_line(struct slice line, char *out, size_t out_size);
+void terminal_line_render(struct slice line, char *out, size_t out_size);
 
 #endif

@@ -20,14 +20,14 @@ struct mount {
     char where[PATH_MAX]; /* the mount point */
 };
 
-static uint32_t least(uint32_t a, uint32_t b)
+static uint32_t min_cpus(uint32_t a, uint32_t b)
 {
     return a < b ? a : b;
 }
 
-/* ---- a group ---- */
+/* ---- the quota of one control group ---- */
 
-/* Reads up to two numbers; returns how many there are. */
+/* Reads up to two numbers from the file, and returns how many it has read. */
 static int read_numbers(const char *folder, const char *name, long long ret[2])
 {
     char path[2 * PATH_MAX + 64];
@@ -44,21 +44,23 @@ static int read_numbers(const char *folder, const char *name, long long ret[2])
     return count;
 }
 
-static uint32_t group_quota(const char *folder, bool unified)
+/* Returns the quota in CPUs, rounded up; UINT32_MAX: no limit. */
+static uint32_t read_group_quota(const char *folder, bool unified)
 {
     long long both[2] = {0}, period[2] = {0}; /* in microseconds: the quota, and its period */
 
-    if (unified && read_numbers(folder, "cpu.max", both) < 2) /* "max 100000" */
+    /* Without a limit, the file says "max 100000". */
+    if (unified && read_numbers(folder, "cpu.max", both) < 2)
         return UINT32_MAX;
     if (!unified && read_numbers(folder, "cpu.cfs_quota_us", both) == 1 &&
         read_numbers(folder, "cpu.cfs_period_us", period) == 1)
         both[1] = period[0];
     if (both[0] <= 0 || both[1] <= 0 || both[0] / both[1] >= CPUS_MAX)
         return UINT32_MAX;
-    return (uint32_t)(both[0] / both[1] + (both[0] % both[1] != 0));
+    return (uint32_t)((both[0] - 1) / both[1] + 1);
 }
 
-/* ---- finding the group ---- */
+/* ---- finding the control group of this process ---- */
 
 /* Whether a list such as "rw,cpu,cpuacct" contains the word. */
 static bool has_word(const char *list, const char *word)
@@ -67,14 +69,16 @@ static bool has_word(const char *list, const char *word)
 
     while (strncmp(list, word, len) != 0 || (list[len] && list[len] != ',')) {
         list = strchr(list, ',');
-        if (!list++)
+        if (!list)
             return false;
+        list++;
     }
     return true;
 }
 
-/* ID PARENT DEVICE TOP WHERE OPTIONS [TAG...] - TYPE SOURCE OPTIONS */
-static bool read_mount(const char *line, struct mount *ret)
+/* Parses a line of /proc/self/mountinfo, and returns whether that mount can have CPU quotas. The
+ * format is: ID PARENT DEVICE TOP WHERE OPTIONS [TAG...] - TYPE SOURCE OPTIONS */
+static bool parse_mount(const char *line, struct mount *ret)
 {
     const char *rest = strstr(line, " - ");
     char type[32], options[512];
@@ -86,9 +90,9 @@ static bool read_mount(const char *line, struct mount *ret)
     return ret->unified || (!strcmp(type, "cgroup") && has_word(options, "cpu"));
 }
 
-/* NUMBER:CONTROLLERS:PATH. Version 2 has the number 0 and no controllers. Returns the path, or
- * NULL. */
-static char *path_of(char *line, bool unified)
+/* Returns the path in a line of /proc/self/cgroup, or NULL if the line is about another hierarchy.
+ * The format is NUMBER:CONTROLLERS:PATH. Version 2 has the number 0 and no controllers. */
+static char *parse_group_path(char *line, bool unified)
 {
     char *controllers = strchr(line, ':');
     char *path = controllers ? strchr(controllers + 1, ':') : NULL;
@@ -101,7 +105,7 @@ static char *path_of(char *line, bool unified)
 }
 
 /* Returns the smallest quota from the process's group up to the mounted one. */
-static uint32_t quota_at(const char *root, const struct mount *m, const char *path)
+static uint32_t read_smallest_quota(const char *root, const struct mount *m, const char *path)
 {
     size_t top = strcmp(m->top, "/") != 0 ? strlen(m->top) : 0;
     uint32_t quota = UINT32_MAX;
@@ -113,16 +117,16 @@ static uint32_t quota_at(const char *root, const struct mount *m, const char *pa
     mounted = (size_t)snprintf(folder, sizeof folder, "%s%s", root, m->where);
     (void)snprintf(folder + mounted, sizeof folder - mounted, "%s", path + top);
     for (;;) {
-        quota = least(quota, group_quota(folder, m->unified));
+        quota = min_cpus(quota, read_group_quota(folder, m->unified));
         if (strlen(folder) <= mounted)
             return quota;
         *strrchr(folder, '/') = 0;
     }
 }
 
-/* ---- everything together ---- */
+/* ---- the quota over all hierarchies ---- */
 
-static FILE *open_proc(const char *root, const char *name)
+static FILE *open_proc_file(const char *root, const char *name)
 {
     char path[PATH_MAX];
 
@@ -130,17 +134,17 @@ static FILE *open_proc(const char *root, const char *name)
     return fopen(path, "re");
 }
 
-static uint32_t mount_quota(const char *root, const struct mount *m)
+static uint32_t read_mount_quota(const char *root, const struct mount *m)
 {
-    FILE *file = open_proc(root, "cgroup");
+    FILE *file = open_proc_file(root, "cgroup");
     uint32_t quota = UINT32_MAX;
     char *line = NULL;
     size_t size = 0;
 
     while (file && getline(&line, &size, file) > 0) {
-        const char *path = path_of(line, m->unified);
+        const char *path = parse_group_path(line, m->unified);
         if (path && strlen(path) < PATH_MAX)
-            quota = least(quota, quota_at(root, m, path));
+            quota = min_cpus(quota, read_smallest_quota(root, m, path));
     }
     free(line);
     if (file)
@@ -150,15 +154,15 @@ static uint32_t mount_quota(const char *root, const struct mount *m)
 
 uint32_t cpu_count_quota(const char *root)
 {
-    FILE *file = open_proc(root, "mountinfo");
+    FILE *file = open_proc_file(root, "mountinfo");
     uint32_t quota = UINT32_MAX;
     struct mount m;
     char *line = NULL;
     size_t size = 0;
 
     while (file && getline(&line, &size, file) > 0)
-        if (read_mount(line, &m))
-            quota = least(quota, mount_quota(root, &m));
+        if (parse_mount(line, &m))
+            quota = min_cpus(quota, read_mount_quota(root, &m));
     free(line);
     if (file)
         (void)fclose(file);
@@ -170,5 +174,5 @@ uint32_t cpu_count_usable(void)
     cpu_set_t set[CPUS_MAX / CPU_SETSIZE];
     int allowed = sched_getaffinity(0, sizeof set, set) ? 0 : CPU_COUNT_S(sizeof set, set);
 
-    return least(allowed > 0 ? (uint32_t)allowed : 1, cpu_count_quota(""));
+    return min_cpus(allowed > 0 ? (uint32_t)allowed : 1, cpu_count_quota(""));
 }

@@ -8,9 +8,9 @@
  * less; at least 1. */
 uint32_t cpu_count_usable(void);
 
-/* Returns only the quota, in CPUs, rounded up: the smallest one of its control group and the
- * visible ones above it. UINT32_MAX: none. `root` precedes each path that is read, for tests;
- * otherwise "". */
+/* Returns the smallest CPU quota of this process's control group and the visible groups above it,
+ * in CPUs, rounded up; UINT32_MAX: no limit. `root` is put before each path that is read. It is ""
+ * except in tests. */
 uint32_t cpu_count_quota(const char *root);
 
 #endif

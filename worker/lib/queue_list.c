@@ -1,4 +1,5 @@
-/* queue_list.c: lists are short and rarely change, so they are searched in order. */
+/* queue_list.c: finds and adds the queues of a worker. Lists are short and rarely change, so the
+ * search is linear. */
 #include "worker/lib/queue_list.h"
 
 uint32_t queue_list_find(const struct queue_list *l, struct slice name)
@@ -33,7 +34,7 @@ bool queue_list_merge(struct queue_list *l, const struct queue_list *more)
     return fits;
 }
 
-uint32_t queue_list_slots(const struct queue_list *l, uint32_t shared)
+uint32_t queue_list_total_slots(const struct queue_list *l, uint32_t shared)
 {
     uint32_t own = 0;
     bool shares = false;

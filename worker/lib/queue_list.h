@@ -12,17 +12,19 @@
 struct queue_list {
     struct slice names[QUEUES_PER_WORKER]; /* borrowed */
     uint32_t weights[QUEUES_PER_WORKER];
-    uint32_t slots[QUEUES_PER_WORKER]; /* 0: the queue has the shared ones */
+    uint32_t slots[QUEUES_PER_WORKER]; /* 0: the queue uses the shared slots */
     uint32_t count;
 };
 
-/* Returns the queue's index, or `count`. */
+/* Returns the queue's index, or `count` if it is not in the list. */
 uint32_t queue_list_find(const struct queue_list *l, struct slice name);
-/* Gives the queue these slots; a new one is added with weight 1. Returns false without room. */
+/* Sets the queue's own slots. A new queue is added with weight 1. Returns false if the list is
+ * full. */
 bool queue_list_put(struct queue_list *l, struct slice name, uint32_t slots);
-/* The same for all queues of `more`. */
+/* Calls queue_list_put() for each queue of `more`. */
 bool queue_list_merge(struct queue_list *l, const struct queue_list *more);
-/* The slots of all queues; `shared` only count if a queue uses them. */
-uint32_t queue_list_slots(const struct queue_list *l, uint32_t shared);
+/* Returns the total of all slots. The `shared` slots count only if some queue has none of its
+ * own. */
+uint32_t queue_list_total_slots(const struct queue_list *l, uint32_t shared);
 
 #endif

@@ -221,7 +221,7 @@ void worker_serve(struct worker_identity *who, const struct queue_list *queues, 
     who->queues = queues->names;
     who->queue_count = queues->count;
     who->weights = queues->weights;
-    who->queue_slots = queue_list_slots(queues, 0) ? queues->slots : NULL;
+    who->queue_slots = queue_list_total_slots(queues, 0) ? queues->slots : NULL;
 }
 
 int worker_extend(muster_worker_t *worker, const struct worker_extras *extras)

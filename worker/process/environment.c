@@ -1,4 +1,5 @@
-/* environment.c: keeps the inherited variables, and appends those of each job. */
+/* environment.c: builds a command's environment from the inherited variables and those of its
+ * job. */
 #include "worker/process/environment.h"
 
 #include <stdbool.h>
@@ -14,7 +15,8 @@
         name, offsetof(struct job_env, member)                                                     \
     }
 
-/* Not inherited from the worker's own environment. */
+/* The variables that the worker sets for a command. They are not inherited from its own
+ * environment. */
 static const struct {
     const char *name;
     size_t at; /* in struct job_env */
@@ -53,8 +55,9 @@ static bool is_job_variable(const char *variable)
     return false;
 }
 
-/* As the shell does it: a command that needs no shell finds the same. */
-static void name_folder(void)
+/* Sets PWD as a shell would, so that a command that is started without a shell sees the same
+ * value. */
+static void set_pwd_variable(void)
 {
     char *folder = get_current_dir_name();
 
@@ -68,7 +71,7 @@ int environment_init(struct environment *e)
     static const char token[] = "MUSTER_TOKEN=";
     size_t count = 0;
 
-    name_folder();
+    set_pwd_variable();
     while (environ[count])
         count++;
     e->inherited = 0;
@@ -85,9 +88,9 @@ int environment_init(struct environment *e)
     return 0;
 }
 
-char **environment_for(struct environment *e, const struct job_env *job)
+char **environment_for_job(struct environment *e, const struct job_env *job)
 {
-    char **next = e->variables + e->inherited, *at = e->told;
+    char **next = e->variables + e->inherited, *at = e->text;
 
     for (size_t i = 0; i < ROWS; i++) {
         const char *value = (const char *)job + rows[i].at;
@@ -95,7 +98,7 @@ char **environment_for(struct environment *e, const struct job_env *job)
             continue;
         *next++ = at;
         at +=
-            1 + snprintf(at, (size_t)(e->told + sizeof e->told - at), "%s=%s", rows[i].name, value);
+            1 + snprintf(at, (size_t)(e->text + sizeof e->text - at), "%s=%s", rows[i].name, value);
     }
     if (*job->channel && e->token)
         *next++ = e->token;

@@ -19,8 +19,8 @@
 struct job_env {
     char serve[4];                  /* with --serve: version of the line format */
     char channel[4];                /* with --app: the descriptor of the channel */
-    char socket[SOCKET_NAME_BYTES]; /* and where to connect if a launcher has closed that */
-    char job_id[JOB_ID_TEXT_BYTES]; /* the rest is for a single job */
+    char socket[SOCKET_NAME_BYTES]; /* where to connect if a launcher has closed the channel */
+    char job_id[JOB_ID_TEXT_BYTES]; /* this and all later fields are for --exec */
     char kind[NAME_MAX_BYTES + 1];
     char queue[NAME_MAX_BYTES + 1];
     char group[KEY_MAX_BYTES + 1];
@@ -35,34 +35,36 @@ struct job_env {
     char meta[META_MAX_BYTES + 1]; /* as it was submitted */
     char traceparent[TRACEPARENT_BYTES + 1];
     char control[PROC_PATH_BYTES]; /* where to report progress; filled in by the reaper */
-    /* where to continue: JSON, or, if it is longer than JOB_ENV_CHECKPOINT, a file with it */
+    /* The checkpoint of an earlier run, as JSON. One that is longer than JOB_ENV_CHECKPOINT is
+     * passed in a file instead. */
     char checkpoint_file[PROC_PATH_BYTES];
     char checkpoint[JOB_ENV_CHECKPOINT + 1]; /* last, because only the used part is sent */
 };
 
-#define JOB_ENV_LEAST (offsetof(struct job_env, checkpoint) + 1)
+#define JOB_ENV_MIN_BYTES (offsetof(struct job_env, checkpoint) + 1)
 
-/* Whether the process stays for many jobs. */
-static inline bool job_env_stays(const struct job_env *job)
+/* Whether the process runs many jobs, as with --serve and --app. */
+static inline bool job_env_is_long_lived(const struct job_env *job)
 {
     return *job->serve || *job->channel;
 }
 
+/* Returns how many bytes of the struct are in use and have to be sent. */
 static inline size_t job_env_bytes(const struct job_env *job)
 {
-    return JOB_ENV_LEAST + strlen(job->checkpoint);
+    return JOB_ENV_MIN_BYTES + strlen(job->checkpoint);
 }
 
 struct environment {
     char **variables; /* the inherited ones, with room for those of a command */
     size_t inherited;
     char *token; /* the inherited MUSTER_TOKEN, with which an application submits jobs; or NULL */
-    char told[sizeof(struct job_env) + 370]; /* including the names */
+    char text[sizeof(struct job_env) + 370]; /* the job's variables as NAME=VALUE */
 };
 
 /* Copies this process's environment. Returns 0 or MUSTER_ENOMEM. */
 int environment_init(struct environment *e);
 /* Returns the environment for one command, valid until the next call. */
-char **environment_for(struct environment *e, const struct job_env *job);
+char **environment_for_job(struct environment *e, const struct job_env *job);
 
 #endif

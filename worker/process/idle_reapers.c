@@ -1,4 +1,4 @@
-/* idle_reapers.c: a stack of their descriptors. */
+/* idle_reapers.c: keeps the descriptors of idle reapers on a stack, under a lock. */
 #include "worker/process/idle_reapers.h"
 
 #include <pthread.h>
@@ -6,13 +6,13 @@
 
 #include "worker/process/pipes.h"
 
-#define FIRST_ROOM 16u
+#define FIRST_CAPACITY 16u
 
 struct idle_reapers {
     pthread_mutex_t lock;
     bool ended;
     struct reaper_ends *ends;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 struct idle_reapers *idle_reapers_new(void)
@@ -27,10 +27,10 @@ struct idle_reapers *idle_reapers_new(void)
 void reaper_ends_close(struct reaper_ends *ends)
 {
     close_fd(&ends->control);
-    close_fd(&ends->said);
+    close_fd(&ends->reports);
 }
 
-bool idle_reapers_take(struct idle_reapers *i, struct reaper_ends *ret)
+bool idle_reapers_pop(struct idle_reapers *i, struct reaper_ends *ret)
 {
     bool any;
 
@@ -42,27 +42,27 @@ bool idle_reapers_take(struct idle_reapers *i, struct reaper_ends *ret)
     return any;
 }
 
-static bool make_room(struct idle_reapers *i)
+static bool grow_if_full(struct idle_reapers *i)
 {
-    size_t room = i->room ? i->room * 2 : FIRST_ROOM;
+    size_t capacity = i->capacity ? i->capacity * 2 : FIRST_CAPACITY;
     struct reaper_ends *grown;
 
-    if (i->count < i->room)
+    if (i->count < i->capacity)
         return true;
-    grown = realloc(i->ends, room * sizeof *grown);
+    grown = realloc(i->ends, capacity * sizeof *grown);
     if (!grown)
         return false;
     i->ends = grown;
-    i->room = room;
+    i->capacity = capacity;
     return true;
 }
 
-void idle_reapers_give(struct idle_reapers *i, struct reaper_ends ends)
+void idle_reapers_push(struct idle_reapers *i, struct reaper_ends ends)
 {
     bool kept;
 
     pthread_mutex_lock(&i->lock);
-    kept = !i->ended && make_room(i);
+    kept = !i->ended && grow_if_full(i);
     if (kept)
         i->ends[i->count++] = ends;
     pthread_mutex_unlock(&i->lock);
@@ -70,7 +70,7 @@ void idle_reapers_give(struct idle_reapers *i, struct reaper_ends ends)
         reaper_ends_close(&ends);
 }
 
-void idle_reapers_close(struct idle_reapers *i)
+void idle_reapers_close_all(struct idle_reapers *i)
 {
     pthread_mutex_lock(&i->lock);
     while (i->count)
@@ -78,19 +78,19 @@ void idle_reapers_close(struct idle_reapers *i)
     pthread_mutex_unlock(&i->lock);
 }
 
-void idle_reapers_end(struct idle_reapers *i)
+void idle_reapers_shut_down(struct idle_reapers *i)
 {
     pthread_mutex_lock(&i->lock);
     i->ended = true;
     pthread_mutex_unlock(&i->lock);
-    idle_reapers_close(i);
+    idle_reapers_close_all(i);
 }
 
 void idle_reapers_free(struct idle_reapers *i)
 {
     if (!i)
         return;
-    idle_reapers_end(i);
+    idle_reapers_shut_down(i);
     pthread_mutex_destroy(&i->lock);
     free(i->ends);
     free(i);

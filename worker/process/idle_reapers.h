@@ -8,24 +8,27 @@
 
 /* The worker's side of a reaper; -1: closed. */
 struct reaper_ends {
-    int control; /* see reaper.h */
-    int said;    /* what its commands write to descriptor 3 */
+    int control; /* the socket for requests and answers; see reaper.h */
+    int reports; /* the pipe that its commands have as descriptor 3 */
 };
 
 void reaper_ends_close(struct reaper_ends *ends);
 
 struct idle_reapers;
 
-/* NULL when out of memory. */
+/* Returns NULL when out of memory. */
 struct idle_reapers *idle_reapers_new(void);
-/* Returns false if there is none. */
-bool idle_reapers_take(struct idle_reapers *i, struct reaper_ends *ret);
-/* Adds them. After idle_reapers_end(), closes them instead. */
-void idle_reapers_give(struct idle_reapers *i, struct reaper_ends ends);
-/* Closes all of them, which ends the reapers, to make room for others. */
-void idle_reapers_close(struct idle_reapers *i);
-/* Likewise, and keeps none from now on. */
-void idle_reapers_end(struct idle_reapers *i);
+/* Removes the reaper that became idle last; the caller owns its descriptors. Returns false if none
+ * is idle. */
+bool idle_reapers_pop(struct idle_reapers *i, struct reaper_ends *ret);
+/* Takes over the descriptors of a reaper that has become idle. After idle_reapers_shut_down(),
+ * closes them instead. */
+void idle_reapers_push(struct idle_reapers *i, struct reaper_ends ends);
+/* Closes the descriptors of all idle reapers. That ends them, and makes room for other
+ * processes. */
+void idle_reapers_close_all(struct idle_reapers *i);
+/* Ends all idle reapers, and keeps none from now on. */
+void idle_reapers_shut_down(struct idle_reapers *i);
 void idle_reapers_free(struct idle_reapers *i);
 
 #endif

@@ -1,7 +1,9 @@
-/* launch.c: a command's process shares our memory until it executes its program, because copying
- * the page tables would take longer than everything else here. Unlike vfork(), we do not wait for
- * that, since it may hang on a network filesystem while we have to handle requests. So the child
- * uses a stack of its own, and changes nothing that both use. */
+/* launch.c: starts the process of a command.
+ *
+ * The child shares our memory until it executes its program, because copying the page tables would
+ * take longer than everything else here. Unlike vfork(), we do not wait for that, since it may hang
+ * on a network filesystem while we have to handle requests. So the child uses a stack of its own,
+ * and changes nothing that both use. */
 #include "worker/process/launch.h"
 
 #include <errno.h>
@@ -18,18 +20,19 @@
 #include "worker/process/raw_syscall.h"
 
 #define STACK_BYTES 65536u
-#define SAID_FD     3
+#define EXTRA_FD    3
 #define MASK_BYTES  8u /* size of the kernel's signal mask */
 
 struct start {
     const char *command;
     char *const *words, *const *environment;
     int streams[LAUNCH_STREAMS];
-    int said; /* -1: none */
+    int fd3; /* becomes descriptor 3; -1: none */
     pid_t parent;
 };
 
-/* By errno. The child must not call strerror(), which may take locks and allocate. */
+/* The texts of strerror(), by errno. The child must not call it, since it may take locks and
+ * allocate. */
 static const char *error_texts[ELIBBAD + 1];
 
 int launcher_init(struct launcher *l, const char *const *commands, size_t count)
@@ -42,23 +45,23 @@ int launcher_init(struct launcher *l, const char *const *commands, size_t count)
     if (!l->words)
         return MUSTER_ENOMEM;
     for (size_t i = 0; i < count; i++)
-        l->words[i] = no_shell_words(commands[i]);
+        l->words[i] = no_shell_split(commands[i]);
     return environment_init(&l->environment);
 }
 
 /* ---- in the child ---- */
 
-static void write_text(const char *text)
+static void write_stderr(const char *text)
 {
     (void)raw_syscall(SYS_write, STDERR_FILENO, (long)text, (long)strlen(text), 0);
 }
 
-static long execute(const char *path, char *const *words, char *const *environment)
+static long raw_execve(const char *path, char *const *words, char *const *environment)
 {
     return raw_syscall(SYS_execve, (long)path, (long)words, (long)environment, 0);
 }
 
-static int become_command(void *arg)
+static int exec_command(void *arg)
 {
     static const uint64_t no_signals;
     const struct start *s = arg;
@@ -72,27 +75,29 @@ static int become_command(void *arg)
     for (int i = 0; i < LAUNCH_STREAMS; i++)
         if (raw_syscall(SYS_dup3, s->streams[i], i, 0, 0) < 0)
             return 127;
-    if (s->said == SAID_FD)
-        (void)raw_syscall(SYS_fcntl, SAID_FD, F_SETFD, 0, 0);
-    else if (s->said >= 0)
-        (void)raw_syscall(SYS_dup3, s->said, SAID_FD, 0, 0);
+    if (s->fd3 == EXTRA_FD)
+        (void)raw_syscall(SYS_fcntl, EXTRA_FD, F_SETFD, 0, 0);
+    else if (s->fd3 >= 0)
+        (void)raw_syscall(SYS_dup3, s->fd3, EXTRA_FD, 0, 0);
     (void)raw_syscall(SYS_rt_sigprocmask, SIG_SETMASK, (long)&no_signals, 0, MASK_BYTES);
     if (s->words)
-        (void)execute(s->words[0], s->words, s->environment);
-    /* also if it cannot be executed: the shell says why, and runs scripts without #! */
-    error = -execute("/bin/sh", shell, s->environment);
-    write_text("/bin/sh cannot be executed: ");
-    write_text(error <= ELIBBAD ? error_texts[error] : "unknown error");
-    write_text("\n");
+        (void)raw_execve(s->words[0], s->words, s->environment);
+    /* The shell also gets a program that could not be executed directly: it says why, and it runs
+     * scripts without #!. */
+    error = -raw_execve("/bin/sh", shell, s->environment);
+    write_stderr("/bin/sh cannot be executed: ");
+    write_stderr(error <= ELIBBAD ? error_texts[error] : "unknown error");
+    write_stderr("\n");
     return 127;
 }
 
 /* ---- in the reaper ---- */
 
-pid_t launch(struct launcher *l, size_t index, const struct job_env *job, const int *streams)
+pid_t launch_command(struct launcher *l, size_t index, const struct job_env *job,
+                     const int *streams)
 {
     static _Alignas(16) char stack[STACK_BYTES];
-    static struct start start; /* read after we have returned */
+    static struct start start; /* static, because the child reads it after we have returned */
     pid_t pid;
 
     if (index >= l->count) {
@@ -101,18 +106,20 @@ pid_t launch(struct launcher *l, size_t index, const struct job_env *job, const 
     }
     start.command = l->commands[index];
     start.words = l->words[index];
-    start.environment = environment_for(&l->environment, job);
-    start.said = *job->serve ? -1 : l->said;
+    start.environment = environment_for_job(&l->environment, job);
+    start.fd3 = *job->serve ? -1 : l->reports;
     if (*job->channel)
-        start.said = streams[LAUNCH_CHANNEL];
+        start.fd3 = streams[LAUNCH_CHANNEL];
     start.parent = getpid();
     memcpy(start.streams, streams, sizeof start.streams);
-    pid = clone(become_command, stack + sizeof stack, RAW_SYSCALL_MEMORY | SIGCHLD, &start);
+    pid = clone(exec_command, stack + sizeof stack, RAW_SYSCALL_MEMORY | SIGCHLD, &start);
     if (pid < 0 && errno == EINVAL) /* qemu-user shares memory only between threads */
         pid = fork();
     if (pid == 0)
-        _exit(become_command(&start));
+        _exit(exec_command(&start));
     if (pid > 0)
-        (void)setpgid(pid, pid); /* both sides do this: the next request may be for the group */
+        /* The child does the same, but perhaps too late: the next request may be a signal for the
+         * group. */
+        (void)setpgid(pid, pid);
     return pid;
 }

@@ -13,9 +13,9 @@ enum { LAUNCH_STREAMS = 3, LAUNCH_CHECKPOINT = 3, LAUNCH_CHANNEL = 3, LAUNCH_FDS
 
 struct launcher {
     const char *const *commands;
-    char ***words; /* for each command that needs no shell, otherwise NULL */
+    char ***words; /* per command: its words if it needs no shell, otherwise NULL */
     size_t count;
-    int said; /* descriptor 3 of commands for a single job */
+    int reports; /* the pipe that commands of --exec get as descriptor 3 */
     struct environment environment;
 };
 
@@ -24,6 +24,7 @@ int launcher_init(struct launcher *l, const char *const *commands, size_t count)
 /* Starts command `index` with these streams, in a process group of its own. All signals must be
  * blocked here and have their default handling; the command gets them unblocked. The previous
  * command must have ended. Returns its process, or -1 with errno. */
-pid_t launch(struct launcher *l, size_t index, const struct job_env *job, const int *streams);
+pid_t launch_command(struct launcher *l, size_t index, const struct job_env *job,
+                     const int *streams);
 
 #endif

@@ -1,5 +1,5 @@
-/* no_shell.c: accepts only characters that have no special meaning in a shell. Anything else is
- * left to the shell. */
+/* no_shell.c: splits a simple command into its words. A command with any character that is special
+ * in a shell is left to the shell. */
 #include "worker/process/no_shell.h"
 
 #include <stdlib.h>
@@ -11,14 +11,15 @@
 static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
                             "/._-+,:=@%" BLANK;
 
-char **no_shell_words(const char *command)
+char **no_shell_split(const char *command)
 {
     size_t len = strlen(command), count = 0;
     char **words, *rest, *word;
 
     if (strncmp(command, EXEC, strlen(EXEC)) != 0 || command[strspn(command, plain)])
         return NULL;
-    words = calloc(1, len * sizeof *words + len + 1); /* their text follows them */
+    /* The array, followed by the text of the words. */
+    words = calloc(1, len * sizeof *words + len + 1);
     if (!words)
         return NULL;
     rest = memcpy(words + len, command + strlen(EXEC), len - strlen(EXEC));

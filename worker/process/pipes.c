@@ -1,14 +1,15 @@
-/* pipes.c: counting, creating and closing pipes, and waiting. */
+/* pipes.c: creates and closes the pipes to commands, estimates how many descriptors they need, and
+ * computes timeouts for poll(). */
 #include "worker/process/pipes.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <unistd.h>
 
-#define PROCESS_FDS 4u /* its three streams, and its reaper */
+#define PROCESS_FDS 4u /* a process's three streams, and the socket to its reaper */
 #define JOB_FDS     2u
 
-unsigned slot_fds(size_t served)
+unsigned fds_per_slot(size_t served)
 {
     return PROCESS_FDS * (unsigned)(served ? served : 1) + JOB_FDS;
 }
@@ -19,8 +20,8 @@ bool make_pipe(int *ours, int *theirs, bool we_write)
 
     if (pipe2(ends, O_CLOEXEC))
         return false;
-    *ours = ends[we_write];
-    *theirs = ends[!we_write];
+    *ours = we_write ? ends[1] : ends[0];
+    *theirs = we_write ? ends[0] : ends[1];
     fcntl(*ours, F_SETFL, O_NONBLOCK);
     return true;
 }

@@ -7,19 +7,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define INPUT_MAX  (64u << 20) /* a job as JSON */
-#define PIPE_CHUNK 16384u      /* read at once */
+#define INPUT_MAX  (64u << 20) /* the maximum size of a job as JSON */
+#define PIPE_CHUNK 16384u      /* bytes per read */
 #define OTHER_FDS  20u         /* descriptors of the worker itself */
 
-/* About how many descriptors a slot needs, with this many different commands of --serve. */
-unsigned slot_fds(size_t served);
+/* Returns about how many descriptors a slot needs if the worker has `served` commands of
+ * --serve. */
+unsigned fds_per_slot(size_t served);
 
-/* Creates a pipe with one end for us, which does not block, and one for the command. False: errno
- * says why. */
+/* Creates a pipe with one end for us, which does not block, and one for the command. Returns false
+ * and sets errno on failure. */
 bool make_pipe(int *ours, int *theirs, bool we_write);
-/* Closes it if it is open; -1 from then on. */
+/* Closes the descriptor if it is open, and sets it to -1. */
 void close_fd(int *fd);
-/* For poll(): time until `due_ms`; UINT64_MAX means never. */
+/* Returns the timeout for poll() until `due_ms`, or -1 if that is UINT64_MAX. */
 int wait_ms(uint64_t due_ms, uint64_t now_ms);
 
 #endif

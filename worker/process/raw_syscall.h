@@ -16,8 +16,9 @@
 #define BARE_CALL_TSAN
 #endif
 
-/* What clone() has to share. It is nothing if there are no bare calls, or with ThreadSanitizer,
- * which does not support two processes in the same memory. */
+/* The flag with which clone() lets the child share our memory. It is 0 on processors without raw
+ * system calls below, and with ThreadSanitizer, which does not support two processes in the same
+ * memory. */
 #if !defined BARE_CALL_TSAN && defined __LP64__ && (defined __x86_64__ || defined __aarch64__)
 #define RAW_SYSCALL_MEMORY CLONE_VM
 #else

@@ -140,9 +140,9 @@ static void watch(struct reaper *r)
 /* Programs do not always pass on descriptors, so these can also be opened by their path. */
 static void name_paths(const struct reaper *r, struct job_env *job, const int *streams)
 {
-    if (!job_env_stays(job))
+    if (!job_env_is_long_lived(job))
         snprintf(job->control, sizeof job->control, "/proc/%ld/fd/%d", (long)getpid(),
-                 r->launcher->said);
+                 r->launcher->reports);
     if (*job->checkpoint_file)
         snprintf(job->checkpoint_file, sizeof job->checkpoint_file, "/proc/%ld/fd/%d",
                  (long)getpid(), streams[LAUNCH_CHECKPOINT]);
@@ -151,17 +151,17 @@ static void name_paths(const struct reaper *r, struct job_env *job, const int *s
 /* Runs one command until nothing of it is left. */
 static void run(struct reaper *r, struct spawn_request *request, const int *streams)
 {
-    size_t count = spawn_request_streams(&request->job);
-    bool serves = job_env_stays(&request->job), gone;
+    size_t count = spawn_request_stream_count(&request->job);
+    bool serves = job_env_is_long_lived(&request->job), gone;
 
     name_paths(r, &request->job, streams);
 
     r->ended = r->finishes = false;
     r->status = 0;
-    r->command = launch(r->launcher, request->command, &request->job, streams);
+    r->command = launch_command(r->launcher, request->command, &request->job, streams);
     if (r->command < 0) {
         answer(r, errno, true);
-        spawn_request_close(streams, count);
+        spawn_request_close_fds(streams, count);
         return;
     }
     close(streams[0]);
@@ -169,14 +169,14 @@ static void run(struct reaper *r, struct spawn_request *request, const int *stre
      * that stay this matters, because closing the output and continuing is an error. For a single
      * job, our copies stay open until the answer is sent, so that the worker wakes up only once. */
     if (serves)
-        spawn_request_close(streams + 1, count - 1);
+        spawn_request_close_fds(streams + 1, count - 1);
     watch(r);
     gone = tree_end();
     answer(r, 0, gone);
     if (!gone)
         _exit(0); /* we may not kill what is left, and the next command must not inherit it */
     if (!serves)
-        spawn_request_close(streams + 1, count - 1);
+        spawn_request_close_fds(streams + 1, count - 1);
 }
 
 /* Waits for the worker's next request without reading it. If we are killed meanwhile, it stays
@@ -194,12 +194,12 @@ static void take_next(struct reaper *r)
         _exit(0);
     if (got < 0)
         return; /* a request that arrived too late for the last command */
-    if (count == spawn_request_streams(&request.job)) {
+    if (count == spawn_request_stream_count(&request.job)) {
         run(r, &request, streams);
         return;
     }
     answer(r, EMFILE, true);
-    spawn_request_close(streams, count);
+    spawn_request_close_fds(streams, count);
 }
 
 /* This is permanent: commands start with these signal settings, and a signal for a command waits
@@ -221,7 +221,7 @@ _Noreturn void reaper_main(struct launcher *launcher, struct spawn_request *firs
 {
     struct reaper r = {.launcher = launcher, .control = fds[SPAWN_REQUEST_CONTROL]};
 
-    launcher->said = fds[SPAWN_REQUEST_SAID];
+    launcher->reports = fds[SPAWN_REQUEST_REPORTS];
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_NAME, "muster-reaper");
     prctl(PR_SET_PDEATHSIG, SIGCONT); /* if suspended, we would not notice its end */

@@ -1,4 +1,5 @@
-/* spawn_request.c: sends messages with descriptors. */
+/* spawn_request.c: sends and receives requests to start a command, together with their
+ * descriptors. */
 #include "worker/process/spawn_request.h"
 
 #include <errno.h>
@@ -57,7 +58,7 @@ int spawn_request_receive(int socket, struct spawn_request *ret, int fds[SPAWN_R
     *ret_count = 0;
     if (n == 0 || (n < 0 && errno != EINTR && errno != EAGAIN))
         return 0;
-    if (n < (ssize_t)(offsetof(struct spawn_request, job) + JOB_ENV_LEAST))
+    if (n < (ssize_t)(offsetof(struct spawn_request, job) + JOB_ENV_MIN_BYTES))
         return -1;
     if (c && c->cmsg_type == SCM_RIGHTS) {
         *ret_count = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
@@ -66,7 +67,7 @@ int spawn_request_receive(int socket, struct spawn_request *ret, int fds[SPAWN_R
     return 1;
 }
 
-void spawn_request_close(const int *fds, size_t count)
+void spawn_request_close_fds(const int *fds, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         close(fds[i]);

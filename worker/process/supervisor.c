@@ -83,11 +83,11 @@ static bool take_request(struct child *c)
     size_t count;
     int got = spawn_request_receive(c->fd, &request, fds, &count);
 
-    if (got > 0 && count == SPAWN_REQUEST_STREAMS + spawn_request_streams(&request.job))
+    if (got > 0 && count == SPAWN_REQUEST_STREAMS + spawn_request_stream_count(&request.job))
         spawn(c, &request, fds);
     else if (count > SPAWN_REQUEST_CONTROL)
         refuse(fds[SPAWN_REQUEST_CONTROL], EMFILE); /* there was no room for more descriptors */
-    spawn_request_close(fds, count);
+    spawn_request_close_fds(fds, count);
     return got != 0;
 }
 
@@ -213,11 +213,11 @@ static int make_ends(struct reaper_ends *ours, int theirs[SPAWN_REQUEST_STREAMS]
 {
     int pair[2];
 
-    if (!make_pipe(&ours->said, &theirs[SPAWN_REQUEST_SAID], false))
+    if (!make_pipe(&ours->reports, &theirs[SPAWN_REQUEST_REPORTS], false))
         return MUSTER_EIO;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair)) {
-        close_fd(&ours->said);
-        close_fd(&theirs[SPAWN_REQUEST_SAID]);
+        close_fd(&ours->reports);
+        close_fd(&theirs[SPAWN_REQUEST_REPORTS]);
         return MUSTER_EIO;
     }
     ours->control = pair[0];
@@ -228,14 +228,14 @@ static int make_ends(struct reaper_ends *ours, int theirs[SPAWN_REQUEST_STREAMS]
 static int ask_supervisor(const struct supervisor *s, uint32_t command, const struct job_env *job,
                           const int *streams, struct reaper_ends *ret)
 {
-    size_t count = spawn_request_streams(job);
+    size_t count = spawn_request_stream_count(job);
     int fds[SPAWN_REQUEST_FDS], err = make_ends(ret, fds);
 
     if (err)
         return err;
     memcpy(fds + SPAWN_REQUEST_STREAMS, streams, count * sizeof *fds);
     err = spawn_request_send(s->fd, command, job, fds, SPAWN_REQUEST_STREAMS + count);
-    spawn_request_close(fds, SPAWN_REQUEST_STREAMS);
+    spawn_request_close_fds(fds, SPAWN_REQUEST_STREAMS);
     if (err)
         reaper_ends_close(ret);
     return err;
@@ -248,9 +248,9 @@ int supervisor_spawn(const struct supervisor *s, size_t index, const struct job_
 
     if (is_gone(s))
         return MUSTER_ECLOSED;
-    while (idle_reapers_take(s->reapers, ret)) {
-        if (spawn_request_send(ret->control, command, job, streams, spawn_request_streams(job)) ==
-            0)
+    while (idle_reapers_pop(s->reapers, ret)) {
+        if (spawn_request_send(ret->control, command, job, streams,
+                               spawn_request_stream_count(job)) == 0)
             return 0;
         reaper_ends_close(ret); /* somebody has killed it */
     }
@@ -259,12 +259,12 @@ int supervisor_spawn(const struct supervisor *s, size_t index, const struct job_
 
 void supervisor_return(const struct supervisor *s, struct reaper_ends ends)
 {
-    idle_reapers_give(s->reapers, ends);
+    idle_reapers_push(s->reapers, ends);
 }
 
 void supervisor_end(const struct supervisor *s)
 {
-    idle_reapers_end(s->reapers);
+    idle_reapers_shut_down(s->reapers);
     shutdown(s->fd, SHUT_RDWR);
     kill(s->pid, SIGCONT); /* somebody may have suspended it */
 }

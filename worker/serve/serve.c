@@ -73,7 +73,7 @@ static void hand_over_if_outdated(struct serving *s)
     struct job *job = run_current();
 
     if (s->answer.checkpoint.len && serve_child_outdated(s->child) && job->report &&
-        job->report->number && job_ask_stop(job, STOP_RESUMABLE))
+        job->report->checkpoint_number && job_ask_stop(job, STOP_RESUMABLE))
         (void)thread_wake(s->cancel);
 }
 
@@ -92,7 +92,7 @@ static const char *judge(struct serving *s, struct slice line, char why[WHY_BYTE
     if (err)
         return "bad_output";
     if (s->answer.progress.len || s->answer.checkpoint.len)
-        report_lines_report(&s->reports, &s->answer, line);
+        report_lines_apply_if_own(&s->reports, &s->answer, line);
     if (s->answer.verdict == SERVE_NOTHING) {
         hand_over_if_outdated(s);
         return NULL;
@@ -136,7 +136,7 @@ static void tell_unended(struct serving *s)
 
     s->unended_ms = UINT64_MAX;
     serve_line_unended(buf_slice(&s->child->output), text, sizeof text);
-    serve_say(s->child, text);
+    serve_log(s->child, text);
 }
 
 /* Looks for complete lines in the output. The first one that is not blank is the answer; what
@@ -294,7 +294,7 @@ static bool conclude_ended(struct serving *s)
         over = false;
     if (s->answered)
         serve_child_did_job(c);
-    report_lines_repeat(&s->reports);
+    report_lines_repeat_warnings(&s->reports);
     serve_child_job_ends(c, over ? s->run : NULL);
     serve_child_down(c, clock_ms(), begun);
     return over;
@@ -307,7 +307,7 @@ static void conclude_answered(struct serving *s)
 
     serve_outcome_answer(s->run, c->command, &s->answer);
     serve_child_did_job(c);
-    report_lines_repeat(&s->reports);
+    report_lines_repeat_warnings(&s->reports);
     serve_child_job_ends(c, s->run);
     if (c->ending)
         (void)serve_child_settled(c);
@@ -393,7 +393,7 @@ void serve_run(muster_run_t *run, void *user)
                         "the args could not be written as JSON", 0);
     else
         do_job(&s);
-    command_attempted(s.child->command, run_current());
+    command_on_attempt_end(s.child->command, run_current());
     pool_close_cancel_fd(run_current());
     report_lines_fini(&s.reports);
     serve_child_rest(s.child);

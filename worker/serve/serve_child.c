@@ -87,11 +87,11 @@ static void count_failure(struct serve_child *c)
         return;
     if (exec_is_shortage(c->end.error)) {
         c->start_ms = WHEN_WANTED; /* the worker needs what is left */
-        command_put_off(c->command, strerror(c->end.error));
+        command_log_no_room(c->command, strerror(c->end.error));
         return;
     }
-    serve_message_failure(c, why, sizeof why);
-    command_failed(c->command, !c->end.error && exec_not_executable(c->end.status), why);
+    serve_describe_start_failure(c, why, sizeof why);
+    command_on_start_failed(c->command, !c->end.error && exec_not_executable(c->end.status), why);
 }
 
 bool serve_child_hopeless(const struct serve_child *c)
@@ -133,7 +133,7 @@ static int spawn(struct serve_child *c)
                                   &reaper);
     c->fds[SERVE_CONTROL] = reaper.control;
     saved = errno;
-    close_fd(&reaper.said); /* it reports progress between its answers instead */
+    close_fd(&reaper.reports); /* it reports progress between its answers instead */
     for (int i = 0; i < LAUNCH_STREAMS; i++)
         close_fd(&theirs[i]);
     if (result)
@@ -242,7 +242,7 @@ void serve_child_tick(struct serve_child *c, uint64_t now)
     if (now >= c->closed_ms) {
         c->closed_ms = UINT64_MAX;
         if (!c->ending) {
-            serve_say(c, "closed its standard output but was still running, and was stopped");
+            serve_log(c, "closed its standard output but was still running, and was stopped");
             serve_child_end(c, now, c->command->host->grace.timeout_ms);
         }
     }
@@ -343,7 +343,7 @@ void serve_child_down(struct serve_child *c, uint64_t now, bool begun)
     else
         start_later(c, now);
     if (c->jobs || begun || c->ending || c->end_unknown || idled)
-        serve_say_end(c, now);
+        serve_log_exit(c, now);
     else
         count_failure(c);
     c->ending = false;
@@ -355,7 +355,7 @@ void serve_child_down(struct serve_child *c, uint64_t now, bool begun)
 void serve_child_did_job(struct serve_child *c)
 {
     c->jobs++;
-    command_works(c->command);
+    command_on_started(c->command);
 }
 
 void serve_child_job_begins(struct serve_child *c, size_t line_max)
@@ -395,7 +395,7 @@ void serve_child_stray(struct serve_child *c, uint64_t now)
     buf_clear(&c->output, KEEP_BYTES);
     if (!*excerpt || c->ending)
         return;
-    serve_say_stray(c, excerpt);
+    serve_log_stray_output(c, excerpt);
     serve_child_end(c, now, c->command->host->grace.timeout_ms);
 }
 

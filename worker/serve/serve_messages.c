@@ -10,7 +10,7 @@
 #include "worker/exec/script_hints.h"
 #include "worker/serve/serve_line.h"
 
-void serve_message_end(const struct serve_child *c, char *out, size_t out_size)
+void serve_describe_exit(const struct serve_child *c, char *out, size_t out_size)
 {
     char words[EXIT_TEXT_BYTES];
 
@@ -19,48 +19,48 @@ void serve_message_end(const struct serve_child *c, char *out, size_t out_size)
     else if (c->end.error)
         snprintf(out, out_size, "could not be started: %s", strerror(c->end.error));
     else
-        snprintf(out, out_size, "%s", exit_status_words(c->end.status, words));
+        snprintf(out, out_size, "%s", exit_status_describe(c->end.status, words));
 }
 
-void serve_message_failure(const struct serve_child *c, char *out, size_t out_size)
+void serve_describe_start_failure(const struct serve_child *c, char *out, size_t out_size)
 {
     char line[MESSAGE_MAX_BYTES / 2], how[100];
 
-    serve_message_end(c, how, sizeof how);
+    serve_describe_exit(c, how, sizeof how);
     capture_reason(&c->opening, line, sizeof line);
     snprintf(out, out_size, "%s%s%s%s", how, c->end.error ? "" : " before it had read a job",
              *line ? ": " : "", line);
     if (!c->end.error && WIFEXITED(c->end.status))
-        script_hint(c->command->text, exec_not_executable(c->end.status), out, out_size);
+        script_hint_append(c->command->text, exec_not_executable(c->end.status), out, out_size);
 }
 
-void serve_say(const struct serve_child *c, const char *what)
+void serve_log(const struct serve_child *c, const char *what)
 {
     if (!c->leaving)
-        command_say(c->command, true, ", child %u: %s", c->number, what);
+        command_log(c->command, true, ", child %u: %s", c->number, what);
 }
 
 /* A process that exits with status 0 between jobs wants to be replaced, which is not worth a log
  * line. */
-void serve_say_end(const struct serve_child *c, uint64_t now_ms)
+void serve_log_exit(const struct serve_child *c, uint64_t now_ms)
 {
     char how[100], text[240];
     bool planned = c->jobs && !c->end_unknown && !c->end.error && c->end.status == 0;
 
     if (planned || c->ending)
         return;
-    serve_message_end(c, how, sizeof how);
+    serve_describe_exit(c, how, sizeof how);
     snprintf(text, sizeof text, "%s, after %llu jobs; it starts again in %llu ms", how,
              (unsigned long long)c->jobs,
              (unsigned long long)(c->start_ms > now_ms ? c->start_ms - now_ms : 0));
-    serve_say(c, text);
+    serve_log(c, text);
 }
 
-void serve_say_stray(const struct serve_child *c, const char *excerpt)
+void serve_log_stray_output(const struct serve_child *c, const char *excerpt)
 {
     char text[240];
 
     snprintf(text, sizeof text, "wrote without a job, and is ended: " SERVE_STDOUT_RULE ": %s",
              excerpt);
-    serve_say(c, text);
+    serve_log(c, text);
 }

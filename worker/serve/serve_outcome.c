@@ -79,7 +79,7 @@ static const char *end_code(const struct serve_child *c, char text[EXIT_TEXT_BYT
 static void note_exit(muster_run_t *run, const struct serve_child *c)
 {
     if (!c->end_unknown && !c->end.error)
-        exit_status_note(run, c->end.status);
+        exit_status_record(run, c->end.status);
 }
 
 /* `words` describes an incomplete answer, or is the reason in the log. */
@@ -87,7 +87,7 @@ static void fail_ended(muster_run_t *run, const struct serve_child *c, bool half
 {
     char code[EXIT_TEXT_BYTES], how[100], message[MESSAGE_MAX_BYTES + 1];
 
-    serve_message_end(c, how, sizeof how);
+    serve_describe_exit(c, how, sizeof how);
     if (half)
         snprintf(message, sizeof message, "%s (%s)", words, how);
     else if (*words)
@@ -126,7 +126,7 @@ void serve_outcome_unbegun(muster_run_t *run, const struct serve_child *c)
     char why[MESSAGE_MAX_BYTES + 1];
     bool failed = !c->up && c->in_vain;
 
-    serve_message_failure(c, why, sizeof why);
+    serve_describe_start_failure(c, why, sizeof why);
     if (exec_outcome_if_stopped(run, run_stop(run), "",
                                 failed ? why : "the worker could not start its command"))
         return;

@@ -240,7 +240,7 @@ static uint64_t room_for_each(size_t commands)
 
     if (getrlimit(RLIMIT_NOFILE, &limit))
         return UINT64_MAX;
-    return limit.rlim_cur > OTHER_FDS ? (limit.rlim_cur - OTHER_FDS) / slot_fds(commands) : 0;
+    return limit.rlim_cur > OTHER_FDS ? (limit.rlim_cur - OTHER_FDS) / fds_per_slot(commands) : 0;
 }
 
 static int make_program(struct serve_pool *p, struct command *command, uint64_t room)

@@ -128,7 +128,7 @@ void exec_rig_end_idle(const struct exec_rig *r)
 {
     struct reaper_ends ends;
 
-    while (idle_reapers_take(r->supervisor.reapers, &ends))
+    while (idle_reapers_pop(r->supervisor.reapers, &ends))
         reaper_ends_close(&ends);
 }
 

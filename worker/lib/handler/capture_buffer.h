@@ -9,15 +9,17 @@
 
 struct capture {
     size_t limit;
-    bool keep_end; /* keep the last bytes instead of the first */
-    uint64_t total;
+    bool keep_end;  /* keep the last bytes instead of the first */
+    uint64_t total; /* the number of bytes that were ever added */
     size_t len;
-    uint8_t *bytes;                    /* limit bytes, or 2 * limit if the end is kept */
-    struct live_log *live;             /* NULL: no other thread reads it */
-    uint64_t remarks[CAPTURE_REMARKS]; /* position of each remark plus 1; 0: none */
+    uint8_t *bytes;        /* limit bytes, or 2 * limit if the end is kept */
+    struct live_log *live; /* NULL: no other thread reads the output */
+    /* A remark is a line that the worker itself adds. This has the position of each, plus 1; 0:
+     * none. */
+    uint64_t remarks[CAPTURE_REMARKS];
 };
 
-/* The bytes that are kept. */
+/* Returns the bytes that are kept, which are borrowed until more are added. */
 static inline struct slice capture_slice(const struct capture *c)
 {
     size_t len = c->len < c->limit ? c->len : c->limit;

@@ -1,11 +1,11 @@
-/* live_log.c: a lock between the writer and the readers. */
+/* live_log.c: lets the I/O thread read a job's log while the handler writes it, under a lock. */
 #include "worker/lib/handler/live_log.h"
 
 #include "worker/lib/handler/capture_buffer.h"
 
-void live_log_init(struct live_log *l, void (*news)(void *ctx), void *ctx)
+void live_log_init(struct live_log *l, void (*on_append)(void *ctx), void *ctx)
 {
-    *l = (struct live_log){.news = news, .ctx = ctx};
+    *l = (struct live_log){.on_append = on_append, .ctx = ctx};
     pthread_mutex_init(&l->lock, NULL);
 }
 
@@ -20,24 +20,24 @@ void live_log_begin(struct live_log *l, const struct job *job, struct capture *l
     pthread_mutex_lock(&l->lock);
     l->job = job;
     l->log = log;
-    l->read = false;
+    l->was_read = false;
     pthread_mutex_unlock(&l->lock);
 }
 
 uint64_t live_log_end(struct capture *log)
 {
     struct live_log *l = log->live;
-    bool read;
+    bool was_read;
 
     if (!l)
         return 0;
     log->live = NULL;
     pthread_mutex_lock(&l->lock);
-    read = l->read;
+    was_read = l->was_read;
     l->job = NULL;
     l->log = NULL;
     pthread_mutex_unlock(&l->lock);
-    return read ? log->total : 0;
+    return was_read ? log->total : 0;
 }
 
 void live_log_lock(struct live_log *l)
@@ -52,7 +52,7 @@ void live_log_unlock(struct live_log *l)
     l->awaited = false;
     pthread_mutex_unlock(&l->lock);
     if (awaited)
-        l->news(l->ctx);
+        l->on_append(l->ctx);
 }
 
 void live_log_read(struct live_log *l, const struct job *job, size_t max, uint64_t *offset,
@@ -66,7 +66,7 @@ void live_log_read(struct live_log *l, const struct job *job, size_t max, uint64
             *offset = first;
         size_t more = (size_t)(all - *offset);
         (void)buf_append(out, kept.data + (*offset - first), more < max ? more : max);
-        l->read = true;
+        l->was_read = true;
     }
     if (!out->len)
         l->awaited = true;

@@ -1,5 +1,5 @@
-/* report.c: the latest report replaces the previous one, so frequent reports need no more
- * memory. */
+/* report.c: stores a job's progress and checkpoint for the I/O thread. Each value replaces the
+ * previous one, so frequent reports need no more memory. */
 #include "worker/lib/handler/report.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include "proto/base/os/clock.h"
 #include "worker/lib/handler/pool.h"
 
-static struct report *report_of(struct job *job)
+static struct report *get_or_create_report(struct job *job)
 {
     struct report *r = job->report;
 
@@ -26,32 +26,33 @@ static struct report *report_of(struct job *job)
     return r;
 }
 
-/* The first report wakes the I/O thread, which from then on checks by itself. */
-static void tell(struct report *r)
+/* A job's first report wakes the I/O thread. From then on, that thread checks for new ones by
+ * itself. */
+static void announce_report(struct report *r)
 {
     report_alive(r->job);
-    if (!r->told)
+    if (!r->is_announced)
         pool_reported(r);
-    r->told = true;
+    r->is_announced = true;
 }
 
 int report_progress(struct job *job, const struct progress *progress)
 {
-    struct report *r = report_of(job);
+    struct report *r = get_or_create_report(job);
 
     if (!r)
         return MUSTER_ENOMEM;
     pthread_mutex_lock(&r->lock);
     r->progress = *progress;
-    r->words++;
+    r->progress_count++;
     pthread_mutex_unlock(&r->lock);
-    tell(r);
+    announce_report(r);
     return 0;
 }
 
 int report_checkpoint(struct job *job, struct slice value)
 {
-    struct report *r = report_of(job);
+    struct report *r = get_or_create_report(job);
     uint8_t *copy = r ? malloc(value.len) : NULL, *old;
 
     if (!copy)
@@ -61,10 +62,10 @@ int report_checkpoint(struct job *job, struct slice value)
     old = r->checkpoint;
     r->checkpoint = copy;
     r->checkpoint_len = (uint32_t)value.len;
-    atomic_fetch_add(&r->number, 1);
+    atomic_fetch_add(&r->checkpoint_number, 1);
     pthread_mutex_unlock(&r->lock);
     free(old);
-    tell(r);
+    announce_report(r);
     return 0;
 }
 

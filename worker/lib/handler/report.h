@@ -1,5 +1,6 @@
-/* report.h: reports of a running job: its progress and its checkpoint. The handler's thread writes,
- * and the I/O thread reads. It is created with the first report, so most jobs have none. */
+/* report.h: the report of a running job, which holds its latest progress and checkpoint. The
+ * handler's thread writes it, and the I/O thread reads it. Most jobs never report, and have
+ * none. */
 #ifndef WORKER_LIB_HANDLER_REPORT_H
 #define WORKER_LIB_HANDLER_REPORT_H
 
@@ -18,29 +19,31 @@ struct report {
     struct job *job;     /* NULL: the run is over */
     uint64_t id;
     uint32_t run;
-    bool told;            /* only for the handler's thread: the I/O thread knows about this */
-    pthread_mutex_t lock; /* protects these: */
-    uint32_t words;       /* number of progress reports */
+    bool is_announced;       /* the I/O thread knows this report; for the handler's thread */
+    pthread_mutex_t lock;    /* protects the progress and the checkpoint */
+    uint32_t progress_count; /* how often the handler has reported progress */
     struct progress progress;
     uint8_t *checkpoint;
     uint32_t checkpoint_len;
-    _Atomic uint32_t number; /* number of the checkpoint: 1, 2, 3 ... within the run; 0: none */
-    /* for report_sender.c, in the I/O thread: */
-    struct list link;  /* in no list: nothing more is sent about it */
-    bool due;          /* its progress has to be sent now */
-    uint64_t rests_ms; /* a newer checkpoint waits until then */
-    uint32_t words_sent, number_sent, number_acked;
+    _Atomic uint32_t checkpoint_number; /* 1, 2, 3 ... within the run; 0: no checkpoint yet */
+    /* The remaining fields belong to report_sender.c, in the I/O thread. */
+    struct list link;            /* in the sender's list as long as the report is being sent */
+    bool due;                    /* the progress has to be sent now */
+    uint64_t next_checkpoint_ms; /* a newer checkpoint waits until then */
+    uint32_t progress_sent;      /* `progress_count` when the progress was last sent */
+    uint32_t checkpoint_sent, checkpoint_acked; /* numbers of checkpoints */
 };
 
-/* In the handler's thread; arguments are copied. Returns 0, or MUSTER_ENOMEM and changes
- * nothing. */
+/* Replaces the job's progress with a copy of this one. Call this in the handler's thread. Returns
+ * 0, or MUSTER_ENOMEM and changes nothing. */
 int report_progress(struct job *job, const struct progress *progress);
-/* `value` is one msgpack value of up to CHECKPOINT_MAX_BYTES. */
+/* Like report_progress(), for the checkpoint. `value` is one msgpack value of up to
+ * CHECKPOINT_MAX_BYTES. */
 int report_checkpoint(struct job *job, struct slice value);
-/* Another sign of life, such as a log line. */
+/* Restarts the job's stall timeout after a sign of life, such as a log line. */
 void report_alive(struct job *job);
 
-/* No thread may be using it. NULL is allowed. */
+/* No other thread may still use the report. NULL is allowed. */
 void report_free(struct report *r);
 
 #endif

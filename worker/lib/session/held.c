@@ -126,7 +126,7 @@ void held_stop_resumable(struct worker_core *c)
         return;
     LIST_FOREACH (it, &c->reports.all) {
         const struct report *r = CONTAINER_OF(it, struct report, link);
-        if (r->job && r->number && job_ask_stop(r->job, STOP_RESUMABLE))
+        if (r->job && r->checkpoint_number && job_ask_stop(r->job, STOP_RESUMABLE))
             c->ops->stop(c->ctx, r->job);
     }
 }
@@ -167,7 +167,7 @@ static void abandon_one(struct worker_core *c, struct job *job)
         return;
     }
     job->fate = FATE_ABANDONED;
-    report_sender_mute(&c->reports, job);
+    report_sender_remove(&c->reports, job);
     c->abandoned++;
     tell_abandoned(c, job);
     if (job_ask_stop(job, STOP_ABANDON))
@@ -269,7 +269,7 @@ static void learn_room(struct worker_core *c, const struct job *job)
 void worker_core_reported(struct worker_core *c, struct report *report)
 {
     if (report->job->fate == FATE_HELD)
-        report_sender_hear(&c->reports, report);
+        report_sender_add(&c->reports, report);
 }
 
 /* Whether the job may have another run after this outcome. */
@@ -301,9 +301,9 @@ static void finished_run(struct worker_core *c, struct job *job)
         return;
     }
     if (c->takes_reports)
-        report_sender_end(&c->reports, job, is_resumable(job->outcome));
+        report_sender_on_run_end(&c->reports, job, is_resumable(job->outcome));
     else
-        report_sender_mute(&c->reports, job);
+        report_sender_remove(&c->reports, job);
     add_result(c, &(struct result_entry){.id = job->id,
                                          .run = job->run,
                                          .run_us = job->run_us,
@@ -333,7 +333,7 @@ void worker_core_finished(struct worker_core *c, struct job *job)
 
     if (atomic_load_explicit(&job->stage, memory_order_relaxed) == STAGE_RUNNING)
         finished_run(c, job);
-    log_requests_end(c, job);
+    log_requests_on_job_end(c, job);
     job_clear(job);
     if (--b->out == 0)
         free_bundle(c, b);

@@ -1,12 +1,14 @@
-/* log_requests.c: there are few questions, so all are checked in each round. */
+/* log_requests.c: keeps the broker's LOG requests until there is something to send. There are few
+ * of them, so all are checked in each turn of the I/O thread. */
 #include "worker/lib/session/log_requests.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "worker/lib/session/held.h"
 
-#define QUESTIONS_MAX 256u
+#define REQUESTS_MAX 256u
 
 struct log_request {
     struct list link;
@@ -15,12 +17,13 @@ struct log_request {
     uint64_t offset, due_ms;
 };
 
-static struct log_request *question_at(struct list *link)
+static struct log_request *request_at(struct list *link)
 {
     return CONTAINER_OF(link, struct log_request, link);
 }
 
-static void answer(struct worker_core *c, uint64_t number, uint64_t offset, struct slice bytes)
+static void send_log_part(struct worker_core *c, uint64_t number, uint64_t offset,
+                          struct slice bytes)
 {
     struct msg m = {.type = MSG_LOG_PART, .request = number};
 
@@ -29,43 +32,43 @@ static void answer(struct worker_core *c, uint64_t number, uint64_t offset, stru
     c->ops->send(c->ctx, &m);
 }
 
-static void forget(struct worker_core *c, struct log_request *q)
+static void remove_request(struct worker_core *c, struct log_request *r)
 {
     assert(c->log_request_count > 0);
-    list_remove(&q->link);
+    list_remove(&r->link);
     c->log_request_count--;
-    free(q);
+    free(r);
 }
 
-void log_requests_take(struct worker_core *c, const struct msg *m, uint64_t now)
+void log_requests_add(struct worker_core *c, const struct msg *m, uint64_t now)
 {
     const struct job *job = held_find(c, m->log.id, (uint32_t)m->log.run);
-    struct log_request *q = NULL;
+    struct log_request *r = NULL;
 
-    if (job && c->log_request_count < QUESTIONS_MAX)
-        q = malloc(sizeof *q);
-    if (!q) {
-        answer(c, m->request, m->log.offset, SLICE_EMPTY);
+    if (job && c->log_request_count < REQUESTS_MAX)
+        r = malloc(sizeof *r);
+    if (!r) {
+        send_log_part(c, m->request, m->log.offset, SLICE_EMPTY);
         return;
     }
-    *q = (struct log_request){
+    *r = (struct log_request){
         .number = m->request, .job = job, .offset = m->log.offset, .due_ms = now + m->log.hold_ms};
-    list_push_back(&c->log_requests, &q->link);
+    list_push_back(&c->log_requests, &r->link);
     c->log_request_count++;
 }
 
 void log_requests_answer(struct worker_core *c, uint64_t now)
 {
     LIST_FOREACH_SAFE (it, &c->log_requests) {
-        struct log_request *q = question_at(it);
-        uint64_t offset = q->offset;
+        struct log_request *r = request_at(it);
+        uint64_t offset = r->offset;
 
         buf_reset(&c->log_part);
-        c->ops->read_log(c->ctx, q->job, LOG_PART_BYTES, &offset, &c->log_part);
-        if (!c->log_part.len && now < q->due_ms)
+        c->ops->read_log(c->ctx, r->job, LOG_PART_BYTES, &offset, &c->log_part);
+        if (!c->log_part.len && now < r->due_ms)
             continue;
-        answer(c, q->number, offset, buf_slice(&c->log_part));
-        forget(c, q);
+        send_log_part(c, r->number, offset, buf_slice(&c->log_part));
+        remove_request(c, r);
     }
 }
 
@@ -74,12 +77,13 @@ uint64_t log_requests_due(const struct worker_core *c)
     uint64_t due = UINT64_MAX;
 
     LIST_FOREACH (it, &c->log_requests)
-        due = question_at(it)->due_ms < due ? question_at(it)->due_ms : due;
+        due = min_u64(due, request_at(it)->due_ms);
     return due;
 }
 
-/* The reported log is the end of everything that was logged. */
-static struct slice rest_of(const struct job_note *note, uint64_t *offset)
+/* Returns the part of a finished job's log after *offset. The note has only the end of the log, so
+ * *offset moves forward if earlier bytes are gone. */
+static struct slice remaining_log(const struct job_note *note, uint64_t *offset)
 {
     uint64_t all = note->log_bytes, rest = all > *offset ? all - *offset : 0;
     size_t len = rest < note->log_len ? (size_t)rest : note->log_len;
@@ -90,24 +94,24 @@ static struct slice rest_of(const struct job_note *note, uint64_t *offset)
     return slice_of(note->log + (note->log_len - len), len < LOG_PART_BYTES ? len : LOG_PART_BYTES);
 }
 
-void log_requests_end(struct worker_core *c, const struct job *job)
+void log_requests_on_job_end(struct worker_core *c, const struct job *job)
 {
     LIST_FOREACH_SAFE (it, &c->log_requests) {
-        struct log_request *q = question_at(it);
-        uint64_t offset = q->offset;
+        struct log_request *r = request_at(it);
+        uint64_t offset = r->offset;
 
-        if (q->job != job)
+        if (r->job != job)
             continue;
-        /* if nothing was read yet, the store has all of it */
-        struct slice rest = offset && job->note ? rest_of(job->note, &offset) : SLICE_EMPTY;
-        answer(c, q->number, offset, rest);
-        forget(c, q);
+        /* A client that has read nothing yet gets the whole log from the store. */
+        struct slice rest = offset && job->note ? remaining_log(job->note, &offset) : SLICE_EMPTY;
+        send_log_part(c, r->number, offset, rest);
+        remove_request(c, r);
     }
 }
 
 void log_requests_drop(struct worker_core *c)
 {
     LIST_FOREACH_SAFE (it, &c->log_requests)
-        forget(c, question_at(it));
+        remove_request(c, request_at(it));
     assert(c->log_request_count == 0);
 }

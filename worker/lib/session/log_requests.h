@@ -5,15 +5,19 @@
 
 #include "worker/lib/session/worker_core.h"
 
-void log_requests_take(struct worker_core *c, const struct msg *m, uint64_t now);
-/* Answers the questions that can be answered. Call this after sending results, so that a follow-up
- * question finds what is stored. */
+/* Keeps a LOG request for log_requests_answer(). If the job is not here, or too many requests are
+ * waiting, the request gets an empty answer at once. */
+void log_requests_add(struct worker_core *c, const struct msg *m, uint64_t now);
+/* Answers the requests whose job has logged more, or whose time is over. Call this after sending
+ * results, so that the client's next request finds them in the store. */
 void log_requests_answer(struct worker_core *c, uint64_t now);
+/* Returns the earliest time at which a request must be answered; UINT64_MAX: none is waiting. */
 uint64_t log_requests_due(const struct worker_core *c);
-/* The job's run is over: sends the rest to clients that have read part of its log. Call this before
- * the job is freed. */
-void log_requests_end(struct worker_core *c, const struct job *job);
-/* The broker has forgotten these questions. */
+/* Answers the requests for a job whose run is over, with the rest of its log. Call this before the
+ * job is freed. */
+void log_requests_on_job_end(struct worker_core *c, const struct job *job);
+/* Drops all requests without an answer. The broker forgets them with the connection, and at each
+ * HELLO. */
 void log_requests_drop(struct worker_core *c);
 
 #endif

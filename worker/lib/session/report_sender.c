@@ -1,4 +1,5 @@
-/* report_sender.c: finds jobs with new reports, and writes the columns of messages. */
+/* report_sender.c: finds the jobs with new progress or checkpoints, and builds the messages that
+ * carry them. */
 #include "worker/lib/session/report_sender.h"
 
 #include <assert.h>
@@ -10,81 +11,84 @@
 enum { IDS, RUNS, PROGRESS_DONE, PROGRESS_TOTALS, PROGRESS_LENGTHS, PROGRESS_TEXTS };
 enum { CHECKPOINT_NUMBERS = RUNS + 1, CHECKPOINT_LENGTHS, CHECKPOINT_VALUES };
 
-/* Limits of a message. */
-struct form {
-    size_t most, entry; /* number of jobs; bytes per job in all columns but the last */
-    size_t last;        /* the column of bytes */
+/* The limits of one type of message. */
+struct layout {
+    size_t max_jobs;
+    size_t entry_bytes; /* per job, in all columns but the last */
+    size_t last_column; /* the index of the column whose entries vary in size */
 };
-static const struct form progress_form = {8192, 32, PROGRESS_TEXTS};
-static const struct form checkpoint_form = {BATCH_JOBS_MAX, 20, CHECKPOINT_VALUES};
+static const struct layout progress_layout = {8192, 32, PROGRESS_TEXTS};
+static const struct layout checkpoint_layout = {BATCH_JOBS_MAX, 20, CHECKPOINT_VALUES};
 
 static struct report *report_at(struct list *link)
 {
     return CONTAINER_OF(link, struct report, link);
 }
 
-void report_sender_init(struct report_sender *o)
+void report_sender_init(struct report_sender *sender)
 {
-    memset(o, 0, sizeof *o);
-    list_init(&o->all);
-    idmap_init(&o->by_id);
+    memset(sender, 0, sizeof *sender);
+    list_init(&sender->all);
+    idmap_init(&sender->by_id);
     for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++)
-        buf_init(&o->columns[i], COLUMN_MAX);
+        buf_init(&sender->columns[i], COLUMN_MAX);
 }
 
-/* Sends nothing more about it. If its run is over, it belongs to us and is freed. */
-static void forget(struct report_sender *o, struct report *r)
+/* Stops sending the report. Once its run is over, the sender owns the report, so it is freed
+ * here. */
+static void remove_report(struct report_sender *sender, struct report *r)
 {
     assert(!list_empty(&r->link));
     list_remove(&r->link);
-    idmap_remove(&o->by_id, r->id);
+    idmap_remove(&sender->by_id, r->id);
     if (r->job)
         return;
-    assert(o->over > 0 && o->over_bytes >= r->checkpoint_len);
-    o->over--;
-    o->over_bytes -= r->checkpoint_len;
+    assert(sender->over > 0 && sender->over_bytes >= r->checkpoint_len);
+    sender->over--;
+    sender->over_bytes -= r->checkpoint_len;
     report_free(r);
 }
 
-void report_sender_fini(struct report_sender *o)
+void report_sender_fini(struct report_sender *sender)
 {
-    LIST_FOREACH_SAFE (it, &o->all)
-        forget(o, report_at(it));
-    assert(o->by_id.count == 0 && o->over == 0 && o->over_bytes == 0);
-    idmap_fini(&o->by_id);
+    LIST_FOREACH_SAFE (it, &sender->all)
+        remove_report(sender, report_at(it));
+    assert(sender->by_id.count == 0 && sender->over == 0 && sender->over_bytes == 0);
+    idmap_fini(&sender->by_id);
     for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++)
-        buf_fini(&o->columns[i]);
+        buf_fini(&sender->columns[i]);
 }
 
 /* ---- jobs ---- */
 
-void report_sender_hear(struct report_sender *o, struct report *r)
+void report_sender_add(struct report_sender *sender, struct report *r)
 {
-    struct report *older = idmap_get(&o->by_id, r->id);
+    struct report *older = idmap_get(&sender->by_id, r->id);
 
     assert(r->job && list_empty(&r->link));
     if (older)
-        forget(o, older); /* an earlier run, whose reports were received or are no longer of use */
-    if (idmap_put(&o->by_id, r->id, r))
+        /* Reports of an earlier run have been received, or are no longer of use. */
+        remove_report(sender, older);
+    if (idmap_put(&sender->by_id, r->id, r))
         return; /* out of memory: this job's progress is not reported */
-    list_push_back(&o->all, &r->link);
-    r->due = o->due = true;
+    list_push_back(&sender->all, &r->link);
+    r->due = sender->due = true;
 }
 
-void report_sender_mute(struct report_sender *o, const struct job *job)
+void report_sender_remove(struct report_sender *sender, const struct job *job)
 {
-    struct report *r = idmap_get(&o->by_id, job->id);
+    struct report *r = idmap_get(&sender->by_id, job->id);
 
     if (r && r->job == job)
-        forget(o, r);
+        remove_report(sender, r);
 }
 
-static bool all_told(const struct report *r)
+static bool is_flushed(const struct report *r)
 {
-    return r->words == r->words_sent && r->number == r->number_acked;
+    return r->progress_count == r->progress_sent && r->checkpoint_number == r->checkpoint_acked;
 }
 
-void report_sender_end(struct report_sender *o, struct job *job, bool resumable)
+void report_sender_on_run_end(struct report_sender *sender, struct job *job, bool resumable)
 {
     struct report *r = job->report;
 
@@ -92,135 +96,139 @@ void report_sender_end(struct report_sender *o, struct job *job, bool resumable)
         return;
     assert(r->job == job);
     if (!resumable)
-        r->number_sent = r->number_acked = r->number;
-    if (all_told(r)) {
-        forget(o, r);
+        r->checkpoint_sent = r->checkpoint_acked = r->checkpoint_number;
+    if (is_flushed(r)) {
+        remove_report(sender, r);
         return;
     }
     job->report = NULL;
     r->job = NULL;
-    r->due = o->due = true;
-    o->over++;
-    o->over_bytes += r->checkpoint_len;
+    r->due = sender->due = true;
+    sender->over++;
+    sender->over_bytes += r->checkpoint_len;
 }
 
 /* ---- messages ---- */
 
-static void begin_columns(struct report_sender *o)
+static void reset_columns(struct report_sender *sender)
 {
     for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++)
-        buf_reset(&o->columns[i]);
+        buf_reset(&sender->columns[i]);
 }
 
 /* Whether another report with `more` bytes fits into the message; the first one always does. */
-static bool has_room(const struct report_sender *o, const struct form *form, size_t more)
+static bool has_room(const struct report_sender *sender, const struct layout *layout, size_t more)
 {
-    size_t count = o->columns[IDS].len / 8;
-    size_t bytes = (count + 1) * form->entry + o->columns[form->last].len + more;
+    size_t count = sender->columns[IDS].len / 8;
+    size_t bytes =
+        (count + 1) * layout->entry_bytes + sender->columns[layout->last_column].len + more;
 
-    return !count || (count < form->most && bytes <= BATCH_BYTES_TARGET);
+    return !count || (count < layout->max_jobs && bytes <= BATCH_BYTES_TARGET);
 }
 
-/* A newer checkpoint waits for a while, and until the previous one is acknowledged, so that a slow
- * broker is not flooded. At the end of a run it does not wait, since it has to arrive before the
- * result. */
-static bool checkpoint_waits(const struct report *r, uint64_t now)
+/* Whether the job has no checkpoint to send now. A new checkpoint waits for a beat, and until the
+ * previous one is acknowledged, so that a slow broker is not flooded. At the end of a run it does
+ * not wait, since it has to arrive before the result. */
+static bool must_hold_checkpoint(const struct report *r, uint64_t now)
 {
-    return r->number == r->number_sent ||
-           (r->job && (now < r->rests_ms || r->number_sent > r->number_acked));
+    return r->checkpoint_number == r->checkpoint_sent ||
+           (r->job && (now < r->next_checkpoint_ms || r->checkpoint_sent > r->checkpoint_acked));
 }
 
-static void add_checkpoint(struct report_sender *o, struct report *r, uint64_t now)
+static void add_checkpoint(struct report_sender *sender, struct report *r, uint64_t now)
 {
-    struct buf *c = o->columns;
+    struct buf *c = sender->columns;
 
     pthread_mutex_lock(&r->lock);
-    if (has_room(o, &checkpoint_form, r->checkpoint_len)) {
+    if (has_room(sender, &checkpoint_layout, r->checkpoint_len)) {
         (void)buf_u64(&c[IDS], r->id);
         (void)buf_u32(&c[RUNS], r->run);
-        (void)buf_u32(&c[CHECKPOINT_NUMBERS], r->number);
+        (void)buf_u32(&c[CHECKPOINT_NUMBERS], r->checkpoint_number);
         (void)buf_u32(&c[CHECKPOINT_LENGTHS], r->checkpoint_len);
         (void)buf_append(&c[CHECKPOINT_VALUES], r->checkpoint, r->checkpoint_len);
-        r->number_sent = r->number;
-        r->rests_ms =
-            now + REPORT_SENDER_BEAT_MS - REPORT_SENDER_LOOK_MS / 2; /* looks may come early */
+        r->checkpoint_sent = r->checkpoint_number;
+        /* Half a check interval less than a beat, because a check may come a little early. */
+        r->next_checkpoint_ms = now + REPORT_SENDER_BEAT_MS - REPORT_SENDER_CHECK_MS / 2;
     }
     pthread_mutex_unlock(&r->lock);
 }
 
-static void add_progress(struct report_sender *o, struct report *r)
+static void add_progress(struct report_sender *sender, struct report *r)
 {
-    struct buf *c = o->columns;
+    struct buf *c = sender->columns;
     const struct progress *p = &r->progress;
 
     pthread_mutex_lock(&r->lock);
-    if (p->total == PROGRESS_COUNT && !o->takes_counts) /* it would be shown as 0 % */
-        r->words_sent = r->words;
-    bool news = r->words != r->words_sent;
-    r->due = news && !has_room(o, &progress_form, p->text_len); /* else wait for the next beat */
-    if (news && !r->due) {
+    /* An older broker would show progress without a total as 0 %, so it gets none. */
+    if (p->total == PROGRESS_COUNT && !sender->accepts_counts)
+        r->progress_sent = r->progress_count;
+    bool is_new = r->progress_count != r->progress_sent;
+    /* Progress that does not fit into this message stays due for the next one. */
+    r->due = is_new && !has_room(sender, &progress_layout, p->text_len);
+    if (is_new && !r->due) {
         (void)buf_u64(&c[IDS], r->id);
         (void)buf_u32(&c[RUNS], r->run);
         (void)buf_u64(&c[PROGRESS_DONE], p->done);
         (void)buf_u64(&c[PROGRESS_TOTALS], p->total);
         (void)buf_u32(&c[PROGRESS_LENGTHS], p->text_len);
         (void)buf_append(&c[PROGRESS_TEXTS], p->text, p->text_len);
-        r->words_sent = r->words;
+        r->progress_sent = r->progress_count;
     }
     pthread_mutex_unlock(&r->lock);
 }
 
-/* Only acknowledged reports count as sent. */
-static void unsend(struct report_sender *o)
+/* Marks all progress, and every checkpoint that is not acknowledged, to be sent again. */
+static void mark_unsent(struct report_sender *sender)
 {
-    LIST_FOREACH (it, &o->all) {
+    LIST_FOREACH (it, &sender->all) {
         struct report *r = report_at(it);
-        r->words_sent = 0;
-        r->number_sent = r->number_acked;
-        r->rests_ms = 0;
+        r->progress_sent = 0;
+        r->checkpoint_sent = r->checkpoint_acked;
+        r->next_checkpoint_ms = 0;
     }
 }
 
-/* Whether there is a message. When out of memory there is none, and the next beat tries again. */
-static bool columns_ready(struct report_sender *o)
+/* Returns whether the columns hold a message to send. If memory ran out while they were filled,
+ * their reports are marked as unsent, and the next beat tries again. */
+static bool finish_columns(struct report_sender *sender)
 {
     for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++) {
-        if (o->columns[i].error) {
-            unsend(o);
+        if (sender->columns[i].error) {
+            mark_unsent(sender);
             return false;
         }
     }
-    return o->columns[IDS].len > 0;
+    return sender->columns[IDS].len > 0;
 }
 
-static bool next_checkpoints(struct report_sender *o, uint64_t now, struct msg *ret)
+static bool build_checkpoint_message(struct report_sender *sender, uint64_t now, struct msg *ret)
 {
-    const struct buf *c = o->columns;
+    const struct buf *c = sender->columns;
 
-    begin_columns(o);
-    LIST_FOREACH (it, &o->all)
-        if (!checkpoint_waits(report_at(it), now))
-            add_checkpoint(o, report_at(it), now);
+    reset_columns(sender);
+    LIST_FOREACH (it, &sender->all)
+        if (!must_hold_checkpoint(report_at(it), now))
+            add_checkpoint(sender, report_at(it), now);
     *ret = (struct msg){.type = MSG_CHECKPOINT};
     ret->checkpoint.ids = buf_slice(&c[IDS]);
     ret->checkpoint.runs = buf_slice(&c[RUNS]);
     ret->checkpoint.numbers = buf_slice(&c[CHECKPOINT_NUMBERS]);
     ret->checkpoint.lengths = buf_slice(&c[CHECKPOINT_LENGTHS]);
     ret->checkpoint.values = buf_slice(&c[CHECKPOINT_VALUES]);
-    return columns_ready(o);
+    return finish_columns(sender);
 }
 
-static bool next_progress(struct report_sender *o, struct msg *ret)
+static bool build_progress_message(struct report_sender *sender, struct msg *ret)
 {
-    const struct buf *c = o->columns;
+    const struct buf *c = sender->columns;
 
-    begin_columns(o);
-    LIST_FOREACH_SAFE (it, &o->all) {
+    reset_columns(sender);
+    LIST_FOREACH_SAFE (it, &sender->all) {
         struct report *r = report_at(it);
         if (r->due)
-            add_progress(o, r);
-        if (!r->job && all_told(r))
-            forget(o, r);
+            add_progress(sender, r);
+        if (!r->job && is_flushed(r))
+            remove_report(sender, r);
     }
     *ret = (struct msg){.type = MSG_PROGRESS};
     ret->progress.ids = buf_slice(&c[IDS]);
@@ -229,60 +237,60 @@ static bool next_progress(struct report_sender *o, struct msg *ret)
     ret->progress.totals = buf_slice(&c[PROGRESS_TOTALS]);
     ret->progress.text_lengths = buf_slice(&c[PROGRESS_LENGTHS]);
     ret->progress.texts = buf_slice(&c[PROGRESS_TEXTS]);
-    return columns_ready(o);
+    return finish_columns(sender);
 }
 
-static void set_due(struct report_sender *o, bool due)
+static void set_due(struct report_sender *sender, bool due)
 {
-    LIST_FOREACH (it, &o->all)
+    LIST_FOREACH (it, &sender->all)
         report_at(it)->due = due;
-    o->due = due;
+    sender->due = due;
 }
 
-bool report_sender_next(struct report_sender *o, uint64_t now, struct msg *ret)
+bool report_sender_next(struct report_sender *sender, uint64_t now, struct msg *ret)
 {
-    if (now >= o->beat_ms) {
-        o->beat_ms = now + REPORT_SENDER_BEAT_MS;
-        set_due(o, true);
+    if (now >= sender->beat_ms) {
+        sender->beat_ms = now + REPORT_SENDER_BEAT_MS;
+        set_due(sender, true);
     }
-    if (now >= o->look_ms) {
-        o->look_ms =
-            now - now % REPORT_SENDER_LOOK_MS + REPORT_SENDER_LOOK_MS; /* delays do not add up */
-        o->due = true;
+    if (now >= sender->check_ms) {
+        /* The next check is at a multiple of the interval, so that delays do not add up. */
+        sender->check_ms = now - now % REPORT_SENDER_CHECK_MS + REPORT_SENDER_CHECK_MS;
+        sender->due = true;
     }
-    if (!o->due)
+    if (!sender->due)
         return false;
-    if (next_checkpoints(o, now, ret) || next_progress(o, ret))
+    if (build_checkpoint_message(sender, now, ret) || build_progress_message(sender, ret))
         return true;
-    set_due(o, false);
+    set_due(sender, false);
     return false;
 }
 
-uint64_t report_sender_due(const struct report_sender *o)
+uint64_t report_sender_due(const struct report_sender *sender)
 {
-    return list_empty(&o->all) ? UINT64_MAX : o->look_ms;
+    return list_empty(&sender->all) ? UINT64_MAX : sender->check_ms;
 }
 
-void report_sender_ack(struct report_sender *o, const struct msg_checkpoint_ack *m)
+void report_sender_ack(struct report_sender *sender, const struct msg_checkpoint_ack *m)
 {
     for (size_t i = 0; i < m->ids.len / 8; i++) {
-        struct report *r = idmap_get(&o->by_id, slice_u64_at(m->ids, i));
+        struct report *r = idmap_get(&sender->by_id, slice_u64_at(m->ids, i));
         uint32_t number = slice_u32_at(m->numbers, i);
 
-        if (!r || r->run != slice_u32_at(m->runs, i) || number > r->number_sent ||
-            number <= r->number_acked)
+        if (!r || r->run != slice_u32_at(m->runs, i) || number > r->checkpoint_sent ||
+            number <= r->checkpoint_acked)
             continue;
-        r->number_acked = number;
-        if (!r->job && all_told(r))
-            forget(o, r);
+        r->checkpoint_acked = number;
+        if (!r->job && is_flushed(r))
+            remove_report(sender, r);
     }
 }
 
-void report_sender_rewind(struct report_sender *o, bool taken)
+void report_sender_rewind(struct report_sender *sender, bool accepts_reports)
 {
-    unsend(o);
-    LIST_FOREACH_SAFE (it, &o->all)
-        if (!taken && !report_at(it)->job)
-            forget(o, report_at(it));
-    set_due(o, true);
+    mark_unsent(sender);
+    LIST_FOREACH_SAFE (it, &sender->all)
+        if (!accepts_reports && !report_at(it)->job)
+            remove_report(sender, report_at(it));
+    set_due(sender, true);
 }

@@ -245,7 +245,7 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     c->results.payload_max = c->max_payload;
     results_rewind(&c->results, w->results_next);
     c->takes_reports = w->capabilities & CAN_REPORTS;
-    c->reports.takes_counts = w->capabilities & CAN_COUNTS;
+    c->reports.accepts_counts = w->capabilities & CAN_COUNTS;
     report_sender_rewind(&c->reports, c->takes_reports);
     c->credit_told = false;
     if (c->told_count)
@@ -293,7 +293,7 @@ static void on_cancel(struct worker_core *c, const struct msg *m, uint64_t now)
 static void on_log(struct worker_core *c, const struct msg *m, uint64_t now)
 {
     if (c->state == LINK_SERVING)
-        log_requests_take(c, m, now);
+        log_requests_add(c, m, now);
 }
 
 static void on_heartbeat(struct worker_core *c, const struct msg *m, uint64_t now)

@@ -184,7 +184,7 @@ static void the_log_names_failed_attempts(void **state)
     struct command *command = &rig.commands[EXIT_3];
 
     (void)state;
-    command_sum_up(command);
+    command_log_failure_count(command);
     command->minute_ms = clock_ms();
     *rig.log = 0;
     exec_rig_run(&rig, TRUE);
@@ -242,7 +242,7 @@ static void idle_reapers_make_room_for_a_command(void **state)
     (void)state;
     for (size_t i = 0; i < 3; i++) {
         exec_rig_run(&rig, TRUE);
-        assert_true(idle_reapers_take(rig.supervisor.reapers, &idle[i]));
+        assert_true(idle_reapers_pop(rig.supervisor.reapers, &idle[i]));
     }
     for (size_t i = 0; i < 3; i++)
         supervisor_return(&rig.supervisor, idle[i]);

@@ -29,7 +29,7 @@ static void numbers_and_text_are_read(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct progress p;
-        assert_null(progress_of_text(slice_str(rows[i].said), &p));
+        assert_null(progress_parse_text(slice_str(rows[i].said), &p));
         assert_true(p.done == rows[i].done && p.total == rows[i].total);
         assert_string_equal(p.text, rows[i].text);
         assert_int_equal(p.text_len, strlen(rows[i].text));
@@ -44,7 +44,7 @@ static void what_is_neither_is_explained(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct progress p;
-        assert_non_null(progress_of_text(slice_str(rows[i]), &p));
+        assert_non_null(progress_parse_text(slice_str(rows[i]), &p));
     }
 }
 

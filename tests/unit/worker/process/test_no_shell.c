@@ -12,7 +12,7 @@
 /* The words with "|" between them; "shell" when it takes one. */
 static void expect(const char *command, const char *wanted)
 {
-    char **words = no_shell_words(command), text[200] = "";
+    char **words = no_shell_split(command), text[200] = "";
 
     for (char **word = words; word && *word; word++)
         snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", *text ? "|" : "", *word);

@@ -241,7 +241,7 @@ static void a_late_order_is_discarded(void **state)
     (void)state;
     exec_rig_init(&rig, commands, COMMAND_COUNT);
     reaper = reaper_of_next(&rig);
-    assert_true(idle_reapers_take(rig.supervisor.reapers, &ends));
+    assert_true(idle_reapers_pop(rig.supervisor.reapers, &ends));
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
         assert_int_equal(send(ends.control, &orders[i], sizeof orders[i], 0), sizeof orders[i]);
     supervisor_return(&rig.supervisor, ends);
@@ -285,7 +285,7 @@ static void a_reaper_that_was_killed_before_it_began_costs_nothing(void **state)
     (void)state;
     exec_rig_init(&rig, commands, COMMAND_COUNT);
     reaper = reaper_of_next(&rig);
-    assert_true(idle_reapers_take(rig.supervisor.reapers, &ends));
+    assert_true(idle_reapers_pop(rig.supervisor.reapers, &ends));
     supervisor_return(&rig.supervisor, ends);
     kill(rig.supervisor.pid, SIGSTOP); /* it would wake the reaper */
     kill(reaper, SIGSTOP);
