@@ -1,14 +1,15 @@
-/* alerts.h: the state of a running muster-alerts, which loop.c drives and files.c writes down. */
+/* alerts.h: the state of a running muster-alerts. loop.c changes it, and files.c saves a part of
+ * it. */
 #ifndef CLIENT_ALERTS_ALERTS_H
 #define CLIENT_ALERTS_ALERTS_H
 
-#include "client/alerts/find/look.h"
+#include "client/alerts/find/scan.h"
 #include "client/alerts/options.h"
 #include "client/alerts/send/sender.h"
 #include "client/lib/question.h"
 
-/* Times are those of alerts_now(). */
-struct asking {
+/* A question to a broker that has no answer yet. Times in this file are those of alerts_now(). */
+struct open_question {
     struct question *question; /* NULL: none is open */
     uint64_t asked_ms;
 };
@@ -16,23 +17,23 @@ struct asking {
 struct broker {
     struct alerts *alerts;
     size_t index;
-    struct asking asking;  /* for STATS */
-    muster_reply_t *stats; /* NULL: it does not answer, or has not yet */
-    uint64_t silent_ms;    /* time of the first question that it has not answered; 0: none */
+    struct open_question open_question; /* for STATS */
+    muster_reply_t *stats;              /* the latest answer; NULL: down, or no answer yet */
+    uint64_t silent_ms;                 /* when the first unanswered question was sent; 0: none */
     bool down;
-    char why[512]; /* it is down */
+    char why[512]; /* why the broker is down */
 };
 
-/* Drives a rule: looks at one broker after the other, and then delivers. It outlasts a reload of
- * the rules, with its open question and its message. */
+/* Runs one rule: it scans one broker after the other, and then delivers a message. A runner
+ * survives a reload of the rules, with its open question and its message. */
 struct runner {
     struct alerts *alerts;
     struct watch watch;
-    struct look look; /* its `broker` is the current one */
-    struct asking asking;
-    uint64_t began_ms, next_ms; /* of the round of looks */
-    bool failed;                /* a look of this round */
-    int logged;                 /* the last error of a look, so that it is logged once */
+    struct scan scan; /* `scan.broker` is the broker being read */
+    struct open_question open_question;
+    uint64_t began_ms, next_ms; /* when the last round of scans began; when the next one does */
+    bool failed;                /* a scan of this round has failed */
+    int logged;                 /* the last error of a scan, so that it is logged once */
     uint64_t delivered, failures;
 };
 
@@ -48,7 +49,7 @@ struct alerts {
     struct broker brokers[CLIENT_ROUTES_MAX];
     struct runner *runners[RULES_MAX]; /* one per rule */
     int lock_fd;                       /* of the data directory; -1: none */
-    bool state_failed, metrics_failed; /* the last write */
+    bool state_failed, metrics_failed; /* the last write of that file has failed */
 };
 
 #endif

@@ -42,8 +42,9 @@ int rules_load(const char *path, struct rules *ret, bool to_log)
 
 /* ---- state ---- */
 
-/* Frees the content. If a crash brings the old state back, alerts are only told again. */
-static void save(const char *path, struct buf *content, bool durable, bool *failed)
+/* Replaces the file, and frees the content. Only the first of several failures in a row is logged.
+ * If a crash brings the old state back, some alerts are merely sent again. */
+static void write_file(const char *path, struct buf *content, bool durable, bool *failed)
 {
     bool saved = file_replace(path, content, durable);
     if (!saved && !*failed)
@@ -66,7 +67,7 @@ void state_save(struct alerts *a)
     (void)snprintf(path, sizeof path, STATE_FILE, a->options->data);
     buf_init(&state, SAVED_MAX);
     saved_write(&state, watches, a->rules->count, a->endpoints);
-    save(path, &state, true, &a->state_failed);
+    write_file(path, &state, true, &a->state_failed);
 }
 
 static void state_load(struct alerts *a, uint64_t now_ms)
@@ -107,14 +108,15 @@ int state_open(struct alerts *a, uint64_t now_ms, char *why, size_t why_size)
 
 /* ---- metrics ---- */
 
-static void put_head(struct buf *out, const char *name, const char *type, const char *help)
+static void write_metric_header(struct buf *out, const char *name, const char *type,
+                                const char *help)
 {
     (void)buf_printf(out, "# HELP muster_alerts_%s %s\n# TYPE muster_alerts_%s %s\n", name, help,
                      name, type);
 }
 
-static void put_sample(struct buf *out, const char *name, const char *label, const char *text,
-                       uint64_t value)
+static void write_metric_sample(struct buf *out, const char *name, const char *label,
+                                const char *text, uint64_t value)
 {
     (void)buf_printf(out, "muster_alerts_%s{%s=\"", name, label);
     for (; *text; text++)
@@ -135,16 +137,17 @@ void metrics_save(struct alerts *a, uint64_t now_ms)
         return;
     buf_init(&out, SAVED_MAX);
     for (size_t m = 0; m < sizeof per_rule / sizeof per_rule[0]; m++) {
-        put_head(&out, per_rule[m][0], per_rule[m][1], per_rule[m][2]);
+        write_metric_header(&out, per_rule[m][0], per_rule[m][1], per_rule[m][2]);
         for (size_t i = 0; i < a->rules->count; i++) {
             const struct watch *w = &a->runners[i]->watch;
             const uint64_t values[] = {a->runners[i]->delivered, a->runners[i]->failures,
                                        w->message.rule ? (now_ms - w->made_ms) / 1000 : 0};
-            put_sample(&out, per_rule[m][0], "rule", w->rule->name, values[m]);
+            write_metric_sample(&out, per_rule[m][0], "rule", w->rule->name, values[m]);
         }
     }
-    put_head(&out, "broker_up", "gauge", "Whether the broker answers.");
+    write_metric_header(&out, "broker_up", "gauge", "Whether the broker answers.");
     for (size_t i = 0; i < a->broker_count; i++)
-        put_sample(&out, "broker_up", "broker", a->endpoints[i], !a->brokers[i].down);
-    save(a->options->metrics, &out, false, &a->metrics_failed);
+        write_metric_sample(&out, "broker_up", "broker", a->endpoints[i],
+                            a->brokers[i].down ? 0 : 1);
+    write_file(a->options->metrics, &out, false, &a->metrics_failed);
 }

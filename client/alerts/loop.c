@@ -1,4 +1,5 @@
-/* loop.c: asks the brokers, and carries out what looks and watches want. */
+/* loop.c: the main loop, which polls the brokers, sends the requests of scans, and delivers the
+ * messages of watches. */
 #include "client/alerts/loop.h"
 
 #include <inttypes.h>
@@ -15,39 +16,42 @@
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
 
-#define TICK_MS      50
-#define PULSE_MS     250  /* between two STATS */
-#define CONDITION_MS 1000 /* between rounds for a condition, and after one that failed */
-#define REST_FACTOR  4    /* a rule rests this many times as long as it has kept brokers busy */
+#define TICK_MS  50
+#define STATS_MS 250 /* between two STATS requests to a broker */
+/* The least pause between the rounds of a condition, and the pause after a failed round. */
+#define CONDITION_MS 1000
+#define REST_FACTOR  4 /* a rule rests this many times as long as it has kept brokers busy */
 #define REST_MAX_MS  10000
 #define METRICS_MS   10000
-#define DRAIN_MS     5000 /* for deliveries at a stop; `muster up` kills us after 10 s */
+/* How long deliveries may go on at a stop. `muster up` kills us after 10 s. */
+#define DRAIN_MS 5000
 
-/* Unix time at the start, and monotonic from then on. */
+/* Returns a time that equals Unix time at the start, and is monotonic from then on. */
 static uint64_t alerts_now(const struct alerts *a)
 {
     return clock_ms() + a->clock_offset_ms;
 }
 
-static int ask(struct alerts *a, struct asking *asking, size_t broker, const struct msg *request,
-               question_fn *on_answer, void *user)
+static int send_question(struct alerts *a, struct open_question *open_question, size_t broker,
+                         const struct msg *request, question_fn *on_answer, void *user)
 {
     const struct ask question = {.request = *request, .whom = ASK_ROUTE, .route = broker};
-    asking->asked_ms = alerts_now(a);
-    return client_ask_async(a->client, &question, on_answer, user, &asking->question);
+    open_question->asked_ms = alerts_now(a);
+    return client_ask_async(a->client, &question, on_answer, user, &open_question->question);
 }
 
 /* Abandons the open question, if any. Returns the error that explains the missing answer, or 0. */
-static int give_up(struct alerts *a, struct asking *asking)
+static int cancel_question(struct alerts *a, struct open_question *open_question)
 {
-    int error = asking->question ? client_stop_asking(a->client, asking->question) : 0;
-    asking->question = NULL;
+    int error =
+        open_question->question ? client_stop_asking(a->client, open_question->question) : 0;
+    open_question->question = NULL;
     return error;
 }
 
 /* ---- brokers ---- */
 
-static void broker_down(struct broker *b, const char *why)
+static void mark_broker_down(struct broker *b, const char *why)
 {
     (void)snprintf(b->why, sizeof b->why, "%s", why);
     if (!b->down)
@@ -60,12 +64,12 @@ static void on_stats(void *user, int error, muster_reply_t *reply)
 {
     struct broker *b = user;
     struct alerts *a = b->alerts;
-    b->asking.question = NULL;
+    b->open_question.question = NULL;
     struct slice stats = error ? SLICE_EMPTY : buf_slice(&reply->body);
     uint64_t broker_ms = field_time_ms(stats, "time");
     if (!broker_ms) {
-        broker_down(b,
-                    reply && *reply->text ? reply->text : err_text(error ? error : MUSTER_EPROTO));
+        mark_broker_down(b, reply && *reply->text ? reply->text
+                                                  : err_text(error ? error : MUSTER_EPROTO));
         muster_reply_destroy(&reply);
         return;
     }
@@ -76,8 +80,8 @@ static void on_stats(void *user, int error, muster_reply_t *reply)
     b->down = false;
     b->silent_ms = 0;
     for (size_t i = 0; i < a->rules->count; i++)
-        watch_clock(&a->runners[i]->watch, b->index, broker_ms,
-                    look_counter(a->rules->list[i].on, stats));
+        watch_on_broker_time(&a->runners[i]->watch, b->index, broker_ms,
+                             scan_event_counter(a->rules->list[i].on, stats));
 }
 
 static void broker_tick(struct broker *b, uint64_t now_ms)
@@ -87,73 +91,77 @@ static void broker_tick(struct broker *b, uint64_t now_ms)
         char why[sizeof b->why] = "";
         if (a->broker_count == 1)
             (void)client_trouble(a->client, why, sizeof why);
-        broker_down(b, *why ? why : "no reply to a question");
+        mark_broker_down(b, *why ? why : "no reply to a question");
     }
-    if (now_ms >= b->asking.asked_ms + a->options->timeout_ms)
-        (void)give_up(a, &b->asking);
-    if (b->asking.question || now_ms < b->asking.asked_ms + PULSE_MS)
+    if (now_ms >= b->open_question.asked_ms + a->options->timeout_ms)
+        (void)cancel_question(a, &b->open_question);
+    if (b->open_question.question || now_ms < b->open_question.asked_ms + STATS_MS)
         return;
     b->silent_ms = b->silent_ms ? b->silent_ms : now_ms;
-    int error = ask(a, &b->asking, b->index, &(struct msg){.type = MSG_STATS}, on_stats, b);
+    int error = send_question(a, &b->open_question, b->index, &(struct msg){.type = MSG_STATS},
+                              on_stats, b);
     if (error)
-        broker_down(b, err_text(error));
+        mark_broker_down(b, err_text(error));
 }
 
-/* ---- looks ---- */
+/* ---- scans ---- */
 
 static question_fn on_answer;
 
-static void look_failed(struct runner *r, int error, const char *said)
+static void on_scan_failed(struct runner *r, int error, const char *text)
 {
     if (error != r->logged)
         log_line("warn", "rule %s: cannot read broker %s: %s", r->watch.rule->name,
-                 r->alerts->endpoints[r->look.broker],
+                 r->alerts->endpoints[r->scan.broker],
                  error == MUSTER_EUNKNOWN_TYPE ? "it is too old for this rule; upgrade it"
-                 : *said                       ? said
+                 : *text                       ? text
                                                : err_text(error));
     r->logged = error;
     r->failed = true;
 }
 
-/* Asks the look's next question. Returns false if the look is over instead. */
-static bool look_goes_on(struct runner *r, int error, const char *said)
+/* Sends the scan's next request, and returns true. If there is none, or after an error, ends the
+ * scan and returns false. */
+static bool continue_scan(struct runner *r, int error, const char *text)
 {
-    struct look *l = &r->look;
-    if (!error && l->take)
-        error = ask(r->alerts, &r->asking, l->broker, &l->request, on_answer, r);
-    if (!error && l->take)
+    struct scan *scan = &r->scan;
+    if (!error && scan->on_reply)
+        error =
+            send_question(r->alerts, &r->open_question, scan->broker, &scan->request, on_answer, r);
+    if (!error && scan->on_reply)
         return true;
     if (error)
-        look_failed(r, error, said);
+        on_scan_failed(r, error, text);
     else
-        watch_looked(l->watch, l->broker, alerts_now(r->alerts));
-    look_end(l);
+        watch_end_scan(scan->watch, scan->broker, alerts_now(r->alerts));
+    scan_end(scan);
     return false;
 }
 
-/* Goes on with the round from this broker, until there is a question to wait for. */
-static void round_from(struct runner *r, size_t broker)
+/* Scans the brokers from this one on, until a scan has to wait for a reply. After the last broker,
+ * sets the time of the next round. */
+static void continue_round(struct runner *r, size_t broker)
 {
     struct alerts *a = r->alerts;
-    struct look *l = &r->look;
+    struct scan *scan = &r->scan;
     uint64_t now_ms = alerts_now(a);
-    for (l->broker = broker; l->broker < a->broker_count; l->broker++) {
-        const struct broker *b = &a->brokers[l->broker];
-        const struct pulse pulse = {a->endpoints[l->broker],
-                                    b->stats ? buf_slice(&b->stats->body) : SLICE_EMPTY,
-                                    b->silent_ms, b->why};
-        bool known = b->stats || (b->down && l->watch->rule->on == ON_BROKER_DOWN);
-        if (!known || !watch_look(l->watch, l->broker, now_ms))
+    for (scan->broker = broker; scan->broker < a->broker_count; scan->broker++) {
+        const struct broker *b = &a->brokers[scan->broker];
+        const struct broker_status broker_status = {
+            a->endpoints[scan->broker], b->stats ? buf_slice(&b->stats->body) : SLICE_EMPTY,
+            b->silent_ms, b->why};
+        bool known = b->stats || (b->down && scan->watch->rule->on == ON_BROKER_DOWN);
+        if (!known || !watch_begin_scan(scan->watch, scan->broker, now_ms))
             continue;
-        look_begin(l, &pulse, now_ms);
-        if (look_goes_on(r, 0, ""))
+        scan_begin(scan, &broker_status, now_ms);
+        if (continue_scan(r, 0, ""))
             return;
     }
     uint64_t rest_ms = (now_ms - r->began_ms) * REST_FACTOR;
-    bool paced = triggers[l->watch->rule->on].condition && rest_ms < CONDITION_MS;
+    bool paced = triggers[scan->watch->rule->on].condition && rest_ms < CONDITION_MS;
     if (r->failed || paced)
         rest_ms = CONDITION_MS;
-    if (!r->failed && r->asking.asked_ms >= r->began_ms)
+    if (!r->failed && r->open_question.asked_ms >= r->began_ms)
         r->logged = 0;
     r->next_ms = now_ms + min_u64(rest_ms, REST_MAX_MS);
 }
@@ -161,13 +169,13 @@ static void round_from(struct runner *r, size_t broker)
 static void on_answer(void *user, int error, muster_reply_t *reply)
 {
     struct runner *r = user;
-    r->asking.question = NULL;
+    r->open_question.question = NULL;
     if (!error)
-        error = r->look.take(&r->look, &reply);
-    bool goes_on = look_goes_on(r, error, reply ? reply->text : "");
+        error = r->scan.on_reply(&r->scan, &reply);
+    bool goes_on = continue_scan(r, error, reply ? reply->text : "");
     muster_reply_destroy(&reply);
     if (!goes_on)
-        round_from(r, r->look.broker + 1);
+        continue_round(r, r->scan.broker + 1);
 }
 
 /* ---- deliveries ---- */
@@ -178,15 +186,17 @@ static void on_delivered(void *user, const struct delivery_result *result)
     const char *why = result->why;
     struct watch *w = &r->watch;
     uint64_t now_ms = alerts_now(r->alerts), count = w->message.count;
-    watch_delivered(w, result, now_ms);
+    watch_on_delivery_end(w, result, now_ms);
     if (why)
         log_line("warn", "rule %s: %s was not delivered: %s; next attempt in %" PRIu64 " s%s",
                  w->rule->name, w->id, why, (w->retry_ms - now_ms) / 1000,
                  w->message.max_bytes ? ", shortened" : "");
     else
         log_line("info", "rule %s: %s was delivered, count=%" PRIu64, w->rule->name, w->id, count);
-    r->delivered += !why;
-    r->failures += why != NULL;
+    if (why)
+        r->failures++;
+    else
+        r->delivered++;
     metrics_save(r->alerts, now_ms);
 }
 
@@ -194,24 +204,24 @@ static void runner_tick(struct runner *r, uint64_t now_ms)
 {
     struct alerts *a = r->alerts;
     struct watch *w = &r->watch;
-    if (r->asking.question && now_ms >= r->asking.asked_ms + a->options->timeout_ms)
-        on_answer(r, give_up(a, &r->asking), NULL);
-    const struct message *m = r->asking.question ? NULL : watch_message(w, now_ms);
+    if (r->open_question.question && now_ms >= r->open_question.asked_ms + a->options->timeout_ms)
+        on_answer(r, cancel_question(a, &r->open_question), NULL);
+    const struct message *m = r->open_question.question ? NULL : watch_next_message(w, now_ms);
     if (w->unsaved)
         state_save(a);
     int error = m ? sender_start(a->sender, m, on_delivered, r) : 0;
     if (error)
         on_delivered(r, &(struct delivery_result){.why = err_text(error)});
-    if (!r->asking.question && now_ms >= r->next_ms) {
+    if (!r->open_question.question && now_ms >= r->next_ms) {
         r->began_ms = alerts_now(a);
         r->failed = false;
-        round_from(r, 0);
+        continue_round(r, 0);
     }
 }
 
 /* ---- rules ---- */
 
-static void check_certificates(const struct rules *rules)
+static void log_missing_certificates(const struct rules *rules)
 {
     const char *why = sender_check_certificates(rules);
     if (why)
@@ -222,9 +232,9 @@ static void runner_free(struct runner *r)
 {
     if (!r)
         return;
-    (void)give_up(r->alerts, &r->asking);
+    (void)cancel_question(r->alerts, &r->open_question);
     sender_cancel(r->alerts->sender, r);
-    look_end(&r->look);
+    scan_end(&r->scan);
     watch_fini(&r->watch);
     free(r);
 }
@@ -236,21 +246,23 @@ static struct runner *runner_new(struct alerts *a, const struct rule *rule)
     if (!r)
         return NULL;
     r->alerts = a;
-    r->look = (struct look){.rules = a->rules, .zones = a->zones, .watch = &r->watch};
+    r->scan = (struct scan){.rules = a->rules, .zones = a->zones, .watch = &r->watch};
     if (watch_init(&r->watch, rule, a->broker_count, alerts_now(a))) {
         runner_free(r);
         return NULL;
     }
-    /* A STATS that is on its way would otherwise look like a clock that was set back. */
+    /* The rule starts at each broker's last known time. With our own time, a STATS reply that is
+     * already on its way would look like a clock that was set back. */
     for (size_t i = 0; i < a->broker_count; i++)
         if (a->brokers[i].stats)
-            r->watch.positions[i].told_ms = r->watch.positions[i].read_ms =
+            r->watch.positions[i].delivered_ms = r->watch.positions[i].read_ms =
                 field_time_ms(buf_slice(&a->brokers[i].stats->body), "time");
     return r;
 }
 
-/* The index of the rule with the same name and trigger, or else rules->count. */
-static size_t index_of(const struct rules *rules, const struct rule *rule)
+/* Returns the index of the rule with the same name and trigger, or rules->count if there is
+ * none. */
+static size_t find_rule_index(const struct rules *rules, const struct rule *rule)
 {
     size_t i = 0;
     while (i < rules->count &&
@@ -265,8 +277,10 @@ static bool swap_rules(struct alerts *a, struct rules *other)
     struct runner *runners[RULES_MAX] = {0};
     const struct rules old = *a->rules;
     for (size_t i = 0; i < other->count; i++) {
-        if (index_of(&old, &other->list[i]) < old.count ||
-            (runners[i] = runner_new(a, &other->list[i])))
+        if (find_rule_index(&old, &other->list[i]) < old.count)
+            continue;
+        runners[i] = runner_new(a, &other->list[i]);
+        if (runners[i])
             continue;
         while (i)
             runner_free(runners[--i]);
@@ -274,7 +288,7 @@ static bool swap_rules(struct alerts *a, struct rules *other)
     }
     for (size_t i = 0; i < old.count; i++) {
         struct runner *r = a->runners[i];
-        size_t at = index_of(other, &old.list[i]);
+        size_t at = find_rule_index(other, &old.list[i]);
         if (at < other->count) {
             watch_set_rule(&r->watch, &other->list[at], alerts_now(a));
             runners[at] = r;
@@ -291,7 +305,7 @@ static bool swap_rules(struct alerts *a, struct rules *other)
     return true;
 }
 
-static void reload(struct alerts *a)
+static void reload_rules(struct alerts *a)
 {
     struct rules rules;
     if (rules_load(a->options->file, &rules, true) || !swap_rules(a, &rules)) {
@@ -299,7 +313,7 @@ static void reload(struct alerts *a)
     } else {
         state_save(a);
         metrics_save(a, alerts_now(a));
-        check_certificates(a->rules);
+        log_missing_certificates(a->rules);
         log_line("info", "%s was reloaded, rules=%zu", a->options->file, a->rules->count);
     }
     rules_fini(&rules);
@@ -314,7 +328,7 @@ static bool handle_signal(struct alerts *a, int signal_fd)
     if (read(signal_fd, &info, sizeof info) != (ssize_t)sizeof info)
         return true;
     if (info.ssi_signo == SIGHUP)
-        reload(a);
+        reload_rules(a);
     return info.ssi_signo == SIGHUP;
 }
 
@@ -327,7 +341,7 @@ static bool is_sending(const struct alerts *a)
 }
 
 /* Lets deliveries finish, because a restart would send their events again under another ID. */
-static void drain(struct alerts *a, struct pollfd *fds, nfds_t count)
+static void finish_deliveries(struct alerts *a, struct pollfd *fds, nfds_t count)
 {
     uint64_t until_ms = clock_ms() + DRAIN_MS;
     if (is_sending(a))
@@ -341,7 +355,7 @@ static void drain(struct alerts *a, struct pollfd *fds, nfds_t count)
     }
 }
 
-static void run(struct alerts *a, int signal_fd)
+static void run_loop(struct alerts *a, int signal_fd)
 {
     struct pollfd fds[] = {{signal_fd, POLLIN, 0},
                            {muster_client_fd(a->client), POLLIN, 0},
@@ -363,11 +377,11 @@ static void run(struct alerts *a, int signal_fd)
         (void)poll(fds, sizeof fds / sizeof fds[0], TICK_MS);
     }
     notify_state("STOPPING=1");
-    drain(a, fds, sizeof fds / sizeof fds[0]);
+    finish_deliveries(a, fds, sizeof fds / sizeof fds[0]);
     state_save(a);
 }
 
-static int begin(struct alerts *a, char *why, size_t why_size)
+static int alerts_init(struct alerts *a, char *why, size_t why_size)
 {
     int error = zones_new(&a->zones, NULL);
     if (error) {
@@ -375,19 +389,24 @@ static int begin(struct alerts *a, char *why, size_t why_size)
         return error;
     }
     a->clock_offset_ms = clock_wall_ms() - clock_ms();
-    for (size_t i = 0;
-         i < CLIENT_ROUTES_MAX && (a->endpoints[i] = brokers_endpoint_at(a->client, i)); i++)
+    for (size_t i = 0; i < CLIENT_ROUTES_MAX; i++) {
+        a->endpoints[i] = brokers_endpoint_at(a->client, i);
+        if (!a->endpoints[i])
+            break;
         a->brokers[a->broker_count++] = (struct broker){.alerts = a, .index = i};
-    for (size_t i = 0; i < a->rules->count; i++)
-        if (!(a->runners[i] = runner_new(a, &a->rules->list[i])))
+    }
+    for (size_t i = 0; i < a->rules->count; i++) {
+        a->runners[i] = runner_new(a, &a->rules->list[i]);
+        if (!a->runners[i])
             return MUSTER_ENOMEM;
+    }
     return state_open(a, alerts_now(a), why, why_size);
 }
 
-static void end(struct alerts *a)
+static void alerts_free(struct alerts *a)
 {
     for (size_t i = 0; i < a->broker_count; i++) {
-        (void)give_up(a, &a->brokers[i].asking);
+        (void)cancel_question(a, &a->brokers[i].open_question);
         muster_reply_destroy(&a->brokers[i].stats);
     }
     for (size_t i = 0; i < a->rules->count; i++)
@@ -410,14 +429,14 @@ int alerts_run(const struct options *o, struct rules *rules, muster_client_t *cl
     a->client = client;
     a->sender = sender;
     a->lock_fd = -1;
-    int error = begin(a, why, why_size);
+    int error = alerts_init(a, why, why_size);
     if (!error) {
-        check_certificates(rules);
+        log_missing_certificates(rules);
         printf("muster alerts: ready rules=%zu\n", rules->count);
         (void)fflush(stdout);
         notify_state("READY=1");
-        run(a, signal_fd);
+        run_loop(a, signal_fd);
     }
-    end(a);
+    alerts_free(a);
     return error;
 }

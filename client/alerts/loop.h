@@ -1,4 +1,4 @@
-/* loop.h: the only thread of muster-alerts. */
+/* loop.h: the main loop of muster-alerts. */
 #ifndef CLIENT_ALERTS_LOOP_H
 #define CLIENT_ALERTS_LOOP_H
 

@@ -1,4 +1,5 @@
-/* main.c: muster-alerts: tells people when jobs fail or wait; also its `check` and `test`. */
+/* main.c: muster-alerts, which notifies people when jobs fail or wait, and its commands `check` and
+ * `test`. */
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -55,21 +56,21 @@ static int check_rules(const struct rules *rules)
 
 /* ---- test ---- */
 
-struct trial {
+struct test_delivery {
     bool ended;
     char *why;
 };
 
-static void on_trial_end(void *user, const struct delivery_result *result)
+static void on_test_delivered(void *user, const struct delivery_result *result)
 {
-    struct trial *t = user;
+    struct test_delivery *t = user;
     const char *why = result->why;
     t->ended = true;
     (void)snprintf(t->why, WHY_BYTES, "%s%s", why ? "not delivered: " : "", why ? why : "");
 }
 
-static int send_sample(const struct rule *rule, muster_client_t *client, struct sender *sender,
-                       char why[WHY_BYTES])
+static int send_test_message(const struct rule *rule, muster_client_t *client,
+                             struct sender *sender, char why[WHY_BYTES])
 {
     char id[MESSAGE_ID_BYTES];
     const struct message_group group = {
@@ -78,7 +79,7 @@ static int send_sample(const struct rule *rule, muster_client_t *client, struct 
         .kind = slice_str("example"),
         .code = slice_str("test"),
         .error = slice_str("This is from muster alerts test. Nothing has failed."),
-        .args = slice_str("\x80"), /* {} */
+        .args = slice_str("\x80"), /* an empty map in msgpack */
     };
     const struct message m = {.rule = rule,
                               .id = id,
@@ -87,10 +88,10 @@ static int send_sample(const struct rule *rule, muster_client_t *client, struct 
                               .test = true,
                               .groups = &group,
                               .group_count = 1};
-    struct trial trial = {.why = why};
+    struct test_delivery test_delivery = {.why = why};
     (void)snprintf(id, sizeof id, "test_%" PRIu64, clock_read_us(CLOCK_REALTIME));
-    int error = sender_start(sender, &m, on_trial_end, &trial);
-    while (!error && !trial.ended) {
+    int error = sender_start(sender, &m, on_test_delivered, &test_delivery);
+    while (!error && !test_delivery.ended) {
         struct pollfd fds[] = {{sender_fd(sender), POLLIN, 0},
                                {muster_client_fd(client), POLLIN, 0}};
         (void)poll(fds, 2, -1);
@@ -117,13 +118,13 @@ static int test_rule(const struct options *o, const struct rules *rules, muster_
     if (error)
         (void)client_trouble(client, why, WHY_BYTES);
     else
-        error = send_sample(rule, client, sender, why);
+        error = send_test_message(rule, client, sender, why);
     if (!error)
         printf("%s: delivered by %s\n", rule->name, rule_action_name(rule));
     return error;
 }
 
-/* ---- all ---- */
+/* ---- starting ---- */
 
 static int connect_and_run(const struct options *o, struct rules *rules)
 {
@@ -137,7 +138,8 @@ static int connect_and_run(const struct options *o, struct rules *rules)
     };
     muster_client_t *client = NULL;
     char why[WHY_BYTES] = "";
-    int signal_fd = o->task == TASK_RUN ? signals_open() : -1; /* before there are other threads */
+    /* Signals are blocked before the client starts its threads, which inherit that. */
+    int signal_fd = o->task == TASK_RUN ? signals_open() : -1;
     int error = muster_client_new(&options, &client, why, sizeof why);
     struct sender *sender = error ? NULL : sender_new(client, o->page);
     if (!error && !sender)

@@ -1,4 +1,4 @@
-/* options.c: flags override environment variables. */
+/* options.c: reads the command line and the environment variables of muster-alerts. */
 #include "client/alerts/options.h"
 
 #include <string.h>
@@ -25,15 +25,15 @@ static const struct setting rows[] = {
 };
 static const struct setting_table table = {rows, sizeof rows / sizeof *rows, SECTION_COUNT};
 
-static int take(void *options, const struct setting *row, const char *value, char *why,
-                size_t why_size)
+static int set_option(void *options, const struct setting *row, const char *value, char *why,
+                      size_t why_size)
 {
     struct options *o = options;
     return row->kind == SETTING_ENDPOINTS ? endpoints_add(&o->brokers, value, why, why_size)
                                           : setting_set(o, row, value, why, why_size);
 }
 
-static bool take_word(void *options, const char *word)
+static bool add_argument(void *options, const char *word)
 {
     struct options *o = options;
     if (!o->file && o->task == TASK_RUN && strcmp(word, "check") == 0)
@@ -53,13 +53,13 @@ static const struct program program = {
     .name = "muster-alerts",
     .about = about,
     .settings = &table,
-    .take = take,
+    .take = set_option,
     .words = "FILE\ncheck FILE\ntest FILE RULE",
-    .take_word = take_word,
+    .take_word = add_argument,
 };
 
-/* Removes the trailing slash, since links add one. */
-static void check_page(char *url)
+/* Exits unless the URL can be the base of links. Removes a trailing slash, since links add one. */
+static void normalize_page_url(char *url)
 {
     size_t len = strlen(url);
     if ((strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0) ||
@@ -79,7 +79,7 @@ void options_read(int argc, char **argv, struct options *ret)
         program_refuse(&program, "usage: muster alerts FILE, muster alerts check FILE, or "
                                  "muster alerts test FILE RULE");
     if (ret->page)
-        check_page(ret->page);
+        normalize_page_url(ret->page);
 }
 
 void options_fini(struct options *o)

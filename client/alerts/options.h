@@ -11,7 +11,7 @@ struct options {
     struct endpoints brokers; /* none: the library's default */
     char *key, *server_key;
     char *page;    /* address of muster web, for links */
-    char *data;    /* directory for what has been told */
+    char *data;    /* directory for the state file */
     char *metrics; /* file for metrics */
     uint64_t timeout_ms;
 };

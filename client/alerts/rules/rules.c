@@ -13,7 +13,7 @@
 #define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define ACTIONS    "webhook, slack, command or job"
 
-/* One bit for each row of `keys`; the first are those of enum rule_action. */
+/* One bit for each row of `keys`. The first four are in the order of enum rule_action. */
 enum {
     KEY_WEBHOOK = 1 << 0,
     KEY_SLACK = 1 << 1,
@@ -66,15 +66,16 @@ struct reader {
     const struct yaml_tree *tree;
     struct yaml_faults *faults;
     struct rule *rule;
-    unsigned given; /* the rule's keys */
+    unsigned given; /* the keys that the rule has so far, as KEY_ bits */
     char why[WHY_BYTES];
 };
 
 #define FAULT(r, node, ...) yaml_faults_add((r)->faults, (node)->line, (node)->column, __VA_ARGS__)
 
-/* Quotes only plain words: anything else may be a URL in the wrong place. */
-static void fault_unknown(struct reader *r, const struct yaml_node *node, const char *what,
-                          const struct nearest *near, const char *all)
+/* The message quotes only plain words, because anything else may be a secret URL in the wrong
+ * place. */
+static void report_unknown_word(struct reader *r, const struct yaml_node *node, const char *what,
+                                const struct nearest *near, const char *all)
 {
     struct lookalike found;
     char hint[NEAREST_HINT_SIZE];
@@ -102,10 +103,10 @@ static void read_trigger(struct reader *r, const struct yaml_node *node)
             r->rule->on = on;
     }
     if (r->rule->on == TRIGGER_COUNT)
-        fault_unknown(r, node, "event", &near, all);
+        report_unknown_word(r, node, "event", &near, all);
 }
 
-/* One pattern, or a list of them. */
+/* Reads one pattern, or a list of them. Returns NULL, or what is wrong. */
 static const char *read_filter(struct reader *r, const struct yaml_node *node, struct access *ret)
 {
     struct slice patterns[RULE_PATTERNS_MAX];
@@ -156,7 +157,7 @@ static void read_pair(struct reader *r, const struct yaml_pair *pair)
     if (!row) {
         for (size_t i = 0; i < table.count; i++)
             nearest_offer(&near, keys[i].key);
-        fault_unknown(r, pair->key, "key", &near, "; a rule has `on`, and " ACTIONS);
+        report_unknown_word(r, pair->key, "key", &near, "; a rule has `on`, and " ACTIONS);
         return;
     }
     const unsigned key = 1u << (row - keys);
@@ -168,8 +169,8 @@ static void read_pair(struct reader *r, const struct yaml_pair *pair)
     read_value(r, row, pair->value);
 }
 
-/* A key without effect would mislead. */
-static void check_keys_apply(struct reader *r, const struct yaml_node *map)
+/* Reports keys that have no effect with the rule's trigger and action, since they would mislead. */
+static void check_keys_have_effect(struct reader *r, const struct yaml_node *map)
 {
     const struct trigger_row *on = &triggers[r->rule->on];
     const unsigned allowed = KEYS_ALWAYS | on->keys | (r->given & KEY_WEBHOOK ? KEY_SECRET : 0) |
@@ -209,7 +210,7 @@ static void read_rule(struct reader *r, const struct yaml_pair *named)
         FAULT(r, named->key, "the rule has no action; add " ACTIONS);
     if (rule->on == TRIGGER_COUNT || !(r->given & KEYS_ACTION))
         return;
-    check_keys_apply(r, map);
+    check_keys_have_effect(r, map);
     if (!(r->given & KEY_FOR))
         rule->for_ms = triggers[rule->on].for_ms;
 }
@@ -272,7 +273,7 @@ bool rule_matches(const struct rule *rule, struct slice queue, struct slice kind
     return access_covers(&rule->queues, queue) && access_covers(&rule->kinds, kind);
 }
 
-bool rules_send_as(const struct rules *r, struct slice queue, struct slice kind)
+bool rules_is_alert_job(const struct rules *r, struct slice queue, struct slice kind)
 {
     for (size_t i = 0; i < r->count; i++) {
         const struct rule *rule = &r->list[i];

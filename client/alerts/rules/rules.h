@@ -33,10 +33,10 @@ struct rule {
     char *name;
     enum trigger on;
     struct access queues, kinds; /* patterns of names; none: all */
-    uint64_t failures;           /* job.failing: after how many */
-    uint64_t for_ms;             /* how long a condition lasts before it is told */
-    uint64_t every_ms;           /* what follows a message is collected for this long */
-    uint64_t args;               /* messages include a job's args */
+    uint64_t failures;           /* for job.failing: the number of failures that triggers it */
+    uint64_t for_ms;             /* how long a condition must last before it is reported */
+    uint64_t every_ms;           /* after a message, further events are collected this long */
+    uint64_t args;               /* not 0: messages include a job's args */
     enum rule_action action;
     char *target;        /* a URL, which is a secret; a command; or a job's kind */
     char *job_queue;     /* NULL: the default queue */
@@ -55,11 +55,11 @@ struct rules {
 int rules_read(const char *path, struct rules *ret, struct yaml_faults *faults) MUSTER_MUSTCHECK;
 void rules_fini(struct rules *r);
 
-/* As in the file: "webhook". */
+/* Returns the action's key in the file, such as "webhook". */
 const char *rule_action_name(const struct rule *rule);
 /* Whether the rule's filters let this queue and kind pass. */
 bool rule_matches(const struct rule *rule, struct slice queue, struct slice kind);
 /* Whether some rule sends its alerts as jobs of this queue and kind. */
-bool rules_send_as(const struct rules *r, struct slice queue, struct slice kind);
+bool rules_is_alert_job(const struct rules *r, struct slice queue, struct slice kind);
 
 #endif

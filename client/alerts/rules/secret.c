@@ -9,11 +9,11 @@
 #include "proto/base/os/file.h"
 
 #define SECRET_TEXT_MAX 4096
-#define KEY_BYTES_MIN   24 /* by Standard Webhooks, like the prefix */
+#define KEY_BYTES_MIN   24 /* Standard Webhooks specifies this minimum and the prefix */
 #define KEY_PREFIX      "whsec_"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
-static const char *fetch_file(const char *path, struct buf *out)
+static const char *read_secret_file(const char *path, struct buf *out)
 {
     int error = file_read(path, out);
     if (error == MUSTER_EIO && errno == ENOENT)
@@ -23,14 +23,15 @@ static const char *fetch_file(const char *path, struct buf *out)
     return error ? file_error_text(error) : NULL;
 }
 
-static const char *fetch(const struct yaml_tree *t, const struct yaml_node *node, struct buf *out)
+static const char *fetch_secret_text(const struct yaml_tree *t, const struct yaml_node *node,
+                                     struct buf *out)
 {
     struct yaml_pair pair = {0};
     const char *text = yaml_cstr(t, node);
     if (node->kind != YAML_TEXT) {
         bool one = node->kind == YAML_MAP && node->count == 2 && yaml_next_pair(t, node, &pair);
         if (one && slice_is(yaml_text(t, pair.key), "file"))
-            return fetch_file(yaml_cstr(t, pair.value), out);
+            return read_secret_file(yaml_cstr(t, pair.value), out);
         if (!one || !slice_is(yaml_text(t, pair.key), "env"))
             return "write {file: PATH} or {env: NAME}";
         text = getenv(yaml_cstr(t, pair.value));
@@ -49,7 +50,7 @@ static bool skip_prefix(struct slice *text, const char *prefix)
     return found;
 }
 
-static const char *take_url(struct slice text, struct rule *rule)
+static const char *parse_url(struct slice text, struct rule *rule)
 {
     struct slice rest = text;
     if (!(skip_prefix(&rest, "https://") || skip_prefix(&rest, "http://")) || !rest.len)
@@ -62,7 +63,7 @@ static const char *take_url(struct slice text, struct rule *rule)
     return rule->target ? NULL : "out of memory";
 }
 
-static const char *take_key(struct slice text, struct rule *rule)
+static const char *parse_signing_key(struct slice text, struct rule *rule)
 {
     (void)skip_prefix(&text, KEY_PREFIX);
     if (!text.len ||
@@ -74,8 +75,8 @@ static const char *take_key(struct slice text, struct rule *rule)
     return NULL;
 }
 
-/* Editors add line ends and byte order marks. */
-static struct slice trimmed(struct slice text)
+/* Removes the white space and the byte-order mark that editors add to a file. */
+static struct slice trim_secret(struct slice text)
 {
     (void)skip_prefix(&text, BYTE_ORDER_MARK);
     while (text.len && isspace(text.data[0]))
@@ -86,12 +87,12 @@ static struct slice trimmed(struct slice text)
 }
 
 static const char *read_secret(const struct yaml_tree *t, const struct yaml_node *node,
-                               const char *(*take)(struct slice, struct rule *), struct rule *rule)
+                               const char *(*parse)(struct slice, struct rule *), struct rule *rule)
 {
     struct buf text;
     buf_init(&text, SECRET_TEXT_MAX);
-    const char *wrong = fetch(t, node, &text);
-    wrong = wrong ? wrong : take(trimmed(buf_slice(&text)), rule);
+    const char *wrong = fetch_secret_text(t, node, &text);
+    wrong = wrong ? wrong : parse(trim_secret(buf_slice(&text)), rule);
     buf_fini(&text);
     return wrong;
 }
@@ -99,7 +100,7 @@ static const char *read_secret(const struct yaml_tree *t, const struct yaml_node
 const char *secret_read_url(const struct yaml_tree *t, const struct yaml_node *node,
                             struct rule *rule)
 {
-    return read_secret(t, node, take_url, rule);
+    return read_secret(t, node, parse_url, rule);
 }
 
 const char *secret_read_key(const struct yaml_tree *t, const struct yaml_node *node,
@@ -107,5 +108,5 @@ const char *secret_read_key(const struct yaml_tree *t, const struct yaml_node *n
 {
     if (node->kind == YAML_TEXT)
         return "keep it out of this file: write {file: PATH} or {env: NAME}";
-    return read_secret(t, node, take_key, rule);
+    return read_secret(t, node, parse_signing_key, rule);
 }

@@ -6,8 +6,8 @@
 #include "client/alerts/rules/rules.h"
 #include "proto/settings/yaml/yaml_tree.h"
 
-/* Both store the node's value in the rule, and return NULL, or else what is wrong. The node is
- * {file: PATH} or {env: NAME}; a URL may also stand there itself. */
+/* Both functions store the node's value in the rule. They return NULL, or what is wrong. The node
+ * is {file: PATH} or {env: NAME}; a URL may also be written directly. */
 const char *secret_read_url(const struct yaml_tree *t, const struct yaml_node *node,
                             struct rule *rule);
 const char *secret_read_key(const struct yaml_tree *t, const struct yaml_node *node,

@@ -13,8 +13,9 @@
 
 #define CLOSED_FDS 4096 /* far more than muster-alerts opens; the limit may be a billion */
 
-/* libcurl's descriptors, and those that we have inherited, lack FD_CLOEXEC. Numbers that are not
- * open are closed too, since another thread may open one at any moment. */
+/* Has the child close all descriptors above standard error, because libcurl's and those that we
+ * have inherited lack FD_CLOEXEC. Numbers that are not open are included, since another thread may
+ * open one at any moment. */
 static bool close_others(posix_spawn_file_actions_t *files)
 {
     long limit = sysconf(_SC_OPEN_MAX);
@@ -24,8 +25,9 @@ static bool close_others(posix_spawn_file_actions_t *files)
     return true;
 }
 
-/* In a process group of its own, so that a timeout ends all of it. Returns an errno. */
-static int spawn(struct delivery *d, int in, int err)
+/* Starts the command in a process group of its own, so that a timeout also ends its children.
+ * Returns 0 or an errno. */
+static int spawn_command(struct delivery *d, int in, int err)
 {
     char shell[] = "/bin/sh", flag[] = "-c";
     char *const words[] = {shell, flag, d->rule->target, NULL};
@@ -54,14 +56,14 @@ static int spawn(struct delivery *d, int in, int err)
 void command_start(struct delivery *d)
 {
     int in = memfd_create("alert", MFD_CLOEXEC), err[2], error;
-    (void)buf_append(&d->body, "\n", 1); /* for `read` */
+    (void)buf_append(&d->body, "\n", 1); /* the shell's `read` needs a final newline */
     if (in < 0 || pwrite(in, d->body.data, d->body.len, 0) != (ssize_t)d->body.len ||
         pipe2(err, O_CLOEXEC)) {
         error = errno;
     } else {
         (void)fcntl(err[0], F_SETFL, O_NONBLOCK);
         d->stderr_fd = err[0];
-        error = spawn(d, in, err[1]);
+        error = spawn_command(d, in, err[1]);
         (void)close(err[1]);
         if (error)
             (void)close(err[0]);
@@ -74,17 +76,17 @@ void command_start(struct delivery *d)
         delivery_fail(d, "the command cannot be started: %s", strerror(error));
 }
 
-/* One read at a time, so that endless output holds up only its command. */
+/* Reads only once per call, so that a command with endless output cannot hold up the loop. */
 static void read_stderr(struct delivery *d)
 {
     char bytes[65536];
     ssize_t got = read(d->stderr_fd, bytes, sizeof bytes);
-    delivery_keep(d, bytes, got > 0 ? (size_t)got : 0);
+    delivery_append_output(d, bytes, got > 0 ? (size_t)got : 0);
 }
 
 void command_advance(struct delivery *d)
 {
-    char said[sizeof d->said];
+    char output[sizeof d->output];
     int status = 0;
     if (!d->pid)
         return;
@@ -94,11 +96,13 @@ void command_advance(struct delivery *d)
         return;
     (void)close(d->stderr_fd);
     d->pid = 0;
-    const char *colon = clean_line(slice_of(d->said, d->said_len), said, sizeof said) ? ": " : "";
+    const char *colon =
+        clean_line(slice_of(d->output, d->output_len), output, sizeof output) ? ": " : "";
     if (WIFSIGNALED(status))
         delivery_fail(d, "the command was killed by signal %d", WTERMSIG(status));
     else if (status)
-        delivery_fail(d, "the command exited with status %d%s%s", WEXITSTATUS(status), colon, said);
+        delivery_fail(d, "the command exited with status %d%s%s", WEXITSTATUS(status), colon,
+                      output);
     d->ended = true;
 }
 

@@ -1,4 +1,4 @@
-/* delivery.c: the first reason for a failure is the one that is reported. */
+/* delivery.c: records why a delivery has failed, and what its receiver has answered. */
 #include "client/alerts/send/delivery.h"
 
 #include <stdarg.h>
@@ -17,9 +17,9 @@ void delivery_fail(struct delivery *d, const char *format, ...)
     va_end(args);
 }
 
-void delivery_keep(struct delivery *d, const char *bytes, size_t count)
+void delivery_append_output(struct delivery *d, const char *bytes, size_t count)
 {
-    size_t kept = min_u64(count, sizeof d->said - d->said_len);
-    memcpy(d->said + d->said_len, bytes, kept);
-    d->said_len += kept;
+    size_t kept = min_u64(count, sizeof d->output - d->output_len);
+    memcpy(d->output + d->output_len, bytes, kept);
+    d->output_len += kept;
 }

@@ -1,4 +1,5 @@
-/* message.c: writes both forms as msgpack, which is then printed as JSON. */
+/* message.c: formats a message for programs or for Slack. Both forms are built as msgpack, and
+ * converted to JSON unless the message becomes a job. */
 #include "client/alerts/send/message.h"
 
 #include <ctype.h>
@@ -12,19 +13,19 @@
 #include "proto/wire/map_writer.h"
 
 #define TEXT_BYTES     1000
-#define SHORT_BYTES    200  /* of a text in a shortened message */
-#define ARGS_MAX       4096 /* as JSON */
-#define ARGS_DEPTH     4    /* maps and arrays of the message around them */
+#define SHORT_BYTES    200  /* the limit for an error text in a shortened message */
+#define ARGS_MAX       4096 /* larger args, as JSON, are left out */
+#define ARGS_DEPTH     4    /* how deep the args are nested in a message */
 #define LINK_BYTES     2000
 #define SLACK_TEXT_MAX 2900 /* Slack refuses a block of more than 3000 characters */
 
-static uint32_t groups_shown(const struct message *m)
+static uint32_t count_shown_groups(const struct message *m)
 {
     return (uint32_t)min_u64(m->group_count, MESSAGE_GROUPS);
 }
 
-/* It has nothing that a job could have chosen. */
-static const char *headline(const struct message *m, char ret[TEXT_BYTES])
+/* The headline contains no text that comes from a job, so it needs no escaping. */
+static const char *format_headline(const struct message *m, char ret[TEXT_BYTES])
 {
     const struct trigger_row *on = &triggers[m->rule->on];
     const char *test = m->test ? "Test: " : "";
@@ -37,8 +38,8 @@ static const char *headline(const struct message *m, char ret[TEXT_BYTES])
 
 /* ---- links ---- */
 
-static const char *link_to(const char *page, const char *view, struct slice value,
-                           char ret[LINK_BYTES])
+static const char *format_link(const char *page, const char *view, struct slice value,
+                               char ret[LINK_BYTES])
 {
     size_t at = (size_t)snprintf(ret, LINK_BYTES, "%.*s/%s", PAGE_URL_MAX, page, view);
     for (size_t i = 0; i < value.len && i < NAME_MAX_BYTES; i++)
@@ -47,9 +48,10 @@ static const char *link_to(const char *page, const char *view, struct slice valu
     return ret;
 }
 
-/* To where the group is shown, or all of the message if `g` is NULL. */
-static const char *link_of(const struct message *m, const struct message_group *g, const char *page,
-                           char ret[LINK_BYTES])
+/* Returns the URL of the page that shows the group, or the whole message if `g` is NULL. Returns
+ * NULL if the address of muster web is not known. */
+static const char *format_group_link(const struct message *m, const struct message_group *g,
+                                     const char *page, char ret[LINK_BYTES])
 {
     const enum trigger on = m->rule->on;
     char id[JOB_ID_TEXT_BYTES];
@@ -58,21 +60,21 @@ static const char *link_of(const struct message *m, const struct message_group *
     if (!g && m->count == 1 && m->group_count)
         g = m->groups;
     if (g && g->name.len && on == ON_BATCH_FAILED)
-        return link_to(page, "batch?name=", g->name, ret);
+        return format_link(page, "batch?name=", g->name, ret);
     if (g && g->queue.len && !g->name.len && triggers[on].condition)
-        return link_to(page, "queue?name=", g->queue, ret);
+        return format_link(page, "queue?name=", g->queue, ret);
     if (!g || !g->job)
-        return link_to(page, triggers[on].view, SLICE_EMPTY, ret);
+        return format_link(page, triggers[on].view, SLICE_EMPTY, ret);
     job_id_format(g->job, id);
-    return link_to(page, "job?id=", slice_str(id), ret);
+    return format_link(page, "job?id=", slice_str(id), ret);
 }
 
 /* ---- args ---- */
 
-/* Returns them as JSON, in `room`. Empty if they are not wanted, or are so large or so deep that
- * the message could be refused. */
-static struct slice args_text(const struct message *m, const struct message_group *g,
-                              struct buf *room)
+/* Returns the group's args as JSON, in `room`, which the caller frees. The result is empty if args
+ * are not wanted, or are so large or so deep that the message could be refused. */
+static struct slice args_to_json(const struct message *m, const struct message_group *g,
+                                 struct buf *room)
 {
     struct buf nested;
     buf_init(room, ARGS_MAX + 2 * ARGS_DEPTH);
@@ -89,7 +91,7 @@ static struct slice args_text(const struct message *m, const struct message_grou
 
 /* ---- for programs ---- */
 
-static void put_clean(struct map_writer *map, const char *key, struct slice value, size_t size)
+static void put_clean_text(struct map_writer *map, const char *key, struct slice value, size_t size)
 {
     char text[TEXT_BYTES];
     put_cstr(map, key, clean_text(value, text, size) ? text : NULL);
@@ -103,20 +105,20 @@ static void put_group(struct buf *out, const struct message *m, const struct mes
     struct map_writer map = wire_map_begin(out);
     job_id_format(g->job, id);
     put_number(&map, "count", g->count);
-    put_clean(&map, "queue", g->queue, TEXT_BYTES);
-    put_clean(&map, "kind", g->kind, TEXT_BYTES);
-    put_clean(&map, "name", g->name, TEXT_BYTES);
-    put_clean(&map, "code", g->code, TEXT_BYTES);
-    put_clean(&map, "error", g->error, m->max_bytes ? SHORT_BYTES : TEXT_BYTES);
+    put_clean_text(&map, "queue", g->queue, TEXT_BYTES);
+    put_clean_text(&map, "kind", g->kind, TEXT_BYTES);
+    put_clean_text(&map, "name", g->name, TEXT_BYTES);
+    put_clean_text(&map, "code", g->code, TEXT_BYTES);
+    put_clean_text(&map, "error", g->error, m->max_bytes ? SHORT_BYTES : TEXT_BYTES);
     put_cstr(&map, "job", g->job ? id : NULL);
-    put_cstr(&map, "url", link_of(m, g, page, link));
-    if (args_text(m, g, &room).len)
+    put_cstr(&map, "url", format_group_link(m, g, page, link));
+    if (args_to_json(m, g, &room).len)
         wire_raw(put_key(&map, "args"), g->args);
     buf_fini(&room);
     wire_map_end(&map);
 }
 
-static int message_pack(const struct message *m, const char *page, struct buf *out)
+static int pack_for_programs(const struct message *m, const char *page, struct buf *out)
 {
     char time[TIME_TEXT_BYTES], text[TEXT_BYTES], link[LINK_BYTES];
     struct map_writer map = wire_map_begin(out);
@@ -126,14 +128,14 @@ static int message_pack(const struct message *m, const char *page, struct buf *o
     struct map_writer data = wire_map_begin(put_key(&map, "data"));
     put_cstr(&data, "id", m->id);
     put_cstr(&data, "rule", m->rule->name);
-    put_cstr(&data, "text", headline(m, text));
+    put_cstr(&data, "text", format_headline(m, text));
     put_number(&data, "count", m->count);
     put_bool(&data, "over", m->over);
     put_bool(&data, "test", m->test);
     put_bool(&data, "shortened", m->max_bytes != 0);
-    put_cstr(&data, "url", link_of(m, NULL, page, link));
-    wire_array(put_key(&data, "groups"), groups_shown(m));
-    for (uint32_t i = 0; i < groups_shown(m); i++)
+    put_cstr(&data, "url", format_group_link(m, NULL, page, link));
+    wire_array(put_key(&data, "groups"), count_shown_groups(m));
+    for (uint32_t i = 0; i < count_shown_groups(m); i++)
         put_group(out, m, &m->groups[i], page);
     wire_map_end(&data);
     wire_map_end(&map);
@@ -142,7 +144,7 @@ static int message_pack(const struct message *m, const char *page, struct buf *o
 
 /* ---- for Slack ---- */
 
-static void put_section(struct buf *out, struct slice text, bool plain)
+static void put_slack_section(struct buf *out, struct slice text, bool plain)
 {
     struct map_writer section = wire_map_begin(out);
     put_cstr(&section, "type", "section");
@@ -154,8 +156,9 @@ static void put_section(struct buf *out, struct slice text, bool plain)
     wire_map_end(&section);
 }
 
-/* Appends nothing for an empty value, and no more once the line is full. */
-static void add_escaped(struct buf *line, const char *before, struct slice value)
+/* Appends `before` and the value, escaped for Slack. Appends nothing if the value is empty, and
+ * stops when the line is full. */
+static void append_escaped(struct buf *line, const char *before, struct slice value)
 {
     char text[TEXT_BYTES];
     struct slice rest = slice_of(text, clean_line(value, text, sizeof text));
@@ -177,34 +180,34 @@ static void describe_group(struct buf *line, const struct message *m, const stru
                      m->max_bytes ? SHORT_BYTES : TEXT_BYTES);
     if (g->count > 1)
         (void)buf_printf(line, "%" PRIu64 " ×", g->count);
-    add_escaped(line, line->len ? " " : "", g->name);
-    add_escaped(line, g->name.len ? ": " : line->len ? " " : "", g->kind);
-    add_escaped(line, g->kind.len ? " in " : line->len ? " in queue " : "queue ", g->queue);
-    add_escaped(line, m->over ? "\nThe problem was: " : "\n", slice_str(error));
-    add_escaped(line, "\nargs: ", args_text(m, g, &room));
+    append_escaped(line, line->len ? " " : "", g->name);
+    append_escaped(line, g->name.len ? ": " : line->len ? " " : "", g->kind);
+    append_escaped(line, g->kind.len ? " in " : line->len ? " in queue " : "queue ", g->queue);
+    append_escaped(line, m->over ? "\nThe problem was: " : "\n", slice_str(error));
+    append_escaped(line, "\nargs: ", args_to_json(m, g, &room));
     buf_fini(&room);
     if (!line->len) /* Slack refuses an empty block */
         (void)buf_printf(line, "no details");
 }
 
-/* Only our own words are markup. All that comes from jobs is in blocks of plain text. */
-static int pack_slack(const struct message *m, const char *page, struct buf *out)
+/* Only the headline is markup. Everything that comes from jobs is in blocks of plain text. */
+static int pack_for_slack(const struct message *m, const char *page, struct buf *out)
 {
     char text[TEXT_BYTES], link[LINK_BYTES];
     struct buf line;
     buf_init(&line, MESSAGE_MAX);
     struct map_writer map = wire_map_begin(out);
-    put_cstr(&map, "text", headline(m, text));
-    wire_array(put_key(&map, "blocks"), 1 + groups_shown(m));
+    put_cstr(&map, "text", format_headline(m, text));
+    wire_array(put_key(&map, "blocks"), 1 + count_shown_groups(m));
     (void)buf_printf(&line, "*%s* · rule `%s`%s", text, m->rule->name,
                      m->max_bytes ? " · shortened" : "");
-    if (link_of(m, NULL, page, link))
+    if (format_group_link(m, NULL, page, link))
         (void)buf_printf(&line, " · <%s|Show>", link);
-    put_section(out, buf_slice(&line), false);
-    for (uint32_t i = 0; i < groups_shown(m) && !line.error; i++) {
+    put_slack_section(out, buf_slice(&line), false);
+    for (uint32_t i = 0; i < count_shown_groups(m) && !line.error; i++) {
         buf_reset(&line);
         describe_group(&line, m, &m->groups[i]);
-        put_section(out, buf_slice(&line), true);
+        put_slack_section(out, buf_slice(&line), true);
     }
     wire_map_end(&map);
     int error = line.error ? line.error : out->error;
@@ -212,12 +215,12 @@ static int pack_slack(const struct message *m, const char *page, struct buf *out
     return error;
 }
 
-static int message_json(const struct message *m, const char *page, struct buf *out)
+static int write_as_json(const struct message *m, const char *page, struct buf *out)
 {
     struct buf packed;
     buf_init(&packed, MESSAGE_MAX);
-    int error = m->rule->action == ACTION_SLACK ? pack_slack(m, page, &packed)
-                                                : message_pack(m, page, &packed);
+    int error = m->rule->action == ACTION_SLACK ? pack_for_slack(m, page, &packed)
+                                                : pack_for_programs(m, page, &packed);
     error = error ? error : msgpack_to_json(buf_slice(&packed), out);
     buf_fini(&packed);
     return error;
@@ -225,9 +228,10 @@ static int message_json(const struct message *m, const char *page, struct buf *o
 
 int message_write(struct message *m, const char *page, struct buf *out)
 {
-    for (m->group_count = groups_shown(m);; m->group_count--) {
+    for (m->group_count = count_shown_groups(m);; m->group_count--) {
         buf_reset(out);
-        int error = (m->rule->action == ACTION_JOB ? message_pack : message_json)(m, page, out);
+        int error =
+            (m->rule->action == ACTION_JOB ? pack_for_programs : write_as_json)(m, page, out);
         if (error || !m->max_bytes || out->len <= m->max_bytes || !m->group_count)
             return error;
     }

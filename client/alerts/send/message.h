@@ -7,18 +7,19 @@
 
 #define MESSAGE_ID_BYTES 64 /* with NUL */
 #define MESSAGE_MAX      (1u << 20)
-#define MESSAGE_GROUPS   20 /* that are shown */
+#define MESSAGE_GROUPS   20 /* the most groups that a message shows */
 #define PAGE_URL_MAX     500
-#define MESSAGE_JOB_META "muster-alerts" /* marks a job that is an alert, and so causes none */
+/* The meta of a job that delivers an alert. Such a job causes no alerts itself. */
+#define MESSAGE_JOB_META "muster-alerts"
 
 /* Events with the same error, or one thing that a condition holds for. Empty and 0: not known. */
 struct message_group {
     uint64_t count; /* events; 1 for a condition */
     struct slice queue, kind;
     struct slice name;        /* of the batch, schedule or worker, or the broker's endpoint */
-    struct slice code, error; /* of one example; for other than jobs, what is wrong */
+    struct slice code, error; /* of an example job; for other triggers, what is wrong */
     uint64_t job;             /* ID of that example */
-    struct slice args;        /* its args as msgpack; shown only if the rule asks for them */
+    struct slice args;        /* the example's args as msgpack; shown if the rule asks */
 };
 
 struct message {
@@ -30,24 +31,25 @@ struct message {
     bool test;      /* from `muster alerts test` */
     const struct message_group *groups; /* the first ones are shown */
     size_t group_count;
-    size_t max_bytes; /* not 0: it was refused, and is shortened to this size */
+    size_t max_bytes; /* not 0: the message was refused, and is shortened to this size */
 };
 
 /* What became of an attempt to deliver a message. */
 struct delivery_result {
-    const char *why; /* NULL: success. For the log; it has no secret */
+    const char *why; /* NULL: success; otherwise a reason for the log, without secrets */
     enum {
         REFUSED_NOT,   /* the message's content cannot have caused a failure */
-        REFUSED_MAYBE, /* it may have */
+        REFUSED_MAYBE, /* the content may have caused it */
         REFUSED_SIZE,  /* the message is too large */
     } refused;
-    size_t shorter_bytes;    /* a max_bytes to try next; 0: it cannot be shortened further */
+    size_t shorter_bytes;    /* the max_bytes to try next; 0: the message cannot be shorter */
     uint64_t retry_after_ms; /* how long the receiver asks us to wait */
 };
 
-/* Writes it to `out` as the rule's action needs it: as msgpack for a job, in Slack's form, or as
- * JSON. Returns the error of `out`; MESSAGE_MAX is enough. Long texts are cut. `page` is the
- * address of muster web, or NULL for no links. To reach max_bytes, it lowers m->group_count. */
+/* Writes the message to `out` as the rule's action needs it: as msgpack for a job, in Slack's form,
+ * or as JSON. Long texts are cut, and m->group_count is lowered until the message fits into
+ * max_bytes. `page` is the address of muster web, or NULL for no links. Returns the error of `out`,
+ * for which MESSAGE_MAX is enough. */
 int message_write(struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
 
 #endif

@@ -1,5 +1,5 @@
-/* sender.c: while deliveries are under way, a timer advances each by a bounded step. Alerts are
- * rare, so this costs less than watching their sockets, pipes and processes would. */
+/* sender.c: starts deliveries, and advances them on a timer until they end. Alerts are rare, so a
+ * timer costs less than watching their sockets, pipes and processes would. */
 #include "client/alerts/send/sender.h"
 
 #include <stdio.h>
@@ -15,7 +15,8 @@
 
 #define STEP_NS     10000000
 #define SMALL_BYTES 19999 /* Standard Webhooks recommends less than 20 kB */
-#define KEYS_MAX    4096  /* tried for one job: enough to find the last of 256 shards */
+/* The most idempotency keys to try for one job; enough to reach the last of 256 shards. */
+#define KEYS_MAX 4096
 
 struct sender {
     muster_client_t *client;
@@ -69,12 +70,12 @@ int sender_fd(const struct sender *s)
     return s->timer_fd;
 }
 
-static void step_in(const struct sender *s, long ns)
+static void arm_timer(const struct sender *s, long ns)
 {
     (void)timerfd_settime(s->timer_fd, 0, &(struct itimerspec){.it_value.tv_nsec = ns}, NULL);
 }
 
-/* A conflict means that this alert is there already, in other words. */
+/* A key conflict counts as success: this alert is there already, only with another text. */
 static void on_job_ack(void *user, const struct muster_ack *ack)
 {
     struct delivery *d = user;
@@ -107,9 +108,10 @@ static void log_missing_shards(const struct sender *s, const struct delivery *d,
     }
 }
 
-/* The job's key ties it to one broker. While that is away, it takes the first of ID/1, ID/2 and so
- * on that leads to another, so that a retry finds the same job again. */
-static void job_start(const struct sender *s, struct delivery *d, const char *id)
+/* Submits the message as a job. Its idempotency key decides which broker gets it. While that broker
+ * is away, the first of the keys ID/1, ID/2 and so on that leads to another one is used, so that a
+ * retry finds the same job again. */
+static void submit_as_job(const struct sender *s, struct delivery *d, const char *id)
 {
     char key[MESSAGE_ID_BYTES + 16];
     struct muster_job job = MUSTER_JOB(d->rule->target);
@@ -154,12 +156,12 @@ int sender_start(struct sender *s, const struct message *m, sender_done_fn *done
     if (error)
         delivery_fail(d, "the message cannot be written: %s", err_text(error));
     else if (action == ACTION_JOB)
-        job_start(s, d, m->id);
+        submit_as_job(s, d, m->id);
     else if (action == ACTION_COMMAND)
         command_start(d);
     else
         webhook_start(s->webhooks, d, m->id);
-    step_in(s, 1);
+    arm_timer(s, 1);
     return 0;
 }
 
@@ -174,7 +176,7 @@ void sender_cancel(struct sender *s, const void *user)
     }
 }
 
-static void advance(const struct sender *s, struct delivery *d)
+static void advance_delivery(const struct sender *s, struct delivery *d)
 {
     char time[DURATION_TEXT_BYTES];
     sender_done_fn *done = d->done;
@@ -202,12 +204,12 @@ void sender_process(struct sender *s)
     webhooks_advance(s->webhooks);
     for (struct list *at = s->deliveries.next; at != &s->deliveries;) {
         struct delivery *d = CONTAINER_OF(at, struct delivery, link);
-        advance(s, d);
+        advance_delivery(s, d);
         at = at->next;
         busy = busy || d->done || d->pid;
         if (!d->done && !d->pid && !d->submitted)
             delivery_free(s, d);
     }
     if (busy)
-        step_in(s, STEP_NS);
+        arm_timer(s, STEP_NS);
 }

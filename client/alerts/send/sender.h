@@ -12,7 +12,8 @@ struct sender;
 /* The result is valid during the call, which must not start a delivery. */
 typedef void sender_done_fn(void *user, const struct delivery_result *result);
 
-/* Returns what to do, for people, if a rule needs certificates and there are none; else NULL. */
+/* Returns advice for people if a rule needs HTTPS and the system has no certificates; otherwise
+ * NULL. */
 const char *sender_check_certificates(const struct rules *rules);
 
 /* Borrows `page` (see message.h) and `client`, which has own_loop. Returns NULL if it lacks memory

@@ -1,5 +1,5 @@
-/* webhook.c: posts a message with libcurl, with the headers of Standard Webhooks. Errors are told
- * in libcurl's general words, which have no part of a URL. */
+/* webhook.c: posts a message with libcurl, with the headers of Standard Webhooks. Errors use
+ * libcurl's general texts, which never contain a part of the secret URL. */
 #include <curl/curl.h>
 #include <inttypes.h>
 #include <sodium.h>
@@ -12,7 +12,7 @@
 #include "proto/base/os/file.h"
 #include "proto/base/text/clean.h"
 
-#define ANSWER_MAX        (64u << 10) /* after this much, we hang up */
+#define ANSWER_MAX        (64u << 10) /* a longer answer is cut off by closing the connection */
 #define PEM_MAX           (16u << 20)
 #define RETRY_AFTER_MAX_S 3600 /* a wrong header must not silence a rule for good */
 
@@ -66,7 +66,7 @@ static bool add_headers(struct delivery *d, const char *id)
 }
 
 // NOLINTNEXTLINE(readability-non-const-parameter): libcurl's type
-static size_t discard(char *bytes, size_t size, size_t count, void *user)
+static size_t on_answer_bytes(char *bytes, size_t size, size_t count, void *user)
 {
     struct delivery *d = user;
     (void)bytes;
@@ -74,13 +74,13 @@ static size_t discard(char *bytes, size_t size, size_t count, void *user)
     return d->answer_bytes > ANSWER_MAX ? 0 : size * count;
 }
 
-static size_t read_body(char *bytes, size_t size, size_t count, void *user)
+static size_t on_body_bytes(char *bytes, size_t size, size_t count, void *user)
 {
-    delivery_keep(user, bytes, size * count);
-    return discard(bytes, size, count, user);
+    delivery_append_output(user, bytes, size * count);
+    return on_answer_bytes(bytes, size, count, user);
 }
 
-static bool set_options(CURL *c, struct delivery *d)
+static bool set_curl_options(CURL *c, struct delivery *d)
 {
 #if LIBCURL_VERSION_NUM >= 0x075700
     /* Otherwise, ending a request waits for a slow name server. */
@@ -92,18 +92,19 @@ static bool set_options(CURL *c, struct delivery *d)
            !curl_easy_setopt(c, CURLOPT_HTTPHEADER, d->headers) &&
            !curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE, (long)d->body.len) &&
            !curl_easy_setopt(c, CURLOPT_POSTFIELDS, d->body.data) &&
-           !curl_easy_setopt(c, CURLOPT_FORBID_REUSE, 1L) && /* the next one is minutes away */
-           !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, discard) &&
+           !curl_easy_setopt(c, CURLOPT_FORBID_REUSE, 1L) && /* the next alert is minutes away */
+           !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_answer_bytes) &&
            !curl_easy_setopt(c, CURLOPT_HEADERDATA, d) &&
-           !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, read_body) &&
+           !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body_bytes) &&
            !curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
 }
 
-/* libcurl knows only the path of the system that built it, and bundled programs run on others. */
+/* Where systems keep their certificates. libcurl knows only the path of the system that built it,
+ * and our bundled programs run on others. */
 static const char *const system_files[] = {
     "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch */
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, Red Hat, Amazon Linux */
-    "/etc/pki/tls/certs/ca-bundle.crt",                  /* their older versions */
+    "/etc/pki/tls/certs/ca-bundle.crt",                  /* older versions of those three */
     "/etc/ssl/ca-bundle.pem",                            /* SUSE */
     "/etc/ssl/cert.pem",                                 /* Alpine */
 };
@@ -118,12 +119,13 @@ static bool has_certificate(const char *path)
     return has;
 }
 
-/* Finds the file of certificates anew, so that installing it needs no restart. Returns an error
- * message if the rule needs one and there is none, else NULL. *ret_chosen: by SSL_CERT_FILE. */
+/* Finds the file of certificates on each call, so that installing it needs no restart. Returns an
+ * error message if the rule needs the file and there is none, otherwise NULL. *ret_chosen says
+ * whether SSL_CERT_FILE has named it. */
 static const char *find_certificates(const struct rule *rule, const char **ret, bool *ret_chosen)
 {
     bool https = rule->action <= ACTION_SLACK && strncasecmp(rule->target, "https:", 6) == 0;
-    *ret = getenv("SSL_CERT_FILE"); /* libcurl itself does not look at it */
+    *ret = getenv("SSL_CERT_FILE"); /* libcurl itself ignores this variable */
     *ret_chosen = *ret && **ret;
     if (*ret_chosen)
         return !https || has_certificate(*ret)
@@ -164,24 +166,25 @@ static bool set_certificates(CURL *c, struct delivery *d)
 void webhook_start(struct webhooks *w, struct delivery *d, const char *id)
 {
     d->request = curl_easy_init();
-    if (!d->request || !add_headers(d, id) || !set_options(d->request, d) ||
+    if (!d->request || !add_headers(d, id) || !set_curl_options(d->request, d) ||
         !set_certificates(d->request, d) || curl_multi_add_handle((CURLM *)w, d->request))
         delivery_fail(d, "out of memory");
 }
 
-/* Whether the answer is one word, as Slack's reasons are. Other answers may quote the URL. */
+/* Copies the answer, and returns whether it is one word, as Slack's reasons are. Other answers must
+ * not be logged, since they may quote the URL. */
 static bool read_reason(const struct delivery *d, char *ret, size_t size)
 {
     char *url = NULL;
-    size_t len = clean_line(slice_of(d->said, d->said_len), ret, size);
+    size_t len = clean_line(slice_of(d->output, d->output_len), ret, size);
     (void)curl_easy_getinfo(d->request, CURLINFO_EFFECTIVE_URL, &url);
     return strspn(ret, "abcdefghijklmnopqrstuvwxyz_") == len && url && !strstr(url, ret);
 }
 
-/* Ends the delivery if there is a status, whatever became of the rest of the answer. */
-static void take_status(struct delivery *d)
+/* Ends the delivery if an HTTP status has arrived, even if the rest of the answer has not. */
+static void apply_http_status(struct delivery *d)
 {
-    char reason[sizeof d->said];
+    char reason[sizeof d->output];
     long status = 0;
     curl_off_t sent = 0, wait_s = 0;
     (void)curl_easy_getinfo(d->request, CURLINFO_RESPONSE_CODE, &status);
@@ -208,7 +211,7 @@ void webhooks_advance(struct webhooks *w)
         char *user = NULL;
         (void)curl_easy_getinfo(end->easy_handle, CURLINFO_PRIVATE, &user);
         struct delivery *d = (void *)user;
-        take_status(d);
+        apply_http_status(d);
         delivery_fail(d, "%s", curl_easy_strerror(end->data.result));
     }
 }
@@ -216,7 +219,7 @@ void webhooks_advance(struct webhooks *w)
 void webhook_stop(struct webhooks *w, struct delivery *d)
 {
     if (d->request) {
-        take_status(d);
+        apply_http_status(d);
         (void)curl_multi_remove_handle((CURLM *)w, d->request);
         curl_easy_cleanup(d->request);
     }

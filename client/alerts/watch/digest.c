@@ -7,7 +7,7 @@
 
 #define ERROR_MAX 1024 /* bytes of a message that tell groups apart */
 
-static uint64_t hash_on(uint64_t hash, struct slice text)
+static uint64_t hash_combine(uint64_t hash, struct slice text)
 {
     uint8_t both[16];
     column_put_u64(both, 0, hash);
@@ -17,7 +17,7 @@ static uint64_t hash_on(uint64_t hash, struct slice text)
 
 uint64_t group_hash(const struct message_group *g, uint64_t seed)
 {
-    return hash_on(hash_on(hash_on(seed, g->queue), g->kind), g->name);
+    return hash_combine(hash_combine(hash_combine(seed, g->queue), g->kind), g->name);
 }
 
 bool group_copy(struct message_group *ret, const struct message_group *from)
@@ -42,17 +42,17 @@ void group_free(struct message_group *g)
         text_disown(texts[i]);
 }
 
-static uint64_t key_of(const struct message_group *g)
+static uint64_t group_key(const struct message_group *g)
 {
     char text[ERROR_MAX];
     struct slice error = slice_of(g->error.data, min_u64(g->error.len, ERROR_MAX));
-    return hash_on(hash_on(group_hash(g, 0), g->code),
-                   slice_of(text, error_normalize(error, text)));
+    return hash_combine(hash_combine(group_hash(g, 0), g->code),
+                        slice_of(text, error_normalize(error, text)));
 }
 
-/* Frees a place, by the algorithm Space-Saving: a frequent error gets in however late it comes.
- * The groups that a message would show stay. */
-static size_t replace_rarest(struct digest *d)
+/* Frees the place of the rarest group that a message would not show, and returns its index. This is
+ * the Space-Saving algorithm, with which a frequent error gets a place however late it appears. */
+static size_t evict_rarest_group(struct digest *d)
 {
     size_t rarest = MESSAGE_GROUPS;
     for (size_t i = rarest; i < DIGEST_GROUPS; i++)
@@ -81,18 +81,18 @@ static void count_events(struct digest *d, size_t i, uint64_t count)
 
 void digest_add(struct digest *d, const struct message_group *example, uint64_t at_ms)
 {
-    uint64_t key = key_of(example);
+    uint64_t key = group_key(example);
     size_t i = 0;
     d->first_ms = d->count && d->first_ms < at_ms ? d->first_ms : at_ms;
     d->count += example->count;
-    d->identity += hash_on(group_hash(example, at_ms) + example->job, SLICE_EMPTY);
+    d->identity += hash_combine(group_hash(example, at_ms) + example->job, SLICE_EMPTY);
     while (i < d->group_count && d->tallies[i].key != key)
         i++;
     if (i == d->group_count) {
         struct message_group copy;
         if (!group_copy(&copy, example))
             return;
-        i = i < DIGEST_GROUPS ? d->group_count++ : replace_rarest(d);
+        i = i < DIGEST_GROUPS ? d->group_count++ : evict_rarest_group(d);
         copy.count = 0;
         d->groups[i] = copy;
         d->tallies[i] = (struct tally){key, d->replaced};

@@ -1,24 +1,27 @@
-/* digest.h: any number of events in bounded memory, grouped by error. Pure. */
+/* digest.h: summarizes any number of events in bounded memory, grouped by error. It does no I/O. */
 #ifndef CLIENT_ALERTS_WATCH_DIGEST_H
 #define CLIENT_ALERTS_WATCH_DIGEST_H
 
 #include "client/alerts/send/message.h"
 
-#define DIGEST_GROUPS 100 /* a further group replaces a rare one, whose events are only counted */
+/* Beyond this, a new group replaces a rare one, whose events then count only in the total. */
+#define DIGEST_GROUPS 100
 
 struct tally {
     uint64_t key;
-    uint64_t at_most; /* events of the group, with those that it may have had before it came in */
+    /* An upper bound of the group's events, including those from before it got its place. */
+    uint64_t at_most;
 };
 
-/* Starts as zeros. */
+/* A zeroed struct is an empty digest. */
 struct digest {
     uint64_t count, first_ms;
-    uint64_t identity; /* the same for the same events, in any order */
+    uint64_t identity; /* a hash of all events that does not depend on their order */
     size_t group_count;
-    struct message_group groups[DIGEST_GROUPS]; /* those shown are sorted; they own their texts */
+    /* The groups own their texts. Those that a message shows are sorted by count. */
+    struct message_group groups[DIGEST_GROUPS];
     struct tally tallies[DIGEST_GROUPS];
-    uint64_t replaced; /* no group that is missing has had more events */
+    uint64_t replaced; /* an upper bound of the events of any evicted group */
 };
 
 /* Adds example->count events that happened at `at_ms`. The example is copied if it is the first of

@@ -1,24 +1,26 @@
-/* saved.c: an array with a map for each rule and broker. */
+/* saved.c: writes and reads the state file's content: an array with a map for each rule and
+ * broker. */
 #include "client/alerts/watch/saved.h"
 
 #include "client/lib/reply_fields.h"
 #include "proto/base/compare.h"
 #include "proto/wire/map_writer.h"
 
-static bool is_saved(const struct subject *s, size_t broker)
+static bool must_save_subject(const struct subject *s, size_t broker)
 {
-    return s->broker == broker && s->state != SUBJECT_YOUNG;
+    return s->broker == broker && s->state != SUBJECT_PENDING;
 }
 
 static void write_subjects(struct buf *out, const struct watch *w, size_t broker)
 {
     uint32_t count = 0;
     for (size_t i = 0; i < w->subject_count; i++)
-        count += is_saved(&w->subjects[i], broker);
+        if (must_save_subject(&w->subjects[i], broker))
+            count++;
     wire_array(out, count);
     for (size_t i = 0; i < w->subject_count; i++) {
         const struct subject *s = &w->subjects[i];
-        if (!is_saved(s, broker))
+        if (!must_save_subject(s, broker))
             continue;
         struct map_writer map = wire_map_begin(out);
         put_number(&map, "state", s->state);
@@ -43,7 +45,7 @@ void saved_write(struct buf *out, const struct watch *const *watches, size_t cou
             put_cstr(&map, "rule", w->rule->name);
             put_cstr(&map, "on", triggers[w->rule->on].name);
             put_cstr(&map, "broker", endpoints[broker]);
-            put_number(&map, "told", w->positions[broker].told_ms);
+            put_number(&map, "told", w->positions[broker].delivered_ms);
             put_number(&map, "quiet", w->quiet_ms[false]);
             put_number(&map, "quiet_over", w->quiet_ms[true]);
             write_subjects(put_key(&map, "subjects"), w, broker);
@@ -59,7 +61,7 @@ static void read_subject(struct slice map, struct watch *w, size_t broker)
                                     .name = field_text(map, "name"),
                                     .code = field_text(map, "code"),
                                     .error = field_text(map, "error")};
-    struct subject *s = watch_holds(w, broker, &g, field_number(map, "since"));
+    struct subject *s = watch_report_condition(w, broker, &g, field_number(map, "since"));
     if (s)
         s->state = (enum subject_state)(field_number(map, "state") % SUBJECT_STATES);
 }
@@ -67,12 +69,11 @@ static void read_subject(struct slice map, struct watch *w, size_t broker)
 static void read_entry(struct slice map, struct watch *w, size_t broker, uint64_t now_ms)
 {
     struct field_list subjects = field_entries_of(field_value(map, "subjects"));
-    uint64_t latest_ms = now_ms + w->rule->every_ms; /* the clock or the rule may have changed */
-    w->positions[broker].told_ms = w->positions[broker].read_ms = field_number(map, "told");
-    for (int over = 0; over < 2; over++) {
-        uint64_t quiet_ms = field_number(map, over ? "quiet_over" : "quiet");
-        w->quiet_ms[over] = min_u64(quiet_ms, latest_ms);
-    }
+    /* The saved quiet times are capped, because the clock or the rule may have changed. */
+    uint64_t latest_ms = now_ms + w->rule->every_ms;
+    w->positions[broker].delivered_ms = w->positions[broker].read_ms = field_number(map, "told");
+    w->quiet_ms[false] = min_u64(field_number(map, "quiet"), latest_ms);
+    w->quiet_ms[true] = min_u64(field_number(map, "quiet_over"), latest_ms);
     for (struct slice subject; w->subjects && field_list_next(&subjects, &subject);)
         read_subject(subject, w, broker);
 }

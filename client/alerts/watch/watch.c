@@ -1,4 +1,5 @@
-/* watch.c: positions, subjects, and the one message that a rule has on its way. */
+/* watch.c: tracks how far a rule has read each broker, which conditions hold, and the one message
+ * that the rule is delivering. */
 #include "client/alerts/watch/watch.h"
 
 #include <inttypes.h>
@@ -7,7 +8,9 @@
 #include "proto/base/compare.h"
 #include "proto/base/map.h"
 
-#define SWEEP_MS 10000 /* between looks while the counter stands still: changes can cancel out */
+/* The time between scans while the broker's counter stands still. Scans are needed even then,
+ * because changes can cancel out. */
+#define SWEEP_MS 10000
 
 static bool is_condition(const struct watch *w)
 {
@@ -23,7 +26,7 @@ int watch_init(struct watch *w, const struct rule *rule, size_t broker_count, ui
     if (!w->positions || (is_condition(w) && !w->subjects))
         return MUSTER_ENOMEM;
     for (size_t i = 0; i < broker_count; i++)
-        w->positions[i].told_ms = w->positions[i].read_ms = now_ms;
+        w->positions[i].delivered_ms = w->positions[i].read_ms = now_ms;
     return 0;
 }
 
@@ -39,7 +42,7 @@ void watch_fini(struct watch *w)
 void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms)
 {
     if (rule->action != w->rule->action || strcmp(rule->target, w->rule->target) != 0) {
-        w->backoff_ms = w->message.max_bytes = 0; /* they were for another receiver */
+        w->backoff_ms = w->message.max_bytes = 0; /* both were meant for the old receiver */
         w->retry_ms = now_ms;
         w->receiver_changed = true;
     }
@@ -50,16 +53,17 @@ void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms)
     w->rule = rule;
 }
 
-/* ---- looking ---- */
+/* ---- scans ---- */
 
-void watch_clock(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t counter)
+void watch_on_broker_time(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t counter)
 {
     struct position *p = &w->positions[broker];
-    /* Its clock was set back, or a standby's is slower: new events would seem to be told. */
+    /* The broker's clock was set back, or a standby with a slower clock has taken over. Without
+     * rewinding, new events would seem to be delivered already. */
     if (broker_ms < p->read_ms || broker_ms < p->clock_ms) {
         uint64_t back_ms = broker_ms > WATCH_REWIND_MS ? broker_ms - WATCH_REWIND_MS : 0;
-        p->told_ms = min_u64(p->told_ms, back_ms);
-        p->read_ms = p->reading_ms = p->told_ms;
+        p->delivered_ms = min_u64(p->delivered_ms, back_ms);
+        p->read_ms = p->reading_ms = p->delivered_ms;
         w->unsaved = true;
     }
     if (counter != p->counter || !p->clock_ms)
@@ -68,7 +72,7 @@ void watch_clock(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t co
     p->clock_ms = broker_ms;
 }
 
-bool watch_look(struct watch *w, size_t broker, uint64_t now_ms)
+bool watch_begin_scan(struct watch *w, size_t broker, uint64_t now_ms)
 {
     struct position *p = &w->positions[broker];
     for (size_t i = 0; i < w->subject_count; i++)
@@ -89,7 +93,7 @@ bool watch_covers(const struct watch *w, size_t broker, uint64_t at_ms)
     return at_ms >= w->positions[broker].read_ms && at_ms < w->positions[broker].reading_ms;
 }
 
-void watch_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms)
+void watch_add_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms)
 {
     if (watch_covers(w, broker, at_ms))
         digest_add(&w->digest, g, at_ms);
@@ -101,8 +105,8 @@ static uint64_t code_hash(const struct watch *w, const struct message_group *g)
     return w->rule->on == ON_BROKER_WARNING ? hash_bytes(g->code) : 0;
 }
 
-struct subject *watch_holds(struct watch *w, size_t broker, const struct message_group *g,
-                            uint64_t since_ms)
+struct subject *watch_report_condition(struct watch *w, size_t broker,
+                                       const struct message_group *g, uint64_t since_ms)
 {
     uint64_t key = group_hash(g, broker + code_hash(w, g));
     struct subject *s = w->subjects, *end = s + w->subject_count;
@@ -128,46 +132,47 @@ static void drop_subject(struct watch *w, size_t index)
     w->subjects[index] = w->subjects[--w->subject_count];
 }
 
-/* Everything that was read has been delivered. */
-static void advance(struct watch *w)
+/* Records that everything that was read has been delivered. */
+static void mark_positions_delivered(struct watch *w)
 {
     for (size_t i = 0; i < w->broker_count; i++)
-        w->positions[i].told_ms = w->positions[i].read_ms;
+        w->positions[i].delivered_ms = w->positions[i].read_ms;
 }
 
-void watch_looked(struct watch *w, size_t broker, uint64_t now_ms)
+void watch_end_scan(struct watch *w, size_t broker, uint64_t now_ms)
 {
     w->positions[broker].read_ms = w->positions[broker].reading_ms;
     if (!w->digest.count)
-        advance(w);
+        mark_positions_delivered(w);
     for (size_t i = w->subject_count; i-- > 0;) {
         struct subject *s = &w->subjects[i];
         if (s->broker != broker)
             continue;
-        if (!s->seen && s->state == SUBJECT_YOUNG) {
+        if (!s->seen && s->state == SUBJECT_PENDING) {
             drop_subject(w, i);
         } else if (!s->seen && !s->ended_ms) {
             s->ended_ms = now_ms;
-        } else if (s->state == SUBJECT_YOUNG && now_ms >= s->since_ms + w->rule->for_ms) {
-            s->state = SUBJECT_OWED;
+        } else if (s->state == SUBJECT_PENDING && now_ms >= s->since_ms + w->rule->for_ms) {
+            s->state = SUBJECT_DUE;
             w->unsaved = true;
         }
     }
 }
 
-/* ---- telling ---- */
+/* ---- messages ---- */
 
-/* Puts the subjects whose start, or end, is due into the digest. Returns whether there are any. */
-static bool collect(struct watch *w, bool over, uint64_t now_ms)
+/* Adds the subjects whose start is due to the digest, or with `over` those whose end is. Returns
+ * whether there are any. */
+static bool collect_due_subjects(struct watch *w, bool over, uint64_t now_ms)
 {
     uint64_t first_ms = now_ms;
     for (size_t i = 0; i < w->subject_count && now_ms >= w->quiet_ms[over]; i++) {
         struct subject *s = &w->subjects[i];
-        if (over && s->state == SUBJECT_TOLD && s->ended_ms) {
+        if (over && s->state == SUBJECT_REPORTED && s->ended_ms) {
             s->state = SUBJECT_ENDING;
             w->unsaved = true;
         }
-        s->in_message = s->state == (over ? SUBJECT_ENDING : SUBJECT_OWED);
+        s->in_message = s->state == (over ? SUBJECT_ENDING : SUBJECT_DUE);
         if (!s->in_message)
             continue;
         digest_add(&w->digest, &s->group, s->since_ms);
@@ -183,9 +188,9 @@ static bool collect(struct watch *w, bool over, uint64_t now_ms)
 static void make_message(struct watch *w, uint64_t now_ms)
 {
     struct digest *d = &w->digest;
-    bool over = is_condition(w) && collect(w, true, now_ms);
+    bool over = is_condition(w) && collect_due_subjects(w, true, now_ms);
     if (is_condition(w) && !over)
-        (void)collect(w, false, now_ms);
+        (void)collect_due_subjects(w, false, now_ms);
     if (!d->count)
         return;
     const struct message_group rule = {.name = slice_str(w->rule->name)};
@@ -202,7 +207,7 @@ static void make_message(struct watch *w, uint64_t now_ms)
     w->backoff_ms = 0;
 }
 
-const struct message *watch_message(struct watch *w, uint64_t now_ms)
+const struct message *watch_next_message(struct watch *w, uint64_t now_ms)
 {
     if (!w->message.rule)
         make_message(w, now_ms);
@@ -213,19 +218,19 @@ const struct message *watch_message(struct watch *w, uint64_t now_ms)
     return &w->message;
 }
 
-static void subjects_told(struct watch *w, uint64_t now_ms)
+static void mark_subjects_delivered(struct watch *w, uint64_t now_ms)
 {
     for (size_t i = w->subject_count; i-- > 0;) {
         struct subject *s = &w->subjects[i];
         if (!s->in_message)
             continue;
         s->in_message = false;
-        if (s->state == SUBJECT_OWED) {
-            s->state = SUBJECT_TOLD;
+        if (s->state == SUBJECT_DUE) {
+            s->state = SUBJECT_REPORTED;
         } else if (s->ended_ms) {
             drop_subject(w, i);
-        } else { /* it has begun again meanwhile */
-            s->state = SUBJECT_YOUNG;
+        } else { /* the condition has begun again meanwhile */
+            s->state = SUBJECT_PENDING;
             s->since_ms = now_ms;
         }
     }
@@ -247,16 +252,16 @@ static void plan_retry(struct watch *w, const struct delivery_result *r, uint64_
     w->retry_ms = now_ms + (wait_ms > r->retry_after_ms ? wait_ms : r->retry_after_ms);
 }
 
-void watch_delivered(struct watch *w, const struct delivery_result *result, uint64_t now_ms)
+void watch_on_delivery_end(struct watch *w, const struct delivery_result *result, uint64_t now_ms)
 {
     w->sending = false;
     if (result->why) {
-        if (!w->receiver_changed) /* else the new one gets it at once */
+        if (!w->receiver_changed) /* a new receiver gets the message at once */
             plan_retry(w, result, now_ms);
         return;
     }
-    advance(w);
-    subjects_told(w, now_ms);
+    mark_positions_delivered(w);
+    mark_subjects_delivered(w, now_ms);
     w->quiet_ms[w->message.over] = now_ms + w->rule->every_ms;
     w->message = (struct message){0};
     digest_clear(&w->digest);

@@ -84,7 +84,7 @@ static void look_at_things(struct world *x, size_t broker)
         struct thing *t = &x->things[i];
         const struct message_group g = named(name, i);
         if (t->holds)
-            assert_non_null(watch_holds(&x->watch, broker, &g, x->now_ms));
+            assert_non_null(watch_report_condition(&x->watch, broker, &g, x->now_ms));
         t->seen_ms = !t->holds ? 0 : t->seen_ms ? t->seen_ms : x->now_ms;
         bool lasts = t->holds && x->now_ms >= t->seen_ms + FOR_MS;
         t->lasted = t->lasted || lasts;
@@ -96,8 +96,9 @@ static void look(struct world *x, size_t broker)
 {
     char name[16];
     /* With faults, the counter may miss events. */
-    watch_clock(&x->watch, broker, x->now_ms, x->faults ? x->event_count / 4 : x->event_count);
-    if (!watch_look(&x->watch, broker, x->now_ms))
+    watch_on_broker_time(&x->watch, broker, x->now_ms,
+                         x->faults ? x->event_count / 4 : x->event_count);
+    if (!watch_begin_scan(&x->watch, broker, x->now_ms))
         return;
     if (triggers[x->rule.on].condition)
         look_at_things(x, broker);
@@ -107,9 +108,9 @@ static void look(struct world *x, size_t broker)
         if (fault(x, 40))
             return;
         const struct message_group g = named(name, i);
-        watch_event(&x->watch, broker, &g, x->events[i].at_ms);
+        watch_add_event(&x->watch, broker, &g, x->events[i].at_ms);
     }
-    watch_looked(&x->watch, broker, x->now_ms);
+    watch_end_scan(&x->watch, broker, x->now_ms);
 }
 
 static void receive(struct world *x, const struct message *m)
@@ -144,7 +145,8 @@ static void finish_delivery(struct world *x)
     }
     x->failed_ms = success ? 0 : x->now_ms;
     x->sending = NULL;
-    watch_delivered(&x->watch, &(struct delivery_result){.why = success ? NULL : "no"}, x->now_ms);
+    watch_on_delivery_end(&x->watch, &(struct delivery_result){.why = success ? NULL : "no"},
+                          x->now_ms);
 }
 
 /* Before and after a look, in the same millisecond. */
@@ -171,7 +173,7 @@ static void step(struct world *x)
     for (size_t broker = 0; broker < BROKERS; broker++)
         if (!fault(x, 5))
             look(x, broker);
-    const struct message *m = watch_message(&x->watch, x->now_ms);
+    const struct message *m = watch_next_message(&x->watch, x->now_ms);
     assert_true(m || !at_once);
     assert_true(!m || (!x->sending && x->now_ms >= x->failed_ms + WATCH_RETRY_MS));
     x->sending = m ? m : x->sending;
@@ -295,12 +297,12 @@ static void a_refused_message_is_shortened_and_whole_again_after_an_outage(void 
     uint64_t now_ms = START_MS;
     assert_int_equal(watch_init(&w, &rule, 1, now_ms), 0);
     digest_add(&w.digest, &(struct message_group){.count = 1}, now_ms);
-    assert_non_null(watch_message(&w, now_ms));
+    assert_non_null(watch_next_message(&w, now_ms));
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        watch_delivered(&w, &steps[i].result, now_ms);
+        watch_on_delivery_end(&w, &steps[i].result, now_ms);
         now_ms += steps[i].wait_ms;
-        assert_null(watch_message(&w, now_ms - 1));
-        assert_non_null(watch_message(&w, now_ms));
+        assert_null(watch_next_message(&w, now_ms - 1));
+        assert_non_null(watch_next_message(&w, now_ms));
         assert_int_equal(w.message.max_bytes, steps[i].max_bytes);
     }
     watch_fini(&w);

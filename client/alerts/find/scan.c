@@ -1,0 +1,457 @@
+/* scan.c: knows for each trigger which requests to send to a broker, and how to read the
+ * replies. */
+#include "client/alerts/find/scan.h"
+
+#include <stdio.h>
+
+#include "client/lib/client.h"
+#include "proto/base/map.h"
+#include "proto/base/text/text.h"
+#include "proto/wire/wire.h"
+
+#define PAGE_ENTRIES 500
+/* Even with a scheduler, a run is due for a moment, so only a longer delay counts as late. */
+#define LATE_MS 1000
+
+static void set_request(struct scan *scan, const struct msg *request, scan_reply_fn *on_reply)
+{
+    scan->request = *request;
+    scan->on_reply = on_reply;
+}
+
+static uint64_t scan_start_ms(const struct scan *scan)
+{
+    return scan->watch->positions[scan->broker].read_ms;
+}
+
+static bool matches_rule(const struct scan *scan, const struct message_group *g)
+{
+    return rule_matches(scan->watch->rule, g->queue, g->kind);
+}
+
+static void keep_reply_page(struct scan *scan, muster_reply_t **reply, struct slice entries)
+{
+    muster_reply_destroy(&scan->page);
+    scan->page = *reply;
+    *reply = NULL;
+    scan->left = field_entries_of(entries);
+    scan->next_page = scan->request;
+}
+
+/* ---- jobs ---- */
+
+static struct message_group group_of_job(const struct scan *scan, struct slice job)
+{
+    struct slice error = field_value(job, "error");
+    return (struct message_group){.count = 1,
+                                  .queue = field_text(job, "queue"),
+                                  .kind = field_text(job, "kind"),
+                                  .code = field_text(error, "code"),
+                                  .error = field_text(error, "message"),
+                                  .job = field_id(job),
+                                  .args = scan->watch->rule->args ? field_value(job, "args")
+                                                                  : SLICE_EMPTY};
+}
+
+/* Returns when the job failed for the nth time, or 0 if it has failed less often. The count goes
+ * back from the last attempt, since the first ones may be forgiven or no longer kept. If the nth
+ * failure is not kept, the oldest kept one is used. */
+static uint64_t nth_failure_ms(struct slice job, uint64_t n)
+{
+    uint64_t failures = field_number(job, "failures"), kept = 0;
+    struct field_list attempts = field_entries_of(field_value(job, "attempts")), all = attempts;
+    struct slice attempt;
+    if (failures < n)
+        return 0;
+    while (field_list_next(&all, &attempt))
+        if (field_attempt_failed(attempt))
+            kept++;
+    while (field_list_next(&attempts, &attempt)) {
+        if (!field_attempt_failed(attempt))
+            continue;
+        kept--;
+        if (kept <= failures - n)
+            return field_time_ms(attempt, "ended_at");
+    }
+    return 0;
+}
+
+static scan_reply_fn on_jobs_reply, on_job_batches_reply;
+
+static bool *newly_parked_flag(struct scan *scan, struct slice batch)
+{
+    return &scan->newly_parked[hash_bytes(batch) % sizeof scan->newly_parked];
+}
+
+static void request_job_batches(struct scan *scan)
+{
+    set_request(scan, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES},
+                on_job_batches_reply);
+}
+
+/* Requests the jobs that have at least so many failures and will be retried, or the parked jobs if
+ * `failures` is 0. The newest come first, because the list may grow at that end while it is
+ * read. */
+static void request_jobs(struct scan *scan, uint64_t failures)
+{
+    const struct msg_list list = {.failing = failures,
+                                  .state = slice_str(failures ? NULL : "parked"),
+                                  .ended = !failures,
+                                  .since = scan_start_ms(scan),
+                                  .before = UINT64_MAX,
+                                  .limit = PAGE_ENTRIES};
+    set_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_jobs_reply);
+}
+
+static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
+{
+    const struct rule *rule = scan->watch->rule;
+    struct field_list jobs = field_list_of(*reply);
+    for (struct slice job; field_list_next(&jobs, &job);) {
+        struct message_group g = group_of_job(scan, job);
+        if (rule->on == ON_SCHEDULE_FAILED)
+            g.name = field_text(job, "schedule");
+        if (rule->on == ON_BATCH_FAILED)
+            *newly_parked_flag(scan, field_text(job, "batch")) |= matches_rule(scan, &g);
+        else if (matches_rule(scan, &g) && !slice_is(field_text(job, "meta"), MESSAGE_JOB_META) &&
+                 (rule->on != ON_SCHEDULE_FAILED || g.name.len))
+            watch_add_event(scan->watch, scan->broker, &g,
+                            rule->on == ON_JOB_FAILING ? nth_failure_ms(job, rule->failures)
+                                                       : field_time_ms(job, "finished_at"));
+    }
+    if ((*reply)->more)
+        scan->request.list.before = (*reply)->after;
+    else if (scan->request.list.failing)
+        request_jobs(scan, 0); /* some failing jobs may have been parked meanwhile */
+    else if (rule->on == ON_BATCH_FAILED)
+        request_job_batches(scan);
+    else
+        scan->on_reply = NULL;
+    return 0;
+}
+
+/* ---- batches of jobs ----
+ *
+ * A batch records only the member that failed first. If that member does not match the rule's
+ * filters, the other members are searched, but only in batches in which one may have failed since
+ * the last scan. */
+
+static scan_reply_fn on_member_reply, on_member_list_reply;
+
+static bool has_filter(const struct scan *scan)
+{
+    return scan->watch->rule->queues.count || scan->watch->rule->kinds.count;
+}
+
+static bool needs_member_search(struct scan *scan)
+{
+    uint64_t ended_ms = field_time_ms(scan->entry, "ended_at");
+    bool newly_lost =
+        field_number(scan->entry, "lost") && (!ended_ms || ended_ms >= scan_start_ms(scan));
+    return has_filter(scan) &&
+           (newly_lost || *newly_parked_flag(scan, field_text(scan->entry, "name")));
+}
+
+static void request_member(struct scan *scan)
+{
+    column_put_u64(scan->id_column, 0, scan->member);
+    struct slice ids = slice_of(scan->id_column, sizeof scan->id_column);
+    set_request(scan, &(struct msg){.type = MSG_GET, .get.ids = ids}, on_member_reply);
+}
+
+static void scan_next_job_batch(struct scan *scan)
+{
+    while (field_list_next(&scan->left, &scan->entry)) {
+        char text[JOB_ID_TEXT_BYTES];
+        (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(scan->entry, "failed_job")));
+        scan->member_ms = field_time_ms(scan->entry, "failed_at");
+        scan->states_searched = 0;
+        if ((watch_covers(scan->watch, scan->broker, scan->member_ms) ||
+             needs_member_search(scan)) &&
+            !job_id_parse(text, &scan->member)) {
+            request_member(scan);
+            return;
+        }
+    }
+    scan->next_page.batches.after = slice_str(scan->page->after_name);
+    set_request(scan, &scan->next_page, scan->page->more ? on_job_batches_reply : NULL);
+}
+
+/* Requests the batch's members in the next failed state, or ends the search after the last
+ * state. */
+static void search_members(struct scan *scan)
+{
+    static const char *const states[] = {"parked", "cancelled", "expired"};
+    struct msg_list list = {.batch = field_text(scan->entry, "name"), .limit = PAGE_ENTRIES};
+    size_t count = field_number(scan->entry, "lost") ? sizeof states / sizeof states[0] : 1;
+    if (scan->states_searched < count) {
+        list.state = slice_str(states[scan->states_searched++]);
+        set_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_member_list_reply);
+    } else if (watch_covers(scan->watch, scan->broker, scan->member_ms)) {
+        request_member(scan);
+    } else {
+        scan_next_job_batch(scan);
+    }
+}
+
+static int on_member_list_reply(struct scan *scan, muster_reply_t **reply)
+{
+    struct field_list jobs = field_list_of(*reply);
+    for (struct slice job; field_list_next(&jobs, &job);) {
+        const struct message_group g = group_of_job(scan, job);
+        uint64_t failed_ms = field_time_ms(job, "finished_at");
+        if (matches_rule(scan, &g) && failed_ms < scan->member_ms) {
+            scan->member = g.job;
+            scan->member_ms = failed_ms;
+        }
+    }
+    if (scan->member_ms < scan_start_ms(scan)) /* an earlier scan has reported this batch */
+        scan_next_job_batch(scan);
+    else if ((*reply)->more)
+        scan->request.list.after = (*reply)->after;
+    else
+        search_members(scan);
+    return 0;
+}
+
+static int on_member_reply(struct scan *scan, muster_reply_t **reply)
+{
+    struct message_group g = group_of_job(scan, field_first_entry(*reply));
+    bool gone = !g.kind.len, matches = matches_rule(scan, &g);
+    g.name = field_text(scan->entry, "name");
+    if (gone) {
+        g.queue = field_text(scan->entry, "queue");
+        matches = access_covers(&scan->watch->rule->queues, g.queue) &&
+                  watch_covers(scan->watch, scan->broker, scan->member_ms);
+    } else if (!g.code.len) {
+        g.code = field_text(field_first_entry(*reply), "state");
+    }
+    if (matches)
+        watch_add_event(scan->watch, scan->broker, &g, scan->member_ms);
+    scan->member_ms = UINT64_MAX;
+    if (!matches && !scan->states_searched && needs_member_search(scan))
+        search_members(scan);
+    else
+        scan_next_job_batch(scan);
+    return 0;
+}
+
+static int on_job_batches_reply(struct scan *scan, muster_reply_t **reply)
+{
+    keep_reply_page(scan, reply, buf_slice(&(*reply)->body));
+    scan_next_job_batch(scan);
+    return 0;
+}
+
+/* ---- schedules ---- */
+
+static scan_reply_fn on_schedules_reply, on_ledger_reply;
+
+/* Fills in the name, queue and kind of the current schedule. Returns false if the rule does not
+ * match it, or if it cannot be decoded. */
+static bool group_of_schedule(const struct scan *scan, struct message_group *ret)
+{
+    struct msg_schedule schedule;
+    if (wire_decode_schedule(field_token(scan->entry, "definition").bytes, &schedule, NULL, 0))
+        return false;
+    *ret = (struct message_group){
+        .name = schedule.name, .queue = schedule.queue, .kind = schedule.kind};
+    return matches_rule(scan, ret);
+}
+
+static void scan_next_schedule(struct scan *scan)
+{
+    struct message_group g;
+    while (field_list_next(&scan->left, &scan->entry)) {
+        if (field_number(field_value(scan->entry, "last"), "judged") >= scan_start_ms(scan) &&
+            group_of_schedule(scan, &g)) {
+            set_request(scan, &(struct msg){.type = MSG_LEDGER, .ledger.name = g.name},
+                        on_ledger_reply);
+            return;
+        }
+    }
+    set_request(scan, &scan->next_page, scan->page->more ? on_schedules_reply : NULL);
+}
+
+static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
+{
+    struct field_list rows = field_list_of(*reply);
+    struct message_group g;
+    bool recent = false;
+    if (!group_of_schedule(scan, &g))
+        return MUSTER_EPROTO;
+    for (struct slice row; field_list_next(&rows, &row);) {
+        uint64_t count = field_number(row, "count"), judged_ms = field_number(row, "judged");
+        g.count = count ? count : 1;
+        g.code = field_text(row, "reason");
+        if (slice_is(field_text(row, "verdict"), "missed"))
+            watch_add_event(scan->watch, scan->broker, &g, judged_ms);
+        recent = recent || judged_ms >= scan_start_ms(scan);
+        scan->request.ledger.before_ms = field_number(row, "nominal");
+    }
+    if (!recent || !(*reply)->more)
+        scan_next_schedule(scan);
+    return 0;
+}
+
+static int on_schedules_reply(struct scan *scan, muster_reply_t **reply)
+{
+    struct slice body = buf_slice(&(*reply)->body);
+    struct schedules_answer answer;
+    if (schedules_answer_read(body, &answer) ||
+        schedules_cursor_advance(&scan->cursor, &answer, (*reply)->more))
+        return MUSTER_EPROTO;
+    keep_reply_page(scan, reply, field_value(body, "schedules"));
+    scan->next_page.schedules = scan->cursor.at;
+    scan_next_schedule(scan);
+    return 0;
+}
+
+static int check_schedule_late(void *user, const struct schedule_status *seen)
+{
+    struct scan *scan = user;
+    const struct msg_schedule *s = &seen->definition;
+    const struct message_group g = {.name = s->name, .queue = s->queue, .kind = s->kind};
+    uint64_t due_ms = schedule_first_due(seen);
+    /* The rule's `for` counts from now, because schedulers need time to reconnect after an outage
+     * of the broker. */
+    if (due_ms && seen->now_ms - due_ms >= LATE_MS && matches_rule(scan, &g))
+        (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+    return 0;
+}
+
+static int on_late_schedules_reply(struct scan *scan, muster_reply_t **reply)
+{
+    const struct schedules_reader reader = {.take = check_schedule_late, .user = scan};
+    int error = schedules_page_read(*reply, scan->zones, &reader, &scan->cursor);
+    scan->request.schedules = scan->cursor.at;
+    if (!(*reply)->more)
+        scan->on_reply = NULL;
+    return error;
+}
+
+/* ---- workers, queues and the broker ---- */
+
+static int on_workers_reply(struct scan *scan, muster_reply_t **reply)
+{
+    struct field_list workers = field_list_of(*reply);
+    for (struct slice worker; field_list_next(&workers, &worker);) {
+        const struct message_group g = {.count = 1, .name = field_text(worker, "name")};
+        watch_add_event(scan->watch, scan->broker, &g, field_time_ms(worker, "lost_at"));
+    }
+    scan->on_reply = NULL;
+    return 0;
+}
+
+static int on_queues_reply(struct scan *scan, muster_reply_t **reply)
+{
+    const struct rule *rule = scan->watch->rule;
+    struct field_list queues = field_list_of(*reply);
+    for (struct slice queue; field_list_next(&queues, &queue);) {
+        struct field_list kinds = field_entries_of(field_value(queue, "waiting"));
+        if (!kinds.left.data)
+            return MUSTER_EUNKNOWN_TYPE;
+        for (struct slice kind; field_list_next(&kinds, &kind);) {
+            const struct message_group g = {.queue = field_text(queue, "queue"),
+                                            .kind = field_text(kind, "kind")};
+            double waited_ms = field_real(kind, "oldest_waiting_s", 0) * 1000;
+            if (!matches_rule(scan, &g) || rules_is_alert_job(scan->rules, g.queue, g.kind))
+                continue;
+            if (rule->on == ON_QUEUE_WAITING && waited_ms >= (double)rule->for_ms)
+                (void)watch_report_condition(scan->watch, scan->broker, &g,
+                                             scan->began_ms - rule->for_ms);
+            else if (rule->on == ON_QUEUE_NO_WORKER && field_bool(kind, "no_worker", false))
+                (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+        }
+    }
+    scan->on_reply = NULL;
+    return 0;
+}
+
+static void check_broker_status(struct scan *scan, const struct broker_status *broker_status)
+{
+    struct slice health = field_value(broker_status->stats, "health"), reason = SLICE_EMPTY;
+    struct field_list reasons = field_entries_of(field_value(health, "reasons"));
+    struct message_group g = {.name = slice_str(broker_status->endpoint)};
+    if (scan->watch->rule->on == ON_BROKER_DOWN && !broker_status->stats.len) {
+        g.error = slice_str(broker_status->why_silent);
+        (void)watch_report_condition(scan->watch, scan->broker, &g, broker_status->silent_ms);
+    } else if (scan->watch->rule->on == ON_BROKER_UNHEALTHY &&
+               !field_bool(health, "healthy", true)) {
+        (void)field_list_next(&reasons, &reason);
+        g.code = field_text(reason, "code");
+        g.error = field_text(reason, "text");
+        (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+    } else if (scan->watch->rule->on == ON_BROKER_WARNING) {
+        struct field_list warnings = field_entries_of(field_value(health, "warnings"));
+        for (struct slice warning; field_list_next(&warnings, &warning);) {
+            g.code = field_text(warning, "code");
+            g.error = field_text(warning, "text");
+            (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+        }
+    }
+}
+
+void scan_begin(struct scan *scan, const struct broker_status *broker_status, uint64_t now_ms)
+{
+    scan->began_ms = now_ms;
+    scan->cursor = (struct schedules_cursor){0};
+    scan->on_reply = NULL;
+    switch (scan->watch->rule->on) {
+    case ON_JOB_PARKED:
+    case ON_SCHEDULE_FAILED:
+        request_jobs(scan, 0);
+        break;
+    case ON_JOB_FAILING:
+        request_jobs(scan, scan->watch->rule->failures);
+        break;
+    case ON_BATCH_FAILED:
+        memset(scan->newly_parked, 0, sizeof scan->newly_parked);
+        if (has_filter(scan))
+            request_jobs(scan, 0);
+        else
+            request_job_batches(scan);
+        break;
+    case ON_SCHEDULE_MISSED:
+        set_request(scan, &(struct msg){.type = MSG_SCHEDULES}, on_schedules_reply);
+        break;
+    case ON_SCHEDULE_LATE:
+        set_request(scan, &(struct msg){.type = MSG_SCHEDULES}, on_late_schedules_reply);
+        break;
+    case ON_WORKER_LOST:
+        set_request(scan, &(struct msg){.type = MSG_WORKERS, .workers.lost = 1}, on_workers_reply);
+        break;
+    case ON_QUEUE_WAITING:
+    case ON_QUEUE_NO_WORKER:
+        set_request(scan, &(struct msg){.type = MSG_QUEUES, .queues.metrics = 1}, on_queues_reply);
+        break;
+    case ON_BROKER_UNHEALTHY:
+    case ON_BROKER_WARNING:
+    case ON_BROKER_DOWN:
+    case TRIGGER_COUNT:
+        check_broker_status(scan, broker_status);
+        break;
+    }
+}
+
+void scan_end(struct scan *scan)
+{
+    muster_reply_destroy(&scan->page);
+    scan->on_reply = NULL;
+}
+
+uint64_t scan_event_counter(enum trigger on, struct slice stats)
+{
+    static const char *const figures[TRIGGER_COUNT][4] = {
+        [ON_JOB_PARKED] = {"parked"},
+        [ON_JOB_FAILING] = {"failed"},
+        [ON_BATCH_FAILED] = {"parked", "cancelled", "expired"},
+        [ON_SCHEDULE_MISSED] = {"schedule_missed"},
+        [ON_SCHEDULE_FAILED] = {"parked"},
+        [ON_WORKER_LOST] = {"lapses"},
+    };
+    uint64_t counter = field_number(stats, "epoch") << 40;
+    for (const char *const *name = figures[on]; *name; name++)
+        counter += field_number(stats, *name);
+    return counter;
+}
