@@ -54,7 +54,7 @@ static void on_connection(void *user, bool trouble, const char *text)
 static void on_ready(void *user, const char *name, const char *session, uint32_t slots)
 {
     (void)user;
-    if (has_room(STDOUT_FILENO, 0)) { /* this thread also sends the heartbeats */
+    if (fd_is_writable(STDOUT_FILENO, 0)) { /* this thread also sends the heartbeats */
         printf("muster-worker: ready name=%s session=%s slots=%u\n", name, session, slots);
         fflush(stdout);
     }
@@ -364,7 +364,7 @@ int main(int argc, char **argv)
     struct supervisor supervisor;
     int err;
 
-    signals_begin();
+    signals_init();
     block_hangup(SIG_BLOCK); /* until it can be handled */
     has_terminal = isatty(STDIN_FILENO);
     notify_open();

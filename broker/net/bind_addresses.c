@@ -46,7 +46,7 @@ static void of_interface(const struct host_port *of, struct addresses *ret)
                                                             : sizeof(struct sockaddr_in6);
         if (!getnameinfo(it->ifa_addr, size, number.host, sizeof number.host, NULL, 0,
                          NI_NUMERICHOST) &&
-            addresses_of_number(&number, &one) && ret->count < ADDRESSES_MAX)
+            addresses_parse_numeric(&number, &one) && ret->count < ADDRESSES_MAX)
             memcpy(ret->text[ret->count++], one.text[0], ADDRESS_BYTES);
     }
     freeifaddrs(all);
@@ -64,12 +64,12 @@ int bind_addresses_find(const char *endpoint, struct addresses *ret, bool *ret_n
     }
     if (strcmp(of.host, "*") == 0)
         (void)snprintf(of.host, sizeof of.host, "%s", has_ipv6() ? "::" : "0.0.0.0");
-    if (addresses_of_number(&of, ret))
+    if (addresses_parse_numeric(&of, ret))
         return 0;
     if (if_nametoindex(of.host))
         of_interface(&of, ret);
     else
-        *ret_named = addresses_of_name(&of, ret) == 0;
+        *ret_named = addresses_resolve(&of, ret) == 0;
     if (ret->count)
         return 0;
     (void)snprintf(why, why_size,

@@ -70,7 +70,7 @@ static int take_patterns(struct access_file *f, struct slice line, struct princi
 {
     struct patterns patterns = {.count = 0};
     for (struct slice word; (word = word_take(&line)).len;) {
-        int error = access_file_pattern(f, "queue", word, &patterns);
+        int error = access_file_add_pattern(f, "queue", word, &patterns);
         if (error)
             return error;
     }
@@ -93,7 +93,7 @@ static int take_key(struct keyring *keys, struct access_file *f, struct slice li
         return access_file_refuse(
             f, "%s: the %s is missing: a line is NAME ROLE PUBLIC-KEY [QUEUE-PATTERN...]",
             key->name, role.len ? "public key" : "role");
-    int which = access_file_role(f, role, role_names, ROLE_COUNT);
+    int which = access_file_parse_role(f, role, role_names, ROLE_COUNT);
     if (which < 0)
         return which;
     key->roles = (uint8_t)(1u << which);
@@ -125,7 +125,7 @@ static int take_line(struct keyring *keys, struct access_file *f, struct slice l
 static int check_whole(const struct keyring *keys, struct access_file *f)
 {
     if (keyring_count(keys))
-        return access_file_whole(f);
+        return access_file_check_complete(f);
     (void)snprintf(f->why, f->why_size,
                    "%s: it has no keys; `muster keygen NAME` prints a line to add", f->path);
     return MUSTER_EINVAL;

@@ -23,7 +23,7 @@ static int set_options(void *socket, const struct socket_options *options)
                                                  {ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS},
                                                  {ZMQ_RCVHWM, options->receive_max},
                                                  {ZMQ_SNDHWM, options->send_max}};
-    if (transport_set(socket, listening, sizeof listening / sizeof listening[0]) ||
+    if (transport_set_options(socket, listening, sizeof listening / sizeof listening[0]) ||
         zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &options->max_frame, sizeof options->max_frame))
         return MUSTER_EIO;
     return options->identity ? curve_bind(socket, options->identity, zap_domain(options->listener))
@@ -52,7 +52,7 @@ static int bind_file(void *socket, const char *endpoint, struct ipc_file *file, 
 static int bind_one(void *socket, const char *endpoint, char bound[ADDRESS_BYTES])
 {
     size_t size = ADDRESS_BYTES;
-    return transport_family(socket, endpoint) || zmq_bind(socket, endpoint) ||
+    return transport_set_ip_family(socket, endpoint) || zmq_bind(socket, endpoint) ||
                    zmq_getsockopt(socket, ZMQ_LAST_ENDPOINT, bound, &size)
                ? errno
                : 0;

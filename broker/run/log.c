@@ -63,8 +63,8 @@ static bool is_plain(struct slice text)
 static void put_text_line(struct buf *line, enum log_level level, const char *message,
                           const struct log_field *field)
 {
-    char head[LOG_HEAD_BYTES];
-    (void)log_head(head, level_names[level]);
+    char head[LOG_PREFIX_BYTES];
+    (void)log_format_prefix(head, level_names[level]);
     (void)buf_printf(line, "%s%s", head, message);
     for (; field->key; field++) {
         (void)buf_printf(line, " %s=", field->key);
@@ -109,7 +109,7 @@ void log_write(enum log_level level, const char *message, const struct log_field
     static _Atomic uint64_t left_out; /* the intake writes, too */
     if (!log_wants(level))
         return;
-    if (!has_room(STDERR_FILENO, 0)) { /* the broker must not wait for a reader */
+    if (!fd_is_writable(STDERR_FILENO, 0)) { /* the broker must not wait for a reader */
         left_out++;
         return;
     }

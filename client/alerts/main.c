@@ -160,7 +160,7 @@ int main(int argc, char **argv)
 {
     struct options options;
     struct rules rules;
-    signals_begin();
+    signals_init();
     notify_open();
     (void)signal(SIGPIPE, SIG_IGN);
     options_read(argc, argv, &options);

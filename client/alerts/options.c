@@ -53,9 +53,9 @@ static const struct program program = {
     .name = "muster-alerts",
     .about = about,
     .settings = &table,
-    .take = set_option,
+    .store = set_option,
     .words = "FILE\ncheck FILE\ntest FILE RULE",
-    .take_word = add_argument,
+    .add_argument = add_argument,
 };
 
 /* Exits unless the URL can be the base of links. Removes a trailing slash, since links add one. */

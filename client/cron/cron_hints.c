@@ -101,7 +101,7 @@ static void take_characters(struct attempt *a)
     struct lookalike found;
     while (lookalike_find(slice_of(a->text, a->len), 0, &found)) {
         char what[LOOKALIKE_TEXT_SIZE];
-        lookalike_tell(&found, what);
+        lookalike_describe(&found, what);
         note(a, found.at, "%s", what);
         a->example = a->example || !a->certain;
         a->certain = true;

@@ -251,7 +251,7 @@ static int read_mark(struct decoder *d, const char **encoding)
         drop(&d->raw, mark.len);
         return 0;
     }
-    const char *other = *encoding ? NULL : encoding_begin(&begin);
+    const char *other = *encoding ? NULL : encoding_check_start(&begin);
     if (other && strncmp(other, "UTF-16", strlen("UTF-16")) == 0)
         return decoder_fail(d, MUSTER_EIO,
                             "line 1 looks like UTF-16 without a byte-order mark; if it is, add "

@@ -53,12 +53,12 @@ static uint8_t *find_newline(const struct lines *l, size_t from)
 static int begin(struct lines *l)
 {
     int error = 0;
-    while (!error && !l->end && l->buf.len < ENCODING_LOOK && !find_newline(l, 0))
+    while (!error && !l->end && l->buf.len < ENCODING_CHECK_BYTES && !find_newline(l, 0))
         error = fill(l);
     if (error)
         return error;
     struct slice text = buf_slice(&l->buf);
-    l->other = encoding_begin(&text);
+    l->other = encoding_check_start(&text);
     if (l->other)
         return MUSTER_EINVAL;
     l->offset = l->at = l->buf.len - text.len;

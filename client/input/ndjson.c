@@ -210,7 +210,7 @@ static int unknown_key(struct parser *p, struct slice key)
 
 static int set_pair(struct parser *p, struct slice key, struct slice value)
 {
-    enum job_option option = job_option_of(key);
+    enum job_option option = job_option_find(key);
     bool kind = slice_is(key, "kind");
     struct wire_reader r = {value};
     struct wire_token token;

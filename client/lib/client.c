@@ -176,8 +176,8 @@ static int take_brokers(struct client *c, const struct muster_client_options *o,
                         size_t why_bytes)
 {
     struct endpoints e = {0};
-    int error = endpoints_take(&e, o->brokers, o->broker_count, "MUSTER_BROKER",
-                               MUSTER_DEFAULT_BROKER, why, why_bytes);
+    int error = endpoints_add_or_default(&e, o->brokers, o->broker_count, "MUSTER_BROKER",
+                                         MUSTER_DEFAULT_BROKER, why, why_bytes);
     if (!error)
         error = add_routes(c, &e);
     endpoints_fini(&e);

@@ -257,10 +257,10 @@ static void pause_until(struct client *c, uint64_t deadline_ms)
     int count = 1;
     items[0] = (zmq_pollitem_t){.fd = c->wake_fd, .events = ZMQ_POLLIN};
     for (size_t i = 0; i < c->route_count; i++)
-        count += conn_items(&c->routes[i].conn, items + count);
+        count += conn_poll_items(&c->routes[i].conn, items + count);
     (void)transport_poll(items, count, timeout);
     if (items[0].revents & ZMQ_POLLIN)
-        (void)thread_woken(c->wake_fd);
+        (void)thread_clear_wakeup(c->wake_fd);
 }
 
 bool client_io_turn(struct client *c)

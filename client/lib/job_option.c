@@ -110,7 +110,7 @@ static int read_text(const struct job_option_row *row, const char *text, char *w
 
 static int read_trace(const char *text, char *why)
 {
-    const char *fault = traceparent_fault(slice_str(text));
+    const char *fault = traceparent_check(slice_str(text));
     if (fault)
         (void)snprintf(why, JOB_OPTION_WHY_SIZE, "%s", fault);
     return fault ? MUSTER_EINVAL : 0;
@@ -166,7 +166,7 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
     }
     job_option_unset(options, option);
     options->values[option] = value;
-    if (job_option_is_own(option, value.number))
+    if (job_option_is_builtin_default(option, value.number))
         options->own |= JOB_OPTION_BIT(option);
     else if (option >= JOB_OPTION_FLOW && option < JOB_OPTION_FLOW_END)
         options->flow |= JOB_OPTION_BIT(option);
@@ -195,7 +195,7 @@ int job_options_check_conflicts(const struct job_options *options, bool flags,
                                       .after = job_option_text(options, JOB_OPTION_after)};
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
         given.options |= values[i].number != job_option_rows[i].unsaid ? JOB_OPTION_BIT(i) : 0;
-    return job_options_conflict(given, flags, why);
+    return job_options_check_given(given, flags, why);
 }
 
 /* A unique key without a group makes the job ordered, and of debounced args the last ones win. */

@@ -47,7 +47,7 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
 /* Removes an option. */
 void job_option_unset(struct job_options *options, enum job_option option);
 
-/* job_options_conflict() for these options. */
+/* job_options_check_given() for these options. */
 int job_options_check_conflicts(const struct job_options *options, bool flags,
                                 char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
 /* Whether the job must not be stored before those that were sent earlier. */

@@ -114,7 +114,7 @@ int muster_job_set(muster_job_t *job, const char *name, const char *value, char 
         return MUSTER_EINVAL;
     if (why_bytes)
         why[0] = '\0';
-    enum job_option option = job_option_of(slice_str(name));
+    enum job_option option = job_option_find(slice_str(name));
     if (option == JOB_OPTIONS)
         return unknown(name, why, why_bytes);
     int error = set(job, option, value, reason);

@@ -333,7 +333,7 @@ static void receive_frame(struct route *r, zmq_msg_t *frame)
 static void take_news(struct route *r)
 {
     uint64_t now_ms = clock_ms();
-    enum conn_news news;
+    enum conn_event news;
     while ((news = conn_step(&r->conn, now_ms)) != CONN_NOTHING) {
         show_trouble(r);
         if (news == CONN_UP)

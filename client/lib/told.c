@@ -211,7 +211,7 @@ static void take_told(struct client *c, struct list *batches, struct list *ends)
 {
     client_lock(c);
     if (c->loop_fd >= 0)
-        (void)thread_woken(c->loop_fd);
+        (void)thread_clear_wakeup(c->loop_fd);
     move_all(batches, &c->told_batches);
     move_all(ends, &c->told_ends);
     client_unlock(c);

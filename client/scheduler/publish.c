@@ -71,7 +71,7 @@ int publish_claim(struct session *s, const char *source, uint64_t hash, char why
 /* ---- put ---- */
 
 /* Puts as many as fit into a message, from the first that is not put yet. */
-static int put_some(const struct job *job, uint32_t max_payload)
+static int put_nonzero(const struct job *job, uint32_t max_payload)
 {
     uint8_t lengths[ENTRIES_LENGTHS_BYTES];
     muster_reply_t *reply;
@@ -106,7 +106,7 @@ static int put_all(const struct job *job)
                            info.max_payload);
             return MUSTER_ETOOBIG;
         }
-        error = put_some(job, info.max_payload);
+        error = put_nonzero(job, info.max_payload);
     }
     return error;
 }

@@ -347,7 +347,7 @@ static void take_signals(struct session *s)
 
 static void take_answers(struct session *s)
 {
-    (void)thread_woken(s->answer_fd);
+    (void)thread_clear_wakeup(s->answer_fd);
     for (size_t i = 0; i < SESSION_FIRES; i++)
         if (s->flights[i].call && client_answered(s->client, s->flights[i].call))
             on_fired(s, &s->flights[i]);

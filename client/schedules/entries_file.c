@@ -77,7 +77,7 @@ static bool fault_lookalike(struct reader *r, const struct yaml_node *key)
     char text[LOOKALIKE_TEXT_SIZE];
     if (!lookalike_find(yaml_text(r->tree, key), 0, &found))
         return false;
-    lookalike_tell(&found, text);
+    lookalike_describe(&found, text);
     fault(r, key, found.at + (key->style == YAML_QUOTED), text);
     return true;
 }
@@ -142,7 +142,7 @@ static void take_args(struct reader *r, struct entry *e, const struct yaml_node 
     if (!error) {
         entry_set_args(e, buf_slice(&r->args));
         r->doubting = true;
-        yaml_warnings(r->tree, value, doubt_args, r);
+        yaml_find_warnings(r->tree, value, doubt_args, r);
         r->doubting = false;
         return;
     }

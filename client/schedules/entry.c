@@ -373,7 +373,7 @@ static bool name_character(const char *field, struct slice text, struct entry_fa
     char what[LOOKALIKE_TEXT_SIZE];
     if (!lookalike_find(text, 0, &found))
         return false;
-    lookalike_tell(&found, what);
+    lookalike_describe(&found, what);
     ret->position = found.at + 1;
     (void)snprintf(ret->text, sizeof ret->text, "%s: position %zu: %s", field, found.at + 1, what);
     return true;
@@ -395,14 +395,14 @@ static int take_option(const struct reading *r, enum job_option option)
                          ? r->text.len
                          : *(const uint64_t *)((const char *)s + row->schedule.at);
     s->has |= r->row->bit;
-    if (job_option_is_own(option, value))
+    if (job_option_is_builtin_default(option, value))
         s->no_default |= row->schedule.bit;
     return 0;
 }
 
 static int take(const struct reading *r)
 {
-    enum job_option option = job_option_of(slice_str(r->row->key));
+    enum job_option option = job_option_find(slice_str(r->row->key));
     if (option != JOB_OPTIONS)
         return take_option(r, option);
     int error = takers[r->row->kind](r);

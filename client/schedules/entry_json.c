@@ -32,7 +32,7 @@ static int read_pair(struct entry *e, struct slice key, struct slice value, stru
         entry_set_args(e, value);
         return 0;
     }
-    if (field == ENTRY_FIELDS && job_option_of(key) == JOB_OPTIONS) {
+    if (field == ENTRY_FIELDS && job_option_find(key) == JOB_OPTIONS) {
         entries_unknown_field(key, why);
         return MUSTER_EINVAL;
     }

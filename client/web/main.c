@@ -69,7 +69,7 @@ int main(int argc, char **argv)
 {
     struct web web = {0};
     char why[512] = "";
-    signals_begin();
+    signals_init();
     notify_open();
     options_read(argc, argv, &web.options);
     redact_set_keys(web.options.hide);

@@ -1,7 +1,7 @@
 /* slice.c: copies of slices in memory of their own. */
 #include "proto/base/slice.h"
 
-struct slice text_own(struct slice text)
+struct slice slice_copy(struct slice text)
 {
     uint8_t *copy = malloc(text.len + 1);
     if (!copy)
@@ -12,7 +12,7 @@ struct slice text_own(struct slice text)
     return slice_of(copy, text.len);
 }
 
-void text_disown(struct slice text)
+void slice_free_copy(struct slice text)
 {
     free((void *)(uintptr_t)text.data);
 }

@@ -81,7 +81,7 @@ static inline void column_put_u64(uint8_t *column, size_t index, uint64_t value)
 }
 
 /* Copies a text into memory of its own; data is NULL when out of memory. */
-struct slice text_own(struct slice text);
-void text_disown(struct slice text);
+struct slice slice_copy(struct slice text);
+void slice_free_copy(struct slice text);
 
 #endif

@@ -75,12 +75,12 @@ static void complain(struct conn *c, enum conn_trouble trouble, const char *text
     if (trouble <= c->trouble)
         return;
     c->trouble = trouble;
-    bool same = trouble == CONN_NAMELESS || strcmp(address, c->endpoint) == 0;
+    bool same = trouble == CONN_DNS_FAILED || strcmp(address, c->endpoint) == 0;
     (void)snprintf(c->why, sizeof c->why, "%s%s%s%s", text, same ? "" : " (at ",
                    same ? "" : address + strlen("tcp://"), same ? "" : ")");
 }
 
-static enum conn_news nameless(struct conn *c, int error)
+static enum conn_event nameless(struct conn *c, int error)
 {
     char text[400];
     struct hosts of = {0};
@@ -89,7 +89,7 @@ static enum conn_news nameless(struct conn *c, int error)
     (void)snprintf(text, sizeof text,
                    error == EAI_AGAIN ? "no name server answers for \"%s\"" : "unknown host \"%s\"",
                    name);
-    complain(c, CONN_NAMELESS, text);
+    complain(c, CONN_DNS_FAILED, text);
     return CONN_DOWN;
 }
 
@@ -105,8 +105,9 @@ static int open_socket(struct conn *c, const char *address)
 {
     int64_t frame_max = FRAME_MAX;
     c->socket = zmq_socket(c->zmq, c->type);
-    if (!c->socket || transport_set(c->socket, options, sizeof options / sizeof options[0]) ||
-        transport_family(c->socket, address) ||
+    if (!c->socket ||
+        transport_set_options(c->socket, options, sizeof options / sizeof options[0]) ||
+        transport_set_ip_family(c->socket, address) ||
         zmq_setsockopt(c->socket, ZMQ_MAXMSGSIZE, &frame_max, sizeof frame_max) ||
         (c->curve && curve_connect(c->socket, c->curve, c->key)) ||
         handshake_open(&c->watch, c->zmq, c->socket))
@@ -115,14 +116,14 @@ static int open_socket(struct conn *c, const char *address)
 }
 
 /* Tries the next address, starting from c->at. Returns CONN_DOWN if none is left. */
-static enum conn_news attempt(struct conn *c, uint64_t now)
+static enum conn_event attempt(struct conn *c, uint64_t now)
 {
     for (; c->at < c->addresses.count; c->at++) {
         if (!open_socket(c, c->addresses.text[c->at])) {
             c->due_ms = now + patience(c, CONNECT_FIRST_MS, CONNECT_MS);
             return CONN_NOTHING;
         }
-        complain(c, CONN_ABSENT, zmq_strerror(errno));
+        complain(c, CONN_UNREACHABLE, zmq_strerror(errno));
         close_socket(c, 0);
     }
     c->failures++;
@@ -130,7 +131,7 @@ static enum conn_news attempt(struct conn *c, uint64_t now)
 }
 
 /* The address that worked last is tried first, or last. */
-static enum conn_news begin(struct conn *c, uint64_t now)
+static enum conn_event begin(struct conn *c, uint64_t now)
 {
     struct addresses *a = &c->addresses;
     size_t at = 0, end = a->count - 1;
@@ -148,7 +149,7 @@ static enum conn_news begin(struct conn *c, uint64_t now)
 }
 
 /* Tries the same address with the broker's next possible key, or the next address. */
-static enum conn_news attempt_next(struct conn *c, bool other_key, uint64_t now)
+static enum conn_event attempt_next(struct conn *c, bool other_key, uint64_t now)
 {
     size_t keys = c->curve ? c->curve->server_count : 1;
     close_socket(c, 0);
@@ -179,7 +180,7 @@ static bool take_answer(struct conn *c, int *ret_error)
 }
 
 /* While name servers do not answer, tries the broker's earlier addresses. */
-static enum conn_news look_up(struct conn *c, uint64_t now)
+static enum conn_event look_up(struct conn *c, uint64_t now)
 {
     int error;
     bool told = take_answer(c, &error);
@@ -192,13 +193,13 @@ static enum conn_news look_up(struct conn *c, uint64_t now)
     return c->addresses.count ? begin(c, now) : nameless(c, error);
 }
 
-static enum conn_news unasked(struct conn *c)
+static enum conn_event unasked(struct conn *c)
 {
-    complain(c, CONN_NAMELESS, "cannot start a thread to look up the host");
+    complain(c, CONN_DNS_FAILED, "cannot start a thread to look up the host");
     return CONN_DOWN;
 }
 
-static enum conn_news find_addresses(struct conn *c, uint64_t now)
+static enum conn_event find_addresses(struct conn *c, uint64_t now)
 {
     struct hosts of;
     struct addresses found;
@@ -210,7 +211,7 @@ static enum conn_news find_addresses(struct conn *c, uint64_t now)
         (void)snprintf(c->addresses.text[0], ADDRESS_BYTES, "%s", c->endpoint);
         return begin(c, now);
     }
-    if (addresses_of_numbers(&of, &found)) {
+    if (addresses_parse_all_numeric(&of, &found)) {
         c->addresses = found;
         return begin(c, now);
     }
@@ -230,56 +231,56 @@ static enum conn_news find_addresses(struct conn *c, uint64_t now)
 void conn_open(struct conn *c, uint64_t now)
 {
     conn_close(c, 0);
-    c->trouble = CONN_WELL;
+    c->trouble = CONN_NO_ERROR;
     c->why[0] = '\0';
     c->opening = true;
     c->at = 0;
     c->due_ms = now;
 }
 
-static enum conn_news connected(struct conn *c)
+static enum conn_event connected(struct conn *c)
 {
     dns_lookup_end(&c->lookup); /* it would be outdated the next time */
     c->up = true;
     c->due_ms = UINT64_MAX;
     c->failures = 0;
-    c->trouble = CONN_WELL;
+    c->trouble = CONN_NO_ERROR;
     c->given_up = false;
     memcpy(c->last, c->addresses.text[c->at], sizeof c->last);
     return CONN_UP;
 }
 
-static enum conn_news broke(struct conn *c)
+static enum conn_event broke(struct conn *c)
 {
     close_socket(c, 0);
     complain(c, CONN_BROKEN, "the connection was lost");
     return CONN_DOWN;
 }
 
-static enum conn_news on_handshake(struct conn *c, enum handshake what, uint64_t now)
+static enum conn_event on_handshake(struct conn *c, enum handshake what, uint64_t now)
 {
     if (what == HANDSHAKE_DONE)
         return connected(c);
     if (c->up)
         return broke(c);
     if (what == HANDSHAKE_LOST)
-        complain(c, CONN_ABSENT, "connection refused");
+        complain(c, CONN_UNREACHABLE, "connection refused");
     else
         complain(c, what == HANDSHAKE_REFUSED ? CONN_DENIED : CONN_HANDSHAKE,
                  handshake_text(what, c->curve != NULL));
     return attempt_next(c, what == HANDSHAKE_FAILED, now);
 }
 
-static enum conn_news too_late(struct conn *c, uint64_t now)
+static enum conn_event too_late(struct conn *c, uint64_t now)
 {
     if (c->reached)
         complain(c, CONN_HANDSHAKE, "connected, but there is no response");
     else
-        complain(c, CONN_ABSENT, "no response");
+        complain(c, CONN_UNREACHABLE, "no response");
     return attempt_next(c, false, now);
 }
 
-enum conn_news conn_step(struct conn *c, uint64_t now)
+enum conn_event conn_step(struct conn *c, uint64_t now)
 {
     if (c->opening)
         return find_addresses(c, now);
@@ -302,7 +303,7 @@ uint64_t conn_due(const struct conn *c)
     return c->due_ms;
 }
 
-int conn_items(const struct conn *c, zmq_pollitem_t *items)
+int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)
 {
     if (c->asking) {
         items[0] = (zmq_pollitem_t){.fd = dns_lookup_fd(c->lookup), .events = ZMQ_POLLIN};

@@ -18,7 +18,7 @@
 
 #define CONN_ITEMS 2 /* maximum number of items to poll */
 
-enum conn_news {
+enum conn_event {
     CONN_NOTHING,
     CONN_UP,  /* connected: messages sent from now on arrive, unless the connection breaks */
     CONN_DOWN /* the connection broke, or cannot be made now; open it again when you like */
@@ -26,12 +26,12 @@ enum conn_news {
 
 /* Why there is no connection. Later ones are more informative. */
 enum conn_trouble {
-    CONN_WELL,
-    CONN_BROKEN,    /* it was lost */
-    CONN_NAMELESS,  /* the host name is unknown, or no name server answers */
-    CONN_ABSENT,    /* nobody answers */
-    CONN_HANDSHAKE, /* somebody answers, with other keys */
-    CONN_DENIED     /* the broker answers, and refuses this key */
+    CONN_NO_ERROR,
+    CONN_BROKEN,      /* it was lost */
+    CONN_DNS_FAILED,  /* the host name is unknown, or no name server answers */
+    CONN_UNREACHABLE, /* nobody answers */
+    CONN_HANDSHAKE,   /* somebody answers, with other keys */
+    CONN_DENIED       /* the broker answers, and refuses this key */
 };
 
 struct conn {
@@ -61,12 +61,12 @@ void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
 /* Starts connecting, and closes an existing connection. conn_step() then returns CONN_UP or
  * CONN_DOWN, and later CONN_DOWN when a connection is lost. */
 void conn_open(struct conn *c, uint64_t now);
-/* Call this when an item of conn_items() is ready, and at conn_due(). Read received messages first,
- * since they arrived before the connection broke. */
-enum conn_news conn_step(struct conn *c, uint64_t now);
+/* Call this when an item of conn_poll_items() is ready, and at conn_due(). Read received messages
+ * first, since they arrived before the connection broke. */
+enum conn_event conn_step(struct conn *c, uint64_t now);
 uint64_t conn_due(const struct conn *c);
 /* Fills in up to CONN_ITEMS items and returns their number. */
-int conn_items(const struct conn *c, zmq_pollitem_t *items);
+int conn_poll_items(const struct conn *c, zmq_pollitem_t *items);
 /* `linger_ms` is how long messages may still be sent. Never blocks. */
 void conn_close(struct conn *c, int linger_ms);
 /* The same, for good. */

@@ -56,19 +56,19 @@ static int ask(const struct host_port *of, int flags, struct addresses *ret)
                : EAI_AGAIN;
 }
 
-bool addresses_of_number(const struct host_port *of, struct addresses *ret)
+bool addresses_parse_numeric(const struct host_port *of, struct addresses *ret)
 {
     ret->count = 0;
     return ask(of, AI_NUMERICHOST, ret) == 0;
 }
 
-int addresses_of_name(const struct host_port *of, struct addresses *ret)
+int addresses_resolve(const struct host_port *of, struct addresses *ret)
 {
     ret->count = 0;
     return ask(of, 0, ret);
 }
 
-bool addresses_of_numbers(const struct hosts *of, struct addresses *ret)
+bool addresses_parse_all_numeric(const struct hosts *of, struct addresses *ret)
 {
     ret->count = 0;
     for (size_t i = 0; i < of->count; i++)

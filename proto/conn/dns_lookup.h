@@ -21,12 +21,12 @@ struct addresses {
 };
 
 /* Returns the address without a lookup; false if the host is a name. */
-bool addresses_of_number(const struct host_port *of, struct addresses *ret);
+bool addresses_parse_numeric(const struct host_port *of, struct addresses *ret);
 /* Asks name servers, and waits. Returns 0; EAI_NONAME: there is no such host; EAI_AGAIN: no answer
  * now. */
-int addresses_of_name(const struct host_port *of, struct addresses *ret);
+int addresses_resolve(const struct host_port *of, struct addresses *ret);
 /* The same for all hosts of a broker; false if one of them is a name. */
-bool addresses_of_numbers(const struct hosts *of, struct addresses *ret);
+bool addresses_parse_all_numeric(const struct hosts *of, struct addresses *ret);
 
 struct dns_lookup;
 
@@ -37,7 +37,7 @@ int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of) MUSTER_MUS
 void dns_lookup_again(struct dns_lookup *l);
 /* Readable when there is an answer. */
 int dns_lookup_fd(const struct dns_lookup *l);
-/* Returns false if there is no answer yet. *ret_error is the same as from addresses_of_name(). */
+/* Returns false if there is no answer yet. *ret_error is the same as from addresses_resolve(). */
 bool dns_lookup_answer(struct dns_lookup *l, struct addresses *ret, int *ret_error);
 /* Never waits; threads in progress end by themselves. */
 void dns_lookup_end(struct dns_lookup **lookup);

@@ -114,12 +114,12 @@ static int check(const char *endpoint, bool bind, char *why, size_t why_size)
     return MUSTER_EINVAL;
 }
 
-int endpoint_to_connect(const char *endpoint, char *why, size_t why_size)
+int endpoint_check_for_connect(const char *endpoint, char *why, size_t why_size)
 {
     return check(endpoint, false, why, why_size);
 }
 
-int endpoint_to_bind(const char *endpoint, char *why, size_t why_size)
+int endpoint_check_for_bind(const char *endpoint, char *why, size_t why_size)
 {
     return check(endpoint, true, why, why_size);
 }

@@ -35,9 +35,9 @@ bool hosts_split(const char *endpoint, struct hosts *ret);
 
 /* Checks whether a peer could connect to it, judging by its form. Returns 0, or MUSTER_EINVAL with
  * the error in `why`. */
-int endpoint_to_connect(const char *endpoint, char *why, size_t why_size) MUSTER_MUSTCHECK;
+int endpoint_check_for_connect(const char *endpoint, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* The same for a broker that binds it. The host may be "*"; the port may be "*" or 0 for any free
  * one. */
-int endpoint_to_bind(const char *endpoint, char *why, size_t why_size) MUSTER_MUSTCHECK;
+int endpoint_check_for_bind(const char *endpoint, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

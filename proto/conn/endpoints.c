@@ -56,7 +56,7 @@ static int add_one(struct endpoints *e, struct slice text, char *why, size_t why
     e->count++;
     if (begins_with(text, "tcp://"))
         join_hosts(one);
-    return endpoint_to_connect(one, why, why_size);
+    return endpoint_check_for_connect(one, why, why_size);
 }
 
 int endpoints_add(struct endpoints *e, const char *text, char *why, size_t why_size)
@@ -70,8 +70,9 @@ int endpoints_add(struct endpoints *e, const char *text, char *why, size_t why_s
     }
 }
 
-int endpoints_take(struct endpoints *e, const char *const *given, size_t count,
-                   const char *variable, const char *otherwise, char *why, size_t why_size)
+int endpoints_add_or_default(struct endpoints *e, const char *const *given, size_t count,
+                             const char *variable, const char *otherwise, char *why,
+                             size_t why_size)
 {
     const char *value = getenv(variable);
     if (!count)

@@ -22,9 +22,9 @@ int endpoints_add(struct endpoints *e, const char *text, char *why,
                   size_t why_size) MUSTER_MUSTCHECK;
 /* The same for arguments of the library's caller. If `count` is 0, uses the variable, or else
  * `otherwise`. */
-int endpoints_take(struct endpoints *e, const char *const *given, size_t count,
-                   const char *variable, const char *otherwise, char *why,
-                   size_t why_size) MUSTER_MUSTCHECK;
+int endpoints_add_or_default(struct endpoints *e, const char *const *given, size_t count,
+                             const char *variable, const char *otherwise, char *why,
+                             size_t why_size) MUSTER_MUSTCHECK;
 void endpoints_fini(struct endpoints *e);
 
 #endif

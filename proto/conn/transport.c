@@ -64,14 +64,14 @@ static int set(void *socket, const struct transport_option *options, size_t coun
     return 0;
 }
 
-int transport_set(void *socket, const struct transport_option *options, size_t count)
+int transport_set_options(void *socket, const struct transport_option *options, size_t count)
 {
     return set(socket, common, sizeof common / sizeof common[0]) || set(socket, options, count)
                ? MUSTER_EIO
                : 0;
 }
 
-int transport_family(void *socket, const char *endpoint)
+int transport_set_ip_family(void *socket, const char *endpoint)
 {
     const struct transport_option ipv6 = {ZMQ_IPV6, strchr(endpoint, '[') != NULL};
     return set(socket, &ipv6, 1);

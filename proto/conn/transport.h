@@ -20,11 +20,11 @@ struct transport_option {
 
 /* Sets these options, and those for TCP: a connection whose other end is gone is closed after 45 s,
  * whether or not it is idle. Returns 0, or MUSTER_EIO with errno. */
-int transport_set(void *socket, const struct transport_option *options,
-                  size_t count) MUSTER_MUSTCHECK;
+int transport_set_options(void *socket, const struct transport_option *options,
+                          size_t count) MUSTER_MUSTCHECK;
 /* Call this each time before the socket binds or connects; it selects IPv6 or IPv4. The endpoint
  * must have an address, not a name. */
-int transport_family(void *socket, const char *endpoint) MUSTER_MUSTCHECK;
+int transport_set_ip_family(void *socket, const char *endpoint) MUSTER_MUSTCHECK;
 
 #define TRANSPORT_POLL_MAX 520 /* items: two for each broker, and a few more */
 /* Like zmq_poll() for ZMQ_POLLIN, with about half of its system calls. May return 0 before the time

@@ -259,7 +259,7 @@ static bool refuse_lookalike(struct slice text, size_t end, char *why, size_t wh
     if (at >= end || !lookalike_find(text, at, &found) || found.at != at)
         return false;
     struct place p = place_of(text, at);
-    lookalike_tell(&found, what);
+    lookalike_describe(&found, what);
     snprintf(why, why_size, "line %u, column %u: %s", p.line, p.column, what);
     return true;
 }
@@ -333,7 +333,7 @@ static int parse(const char *text, size_t len, size_t flags, struct buf *out, ch
         snprintf(why, why_size, "%s", err_text(error));
     if (error != MUSTER_EINVAL)
         return error;
-    const char *other = encoding_begin(&rest);
+    const char *other = encoding_check_start(&rest);
     if (other)
         snprintf(why, why_size, "it is %s", other);
     else if (rest.len < len)
@@ -378,7 +378,7 @@ int json_to_msgpack_wide(const char *text, size_t len, struct buf *out, char *wh
     if (error != MUSTER_EINVAL)
         return error;
     buf_init(&widened, 2 * len + 2);
-    error = json_widen(slice_of(text, len), &widened);
+    error = json_widen_big_ints(slice_of(text, len), &widened);
     if (!error)
         error = json_to_msgpack((const char *)widened.data, widened.len, out, why, why_size);
     buf_fini(&widened);

@@ -35,9 +35,9 @@ static void put_text(struct slice text, struct buf *out)
 static void put_string(const json_t *value, struct buf *out)
 {
     struct slice text = slice_of(json_string_value(value), json_string_length(value));
-    bool marked = json_marked(text);
+    bool marked = json_has_mark(text);
     text = marked ? without_mark(text) : text;
-    if (marked && !json_marked(text))
+    if (marked && !json_has_mark(text))
         (void)buf_append(out, text.data, text.len);
     else
         put_text(text, out);

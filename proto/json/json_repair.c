@@ -201,7 +201,7 @@ int json_repair(struct slice text, struct buf *out)
     return out->error;
 }
 
-int json_widen(struct slice text, struct buf *out)
+int json_widen_big_ints(struct slice text, struct buf *out)
 {
     struct mender m = {text, out, 0};
 

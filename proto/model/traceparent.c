@@ -28,7 +28,7 @@ static bool is_all(struct slice text, size_t at, size_t digits, char digit)
     return !digits;
 }
 
-const char *traceparent_fault(struct slice text)
+const char *traceparent_check(struct slice text)
 {
     if (!fits(text))
         return "must be version-traceid-parentid-flags with 2, 32, 16 and 2 hexadecimal digits in "

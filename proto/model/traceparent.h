@@ -5,6 +5,6 @@
 #include "proto/base/slice.h"
 
 /* Returns what is wrong with it, for people: "must be ..."; NULL: nothing. */
-const char *traceparent_fault(struct slice text);
+const char *traceparent_check(struct slice text);
 
 #endif

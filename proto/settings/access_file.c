@@ -26,7 +26,7 @@ int access_file_open(struct access_file *f, const char *path, char *why, size_t 
     if (error)
         (void)snprintf(why, why_size, "cannot read %s: %s", path, file_error_text(error));
     f->rest = buf_slice(&f->text);
-    const char *other = error ? NULL : encoding_begin(&f->rest);
+    const char *other = error ? NULL : encoding_check_start(&f->rest);
     if (!other)
         return error;
     (void)snprintf(why, why_size, "%s is %s", path, other);
@@ -59,7 +59,7 @@ static int refuse_lookalike(struct access_file *f, struct slice line)
     for (struct slice word; (word = word_take(&line)).len;) {
         if (!lookalike_find(word, 0, &found))
             continue;
-        lookalike_tell(&found, what);
+        lookalike_describe(&found, what);
         return access_file_refuse(f, "%s", what);
     }
     return 0;
@@ -80,8 +80,8 @@ bool access_file_next(struct access_file *f, struct slice *ret_line, int *ret_er
     return false;
 }
 
-int access_role(struct slice word, const char *const *roles, size_t count, char *why,
-                size_t why_size)
+int access_parse_role(struct slice word, const char *const *roles, size_t count, char *why,
+                      size_t why_size)
 {
     struct nearest nearest;
     char all[200] = "";
@@ -104,16 +104,16 @@ int access_role(struct slice word, const char *const *roles, size_t count, char 
     return MUSTER_EINVAL;
 }
 
-int access_file_role(struct access_file *f, struct slice word, const char *const *roles,
-                     size_t count)
+int access_file_parse_role(struct access_file *f, struct slice word, const char *const *roles,
+                           size_t count)
 {
     char why[400];
-    int which = access_role(word, roles, count, why, sizeof why);
+    int which = access_parse_role(word, roles, count, why, sizeof why);
     return which < 0 ? access_file_refuse(f, "%s", why) : which;
 }
 
-int access_file_pattern(struct access_file *f, const char *thing, struct slice word,
-                        struct patterns *to)
+int access_file_add_pattern(struct access_file *f, const char *thing, struct slice word,
+                            struct patterns *to)
 {
     if (to->count == PATTERNS_MAX)
         return access_file_refuse(f, "more than %d %s patterns", PATTERNS_MAX, thing);
@@ -125,7 +125,7 @@ int access_file_pattern(struct access_file *f, const char *thing, struct slice w
     return 0;
 }
 
-int access_file_whole(struct access_file *f)
+int access_file_check_complete(struct access_file *f)
 {
     if (f->text.len && f->text.data[f->text.len - 1] == '\n')
         return 0;

@@ -39,16 +39,16 @@ int access_file_refuse(struct access_file *f, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Returns which of the `count` roles the word is, or MUSTER_EINVAL, which is negative, with
  * `why`. */
-int access_role(struct slice word, const char *const *roles, size_t count, char *why,
-                size_t why_size) MUSTER_MUSTCHECK;
+int access_parse_role(struct slice word, const char *const *roles, size_t count, char *why,
+                      size_t why_size) MUSTER_MUSTCHECK;
 /* The same for a word in the file. */
-int access_file_role(struct access_file *f, struct slice word, const char *const *roles,
-                     size_t count) MUSTER_MUSTCHECK;
+int access_file_parse_role(struct access_file *f, struct slice word, const char *const *roles,
+                           size_t count) MUSTER_MUSTCHECK;
 /* Adds a pattern for names of a `thing`, such as "queue", if it is valid. */
-int access_file_pattern(struct access_file *f, const char *thing, struct slice word,
-                        struct patterns *to) MUSTER_MUSTCHECK;
+int access_file_add_pattern(struct access_file *f, const char *thing, struct slice word,
+                            struct patterns *to) MUSTER_MUSTCHECK;
 /* To be called at the end. Returns MUSTER_EINVAL if the file may have been cut off, which could
  * lock people out or give somebody more queues. */
-int access_file_whole(struct access_file *f) MUSTER_MUSTCHECK;
+int access_file_check_complete(struct access_file *f) MUSTER_MUSTCHECK;
 
 #endif

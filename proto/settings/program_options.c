@@ -52,7 +52,7 @@ static bool set_flag(void *user, size_t index, const char *value, char *why, siz
         return true;
     }
     r->given |= (uint32_t)1 << index;
-    int error = r->program->take(r->config, &t->rows[index], value, reason, sizeof reason);
+    int error = r->program->store(r->config, &t->rows[index], value, reason, sizeof reason);
     if (error && error != MUSTER_EINVAL) {
         fprintf(stderr, "%s: out of memory\n", r->program->name);
         exit(EXIT_FAILURE);
@@ -65,7 +65,7 @@ static bool set_flag(void *user, size_t index, const char *value, char *why, siz
 static bool add_argument(void *user, const char *argument)
 {
     struct reading *r = user;
-    return r->program->take_word && r->program->take_word(r->config, argument);
+    return r->program->add_argument && r->program->add_argument(r->config, argument);
 }
 
 static void read_flags(struct reading *r, int argc, char **argv)
@@ -97,7 +97,7 @@ static void read_variables(struct reading *r)
         char why[700] = "", what[800];
         if (r->given >> i & 1 || !value || !*value)
             continue;
-        if (r->program->take(r->config, &t->rows[i], value, why, sizeof why)) {
+        if (r->program->store(r->config, &t->rows[i], value, why, sizeof why)) {
             (void)snprintf(what, sizeof what, "%s: %s", name, why);
             program_refuse(r->program, what);
         }
@@ -110,7 +110,7 @@ static int take_from_file(void *user, const struct setting *row, const char *val
 {
     struct reading *r = user;
     bool given = r->given >> (row - r->program->settings->rows) & 1;
-    return r->program->take(given ? r->checked : r->config, row, value, why, why_size);
+    return r->program->store(given ? r->checked : r->config, row, value, why, why_size);
 }
 
 const char *program_options_read(const struct program *p, int argc, char **argv, void *config,

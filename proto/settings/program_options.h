@@ -11,11 +11,11 @@ struct program {
     const char *name;
     const char *about; /* for --help; what follows \v comes after the options */
     const struct setting_table *settings;
-    setting_take_fn *take; /* stores a value in the program's struct */
+    setting_store_fn *store; /* stores a value in the program's struct */
     /* Only if it takes words that are no options: their forms for --help, one per line, and what
      * stores one, or returns false if it is one too many. */
     const char *words;
-    bool (*take_word)(void *config, const char *word);
+    bool (*add_argument)(void *config, const char *word);
 };
 
 /* Stores all values that are given in `config`. Those in the file that an option or variable

@@ -62,7 +62,7 @@ static bool fault_lookalike(const struct yaml_tree *t, const struct yaml_node *n
     char text[LOOKALIKE_TEXT_SIZE];
     if (!lookalike_find(yaml_text(t, node), 0, &found))
         return false;
-    lookalike_tell(&found, text);
+    lookalike_describe(&found, text);
     yaml_faults_add(faults, node->line, node->column, "%s", text);
     return true;
 }

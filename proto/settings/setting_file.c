@@ -12,7 +12,7 @@ struct reader {
     const struct yaml_tree *tree;
     const char *path;
     struct yaml_faults *faults;
-    setting_take_fn *take;
+    setting_store_fn *store;
     void *user;
 };
 
@@ -41,7 +41,7 @@ static int take_value(struct reader *r, const struct setting *row, const struct 
                       const char *value)
 {
     char what[512] = "";
-    int error = r->take(r->user, row, value, what, sizeof what);
+    int error = r->store(r->user, row, value, what, sizeof what);
     return error == MUSTER_EINVAL ? refuse(r, at, what) : error;
 }
 
@@ -124,12 +124,12 @@ static int take_all(struct reader *r)
     return error;
 }
 
-int settings_read_file(const struct setting_table *t, const char *path, setting_take_fn *take,
+int settings_read_file(const struct setting_table *t, const char *path, setting_store_fn *store,
                        void *user, char *why, size_t why_size)
 {
     struct yaml_faults faults;
     struct yaml_tree tree;
-    struct reader r = {t, &tree, path, &faults, take, user};
+    struct reader r = {t, &tree, path, &faults, store, user};
     yaml_faults_init(&faults, 1);
     int error = yaml_tree_read(&tree, path, &faults);
     if (!error)

@@ -39,7 +39,7 @@ struct setting {
     size_t offset;   /* of the field in the program's struct */
     const char *def; /* "": none */
     uint64_t least, most;
-    const char *said; /* describes the default if it depends on the machine */
+    const char *default_text; /* describes the default if it depends on the machine */
     const char *about;
     /* for program_options.h */
     int letter;           /* the short option, or 0 */
@@ -74,13 +74,13 @@ const char *settings_nearest(const struct setting_table *t, struct slice key);
 int setting_default_data(char **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 /* Stores one value. Returns the same as setting_set(). */
-typedef int setting_take_fn(void *user, const struct setting *row, const char *value, char *why,
-                            size_t why_size);
+typedef int setting_store_fn(void *user, const struct setting *row, const char *value, char *why,
+                             size_t why_size);
 /* Reads a YAML file with one map of the table's keys, or the table's section of a muster.yaml.
  * Stops at the first error; `why` then begins with file:line:column. Prints warnings about
  * characters that only look like quotes or spaces. Returns MUSTER_EINVAL, MUSTER_EIO,
  * MUSTER_ETOOBIG or MUSTER_ENOMEM. */
-int settings_read_file(const struct setting_table *t, const char *path, setting_take_fn *take,
+int settings_read_file(const struct setting_table *t, const char *path, setting_store_fn *store,
                        void *user, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

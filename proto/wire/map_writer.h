@@ -29,7 +29,7 @@ static inline void put_number(struct map_writer *map, const char *key, uint64_t 
 }
 
 /* nil if it is unknown. */
-static inline void put_known(struct map_writer *map, const char *key, bool known, uint64_t value)
+static inline void put_if_known(struct map_writer *map, const char *key, bool known, uint64_t value)
 {
     struct buf *out = put_key(map, key);
     if (known)
@@ -39,9 +39,9 @@ static inline void put_known(struct map_writer *map, const char *key, bool known
 }
 
 /* nil for 0. */
-static inline void put_some(struct map_writer *map, const char *key, uint64_t value)
+static inline void put_nonzero(struct map_writer *map, const char *key, uint64_t value)
 {
-    put_known(map, key, value != 0, value);
+    put_if_known(map, key, value != 0, value);
 }
 
 static inline void put_bool(struct map_writer *map, const char *key, bool value)

@@ -66,7 +66,7 @@ const struct job_option_row job_option_rows[JOB_OPTIONS] = {
 #include "proto/model/job_options.def"
 };
 
-enum job_option job_option_of(struct slice key)
+enum job_option job_option_find(struct slice key)
 {
     unsigned i = 0;
     while (i < JOB_OPTIONS && !slice_is(key, job_option_rows[i].key))
@@ -87,7 +87,7 @@ bool job_option_is_none(enum job_option option, struct slice text)
     return !is_name(row) && row->kind != JOB_OPTION_IS_META && slice_is(text, "none");
 }
 
-bool job_option_is_own(enum job_option option, uint64_t value)
+bool job_option_is_builtin_default(enum job_option option, uint64_t value)
 {
     const struct job_option_row *row = &job_option_rows[option];
     return !is_name(row) && value == row->unsaid;
@@ -131,8 +131,8 @@ static int broken(const struct rule *rule, bool flags, char why[JOB_OPTIONS_CONF
     return MUSTER_EINVAL;
 }
 
-int job_options_conflict(struct job_options_given given, bool flags,
-                         char why[JOB_OPTIONS_CONFLICT_SIZE])
+int job_options_check_given(struct job_options_given given, bool flags,
+                            char why[JOB_OPTIONS_CONFLICT_SIZE])
 {
     static const struct rule too_short = {JOB_OPTION_debounce_max, JOB_OPTION_debounce, false,
                                           "must be at least as long as", ""};

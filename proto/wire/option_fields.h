@@ -53,7 +53,7 @@ struct job_option_row {
 extern const struct job_option_row job_option_rows[JOB_OPTIONS];
 
 /* Returns the row for a key such as "max_attempts"; JOB_OPTIONS if there is none. */
-enum job_option job_option_of(struct slice key);
+enum job_option job_option_find(struct slice key);
 
 /* People may want muster's own value instead of the broker's default for the kind or queue.
  * `no_default` has to say so, because the value itself looks as if nothing had been requested. */
@@ -61,7 +61,7 @@ enum job_option job_option_of(struct slice key);
 /* Whether the text requests that: "none", except for options that are names or texts. */
 bool job_option_is_none(enum job_option option, struct slice text);
 /* Whether a given value is muster's own: a number, or the number of bytes of a text. */
-bool job_option_is_own(enum job_option option, uint64_t value);
+bool job_option_is_builtin_default(enum job_option option, uint64_t value);
 
 /* The options of one job, as far as they can contradict each other. */
 struct job_options_given {
@@ -74,8 +74,8 @@ struct job_options_given {
 
 /* Returns MUSTER_EINVAL if the options do not go together, with a sentence that names them by their
  * keys or, with `flags`, as on the command line. */
-int job_options_conflict(struct job_options_given given, bool flags,
-                         char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
+int job_options_check_given(struct job_options_given given, bool flags,
+                            char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
 
 /* Sets all four members of a SUBMIT's backoff. A jitter of 0 is sent too, as it is not the default.
  */

@@ -116,9 +116,9 @@ static void read_value(const char *text)
     }
     if (backoff_read(text, &backoff, why) == 0)
         CHECK(backoff.base_ms <= backoff.cap_ms);
-    if (endpoint_to_connect(text, why, sizeof why))
+    if (endpoint_check_for_connect(text, why, sizeof why))
         CHECK(why[0] != '\0');
-    (void)traceparent_fault(slice_str(text));
+    (void)traceparent_check(slice_str(text));
 }
 
 void fuzz(struct slice input)

@@ -176,7 +176,7 @@ int rehearse_commit(struct store *store, void *batch)
     struct batch *b = batch;
     char why[STORE_WHY_BYTES] = "";
     struct sweep *armed = sweep_arm(NULL);
-    struct slice ops = text_own(slice_of(b->ops, b->op_count * sizeof *b->ops));
+    struct slice ops = slice_copy(slice_of(b->ops, b->op_count * sizeof *b->ops));
     sweep_arm(armed);
     int error = store_commit(store, &b, 1, why, sizeof why);
     if (error && !why[0])
@@ -186,7 +186,7 @@ int rehearse_commit(struct store *store, void *batch)
         memcpy(&b->ops[i], ops.data + i * sizeof *b->ops, sizeof *b->ops);
     }
     b->flow = NULL;
-    text_disown(ops);
+    slice_free_copy(ops);
     return error;
 }
 

@@ -203,7 +203,7 @@ void conn_open(struct conn *conn, uint64_t now)
     peer->connection = c;
 }
 
-enum conn_news conn_step(struct conn *conn, uint64_t now)
+enum conn_event conn_step(struct conn *conn, uint64_t now)
 {
     struct process *peer = world.running;
     struct connection *c = peer->connection;
@@ -213,7 +213,7 @@ enum conn_news conn_step(struct conn *conn, uint64_t now)
     if (world.now_ms >= c->made_ms) {
         TRACE(peer, "is connected on route %llu", (unsigned long long)c->route);
         c->made_ms = NEVER;
-        conn->trouble = CONN_WELL;
+        conn->trouble = CONN_NO_ERROR;
         return CONN_UP;
     }
     TRACE(peer, "has no connection");
@@ -229,7 +229,7 @@ uint64_t conn_due(const struct conn *c)
     return NEVER; /* network_next_ms() knows */
 }
 
-int conn_items(const struct conn *c, zmq_pollitem_t *items)
+int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)
 {
     (void)c;
     (void)items;

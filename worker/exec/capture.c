@@ -204,7 +204,7 @@ static bool json_result(struct slice value, uint64_t total, bool cut, size_t max
 int capture_result(const struct capture *c, size_t max, struct buf *out, char *why, size_t why_size)
 {
     struct slice all = capture_slice(c), value;
-    const char *other = encoding_begin(&all);
+    const char *other = encoding_check_start(&all);
     bool cut = c->total > c->limit;
 
     *why = 0;
@@ -229,7 +229,7 @@ static struct slice last_line(const struct capture *c, char *out, size_t out_siz
 {
     struct slice left = capture_slice(c);
 
-    (void)encoding_begin(&left);
+    (void)encoding_check_start(&left);
     *out = 0;
     while (left.len) {
         const uint8_t *end = memrchr(left.data, '\n', left.len);

@@ -295,7 +295,7 @@ static void handle_events(struct exec *x)
         if (poll(p, ON_COUNT, wait_ms(x->kill_ms, clock_ms())) < 0 && errno != EINTR)
             break;
         if (p[ON_CANCEL].revents)
-            (void)thread_woken(x->cancel); /* until there is a stronger reason to stop */
+            (void)thread_clear_wakeup(x->cancel); /* until there is a stronger reason to stop */
         look_at_stop(x, clock_ms());
         if (x->in >= 0 && p[ON_IN].revents)
             write_input(x);

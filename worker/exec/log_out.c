@@ -25,7 +25,7 @@ void log_out(const void *data, size_t len)
 
     pthread_mutex_lock(&lock);
     while (len) {
-        stuck = !has_room(STDERR_FILENO, stuck ? 0 : PATIENCE_MS);
+        stuck = !fd_is_writable(STDERR_FILENO, stuck ? 0 : PATIENCE_MS);
         if (stuck)
             break;
         ssize_t n = write(STDERR_FILENO, at, len < PIPE_BUF ? len : PIPE_BUF);
@@ -41,8 +41,8 @@ void log_out(const void *data, size_t len)
 
 void log_out_line(const char *level, const char *text)
 {
-    char line[LOG_HEAD_BYTES + TEXT_BYTES + 1];
-    size_t len = log_head(line, level);
+    char line[LOG_PREFIX_BYTES + TEXT_BYTES + 1];
+    size_t len = log_format_prefix(line, level);
 
     len += clean_line(slice_str(text), line + len, TEXT_BYTES + 1);
     line[len] = '\n';

@@ -199,7 +199,7 @@ static void take_frame(struct link *l, uint64_t now)
     }
 }
 
-static void take_news(struct link *l, enum conn_news news, uint64_t now)
+static void take_news(struct link *l, enum conn_event news, uint64_t now)
 {
     if (news == CONN_UP) {
         worker_core_connected(&l->core, now);
@@ -207,13 +207,13 @@ static void take_news(struct link *l, enum conn_news news, uint64_t now)
     }
     l->failures++;
     worker_core_lost(&l->core, l->conn.why, now);
-    if (l->conn.trouble == CONN_NAMELESS)
+    if (l->conn.trouble == CONN_DNS_FAILED)
         worker_core_hurry(&l->core, now);
 }
 
 bool link_read(struct link *l, uint64_t now)
 {
-    enum conn_news news;
+    enum conn_event news;
 
     for (uint32_t i = 0; i < READ_MAX; i++) {
         if (!next_frame(l)) {

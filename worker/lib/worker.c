@@ -101,8 +101,8 @@ static int take_options(struct worker *w, const struct muster_worker_options *o,
     if (o->slots > SLOTS_MAX)
         return refuse(why, why_bytes, "slots: 1 to 65536", NULL);
     if ((err = curve_client_read(o->key, o->server_key, &w->curve, &w->secured, why, why_bytes)) ||
-        (err = endpoints_take(&w->brokers, o->brokers, o->broker_count, "MUSTER_BACKEND",
-                              MUSTER_DEFAULT_BACKEND, why, why_bytes)) ||
+        (err = endpoints_add_or_default(&w->brokers, o->brokers, o->broker_count, "MUSTER_BACKEND",
+                                        MUSTER_DEFAULT_BACKEND, why, why_bytes)) ||
         (err = take_queues(w, o, why, why_bytes)) || (err = take_name(w, o, why, why_bytes)) ||
         (err = take_session(w)))
         return err;

@@ -127,7 +127,7 @@ static void handle_order(struct worker *w, bool readable, uint64_t now)
     int wanted = ORDER_RELOAD;
 
     if (readable)
-        (void)thread_woken(w->order_fd); /* first, so that a later order wakes us again */
+        (void)thread_clear_wakeup(w->order_fd); /* first, so that a later order wakes us again */
     if (atomic_compare_exchange_strong(&w->order, &wanted, ORDER_NONE)) {
         w->on_reload(w->user);
         return;
@@ -255,7 +255,7 @@ static int fill_items(struct worker *w, zmq_pollitem_t *items)
     items[n++] = (zmq_pollitem_t){.fd = w->order_fd, .events = ZMQ_POLLIN};
     items[n++] = (zmq_pollitem_t){.fd = w->pool->fd, .events = ZMQ_POLLIN};
     for (size_t i = 0; i < w->link_count; i++)
-        n += conn_items(&w->links[i].conn, items + n);
+        n += conn_poll_items(&w->links[i].conn, items + n);
     return n;
 }
 

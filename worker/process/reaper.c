@@ -208,7 +208,7 @@ static int take_signals(void)
 {
     sigset_t child, all;
 
-    signals_default();
+    signals_reset_to_default();
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     sigemptyset(&child);

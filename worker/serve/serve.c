@@ -246,7 +246,7 @@ static bool step(struct serving *s)
     if (poll(p, ON_COUNT, wait_ms(due, clock_ms())) < 0 && errno != EINTR)
         return false;
     if (p[ON_CANCEL].revents)
-        (void)thread_woken(s->cancel); /* until there is a stronger reason to stop */
+        (void)thread_clear_wakeup(s->cancel); /* until there is a stronger reason to stop */
     look_at_stop(s);
     if (p[ON_IN].revents)
         write_input(s);

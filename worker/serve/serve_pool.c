@@ -215,7 +215,7 @@ static void *keeper_main(void *arg)
         if (poll(p->items, items, wait) < 0 && errno != EINTR)
             rest(p, errno);
         if (p->items[0].revents)
-            (void)thread_woken(p->wake_fd);
+            (void)thread_clear_wakeup(p->wake_fd);
         pthread_mutex_lock(&p->lock);
         p->asleep = false;
         tend(p, n);

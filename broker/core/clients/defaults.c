@@ -24,7 +24,7 @@ static void free_one(struct defaults *d)
     struct slice *texts[TEXTS];
     texts_of(d, texts);
     for (size_t i = 0; i < TEXTS; i++)
-        text_disown(*texts[i]);
+        slice_free_copy(*texts[i]);
     free(d);
 }
 
@@ -90,7 +90,7 @@ static struct defaults *own(const struct defaults *from)
     *d = *from;
     texts_of(d, texts);
     for (size_t i = 0; i < TEXTS; i++) {
-        *texts[i] = text_own(*texts[i]);
+        *texts[i] = slice_copy(*texts[i]);
         all = all && texts[i]->data;
     }
     if (all)

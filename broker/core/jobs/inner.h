@@ -49,7 +49,7 @@ void *core_memory(struct core *core, uint64_t after, size_t size);
 struct slice core_copy(struct core *core, uint64_t after, struct slice bytes);
 /* Copies bytes into the open batch, for its operations. */
 struct slice core_keep(struct core *core, struct slice bytes);
-/* Like text_own(); when out of memory, the core fails. */
+/* Like slice_copy(); when out of memory, the core fails. */
 struct slice core_own(struct core *core, struct slice text);
 /* Adds the approximate number of rows that a client's question in the open batch needs. */
 void core_add_read_cost(struct core *core, uint64_t read_cost);

@@ -56,7 +56,7 @@ struct queue *queue_find(const struct core *core, struct slice name)
 static void queue_free(struct queue *q)
 {
     heap_fini(&q->open);
-    text_disown(q->name);
+    slice_free_copy(q->name);
     free(q->spans);
     free(q);
 }
@@ -66,7 +66,7 @@ static struct queue *queue_new(struct core *core, struct slice name)
     struct queue *q = calloc(1, sizeof *q);
     if (!q)
         return NULL;
-    q->name = text_own(name);
+    q->name = slice_copy(name);
     q->limiter = limiter_find(core, LIMIT_OF_QUEUE, name);
     list_init(&q->lanes);
     heap_init(&q->open, band_less);
@@ -173,12 +173,12 @@ struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind,
     lane->number = number;
     lane->serial = ++core->lane_serial;
     lane->queue = queue;
-    lane->kind = text_own(kind);
-    lane->key = text_own(lane_key(room, queue->name, kind));
+    lane->kind = slice_copy(kind);
+    lane->key = slice_copy(lane_key(room, queue->name, kind));
     if (!lane->kind.data || !lane->key.data ||
         strmap_put(&core->lanes_by_name, lane->key, lane) != 0) {
-        text_disown(lane->kind);
-        text_disown(lane->key);
+        slice_free_copy(lane->kind);
+        slice_free_copy(lane->key);
         free(lane);
         core_fail(core, "out of memory for a lane");
         return NULL;
@@ -269,8 +269,8 @@ static void lane_free(struct lane *lane)
             heap_fini(&lane->bands[p]->returned);
         free(lane->bands[p]);
     }
-    text_disown(lane->kind);
-    text_disown(lane->key);
+    slice_free_copy(lane->kind);
+    slice_free_copy(lane->key);
     free(lane);
 }
 

@@ -112,7 +112,7 @@ static void count_runs(const struct core *core, struct limiter *l)
 
 static void limiter_free(struct limiter *l)
 {
-    text_disown(l->row.name);
+    slice_free_copy(l->row.name);
     free(l);
 }
 
@@ -121,7 +121,7 @@ static struct limiter *limiter_new(struct core *core, enum limit_scope scope, st
 {
     struct limiter *l = calloc(1, sizeof *l);
     if (l) {
-        l->row = (struct limit_row){.scope = (uint8_t)scope, .name = text_own(name)};
+        l->row = (struct limit_row){.scope = (uint8_t)scope, .name = slice_copy(name)};
         l->wake_ms = UINT64_MAX;
         list_init(&l->lanes);
     }

@@ -280,7 +280,7 @@ struct slice core_keep(struct core *core, struct slice bytes)
 
 struct slice core_own(struct core *core, struct slice text)
 {
-    struct slice copy = text_own(text);
+    struct slice copy = slice_copy(text);
     if (!copy.data)
         core_fail(core, "out of memory for a name");
     return copy;

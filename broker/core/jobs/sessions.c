@@ -61,17 +61,17 @@ void session_labels_free(struct core *core, struct session *s)
     for (uint32_t i = 0; i < s->queue_count; i++)
         queue_unname(core, s->queues[i].queue);
     for (uint32_t i = 0; i < s->kind_count; i++)
-        text_disown(s->kinds[i]);
+        slice_free_copy(s->kinds[i]);
     for (uint32_t i = 0; i < s->queue_count; i++)
-        text_disown(s->queue_names[i]);
+        slice_free_copy(s->queue_names[i]);
     free(s->kinds);
     free(s->queue_names);
     free(s->queues);
     free(s->queue_slots);
-    text_disown(s->name);
-    text_disown(s->host);
-    text_disown(s->version);
-    text_disown(s->commit);
+    slice_free_copy(s->name);
+    slice_free_copy(s->host);
+    slice_free_copy(s->version);
+    slice_free_copy(s->commit);
     s->kinds = s->queue_names = NULL;
     s->queues = NULL;
     s->queue_slots = NULL;

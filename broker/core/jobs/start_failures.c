@@ -39,9 +39,9 @@ static void count_in_lanes(struct core *core, const struct session *s,
 
 static void start_failures_free(struct start_failure *f)
 {
-    text_disown(f->kind);
-    text_disown(f->code);
-    text_disown(f->message);
+    slice_free_copy(f->kind);
+    slice_free_copy(f->code);
+    slice_free_copy(f->message);
     free(f);
 }
 
@@ -78,7 +78,7 @@ static struct start_failure *add(struct core *core, struct session *s, struct sl
     if (!f)
         return NULL;
     f->since_ms = core->wall_ms;
-    f->kind = text_own(kind);
+    f->kind = slice_copy(kind);
     if (f->kind.data && strmap_put(&s->faults, f->kind, f) == 0)
         return f;
     start_failures_free(f);
@@ -132,8 +132,8 @@ void start_failures_add(struct core *core, struct session *s, const struct job *
         core_fail(core, "out of memory for a session");
         return;
     }
-    text_disown(f->code);
-    text_disown(f->message);
+    slice_free_copy(f->code);
+    slice_free_copy(f->message);
     f->code = core_own(core, end->code);
     f->message = core_own(core, end->message);
     f->failed_ms = core_serving_ms(core);

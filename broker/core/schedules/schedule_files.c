@@ -157,7 +157,7 @@ static void source_free(struct core *core, struct source *s)
     }
     strmap_remove(&core->schedules.sources, s->key);
     list_remove(&s->link);
-    text_disown(s->key);
+    slice_free_copy(s->key);
     free(s);
 }
 
@@ -182,12 +182,12 @@ static struct source *source_new(struct core *core, struct slice key)
     if (s) {
         list_init(&s->link);
         list_init(&s->readers);
-        s->key = text_own(key);
+        s->key = slice_copy(key);
     }
     if (s && s->key.data && strmap_put(&core->schedules.sources, s->key, s) == 0)
         return s;
     if (s)
-        text_disown(s->key);
+        slice_free_copy(s->key);
     free(s);
     core_fail(core, "out of memory for a source of schedules");
     return NULL;

@@ -29,9 +29,9 @@ static void schedule_free(struct core *core, struct schedule *s)
     list_remove(&s->waiting_link);
     list_remove(&s->deleted_link);
     list_remove(&s->link);
-    text_disown(s->name);
-    text_disown(s->source);
-    text_disown(s->queue_was);
+    slice_free_copy(s->name);
+    slice_free_copy(s->source);
+    slice_free_copy(s->queue_was);
     blob_unref(s->blob);
     free(s);
 }
@@ -92,8 +92,8 @@ static struct schedule *schedule_new(struct core *core, uint32_t number, struct 
     list_init(&s->deleted_link);
     list_init(&s->notes);
     s->number = number;
-    s->name = text_own(def->name);
-    s->source = text_own(source);
+    s->name = slice_copy(def->name);
+    s->source = slice_copy(source);
     if (!s->name.data || !s->source.data || take_def(core, s, def) != 0 ||
         strmap_put(&core->schedules.by_name, s->name, s) != 0 ||
         idmap_put(&core->schedules.by_number, number, s) != 0) {
@@ -289,7 +289,7 @@ static void delete_one(struct core *core, struct schedule *s)
     s->deleted = true;
     set->deleted_count++;
     set->bytes -= s->def.bytes.len;
-    s->queue_was = text_own(s->def.queue);
+    s->queue_was = slice_copy(s->def.queue);
     if (!s->queue_was.data)
         core_fail(core, "out of memory for a schedule");
     s->def = (struct schedule_def){0}; /* it is no longer reported to anybody */

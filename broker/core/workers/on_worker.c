@@ -69,7 +69,7 @@ static bool label_kinds(struct session *s, const struct event *e)
     if (!s->kinds)
         return false;
     for (uint32_t i = 0; i < count; i++) {
-        struct slice kind = text_own(e->worker_hello.kinds[i]);
+        struct slice kind = slice_copy(e->worker_hello.kinds[i]);
         if (!kind.data)
             return false;
         s->kinds[s->kind_count++] = kind;

@@ -34,7 +34,7 @@ void config_fini(struct config *c)
 int config_take(void *config, const struct setting *row, const char *value, char *why,
                 size_t why_size)
 {
-    if (row->kind == SETTING_ENDPOINT && endpoint_to_bind(value, why, why_size))
+    if (row->kind == SETTING_ENDPOINT && endpoint_check_for_bind(value, why, why_size))
         return MUSTER_EINVAL;
     if (row->offset == offsetof(struct config, retain_args))
         ((struct config *)config)->retain_args_given = true;

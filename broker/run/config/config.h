@@ -30,7 +30,7 @@ extern const struct setting_table config_settings;
 int config_init(struct config *c) MUSTER_MUSTCHECK;
 void config_fini(struct config *c);
 
-/* Stores one value: setting_take_fn for a struct config. */
+/* Stores one value: setting_store_fn for a struct config. */
 int config_take(void *config, const struct setting *row, const char *value, char *why,
                 size_t why_size) MUSTER_MUSTCHECK;
 /* Reads MUSTERD_* variables. */

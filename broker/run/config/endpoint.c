@@ -18,7 +18,7 @@ static bool is_loopback(const char *host)
 int endpoint_check(const char *endpoint, bool *ret_local, char *why, size_t why_size)
 {
     struct host_port of;
-    int error = endpoint_to_bind(endpoint, why, why_size);
+    int error = endpoint_check_for_bind(endpoint, why, why_size);
     if (!error) /* ipc:// has no host */
         *ret_local = !host_port_split(endpoint, &of) || (!*of.source && is_loopback(of.host));
     return error;

@@ -73,7 +73,7 @@ static struct flag flag_of(const struct setting *row)
         .name = row->key,
         .value = is_switch ? NULL : setting_kind_name(row->kind),
         .about = row->about,
-        .def = *row->def ? row->def : row->said,
+        .def = *row->def ? row->def : row->default_text,
         .optional_value = is_switch,
     };
 }

@@ -62,7 +62,7 @@ static int check_conflicts(struct request *r, const struct msg_submit *m, struct
         struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);
         struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
         given.options = shared | GIVEN(group_key, group.len) | GIVEN(unique_key, unique.len);
-        if (job_options_conflict(given, false, why))
+        if (job_options_check_given(given, false, why))
             return refuse(r, MUSTER_EINVAL, "%s", why);
     }
     return 0;

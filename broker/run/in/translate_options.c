@@ -52,7 +52,7 @@ static int take_number(struct request *r, enum job_option option, uint64_t value
 static int take_trace(struct request *r, enum job_option option, const struct slice *from,
                       void *ret)
 {
-    const char *fault = from->len ? traceparent_fault(*from) : NULL;
+    const char *fault = from->len ? traceparent_check(*from) : NULL;
     memcpy(ret, from, sizeof *from);
     return fault ? refuse(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault) : 0;
 }

@@ -63,8 +63,8 @@ static void put_progress(struct map_writer *map, const struct progress *p)
         return;
     }
     struct map_writer inner = wire_map_begin(out);
-    put_known(&inner, "done", p->total != 0, p->done);
-    put_some(&inner, "total", p->total == PROGRESS_COUNT ? 0 : p->total);
+    put_if_known(&inner, "done", p->total != 0, p->done);
+    put_nonzero(&inner, "total", p->total == PROGRESS_COUNT ? 0 : p->total);
     put_percent(&inner, "percent", p->done, p->total);
     put_text(&inner, "text", p->text);
     put_time(&inner, "at", p->at_ms);
@@ -100,7 +100,7 @@ static void put_attempt(struct buf *out, const struct attempt *a)
              a->outcome < ATTEMPT_OUTCOME_COUNT ? attempt_outcomes[a->outcome] : NULL);
     put_text(&map, "code", a->code);
     put_text(&map, "message", a->message);
-    put_known(&map, "exit_status", a->exit_status >= 0, (uint64_t)a->exit_status);
+    put_if_known(&map, "exit_status", a->exit_status >= 0, (uint64_t)a->exit_status);
     put_text(&map, "signal", a->signal);
     put_log(&map, a->log);
     put_progress(&map, &a->progress);
@@ -328,7 +328,7 @@ void reply_log(struct buf *out, const struct action *a)
     struct map_writer map = wire_map_begin(out);
     put_id(put_key(&map, "id"), a->log.id);
     put_cstr(&map, "state", job_state_name((enum job_state)a->log.state));
-    put_some(&map, "attempt", a->log.attempt);
+    put_nonzero(&map, "attempt", a->log.attempt);
     put_cstr(&map, "outcome", outcome < ATTEMPT_OUTCOME_COUNT ? attempt_outcomes[outcome] : NULL);
     put_number(&map, "offset", a->log.offset);
     wire_bin(put_key(&map, "log"), a->log.bytes);

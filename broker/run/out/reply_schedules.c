@@ -54,7 +54,7 @@ static void put_schedule(struct buf *out, const struct schedule_view *view)
         put_text(&map, "source", view->source);
         put_bool(&map, "paused", view->paused);
         put_number(&map, "through", view->through_ms);
-        put_some(&map, "waiting", view->waiting_ms);
+        put_nonzero(&map, "waiting", view->waiting_ms);
         put_runs(&map, view);
         put_last(&map, &view->last);
         wire_bin(put_key(&map, "definition"), view->definition);
@@ -119,8 +119,8 @@ void reply_ledger(struct buf *out, const struct ledger_row *rows, const char *co
         struct map_writer map = wire_map_begin(out);
         put_verdict(&map, &rows[i]);
         put_cstr(&map, "job_state", job_states[i]);
-        put_some(&map, "first", rows[i].first_ms);
-        put_some(&map, "count", rows[i].count);
+        put_nonzero(&map, "first", rows[i].first_ms);
+        put_nonzero(&map, "count", rows[i].count);
         wire_map_end(&map);
     }
 }

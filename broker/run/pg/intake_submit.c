@@ -84,7 +84,7 @@ static void put_number(struct draft *d, enum job_option option, uint64_t value)
         value = value > d->waited_ms + row->least ? value - d->waited_ms : row->least;
         d->timed = true;
     }
-    if (job_option_is_own(option, value)) {
+    if (job_option_is_builtin_default(option, value)) {
         d->asked.no_default |= row->submit.bit;
         return;
     }
@@ -95,7 +95,7 @@ static void put_number(struct draft *d, enum job_option option, uint64_t value)
 static int put_option(struct draft *d, struct slice key, const struct wire_token *value, char *why,
                       size_t why_size)
 {
-    enum job_option option = job_option_of(key);
+    enum job_option option = job_option_find(key);
     if (slice_is(key, "temporary_keys") && value->kind == WIRE_UINT) {
         d->asked.temporary_keys = value->uint;
         d->asked.has |= MSG_BIT(submit, temporary_keys);
@@ -115,7 +115,7 @@ static int put_option(struct draft *d, struct slice key, const struct wire_token
         return put_backoff(value->bytes, &d->asked, why, why_size);
     if (!text)
         put_number(d, option, value->uint);
-    else if (job_option_is_own(option, value->bytes.len))
+    else if (job_option_is_builtin_default(option, value->bytes.len))
         d->asked.no_default |= row->submit.bit;
     else
         memcpy((char *)&d->asked + row->submit.at, &value->bytes, sizeof value->bytes);

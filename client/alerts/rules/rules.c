@@ -81,7 +81,7 @@ static void report_unknown_word(struct reader *r, const struct yaml_node *node, 
     char hint[NEAREST_HINT_SIZE];
     const char *word = yaml_cstr(r->tree, node), *meant = nearest_close(near);
     if (lookalike_find(slice_str(word), 0, &found)) {
-        lookalike_tell(&found, r->why);
+        lookalike_describe(&found, r->why);
         FAULT(r, node, "%s", r->why);
         return;
     }

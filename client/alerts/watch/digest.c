@@ -27,7 +27,7 @@ bool group_copy(struct message_group *ret, const struct message_group *from)
     bool whole = true;
     *ret = *from;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        *texts[i] = text_own(*texts[i]);
+        *texts[i] = slice_copy(*texts[i]);
         whole = whole && texts[i]->data;
     }
     if (!whole)
@@ -39,7 +39,7 @@ void group_free(struct message_group *g)
 {
     const struct slice texts[] = {g->queue, g->kind, g->name, g->code, g->error, g->args};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        text_disown(texts[i]);
+        slice_free_copy(texts[i]);
 }
 
 static uint64_t group_key(const struct message_group *g)

@@ -63,7 +63,7 @@ static int open_feed(struct monitor *m)
         (void)snprintf(m->endpoint, sizeof m->endpoint, "%s", m->options->feed);
     else
         feed_endpoint(first ? first : m->cli->broker, broker.feed, m->endpoint, sizeof m->endpoint);
-    if (endpoint_to_connect(m->endpoint, NULL, 0))
+    if (endpoint_check_for_connect(m->endpoint, NULL, 0))
         return cli_usage(m->cli, "monitor",
                          "invalid feed endpoint \"%s\": use tcp://HOST:PORT or ipc://PATH",
                          m->endpoint);
@@ -85,7 +85,7 @@ static void subscribe_all(struct monitor *m)
 static void tell_trouble(struct monitor *m)
 {
     enum conn_trouble trouble = m->conn.trouble;
-    if (trouble != m->told && (trouble == CONN_NAMELESS || trouble == CONN_HANDSHAKE))
+    if (trouble != m->told && (trouble == CONN_DNS_FAILED || trouble == CONN_HANDSHAKE))
         cli_remark(m->cli, "no connection to the feed at %s yet, trying again: %s", m->endpoint,
                    m->conn.why);
     m->told = trouble;
@@ -94,10 +94,10 @@ static void tell_trouble(struct monitor *m)
 /* Returns 0 or the exit status. */
 static int look_at_connection(struct monitor *m, uint64_t now)
 {
-    enum conn_news news;
+    enum conn_event news;
     while ((news = conn_step(&m->conn, now)) != CONN_NOTHING) {
         if (news == CONN_UP) {
-            m->told = CONN_WELL;
+            m->told = CONN_NO_ERROR;
             subscribe_all(m);
             continue;
         }
@@ -248,7 +248,7 @@ static void wait_for_feed(struct monitor *m)
     due = m->reopen_ms < due ? m->reopen_ms : due;
     due = now + TURN_MS < due ? now + TURN_MS : due;
     (void)fflush(stdout);
-    (void)zmq_poll(items, conn_items(&m->conn, items), due <= now ? 0 : (long)(due - now));
+    (void)zmq_poll(items, conn_poll_items(&m->conn, items), due <= now ? 0 : (long)(due - now));
 }
 
 static int run(struct monitor *m)

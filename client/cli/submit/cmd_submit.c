@@ -86,7 +86,7 @@ static int refuse_option(const struct cli *cli, const char *command, enum job_op
     bool words = option == JOB_OPTION_at && !strstr(why, "write it"); /* "tomorrow", or 13:00 */
     return cli_usage(cli, command, "--%s: %s%s%s%s", rows[option].name, why,
                      words ? "; try --at \"$(date -Is -d " : "",
-                     words ? shell_word(text, word) : "", words ? ")\"" : "");
+                     words ? shell_word_quote(text, word) : "", words ? ")\"" : "");
 }
 
 /* Reports options that are valid but do not do what people may expect. */
@@ -144,7 +144,7 @@ static void tell_file(const struct cli *cli, char **args, int count, int status)
     const char *last = args[count - 1];
     if ((count > 1 && status != EXIT_USAGE) || !is_file_of_jobs(last))
         return;
-    (void)snprintf(option, sizeof option, "--file %s", shell_word(last, word));
+    (void)snprintf(option, sizeof option, "--file %s", shell_word_quote(last, word));
     rerun_hint(cli, last, option, again);
     cli_remark(cli, "there is a file %s; did you mean: %s", last, again);
 }

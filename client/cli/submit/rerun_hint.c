@@ -17,7 +17,7 @@ static const char *find(const char *word, const char *old)
 static void add_word(struct buf *line, const char *word)
 {
     char quoted[SHELL_WORD_BYTES];
-    const char *text = shell_word(word, quoted);
+    const char *text = shell_word_quote(word, quoted);
     if (text == quoted && strlen(quoted) + 6 >= sizeof quoted)
         line->error = MUSTER_EFULL; /* it may have been cut */
     buf_printf(line, " %s", text);

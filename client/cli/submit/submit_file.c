@@ -245,7 +245,7 @@ static int check_begin(struct bulk *b, const char *kind)
     return cli_error_code(b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL),
                           "%s %s, but --file needs one job per line; for rows of data, add your "
                           "options to: muster import %s --kind %s --each",
-                          name, what, shell_word(file, word), kind ? kind : "KIND");
+                          name, what, shell_word_quote(file, word), kind ? kind : "KIND");
 }
 
 /* Reads until the end or Ctrl-C, which looks like the end of a stream. */
@@ -368,7 +368,7 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
     else
         (void)snprintf(out, out_size, "to continue there: %stail -n +%" PRIu64 "%s%s | %s",
                        input ? "... | " : "", b->left_from, input ? "" : " ",
-                       input ? "" : shell_word(b->values->file, word), again);
+                       input ? "" : shell_word_quote(b->values->file, word), again);
 }
 
 static void tell_left(struct bulk *b)

@@ -40,7 +40,7 @@ static char *quote_words(char **words, int count)
     (void)buf_printf(&text, "exec");
     for (int i = 0; i < count; i++) {
         char room[SHELL_WORD_BYTES]; /* too small for some words */
-        if (shell_word(words[i], room) == words[i]) {
+        if (shell_word_quote(words[i], room) == words[i]) {
             (void)buf_printf(&text, " %s", words[i]);
             continue;
         }

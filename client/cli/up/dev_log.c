@@ -74,7 +74,7 @@ void dev_log(const struct up *up, const char *level, const char *format, ...)
     (void)control_mask(text, "");
     if (!up->dev) {
         log_line(level, "%s", text);
-    } else if (has_room(STDERR_FILENO, 0)) {
+    } else if (fd_is_writable(STDERR_FILENO, 0)) {
         struct slice line = format_line(up->cli, level, text, room);
         (void)!write(STDERR_FILENO, line.data, line.len);
     }

@@ -55,7 +55,7 @@ _Noreturn static void run_child(struct up *up, enum part_id id, pid_t parent, in
         (err >= 0 && dup2(err, STDERR_FILENO) < 0))
         _exit(EXIT_FAILURE);
     (void)close(up->lock_fd);
-    signals_default();
+    signals_reset_to_default();
     _exit(part_become(up, id));
 }
 

@@ -32,7 +32,7 @@ static void write_lines(struct relay *r, relay_filter_fn *filter, void *user)
         if (!end && len < sizeof r->bytes && r->from >= 0)
             break;
         struct slice text = filter(user, slice_of(line, len));
-        r->blocked = text.len && !has_room(r->to, 0);
+        r->blocked = text.len && !fd_is_writable(r->to, 0);
         if (r->blocked)
             break;
         if (text.len)
@@ -65,7 +65,7 @@ void relay_run(struct relay *r, relay_filter_fn *filter, void *user)
 void relay_end(struct relay *r, relay_filter_fn *filter, void *user)
 {
     uint64_t end_ms = clock_ms() + END_MS;
-    while (clock_ms() < end_ms && (r->blocked ? has_room(r->to, END_MS) : read_more(r)))
+    while (clock_ms() < end_ms && (r->blocked ? fd_is_writable(r->to, END_MS) : read_more(r)))
         write_lines(r, filter, user);
     close_pipe(r);
     write_lines(r, filter, user);

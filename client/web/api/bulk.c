@@ -375,7 +375,7 @@ static void finish(struct bulk *b)
 /* Refuses a body as a whole if it cannot have one job per line. */
 static bool refuse_format(struct request *r, struct slice begin)
 {
-    const char *other = encoding_begin(&begin), *what = other ? NULL : format_hint(begin);
+    const char *other = encoding_check_start(&begin), *what = other ? NULL : format_hint(begin);
     if (other)
         answer_problem(r, MUSTER_EINVAL, "the body is %s", other);
     else if (what)

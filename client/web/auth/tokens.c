@@ -114,10 +114,11 @@ static int take_limits(struct access_file *f, struct slice line, struct token *t
             continue;
         }
         bool schedule = word.len > before && memcmp(word.data, SCHEDULE, before) == 0;
-        int error = schedule ? access_file_pattern(f, "schedule",
-                                                   slice_of(word.data + before, word.len - before),
-                                                   &schedules)
-                             : access_file_pattern(f, "queue", word, &queues);
+        int error = schedule
+                        ? access_file_add_pattern(f, "schedule",
+                                                  slice_of(word.data + before, word.len - before),
+                                                  &schedules)
+                        : access_file_add_pattern(f, "queue", word, &queues);
         if (error)
             return error;
     }
@@ -138,7 +139,7 @@ static int take_token(struct reader *r, struct slice line, struct token *token)
     if (!role.len || !hash.len)
         return access_file_refuse(f, "%s: the %s is missing: " LINE, token->name,
                                   role.len ? "hash" : "role");
-    int which = access_file_role(f, role, web_role_names, WEB_ROLE_COUNT);
+    int which = access_file_parse_role(f, role, web_role_names, WEB_ROLE_COUNT);
     if (which < 0)
         return which;
     token->role = (enum web_role)which;
@@ -199,7 +200,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
     while (!error && access_file_next(&r.file, &line, &error))
         error = take_line(&r, line);
     if (!error && r.file.text.len)
-        error = access_file_whole(&r.file);
+        error = access_file_check_complete(&r.file);
     access_file_close(&r.file);
     strmap_fini(&r.by_hash);
     if (error == MUSTER_ENOMEM)

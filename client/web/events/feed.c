@@ -276,7 +276,7 @@ static void poll_items(struct line *l)
 {
     struct web *w = l->feed->options.web;
     zmq_pollitem_t items[CONN_ITEMS] = {{0}};
-    int count = conn_items(&l->conn, items);
+    int count = conn_poll_items(&l->conn, items);
     if (count == l->item_count && memcmp(items, l->items, sizeof items) == 0)
         return;
     for (int i = 0; i < l->item_count; i++)
@@ -310,7 +310,7 @@ static void open_line(struct line *l, uint64_t now_ms)
 
 static void on_up(struct line *l, uint64_t now_ms)
 {
-    l->told = CONN_WELL;
+    l->told = CONN_NO_ERROR;
     feed_subscribe(&l->conn, FEED_BEAT_TOPIC);
     LIST_FOREACH (it, &l->feed->watches)
         subscribe(l, CONTAINER_OF(it, struct feed_watch, link), now_ms);
@@ -334,7 +334,7 @@ static void on_down(struct line *l, uint64_t now_ms)
 
 static void step(struct line *l, uint64_t now_ms)
 {
-    enum conn_news news;
+    enum conn_event news;
     while ((news = conn_step(&l->conn, now_ms)) != CONN_NOTHING) {
         if (news == CONN_UP)
             on_up(l, now_ms);

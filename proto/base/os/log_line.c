@@ -11,23 +11,23 @@
 
 #define LINE_BYTES 2048
 
-size_t log_head(char ret[LOG_HEAD_BYTES], const char *level)
+size_t log_format_prefix(char ret[LOG_PREFIX_BYTES], const char *level)
 {
     char when[TIME_TEXT_BYTES];
     time_format(clock_wall_ms(), when);
-    return (size_t)snprintf(ret, LOG_HEAD_BYTES, "%s %-5.5s ", when, level);
+    return (size_t)snprintf(ret, LOG_PREFIX_BYTES, "%s %-5.5s ", when, level);
 }
 
 void log_line(const char *level, const char *format, ...)
 {
     char line[LINE_BYTES];
     va_list args;
-    size_t head = log_head(line, level);
+    size_t head = log_format_prefix(line, level);
     va_start(args, format);
     (void)vsnprintf(line + head, sizeof line - head - 1, format, args);
     va_end(args);
     size_t len = head + control_mask(line + head, "");
     line[len] = '\n';
-    if (has_room(STDERR_FILENO, 0)) /* otherwise nobody would answer requests any more */
+    if (fd_is_writable(STDERR_FILENO, 0)) /* otherwise nobody would answer requests any more */
         (void)!write(STDERR_FILENO, line, len + 1);
 }

@@ -23,7 +23,7 @@ static bool is_meant(int number)
     return number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGPIPE;
 }
 
-void signals_begin(void)
+void signals_init(void)
 {
     struct sigaction now;
 
@@ -48,7 +48,7 @@ int signals_open(void)
     return fd < 0 ? MUSTER_EIO : fd;
 }
 
-void signals_default(void)
+void signals_reset_to_default(void)
 {
     for (int number = 1; number < NSIG; number++)
         (void)signal(number, SIG_DFL);

@@ -10,12 +10,12 @@
 /* Call this first in main(). It unblocks all signals, and ignores only those that are ignored for a
  * reason: SIGHUP (nohup), SIGINT and SIGQUIT (background jobs of a shell), SIGPIPE (service
  * managers). */
-void signals_begin(void);
+void signals_init(void);
 /* Blocks SIGTERM, SIGINT and SIGHUP in this thread and those that it creates from now on, and
  * returns a signalfd that reports them, or MUSTER_EIO. */
 int signals_open(void);
 /* For a child that will run another program: no signal is blocked or ignored. */
-void signals_default(void);
+void signals_reset_to_default(void);
 
 /* When the parent [1] and anybody else [0] last sent SIGTERM. Begins zeroed. */
 struct sigterm_senders {

@@ -29,7 +29,7 @@ static inline bool thread_wake(int fd)
 }
 
 /* Makes the eventfd unreadable again. False if it was not readable. */
-static inline bool thread_woken(int fd)
+static inline bool thread_clear_wakeup(int fd)
 {
     return read(fd, &(uint64_t){0}, sizeof(uint64_t)) > 0;
 }

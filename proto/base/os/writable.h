@@ -9,7 +9,7 @@
 /* Whether the descriptor takes a line now or within `wait_ms`. A pipe that nobody reads and a
  * suspended terminal (Ctrl-S) do not, and write() would stop the caller. The descriptor is shared
  * with whoever started us, so it cannot be made non-blocking. */
-static inline bool has_room(int fd, int wait_ms)
+static inline bool fd_is_writable(int fd, int wait_ms)
 {
     struct pollfd out = {.fd = fd, .events = POLLOUT};
     int count;

@@ -40,7 +40,7 @@ static bool is_bare_utf16(struct slice text)
            !text.data[1] == !text.data[3];
 }
 
-const char *encoding_begin(struct slice *text)
+const char *encoding_check_start(struct slice *text)
 {
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (has(*text, others[i].at, others[i].bytes, others[i].len))

@@ -84,7 +84,7 @@ bool lookalike_find(struct slice text, size_t from, struct lookalike *ret)
     return false;
 }
 
-void lookalike_tell(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE])
+void lookalike_describe(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE])
 {
     const char *instead = l->instead;
     if (*instead == ' ')
@@ -95,7 +95,7 @@ void lookalike_tell(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE])
                    *instead ? "write " : "delete it", instead);
 }
 
-bool lookalike_told(const char *message)
+bool lookalike_is_in_message(const char *message)
 {
     return strstr(message, VERDICT) != NULL;
 }

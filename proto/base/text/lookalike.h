@@ -17,8 +17,8 @@ struct lookalike {
 /* Finds the first one at or after `from`; returns false if there is none. */
 bool lookalike_find(struct slice text, size_t from, struct lookalike *ret);
 /* "U+2013 (en dash) is not allowed here; write -" */
-void lookalike_tell(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE]);
+void lookalike_describe(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE]);
 /* Whether a message contains such words, and needs no further advice. */
-bool lookalike_told(const char *message);
+bool lookalike_is_in_message(const char *message);
 
 #endif

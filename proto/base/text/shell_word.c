@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-const char *shell_word(const char *word, char out[SHELL_WORD_BYTES])
+const char *shell_word_quote(const char *word, char out[SHELL_WORD_BYTES])
 {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
                                 "._/-+:,@%=";

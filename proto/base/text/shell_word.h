@@ -5,6 +5,6 @@
 #define SHELL_WORD_BYTES 400
 
 /* Returns the word itself, or `out` with the quoted word; cut if it is too long. */
-const char *shell_word(const char *word, char out[SHELL_WORD_BYTES]);
+const char *shell_word_quote(const char *word, char out[SHELL_WORD_BYTES]);
 
 #endif

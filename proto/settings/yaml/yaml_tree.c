@@ -184,7 +184,7 @@ static bool refuse_lookalike(struct builder *b)
     for (; lookalike_find(before, at, &found); at = found.at + found.len) {
         if (found.code < 0x80 || !is_structure(b->bytes, &found))
             continue;
-        lookalike_tell(&found, what);
+        lookalike_describe(&found, what);
         (void)refuse_byte(b->faults, b->bytes, found.at, what);
         return true;
     }
@@ -466,7 +466,7 @@ static int build(struct builder *b)
 static int check_text(struct slice bytes, struct yaml_faults *faults)
 {
     struct slice text = bytes;
-    const char *other = encoding_begin(&text);
+    const char *other = encoding_check_start(&text);
     if (other) {
         yaml_faults_add(faults, 0, 0, "the file is %s", other);
         return MUSTER_EINVAL;

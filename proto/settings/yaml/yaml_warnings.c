@@ -131,8 +131,8 @@ static void look(const struct walk *w, const struct yaml_node *node)
         look(w, item);
 }
 
-void yaml_warnings(const struct yaml_tree *t, const struct yaml_node *node, yaml_warning_fn *tell,
-                   void *user)
+void yaml_find_warnings(const struct yaml_tree *t, const struct yaml_node *node,
+                        yaml_warning_fn *tell, void *user)
 {
     const struct walk w = {t, tell, user};
     look(&w, node);

@@ -126,9 +126,9 @@ static void endpoints_are_checked(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++)
-        assert_int_equal(endpoint_to_connect(good[i], why, sizeof why), 0);
+        assert_int_equal(endpoint_check_for_connect(good[i], why, sizeof why), 0);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        assert_int_equal(endpoint_to_connect(bad[i], why, sizeof why), MUSTER_EINVAL);
+        assert_int_equal(endpoint_check_for_connect(bad[i], why, sizeof why), MUSTER_EINVAL);
 }
 
 static void brokers_have_commas_between_them(void **state)

@@ -119,7 +119,7 @@ struct slice job_checkpoint(const struct job *job)
 struct slice job_traceparent(const struct job *job)
 {
     struct slice text = own_part(job, job->bundle->traceparent_lengths, job->bundle->traceparents);
-    return text.len && !traceparent_fault(text) ? text : SLICE_EMPTY;
+    return text.len && !traceparent_check(text) ? text : SLICE_EMPTY;
 }
 
 struct slice job_group(const struct job *job)

@@ -295,7 +295,7 @@ static struct job *threads_take(struct pool *pool, bool readable)
     struct threads *p = threads_of(pool);
     struct job *newest, *oldest = NULL;
 
-    if (readable && thread_woken(p->pool.fd))
+    if (readable && thread_clear_wakeup(p->pool.fd))
         atomic_store(&p->notified, false); /* before taking, so that later jobs write again */
     newest = atomic_exchange(&p->done, NULL);
     if (newest)
@@ -512,7 +512,7 @@ int pool_cancel_fd(struct job *job)
     if (seat->cancel_fd < 0)
         seat->cancel_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     else
-        (void)thread_woken(seat->cancel_fd); /* that was for an earlier job */
+        (void)thread_clear_wakeup(seat->cancel_fd); /* that was for an earlier job */
     if (seat->cancel_fd >= 0 && atomic_load(&job->stop))
         (void)thread_wake(seat->cancel_fd);
     pthread_mutex_unlock(&p->lock);

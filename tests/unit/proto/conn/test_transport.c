@@ -28,7 +28,7 @@ static void a_dead_connection_ends(void **state)
     void *context = transport_context();
     void *socket = zmq_socket(context, ZMQ_DEALER);
     (void)state;
-    assert_int_equal(transport_set(socket, &own, 1), 0);
+    assert_int_equal(transport_set_options(socket, &own, 1), 0);
     assert_int_equal(option(socket, ZMQ_TCP_KEEPALIVE), 1);
     assert_int_equal(option(socket, ZMQ_TCP_KEEPALIVE_IDLE), 30);
     assert_int_equal(option(socket, ZMQ_TCP_KEEPALIVE_INTVL), 5);
@@ -61,7 +61,7 @@ static void a_message_is_reported_until_it_is_read(void **state)
     assert_int_equal(items[1].revents, ZMQ_POLLIN);
     items[0].events = ZMQ_POLLIN;
     assert_int_equal(zmq_recv(ours, NULL, 0, 0), 0);
-    assert_true(thread_woken(items[1].fd));
+    assert_true(thread_clear_wakeup(items[1].fd));
     assert_int_equal(transport_poll(items, 2, 0), 0);
     assert_int_equal(close(items[1].fd) | zmq_close(ours) | zmq_close(theirs), 0);
     assert_int_equal(zmq_ctx_term(context), 0);

@@ -47,8 +47,8 @@ static void row(const char *verdict, const char *reason, int64_t at, int64_t fir
     put_cstr(&map, "job_state", job_state);
     put_number(&map, "nominal", (uint64_t)(MIDNIGHT + at) * 1000 + (count != 0));
     put_number(&map, "judged", (uint64_t)(MIDNIGHT + 100 * HOUR) * 1000);
-    put_known(&map, "first", count != 0, (uint64_t)(MIDNIGHT + first) * 1000);
-    put_some(&map, "count", (uint64_t)count);
+    put_if_known(&map, "first", count != 0, (uint64_t)(MIDNIGHT + first) * 1000);
+    put_nonzero(&map, "count", (uint64_t)count);
     wire_map_end(&map);
     assert_int_equal(calendar_count_row(entry, buf_slice(&one)), 0);
     buf_fini(&one);

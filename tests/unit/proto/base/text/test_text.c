@@ -301,7 +301,7 @@ static void test_traceparents(void **state)
         {"0g-" TRACE "-b7ad6b7169203331-01", "lower case"},
     };
     for (size_t i = 0; i < COUNT(rows); i++) {
-        const char *fault = traceparent_fault(slice_str(rows[i].text));
+        const char *fault = traceparent_check(slice_str(rows[i].text));
         if (!fault != !rows[i].fault || (fault && !strstr(fault, rows[i].fault)))
             fail_msg("%s: %s", rows[i].text, fault ? fault : "taken");
     }

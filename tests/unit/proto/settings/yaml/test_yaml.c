@@ -240,7 +240,7 @@ static void values_in_doubt(void **state)
         char text[200], told[400] = "";
         (void)snprintf(text, sizeof text, "a: %s\n", cases[i].text);
         assert_string_equal(parse(slice_str(text)), "");
-        yaml_warnings(&tree, yaml_root(&tree), note_doubt, told);
+        yaml_find_warnings(&tree, yaml_root(&tree), note_doubt, told);
         assert_string_equal(told, cases[i].told);
     }
 }
