@@ -1,4 +1,5 @@
-/* feed_subscriber.c: frames of the feed: topic, NUL, message. */
+/* feed_subscriber.c: subscribes to a broker's feed and decodes its frames. A frame is a topic, a
+ * NUL byte and a message. */
 #include "client/feed/feed_subscriber.h"
 
 #include <stdio.h>
@@ -8,8 +9,8 @@
 #include "proto/conn/endpoint_parse.h"
 #include "proto/wire/wire.h"
 
-/* Returns the broker's addresses with another port. */
-static void with_port(const char *broker, const char *port, char *out, size_t out_size)
+/* Writes the broker's addresses to `out`, each with `port` in place of its own. */
+static void replace_port(const char *broker, const char *port, char *out, size_t out_size)
 {
     char host[ONE_HOST_BYTES];
     const char *rest = broker + strlen("tcp://"), *before = "tcp://";
@@ -27,7 +28,7 @@ void feed_endpoint(const char *broker, const char *feed, char *out, size_t out_s
         size_t len = strlen(any[i]);
         if (strncmp(feed, any[i], len) != 0 || strncmp(broker, "tcp://", strlen("tcp://")) != 0)
             continue;
-        with_port(broker, feed + len, out, out_size);
+        replace_port(broker, feed + len, out, out_size);
         return;
     }
     (void)snprintf(out, out_size, "%s", feed);
@@ -40,7 +41,7 @@ void feed_make_sync_topic(char out[FEED_SYNC_BYTES])
     (void)snprintf(out, FEED_SYNC_BYTES, "sync.%016llx", (unsigned long long)random);
 }
 
-static void set(struct conn *c, int option, const char *topic)
+static void set_subscription(struct conn *c, int option, const char *topic)
 {
     if (c->up)
         (void)zmq_setsockopt(c->socket, option, topic, strlen(topic));
@@ -48,16 +49,17 @@ static void set(struct conn *c, int option, const char *topic)
 
 void feed_subscribe(struct conn *c, const char *topic)
 {
-    set(c, ZMQ_SUBSCRIBE, topic);
+    set_subscription(c, ZMQ_SUBSCRIBE, topic);
 }
 
 void feed_unsubscribe(struct conn *c, const char *topic)
 {
-    set(c, ZMQ_UNSUBSCRIBE, topic);
+    set_subscription(c, ZMQ_UNSUBSCRIBE, topic);
 }
 
-/* Returns false to stop. */
-static bool take_frame(struct slice frame, feed_message_fn *take, void *user)
+/* Decodes a frame and passes it to `on_message`; skips an invalid one. Returns false if the
+ * callback wants to stop reading. */
+static bool dispatch_frame(struct slice frame, feed_message_fn *on_message, void *user)
 {
     char why[128];
     struct msg message;
@@ -66,18 +68,21 @@ static bool take_frame(struct slice frame, feed_message_fn *take, void *user)
         return true;
     struct slice topic = slice_of(frame.data, (size_t)(nul - frame.data));
     struct slice bytes = slice_of(nul + 1, frame.len - topic.len - 1);
-    return wire_decode(bytes, &message, why, sizeof why) || take(user, topic, &message);
+    if (wire_decode(bytes, &message, why, sizeof why))
+        return true;
+    return on_message(user, topic, &message);
 }
 
-int feed_receive(struct conn *c, int most, feed_message_fn *take, void *user)
+int feed_receive(struct conn *c, int max_messages, feed_message_fn *on_message, void *user)
 {
     int count = 0;
-    for (bool more = true; more && count < most; count++) {
+    for (bool more = true; more && count < max_messages; count++) {
         zmq_msg_t frame;
         (void)zmq_msg_init(&frame);
         bool got = c->socket && zmq_msg_recv(&frame, c->socket, ZMQ_DONTWAIT) >= 0;
         if (got && !zmq_msg_more(&frame))
-            more = take_frame(slice_of(zmq_msg_data(&frame), zmq_msg_size(&frame)), take, user);
+            more = dispatch_frame(slice_of(zmq_msg_data(&frame), zmq_msg_size(&frame)), on_message,
+                                  user);
         (void)zmq_msg_close(&frame);
         if (!got)
             break;

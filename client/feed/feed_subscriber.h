@@ -9,20 +9,22 @@
 #define FEED_SYNC_BYTES     32
 #define FEED_ENDPOINT_BYTES 2048
 
-/* Returns the feed's endpoint from WELCOME. If its host means "any", uses the addresses of the
- * broker. */
+/* Writes the endpoint at which to connect to the feed that a broker announced in WELCOME. A
+ * wildcard host, such as 0.0.0.0, is replaced with the addresses of the broker. */
 void feed_endpoint(const char *broker, const char *feed, char *out, size_t out_size);
 
-/* Returns a topic on which nobody else requests SYNC. */
+/* Writes a random topic, so that the SYNC that a subscription to it requests goes to no other
+ * subscriber. */
 void feed_make_sync_topic(char out[FEED_SYNC_BYTES]);
 
-/* Call both only while it is connected: a new connection has no subscriptions. */
+/* Both functions do nothing unless the connection is up. A new connection has no subscriptions, so
+ * subscribe again after each reconnect. */
 void feed_subscribe(struct conn *c, const char *topic);
 void feed_unsubscribe(struct conn *c, const char *topic);
 
-/* Reads up to `most` messages, and returns their number. Invalid ones are skipped. `take` returns
- * false to stop. */
+/* Reads up to `max_messages` without blocking, and returns how many it read. Each valid message
+ * goes to `on_message`, which returns false to stop the reading. */
 typedef bool feed_message_fn(void *user, struct slice topic, const struct msg *message);
-int feed_receive(struct conn *c, int most, feed_message_fn *take, void *user);
+int feed_receive(struct conn *c, int max_messages, feed_message_fn *on_message, void *user);
 
 #endif

@@ -1,4 +1,5 @@
-/* backfill.c: takes times from a plan, and keeps those that are not judged yet. */
+/* backfill.c: runs a schedule for past times. It generates the times from the schedule's plan, and
+ * keeps each one open until the broker has given its verdict. */
 #include "client/schedules/backfill.h"
 
 #include <stdio.h>
@@ -9,7 +10,9 @@
 
 void backfill_init(struct backfill *b, const struct plan *plan, uint64_t from_ms, uint64_t to_ms)
 {
-    int64_t from = (int64_t)(from_ms / SECOND_MS) + (from_ms % SECOND_MS != 0);
+    int64_t from = (int64_t)(from_ms / SECOND_MS);
+    if (from_ms % SECOND_MS != 0)
+        from++;
     *b = (struct backfill){.plan = *plan, .at = from - 1, .to = (int64_t)(to_ms / SECOND_MS)};
 }
 
@@ -95,31 +98,34 @@ uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms)
 
 /* ---- asking the broker ---- */
 
-uint64_t backfill_ledger_start_ms(const struct schedule_status *seen)
+uint64_t backfill_ledger_start_ms(const struct schedule_status *status)
 {
-    uint64_t window = seen->definition.has & MSG_BIT(schedule, catch_up_window_ms)
-                          ? seen->definition.catch_up_window_ms
+    uint64_t window = status->definition.has & MSG_BIT(schedule, catch_up_window_ms)
+                          ? status->definition.catch_up_window_ms
                           : CATCH_UP_WINDOW_DEFAULT_MS;
     window += LEDGER_BEYOND_WINDOW_MS;
-    return seen->now_ms > window ? seen->now_ms - window : 0;
+    return status->now_ms > window ? status->now_ms - window : 0;
 }
 
 int backfill_parse_overlap(const char *name, enum overlap *ret)
 {
-    return overlap_parse(slice_str(name), ret) || *ret == OVERLAP_CANCEL_OLD ? MUSTER_EINVAL : 0;
+    if (overlap_parse(slice_str(name), ret))
+        return MUSTER_EINVAL;
+    return *ret == OVERLAP_CANCEL_OLD ? MUSTER_EINVAL : 0;
 }
 
-void backfill_begin(struct backfill_run *run, const struct schedule_status *seen, uint64_t from_ms,
-                    uint64_t to_ms)
+void backfill_begin(struct backfill_run *run, const struct schedule_status *status,
+                    uint64_t from_ms, uint64_t to_ms)
 {
-    run->revision = seen->stored.revision;
-    run->epoch = seen->epoch;
-    run->begun_ms = seen->now_ms;
-    run->remembered_ms = backfill_ledger_start_ms(seen);
-    backfill_init(&run->work, &seen->plan, from_ms, to_ms < seen->now_ms ? to_ms : seen->now_ms);
+    run->revision = status->stored.revision;
+    run->epoch = status->epoch;
+    run->begun_ms = status->now_ms;
+    run->remembered_ms = backfill_ledger_start_ms(status);
+    backfill_init(&run->work, &status->plan, from_ms,
+                  to_ms < status->now_ms ? to_ms : status->now_ms);
 }
 
-static struct msg fire_request(struct backfill_run *run)
+static struct msg make_fire_request(struct backfill_run *run)
 {
     const struct backfill *b = &run->work;
     struct msg m = {.type = MSG_FIRE};
@@ -132,11 +138,11 @@ static struct msg fire_request(struct backfill_run *run)
     m.fire.nominals_ms = slice_of(run->nominals_ms, (size_t)8 * b->count);
     m.fire.mode = FIRE_BACKFILL;
     m.fire.overlap = run->overlap;
-    m.fire.has = MSG_BIT(fire, overlap); /* 0 is not the default */
+    m.fire.has = MSG_BIT(fire, overlap); /* send the policy even if its value is 0 */
     return m;
 }
 
-static void begin_paging(struct backfill_run *run, uint64_t first_ms, uint64_t last_ms)
+static void begin_reading_ledger(struct backfill_run *run, uint64_t first_ms, uint64_t last_ms)
 {
     run->paging = true;
     run->pages = 0;
@@ -151,16 +157,17 @@ bool backfill_next_request(struct backfill_run *run, struct msg *ret)
         return false;
     if (!run->paging && run->dry_run) {
         memset(run->was, 0, sizeof run->was);
-        begin_paging(run, (uint64_t)b->open[0].utc * SECOND_MS,
-                     (uint64_t)b->open[b->count - 1].utc * SECOND_MS);
+        begin_reading_ledger(run, (uint64_t)b->open[0].utc * SECOND_MS,
+                             (uint64_t)b->open[b->count - 1].utc * SECOND_MS);
     }
     *ret = run->paging ? ledger_request(run->name, run->from_ms, run->before_ms, LEDGER_PAGE)
-                       : fire_request(run);
+                       : make_fire_request(run);
     return true;
 }
 
-/* Verdicts on times requested since `begun_ms` may be from answers that were lost. */
-static void settle_row(struct backfill *b, struct slice row, uint64_t begun_ms)
+/* A backfill run that the ledger shows as judged since `begun_ms` counts as this backfill's own,
+ * since the reply that reported it may have been lost. */
+static void settle_from_ledger_row(struct backfill *b, struct slice row, uint64_t begun_ms)
 {
     struct slice verdict = field_text(row, "verdict");
     if (!slice_is(field_text(row, "reason"), fire_reason_name(REASON_BACKFILL)) ||
@@ -172,7 +179,7 @@ static void settle_row(struct backfill *b, struct slice row, uint64_t begun_ms)
         backfill_settle(b, field_number(row, "nominal"), VERDICT_WAITING);
 }
 
-static void note_row(struct backfill_run *run, struct slice row)
+static void record_ledger_verdict(struct backfill_run *run, struct slice row)
 {
     uint32_t at = backfill_find(&run->work, field_number(row, "nominal"));
     struct slice verdict = field_text(row, "verdict");
@@ -180,7 +187,7 @@ static void note_row(struct backfill_run *run, struct slice row)
         (void)snprintf(run->was[at], sizeof run->was[at], "%.*s", SLICE_FMT(verdict));
 }
 
-static void report_times(struct backfill_run *run)
+static void report_dry_run_times(struct backfill_run *run)
 {
     for (uint32_t i = 0; i < run->work.count; i++) {
         const char *was = run->was[i];
@@ -194,7 +201,7 @@ static void report_times(struct backfill_run *run)
     run->work.count = 0;
 }
 
-static int take_page(struct backfill_run *run, struct slice body, bool more)
+static int on_ledger_page(struct backfill_run *run, struct slice body, bool more)
 {
     struct field_list rows;
     if (ledger_page_read(body, &run->before_ms, &rows))
@@ -202,12 +209,12 @@ static int take_page(struct backfill_run *run, struct slice body, bool more)
     run->paging = more && rows.count && ++run->pages != run->pages_max;
     for (struct slice row; field_list_next(&rows, &row);) {
         if (run->dry_run)
-            note_row(run, row);
+            record_ledger_verdict(run, row);
         else
-            settle_row(&run->work, row, run->begun_ms);
+            settle_from_ledger_row(&run->work, row, run->begun_ms);
     }
     if (!run->paging && run->dry_run)
-        report_times(run);
+        report_dry_run_times(run);
     else if (!run->paging)
         backfill_settle_rest(&run->work);
     return 0;
@@ -218,12 +225,12 @@ int backfill_on_reply(struct backfill_run *run, struct slice body, bool more)
     struct backfill *b = &run->work;
     struct fire_answer answer;
     if (run->paging)
-        return take_page(run, body, more);
+        return on_ledger_page(run, body, more);
     if (fire_answer_read(body, b->count, &answer))
         return MUSTER_EPROTO;
     run->step = backfill_apply_verdicts(b, answer.verdicts);
     if (b->unsure_count)
-        begin_paging(run, b->unsure_ms[0], b->unsure_ms[b->unsure_count - 1]);
+        begin_reading_ledger(run, b->unsure_ms[0], b->unsure_ms[b->unsure_count - 1]);
     return 0;
 }
 

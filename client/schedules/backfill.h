@@ -1,5 +1,6 @@
-/* backfill.h: splits the nominal times of a period into FIREs until each has its verdict, and
- * handles what the ledger says about them. Pure: it uses neither a connection nor the clock. */
+/* backfill.h: runs a schedule for the nominal times of a past period. It builds FIRE requests until
+ * each time has a verdict, and reads the ledger where a verdict is unclear. The caller does all
+ * I/O. */
 #ifndef CLIENT_SCHEDULES_BACKFILL_H
 #define CLIENT_SCHEDULES_BACKFILL_H
 
@@ -12,47 +13,50 @@
 struct backfill {
     struct plan plan;
     int64_t at, to;                   /* Unix seconds: done up to `at`, wanted up to `to` */
-    bool end;                         /* there are no more to take */
-    struct occurrence open[FIRE_MAX]; /* taken, but without a verdict, by rising time */
-    bool again[FIRE_MAX];             /* for each: it was requested before */
-    uint32_t count;                   /* of those */
+    bool end;                         /* the plan has no more times in the period */
+    struct occurrence open[FIRE_MAX]; /* times without a verdict yet, ascending */
+    bool again[FIRE_MAX];             /* whether each open time was requested before */
+    uint32_t count;                   /* number of open times */
     uint64_t verdicts[VERDICT_COUNT]; /* how often each final verdict occurred */
-    /* Times with the verdict "known" that were requested more than once, so that it is unclear who
-     * judged them. By rising time. */
+    /* Times that the broker reported as "known" after they were requested more than once, in
+     * ascending order. Either an earlier request of this backfill fired them, or somebody else
+     * did. */
     uint64_t unsure_ms[FIRE_MAX];
     uint32_t unsure_count;
 };
 
-/* The effect of an answer. */
+/* What the reply to one FIRE has achieved. */
 struct backfill_step {
     uint32_t judged; /* number of times that now have their verdict */
     bool stale;      /* the schedule has to be read again */
-    bool full;       /* there was no room */
+    bool full;       /* the broker had no room for more jobs */
 };
 
-/* For the times in [from, to], Unix ms. */
+/* Prepares a backfill of the plan's times from `from_ms` to `to_ms`, both included, in Unix ms. */
 void backfill_init(struct backfill *b, const struct plan *plan, uint64_t from_ms, uint64_t to_ms);
-/* Takes times until a message is full, and returns how many are open; 0: all have their verdict. */
+/* Opens further times of the plan until they fill a FIRE message. Returns the number of open times,
+ * which is 0 once all have their verdict. */
 uint32_t backfill_fill(struct backfill *b);
-/* Handles the verdicts (COL8) of all open times. Those that were not judged stay open, in their
- * order, except for times in the broker's future. */
+/* Counts the broker's verdicts, one byte for each open time. Times that the broker has not judged
+ * stay open, in their order; those in its future are counted as early and closed. */
 struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice verdicts);
-/* Settles an unsure time with the ledger's verdict; ignores others. */
+/* Counts a time in `unsure_ms` under the verdict that the ledger has for it, and removes it from
+ * that list. Does nothing for other times. */
 void backfill_settle(struct backfill *b, uint64_t nominal_ms, enum fire_verdict verdict);
-/* The remaining unsure times were known. */
+/* Counts all times that are still in `unsure_ms` as "known", and empties that list. */
 void backfill_settle_rest(struct backfill *b);
-/* The open times, as a COL64 of Unix ms. */
+/* Writes the open times as a wire column of 64-bit Unix ms. */
 void backfill_write_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX]);
-/* Returns the index of an open time, or FIRE_MAX. */
+/* Returns the index of this time among the open ones, or FIRE_MAX if it is not open. */
 uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms);
 
 /* ---- asking the broker ---- */
 
-/* Runs from before this time, Unix ms, might be repeated, because the ledger no longer has their
- * verdicts. */
-uint64_t backfill_ledger_start_ms(const struct schedule_status *seen);
-/* Reads a policy for a backfill. cancel_old is not one, since each run would cancel the previous
- * one. */
+/* Returns the time, in Unix ms, from which on the ledger still has the schedule's verdicts. A
+ * backfill of earlier times may repeat runs. */
+uint64_t backfill_ledger_start_ms(const struct schedule_status *status);
+/* Parses the overlap policy of a backfill; returns 0 or MUSTER_EINVAL. It refuses cancel_old, since
+ * each run would cancel the previous one. */
 int backfill_parse_overlap(const char *name, enum overlap *ret);
 #define BACKFILL_OVERLAPS "skip, queue_one or allow"
 
@@ -61,38 +65,42 @@ int backfill_parse_overlap(const char *name, enum overlap *ret);
  * schedule again. */
 struct backfill_run {
     /* Set by the caller. */
-    const char *name; /* of the schedule; borrowed */
+    const char *name; /* the schedule's name; borrowed */
     enum overlap overlap;
     bool dry_run;
-    /* In a dry run, gets each time that would run, and its verdict in the ledger: "" for none. */
+    /* In a dry run, this callback gets each time that would run, with its verdict in the ledger, or
+     * "" if there is none. */
     void (*on_time)(void *user, const struct occurrence *o, const char *was);
     void *user;
-    unsigned pages_max; /* of the ledger, for each set of open times; 0: no limit */
+    unsigned pages_max; /* ledger pages to read for one set of open times; 0: no limit */
 
     struct backfill work;
     uint64_t revision, epoch;    /* of the schedule when it was last read */
     uint64_t begun_ms;           /* on the broker's clock */
     uint64_t remembered_ms;      /* the ledger may lack verdicts on earlier times */
-    struct backfill_step step;   /* of the last FIRE */
+    struct backfill_step step;   /* the result of the last FIRE */
     uint64_t would_fire, judged; /* counts of a dry run */
 
-    bool paging; /* it reads the ledger's rows in [from, before) */
+    bool paging; /* the ledger's rows in [from_ms, before_ms) are being read */
     uint64_t from_ms, before_ms;
     unsigned pages;
     char was[FIRE_MAX][16]; /* dry run: the ledger's verdict on each open time */
     uint8_t revisions[8 * FIRE_MAX], nominals_ms[8 * FIRE_MAX]; /* the columns of a FIRE */
 };
 
-/* For the times in [from, to], Unix ms, but not after the broker's current time. */
-void backfill_begin(struct backfill_run *run, const struct schedule_status *seen, uint64_t from_ms,
-                    uint64_t to_ms);
-/* Returns the next FIRE or LEDGER, which borrows from `run`; false: the backfill is complete. */
+/* Starts a backfill from `from_ms` to `to_ms` (Unix ms, both included), but not beyond the broker's
+ * current time. */
+void backfill_begin(struct backfill_run *run, const struct schedule_status *status,
+                    uint64_t from_ms, uint64_t to_ms);
+/* Sets *ret to the next FIRE or LEDGER request, which borrows from `run`. Returns false if the
+ * backfill is complete. */
 bool backfill_next_request(struct backfill_run *run, struct msg *ret);
-/* Takes the reply to it; `more`: it says that there are further rows. Returns 0 or MUSTER_EPROTO.
- */
+/* Handles the reply to the last request; `more` is the reply's flag for further rows. Returns 0 or
+ * MUSTER_EPROTO. */
 int backfill_on_reply(struct backfill_run *run, struct slice body, bool more);
 
-/* {"utc", "local", "dst", "was"}; NULL: out of memory. */
+/* Returns a dry run's time as a new JSON object with "utc", "local", "dst" and "was" (its earlier
+ * verdict), or NULL when out of memory. */
 json_t *backfill_time_json(const struct occurrence *o, const char *was);
 
 #endif

@@ -1,4 +1,5 @@
-/* entry_json.c: converts each value to the text that it would have on the command line. */
+/* entry_json.c: reads a schedule from JSON. Each value is converted to the text that it would have
+ * on the command line, and parsed as such. */
 #include "client/schedules/entry_json.h"
 
 #include <stdio.h>
@@ -7,22 +8,24 @@
 #include "proto/json/json.h"
 #include "proto/wire/option_fields.h"
 
-static int refuse(char *why, struct slice key, const char *what)
+static int reject_key(char *why, struct slice key, const char *what)
 {
     (void)snprintf(why, ENTRY_WHY_SIZE, "%.*s %s", SLICE_FMT(key), what);
     return MUSTER_EINVAL;
 }
 
-/* Whether the field would mistake the JSON of another value, such as true, for its text. */
+/* Whether the field accepts only JSON strings. Otherwise it would take a value such as true for the
+ * text "true". */
 static bool needs_string(enum entry_field field)
 {
     enum entry_kind kind = entry_rows[field].kind;
     return field != ENTRY_meta && (kind == ENTRY_KIND_NAME || kind == ENTRY_KIND_TEXT);
 }
 
-/* The entry borrows from `value` and `texts`. null is as if the key were absent. */
-static int read_pair(struct entry *e, struct slice key, struct slice value, struct buf *texts,
-                     char *why)
+/* Sets one field of the entry, which then borrows from `value` and `texts`. A null counts as an
+ * absent key. */
+static int parse_field(struct entry *e, struct slice key, struct slice value, struct buf *texts,
+                       char *why)
 {
     enum entry_field field = entry_field_of(key);
     struct wire_reader r = {value};
@@ -39,9 +42,10 @@ static int read_pair(struct entry *e, struct slice key, struct slice value, stru
     if (wire_read(&r, &token) || token.kind == WIRE_NIL)
         return 0;
     if (field == ENTRY_FIELDS)
-        return refuse(why, key, "is not allowed in a schedule; leave it out, or set it to null");
+        return reject_key(why, key,
+                          "is not allowed in a schedule; leave it out, or set it to null");
     if (token.kind != WIRE_STR && needs_string(field))
-        return refuse(why, key, "must be a string");
+        return reject_key(why, key, "must be a string");
     struct buf *text = &texts[field];
     buf_init(text, value.len * JSON_GROWTH + 32);
     int error = token.kind == WIRE_STR ? buf_append(text, token.bytes.data, token.bytes.len)
@@ -49,7 +53,7 @@ static int read_pair(struct entry *e, struct slice key, struct slice value, stru
     if (error || buf_append(text, "", 1))
         return MUSTER_ENOMEM;
     if (strlen((const char *)text->data) < text->len - 1)
-        return refuse(why, key, "has a NUL character");
+        return reject_key(why, key, "has a NUL character");
     error = entry_set(e, field, slice_of(text->data, text->len - 1), &fault);
     if (error)
         entries_note_first(why, &fault);
@@ -65,11 +69,11 @@ int entries_add_json(struct entries *to, struct slice name, struct slice object,
     int error = 0;
     why[0] = '\0';
     if (!pairs.left.data)
-        return refuse(why, slice_str("a schedule"),
-                      "is an object such as {\"cron\": \"0 9 * * *\", \"kind\": \"report\"}");
+        return reject_key(why, slice_str("a schedule"),
+                          "is an object such as {\"cron\": \"0 9 * * *\", \"kind\": \"report\"}");
     entry_init(&e, name, false);
     for (struct slice key, value; !error && field_pair_next(&pairs, &key, &value);)
-        error = read_pair(&e, key, value, texts, why);
+        error = parse_field(&e, key, value, texts, why);
     /* As in a file, a schedule that has had its last run stays valid, for the next deploy. */
     error = error ? error : entry_check(&e, zones, 0, entries_note_first, why);
     error = error ? error : entries_add(to, &e);

@@ -19,19 +19,19 @@ bool source_is_application(const char *source)
            strncmp(source, prefix, sizeof prefix - 1) == 0;
 }
 
-/* Reads the definition, which may come from a newer program, with a time zone of another
- * machine. */
-static void read_definition(struct schedule_status *seen, struct zones *zones)
+/* Decodes the definition and computes its plan. Either can fail: the definition may come from a
+ * newer program, or name a time zone that this machine lacks. */
+static void decode_definition(struct schedule_status *status, struct zones *zones)
 {
-    int error = wire_decode_schedule(seen->stored.definition, &seen->definition, seen->why,
-                                     sizeof seen->why);
-    seen->readable = !error;
+    int error = wire_decode_schedule(status->stored.definition, &status->definition, status->why,
+                                     sizeof status->why);
+    status->readable = !error;
     if (error)
         return;
-    error = plan_of(zones, &seen->definition, &seen->plan, seen->why, sizeof seen->why);
-    seen->planned = !error;
-    if (error && !seen->why[0])
-        (void)snprintf(seen->why, sizeof seen->why, "%s", err_text(error));
+    error = plan_of(zones, &status->definition, &status->plan, status->why, sizeof status->why);
+    status->planned = !error;
+    if (error && !status->why[0])
+        (void)snprintf(status->why, sizeof status->why, "%s", err_text(error));
 }
 
 int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
@@ -43,7 +43,7 @@ int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
         return MUSTER_EPROTO;
     int more = schedules_answer_next(answer, &ret->stored);
     if (more == 1 && zones && !ret->stored.deleted)
-        read_definition(ret, zones);
+        decode_definition(ret, zones);
     return more;
 }
 
@@ -51,12 +51,12 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
                         const struct schedules_reader *reader, struct schedules_cursor *cursor)
 {
     struct schedules_answer answer;
-    struct schedule_status seen;
+    struct schedule_status status;
     int more = 0, error = schedules_answer_read(reply_body(reply), &answer);
     if (!error && answer.reset && reader->forget)
         reader->forget(reader->user);
-    while (!error && (more = schedule_status_next(&answer, zones, &seen)) == 1)
-        error = reader->take(reader->user, &seen);
+    while (!error && (more = schedule_status_next(&answer, zones, &status)) == 1)
+        error = reader->take(reader->user, &status);
     if (error || more < 0)
         return error ? error : MUSTER_EPROTO;
     return schedules_cursor_advance(cursor, &answer, muster_reply_more(reply, NULL));
@@ -64,34 +64,34 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
 
 /* ---- times ---- */
 
-bool schedule_next(const struct schedule_status *seen, struct occurrence *ret)
+bool schedule_next(const struct schedule_status *status, struct occurrence *ret)
 {
     /* Nothing before `through` runs again, even if the clock went back. */
     uint64_t after =
-        seen->stored.through_ms > seen->now_ms ? seen->stored.through_ms : seen->now_ms;
-    return seen->planned && plan_next(&seen->plan, (int64_t)(after / SECOND_MS), ret);
+        status->stored.through_ms > status->now_ms ? status->stored.through_ms : status->now_ms;
+    return status->planned && plan_next(&status->plan, (int64_t)(after / SECOND_MS), ret);
 }
 
-uint64_t schedule_first_due(const struct schedule_status *seen)
+uint64_t schedule_first_due(const struct schedule_status *status)
 {
     struct occurrence due;
-    if (!seen->planned || seen->stored.paused || seen->stored.through_ms >= seen->now_ms ||
-        !plan_next(&seen->plan, (int64_t)(seen->stored.through_ms / SECOND_MS), &due))
+    if (!status->planned || status->stored.paused || status->stored.through_ms >= status->now_ms ||
+        !plan_next(&status->plan, (int64_t)(status->stored.through_ms / SECOND_MS), &due))
         return 0;
     uint64_t due_ms = (uint64_t)due.utc * SECOND_MS;
-    return due_ms <= seen->now_ms ? due_ms : 0;
+    return due_ms <= status->now_ms ? due_ms : 0;
 }
 
-const char *schedule_state(const struct schedule_status *seen)
+const char *schedule_state(const struct schedule_status *status)
 {
     struct occurrence next;
-    if (!seen->planned)
+    if (!status->planned)
         return "error";
-    if (!schedule_first_due(seen) && !schedule_next(seen, &next))
+    if (!schedule_first_due(status) && !schedule_next(status, &next))
         return "ended";
-    if (seen->stored.paused)
+    if (status->stored.paused)
         return "paused";
-    return seen->plan.start > (int64_t)(seen->now_ms / SECOND_MS) ? "begins" : "active";
+    return status->plan.start > (int64_t)(status->now_ms / SECOND_MS) ? "begins" : "active";
 }
 
 uint64_t schedule_manual_run_time(uint64_t now_ms, uint64_t after_ms)
@@ -105,7 +105,7 @@ uint64_t schedule_manual_run_time(uint64_t now_ms, uint64_t after_ms)
     return ms;
 }
 
-static json_t *schedule_time(uint64_t unix_ms)
+static json_t *time_json(uint64_t unix_ms)
 {
     char text[TIME_TEXT_BYTES];
     time_format(unix_ms, text);
@@ -114,7 +114,7 @@ static json_t *schedule_time(uint64_t unix_ms)
 
 json_t *schedule_time_of(struct slice map, const char *key)
 {
-    return schedule_time(field_number(map, key));
+    return time_json(field_number(map, key));
 }
 
 json_t *schedule_value_of(struct slice map, const char *key)
@@ -125,7 +125,8 @@ json_t *schedule_value_of(struct slice map, const char *key)
 
 /* ---- JSON ---- */
 
-/* A row of the ledger, or the last verdict of a schedule. */
+/* Converts a row of the ledger, or the last verdict of a schedule, to JSON; null if there is
+ * none. */
 static json_t *verdict_json(struct slice row)
 {
     if (!field_pairs_of(row).left.data)
@@ -136,30 +137,30 @@ static json_t *verdict_json(struct slice row)
                      "judged_at", schedule_time_of(row, "judged"));
 }
 
-static json_t *next_json(const struct schedule_status *seen, unsigned count)
+static json_t *next_times_json(const struct schedule_status *status, unsigned count)
 {
     json_t *times = json_array();
     struct occurrence next;
-    bool more = !seen->stored.paused && schedule_next(seen, &next);
-    for (unsigned i = 0; i < count && more; i++, more = plan_next(&seen->plan, next.utc, &next))
+    bool more = !status->stored.paused && schedule_next(status, &next);
+    for (unsigned i = 0; i < count && more; i++, more = plan_next(&status->plan, next.utc, &next))
         (void)json_array_append_new(times, occurrence_to_json(&next));
     return times;
 }
 
-json_t *schedule_json(const struct schedule_status *seen, unsigned count)
+json_t *schedule_json(const struct schedule_status *status, unsigned count)
 {
-    struct slice state = seen->raw;
+    struct slice state = status->raw;
     bool has_runs = field_entries_of(field_value(state, "runs")).left.data;
-    return json_pack("{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
-                     schedule_value_of(state, "name"), "source", schedule_value_of(state, "source"),
-                     "paused", seen->stored.paused, "state", schedule_state(seen), "through",
-                     schedule_time(seen->stored.through_ms), "owed_since",
-                     schedule_time(schedule_first_due(seen)), "waiting",
-                     schedule_time_of(state, "waiting"), "runs",
-                     has_runs ? schedule_value_of(state, "runs") : json_null(), "last",
-                     verdict_json(field_value(state, "last")), "next", next_json(seen, count),
-                     "entry", seen->readable ? entry_view(&seen->definition) : json_null(), "error",
-                     seen->planned ? NULL : seen->why);
+    return json_pack(
+        "{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
+        schedule_value_of(state, "name"), "source", schedule_value_of(state, "source"), "paused",
+        status->stored.paused, "state", schedule_state(status), "through",
+        time_json(status->stored.through_ms), "owed_since", time_json(schedule_first_due(status)),
+        "waiting", schedule_time_of(state, "waiting"), "runs",
+        has_runs ? schedule_value_of(state, "runs") : json_null(), "last",
+        verdict_json(field_value(state, "last")), "next", next_times_json(status, count), "entry",
+        status->readable ? entry_view(&status->definition) : json_null(), "error",
+        status->planned ? NULL : status->why);
 }
 
 json_t *schedule_ledger_json(struct slice row)

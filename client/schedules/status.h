@@ -11,31 +11,34 @@
 
 #define SCHEDULE_WHY_SIZE (ZONE_WHY_SIZE + ENTRY_WHY_SIZE)
 
-#define SOURCE_OF_APPLICATIONS "app" /* the default over HTTP; the others there are app/NAME */
+#define SOURCE_OF_APPLICATIONS "app" /* the HTTP API's default source; it also allows app/NAME */
 
 bool source_is_application(const char *source);
 
-/* A schedule. Everything is borrowed from the answer and the time zones. */
+/* A schedule as the broker reports it. Everything in it is borrowed from the broker's answer and
+ * from the time zones. */
 struct schedule_status {
-    uint64_t now_ms, epoch; /* of that answer */
+    uint64_t now_ms, epoch; /* the broker's clock and epoch in that answer */
     struct told_schedule stored;
     struct slice raw;               /* the map that the broker sent */
-    struct msg_schedule definition; /* if it can be read */
-    struct plan plan;               /* if it can be computed */
+    struct msg_schedule definition; /* valid if `readable` */
+    struct plan plan;               /* valid if `planned` */
     bool readable, planned;
-    char why[SCHEDULE_WHY_SIZE]; /* otherwise: why this program cannot say when it is due */
+    char why[SCHEDULE_WHY_SIZE]; /* why the schedule is not readable or not planned */
 };
 
-/* Returns the next schedule of an answer; without zones, its definition is not read. Returns the
- * same as schedules_answer_next(). */
+/* Reads the next schedule of an answer into *ret. If `zones` is NULL, its definition is not
+ * decoded. Returns 1 for a schedule, 0 at the end, or a negative error. */
 int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
                          struct schedule_status *ret);
 
-/* Gets all schedules, by rising revision. One that is changed meanwhile may come twice, and one
- * that is deleted meanwhile comes as deleted. */
+/* Callbacks that receive all schedules, by ascending revision. A schedule that changes during the
+ * listing may arrive twice, and one that is deleted arrives marked as deleted. */
 struct schedules_reader {
-    int (*take)(void *user, const struct schedule_status *seen); /* returns 0 or an error */
-    void (*forget)(void *user); /* may be NULL: the broker has restarted, earlier ones are void */
+    int (*take)(void *user, const struct schedule_status *status); /* returns 0 or an error */
+    /* Called when the broker has restarted, so that the schedules received so far are void. May be
+     * NULL. */
+    void (*forget)(void *user);
     void *user;
 };
 /* Passes a page of SCHEDULES to the reader, and moves the cursor behind it. Returns 0,
@@ -44,33 +47,38 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
                         const struct schedules_reader *reader,
                         struct schedules_cursor *cursor) MUSTER_MUSTCHECK;
 
-/* Returns the next run after the broker's current time and the judged times; false: none. */
-bool schedule_next(const struct schedule_status *seen, struct occurrence *ret);
-/* Returns the first nominal time that is due and not judged, Unix ms; 0: none. */
-uint64_t schedule_first_due(const struct schedule_status *seen);
-/* "error", "ended", "paused", "begins" (its start is in the future) or "active". */
-const char *schedule_state(const struct schedule_status *seen);
-/* Returns the nominal time for a run started by hand, by the broker's clock. Its milliseconds
- * identify it as one. `after_ms`: that of the previous one, or 0. */
+/* Sets *ret to the next run that is after both the broker's current time and the last judged time.
+ * Returns false if there is none. */
+bool schedule_next(const struct schedule_status *status, struct occurrence *ret);
+/* Returns the earliest time at which the schedule was due and which has no verdict yet, in Unix ms,
+ * or 0 if there is none. */
+uint64_t schedule_first_due(const struct schedule_status *status);
+/* Returns the schedule's state for display: "error", "ended", "paused", "begins" (its start is in
+ * the future) or "active". */
+const char *schedule_state(const struct schedule_status *status);
+/* Returns the nominal time for a manual run at the broker's time `now_ms`. Its milliseconds tell it
+ * apart from regular runs. It is later than `after_ms`, the time of the previous manual run, or
+ * 0. */
 uint64_t schedule_manual_run_time(uint64_t now_ms, uint64_t after_ms);
 
 /* Returns an object with the schedule's state, the next `count` times after the broker's current
  * time, and its definition as `entry`. A new reference; NULL: out of memory. */
-json_t *schedule_json(const struct schedule_status *seen, unsigned count);
+json_t *schedule_json(const struct schedule_status *status, unsigned count);
 
 /* ---- the ledger ---- */
 
-/* Asks for at most `limit` rows, newest first, with nominal times in [from, before); 0: no limit.
- * Borrows the name. */
+/* Builds a LEDGER request for at most `limit` rows, newest first, with nominal times in [from_ms,
+ * before_ms); 0 means no limit. The request borrows the name. */
 struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms, uint64_t limit);
 /* Reads a page of LEDGER, newest first, and moves *before_ms to where the next one begins. Returns
  * 0, or MUSTER_EPROTO and no rows if it cannot be read or the pages would never end. The rows are
  * borrowed from the body. */
 int ledger_page_read(struct slice body, uint64_t *before_ms,
                      struct field_list *ret_rows) MUSTER_MUSTCHECK;
-/* Returns a row as JSON for people and programs. */
+/* Returns a row of the ledger as a new JSON object. */
 json_t *schedule_ledger_json(struct slice row);
-/* Converts Unix ms in a map to RFC 3339 with milliseconds, as for jobs; null for 0. */
+/* Returns the map's value for `key`, which is in Unix ms, as a JSON string in RFC 3339 with
+ * milliseconds, or null if it is 0. */
 json_t *schedule_time_of(struct slice map, const char *key);
 /* Returns the value of a key as a new tree; null if the map has none. */
 json_t *schedule_value_of(struct slice map, const char *key);

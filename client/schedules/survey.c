@@ -1,4 +1,4 @@
-/* survey.c: asks one broker after the other. */
+/* survey.c: reads the schedules of one broker after the other, for warnings. */
 #include "client/schedules/survey.h"
 
 #include "client/lib/brokers_status.h"
@@ -19,22 +19,22 @@ void survey_broker(muster_client_t *client, size_t broker, struct zones *zones,
     }
 }
 
-struct search {
-    json_t *shards; /* by the name of a schedule */
-    json_t *sentence;
-    json_int_t shard; /* the one that is being read */
+struct duplicate_search {
+    json_t *shards; /* maps a schedule's name to the shard that has it */
+    json_t *warning;
+    json_int_t shard; /* the shard that is being read */
 };
 
-static int note_name(void *user, const struct schedule_status *seen)
+static int check_for_duplicate(void *user, const struct schedule_status *status)
 {
-    struct search *s = user;
+    struct duplicate_search *s = user;
     char name[NAME_MAX_BYTES + 1];
-    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->stored.name));
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(status->stored.name));
     json_t *other = json_object_get(s->shards, name);
-    if (seen->stored.deleted || s->sentence)
+    if (status->stored.deleted || s->warning)
         return 0;
     if (other && json_integer_value(other) != s->shard)
-        s->sentence =
+        s->warning =
             json_sprintf("schedule %s exists at shards %d and %d, so it may run twice; "
                          "name the same broker first everywhere, and delete the other copy",
                          name, (int)s->shard, (int)json_integer_value(other));
@@ -45,8 +45,8 @@ static int note_name(void *user, const struct schedule_status *seen)
 json_t *survey_find_duplicate(muster_client_t *client, uint64_t until_ms)
 {
     struct muster_broker_info info;
-    struct search s = {.shards = json_object()};
-    const struct schedules_reader reader = {.take = note_name, .user = &s};
+    struct duplicate_search s = {.shards = json_object()};
+    const struct schedules_reader reader = {.take = check_for_duplicate, .user = &s};
     for (size_t i = brokers_count(client, until_ms); i-- > 0;) {
         if (!brokers_get_info(client, i, &info) || (i == 0 && !json_object_size(s.shards)))
             continue;
@@ -54,5 +54,5 @@ json_t *survey_find_duplicate(muster_client_t *client, uint64_t until_ms)
         survey_broker(client, i, NULL, &reader, until_ms);
     }
     json_decref(s.shards);
-    return s.sentence;
+    return s.warning;
 }

@@ -1,18 +1,18 @@
-/* trigger.c: sends FIRE with mode 2. */
+/* trigger.c: builds the FIRE request for a manual run of a schedule, and interprets the replies. */
 #include "client/schedules/trigger.h"
 
 #include <stdio.h>
 
 #include "proto/model/schedule.h"
 
-struct msg trigger_message(struct trigger *t, const struct schedule_status *seen)
+struct msg trigger_message(struct trigger *t, const struct schedule_status *status)
 {
     struct msg m = {.type = MSG_FIRE};
     if (!t->nominal_ms)
-        t->nominal_ms = schedule_manual_run_time(seen->now_ms, t->after_ms);
-    column_put_u64(t->revision, 0, seen->stored.revision);
+        t->nominal_ms = schedule_manual_run_time(status->now_ms, t->after_ms);
+    column_put_u64(t->revision, 0, status->stored.revision);
     column_put_u64(t->nominal, 0, t->nominal_ms);
-    m.fire.epoch = seen->epoch;
+    m.fire.epoch = status->epoch;
     m.fire.count = 1;
     m.fire.revisions = slice_of(t->revision, sizeof t->revision);
     m.fire.nominals_ms = slice_of(t->nominal, sizeof t->nominal);
