@@ -23,40 +23,41 @@
 #define END_MS          10000 /* for open requests, after SIGTERM */
 #define FIRST_ANSWER_MS 1000  /* available brokers answer within this time */
 
-static int on_again(zloop_t *loop, int timer, void *user);
+static int on_rerun_timer(zloop_t *loop, int timer, void *user);
 
-/* Runs the HTTP server, since requests may have been answered or streams woken. */
-static int web_turn(struct web *w)
+/* Runs the HTTP server, since requests may have been answered or streams woken. Returns -1, which
+ * ends czmq's loop, once a shutdown has no open requests left. */
+static int run_http(struct web *w)
 {
     if (http_run(w->http) && w->turn_timer < 0)
-        w->turn_timer = zloop_timer(w->loop, 0, 1, on_again, w);
+        w->turn_timer = zloop_timer(w->loop, 0, 1, on_rerun_timer, w);
     return w->ending && http_open_request_count(w->http) == 0 ? -1 : 0;
 }
 
-static int on_again(zloop_t *loop, int timer, void *user)
+static int on_rerun_timer(zloop_t *loop, int timer, void *user)
 {
     struct web *w = user;
     (void)loop;
     (void)timer;
     w->turn_timer = -1;
-    return web_turn(w);
+    return run_http(w);
 }
 
-static int on_http(zloop_t *loop, zmq_pollitem_t *item, void *user)
+static int on_http_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
 {
     (void)loop;
     (void)item;
-    return web_turn(user);
+    return run_http(user);
 }
 
-static int on_client(zloop_t *loop, zmq_pollitem_t *item, void *user)
+static int on_client_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
 {
     struct web *w = user;
     (void)loop;
     (void)item;
     (void)muster_client_process(w->client);
     submit_queue_retry(w);
-    return web_turn(w);
+    return run_http(w);
 }
 
 static int on_signal(zloop_t *loop, zmq_pollitem_t *item, void *user)
@@ -68,7 +69,7 @@ static int on_signal(zloop_t *loop, zmq_pollitem_t *item, void *user)
         return 0;
     if (info.ssi_signo == SIGHUP) {
         admission_reload(w);
-        return web_turn(w);
+        return run_http(w);
     }
     if (w->ending) /* a second signal ends it immediately */
         return -1;
@@ -77,26 +78,26 @@ static int on_signal(zloop_t *loop, zmq_pollitem_t *item, void *user)
     w->end_ms = clock_ms() + END_MS;
     http_quiesce(w->http);
     pending_end(w, false);
-    return web_turn(w);
+    return run_http(w);
 }
 
-static int on_feed(zloop_t *loop, zmq_pollitem_t *item, void *user)
+static int on_feed_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
 {
     struct web *w = user;
     (void)loop;
     feed_read(w->events->feed, item);
-    return web_turn(w);
+    return run_http(w);
 }
 
 static void watch_feed(struct web *w, zmq_pollitem_t *item, bool on)
 {
     if (on)
-        (void)zloop_poller(w->loop, item, on_feed, w);
+        (void)zloop_poller(w->loop, item, on_feed_readable, w);
     else
         zloop_poller_end(w->loop, item);
 }
 
-static int on_hurry(zloop_t *loop, int timer, void *user)
+static int on_fast_timer(zloop_t *loop, int timer, void *user)
 {
     struct web *w = user;
     uint64_t now_ms = clock_ms(), until_ms = w->hurry_ms;
@@ -106,12 +107,12 @@ static int on_hurry(zloop_t *loop, int timer, void *user)
     if (now_ms < until_ms)
         w->hurry(w, until_ms);
     pending_tick(w, now_ms);
-    return web_turn(w);
+    return run_http(w);
 }
 
-static void hurry(struct web *w, uint64_t until_ms)
+static void start_fast_timer(struct web *w, uint64_t until_ms)
 {
-    bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_hurry, w) >= 0;
+    bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_fast_timer, w) >= 0;
     if (set && until_ms > w->hurry_ms)
         w->hurry_ms = until_ms;
 }
@@ -146,10 +147,10 @@ static int on_tick(zloop_t *loop, int timer, void *user)
     for (size_t i = 0; i < sizeof periodic / sizeof periodic[0]; i++)
         if (w->ticks * WEB_TICK_MS % periodic[i].every_ms == 0)
             periodic[i].tick(w, clock_ms());
-    return w->ending && clock_ms() >= w->end_ms ? -1 : web_turn(w);
+    return w->ending && clock_ms() >= w->end_ms ? -1 : run_http(w);
 }
 
-static int watch(struct web *w, int fd, zloop_fn *handler)
+static int add_poller(struct web *w, int fd, zloop_fn *handler)
 {
     zmq_pollitem_t item = {.fd = fd, .events = ZMQ_POLLIN};
     if (fd < 0 || zloop_poller(w->loop, &item, handler, w))
@@ -158,19 +159,19 @@ static int watch(struct web *w, int fd, zloop_fn *handler)
     return 0;
 }
 
-static int begin(struct web *w, int signal_fd)
+static int init_loop(struct web *w, int signal_fd)
 {
     w->loop = zloop_new();
     w->turn_timer = -1;
-    w->hurry = hurry;
+    w->hurry = start_fast_timer;
     w->watch_feed = watch_feed;
     if (!w->loop)
         return MUSTER_ENOMEM;
     zloop_set_nonstop(w->loop, true); /* we handle signals ourselves */
-    int error = watch(w, http_fd(w->http), on_http);
-    error = error ? error : watch(w, http_linger_fd(w->http), on_http);
-    error = error ? error : watch(w, muster_client_fd(w->client), on_client);
-    error = error ? error : watch(w, signal_fd, on_signal);
+    int error = add_poller(w, http_fd(w->http), on_http_readable);
+    error = error ? error : add_poller(w, http_linger_fd(w->http), on_http_readable);
+    error = error ? error : add_poller(w, muster_client_fd(w->client), on_client_readable);
+    error = error ? error : add_poller(w, signal_fd, on_signal);
     error = error ? error : events_begin(w);
     error = error ? error : samplers_begin(w);
     return error || zloop_timer(w->loop, WEB_TICK_MS, 0, on_tick, w) < 0 ? MUSTER_EIO : 0;
@@ -178,7 +179,7 @@ static int begin(struct web *w, int signal_fd)
 
 int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
 {
-    int error = begin(w, signal_fd);
+    int error = init_loop(w, signal_fd);
     if (error) {
         (void)snprintf(why, why_size, "the loop cannot be made: %s", err_text(error));
     } else {
@@ -190,8 +191,8 @@ int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
         notify_state("READY=1");
         (void)zloop_start(w->loop);
         pending_end(w, true);
-        (void)http_run(w->http); /* sends the answers of the previous call */
-        pending_end(w, true);    /* those whose bodies arrived in this last turn */
+        (void)http_run(w->http); /* sends the answers that pending_end() has made */
+        pending_end(w, true);    /* for requests whose bodies arrived in this last turn */
     }
     samplers_end(w);
     events_end(w);

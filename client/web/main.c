@@ -18,8 +18,9 @@
 #define STATUS_ERROR 1
 #define OWN_FILES    64 /* descriptors that are not for clients */
 
-/* Each client needs a descriptor. */
-static void raise_descriptors(struct options *o)
+/* Raises the limit of open files as far as allowed, since each client needs a descriptor. Lowers
+ * max-connections if that is not enough. */
+static void raise_open_file_limit(struct options *o)
 {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit))
@@ -81,7 +82,7 @@ int main(int argc, char **argv)
     web.line.only = true;
     (void)signal(SIGPIPE, SIG_IGN);
     int signal_fd = signals_open(); /* before there are other threads */
-    raise_descriptors(&web.options);
+    raise_open_file_limit(&web.options);
     if (web.options.key || web.options.tokens)
         (void)prctl(PR_SET_DUMPABLE, 0); /* a core dump would contain the secret key */
     int error = admission_begin(&web, why, sizeof why);

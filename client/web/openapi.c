@@ -1,4 +1,4 @@
-/* openapi.c: contains the file openapi.json. */
+/* openapi.c: embeds openapi.json in the program, and serves it. */
 #include "client/web/routes.h"
 
 __asm__(".pushsection .rodata\n"

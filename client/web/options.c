@@ -1,4 +1,5 @@
-/* options.c: flags override environment variables, which override the file. */
+/* options.c: reads muster-web's settings. Flags override environment variables, which override the
+ * file. */
 #include "client/web/options.h"
 
 #include <stdio.h>
@@ -25,7 +26,7 @@ static const struct setting rows[] = {
 };
 static const struct setting_table table = {rows, sizeof rows / sizeof *rows, SECTION_WEB};
 
-static int add_hidden(struct options *o, const char *keys, char *why, size_t why_size)
+static int add_hidden_keys(struct options *o, const char *keys, char *why, size_t why_size)
 {
     char *all;
     if (!*keys) {
@@ -39,17 +40,17 @@ static int add_hidden(struct options *o, const char *keys, char *why, size_t why
     return 0;
 }
 
-static int take(void *options, const struct setting *row, const char *value, char *why,
-                size_t why_size)
+static int set_option(void *options, const struct setting *row, const char *value, char *why,
+                      size_t why_size)
 {
     struct options *o = options;
     if (row->kind == SETTING_KEYS)
-        return add_hidden(o, value, why, why_size);
+        return add_hidden_keys(o, value, why, why_size);
     return row->kind == SETTING_ENDPOINTS ? endpoints_add(&o->brokers, value, why, why_size)
                                           : setting_set(o, row, value, why, why_size);
 }
 
-static const struct program program = {"muster-web", about, &table, take, NULL, NULL};
+static const struct program program = {"muster-web", about, &table, set_option, NULL, NULL};
 
 /* The keys are read again when the client is created. Checking them here reports a mistake as a
  * usage error. */
@@ -63,7 +64,8 @@ static void check_keys(const struct options *o)
     explicit_bzero(&curve, sizeof curve);
 }
 
-/* Removes the trailing slash, since all paths appended to it start with one. */
+/* Exits if the base path is invalid. Removes its trailing slash, since all paths appended to it
+ * start with one. */
 static void check_base_path(struct options *o)
 {
     static const char plain[] =

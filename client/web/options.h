@@ -20,8 +20,9 @@ struct options {
     uint64_t timeout_ms, max_body, max_connections, idle_ms, events_bytes;
 };
 
-/* Precedence: flags, environment, file, defaults. After an error, prints it and exits with status
- * 2. Exits with 0 after --help and --version. */
+/* Reads the settings from flags, the environment, the file and the defaults, in this order of
+ * precedence. After an error, prints it and exits with status 2. Exits with 0 after --help and
+ * --version. */
 void options_read(int argc, char **argv, struct options *ret);
 void options_fini(struct options *o);
 /* Returns --data, or the first directory provided by systemd; NULL if there is none. The caller

@@ -1,4 +1,5 @@
-/* page.c: embed.cmake compresses the files with gzip, and puts a hash of all in their path.
+/* page.c: serves the files of the web page, which are embedded in the program. embed.cmake
+ * compresses them with gzip, and puts a hash of all in their path.
  *
  * All views use the same document, which finds out from its URL what to show. */
 #include "client/web/page.h"
@@ -58,7 +59,8 @@ static const char *const views[] = {
 #include "client/web/page/files.def"
 };
 
-/* For a path such as "/page/HASH/main.js". */
+/* Returns the embedded file for a path such as "/page/HASH/main.js", or NULL if the name or the
+ * hash does not match. */
 static const struct page_file *find_file(const char *path)
 {
     const size_t folder = strlen(FOLDER), name = folder + VERSION_BYTES + 1;
@@ -71,7 +73,8 @@ static const struct page_file *find_file(const char *path)
     return NULL;
 }
 
-/* An item is "gzip" or "gzip;q=0.5"; a weight of 0 refuses it. */
+/* Whether Accept-Encoding allows gzip. Its item is "gzip" or "gzip;q=0.5", and a weight of 0
+ * refuses it. */
 static bool accepts_gzip(const struct request *r)
 {
     const char *list = http_header(r, "Accept-Encoding");
@@ -97,8 +100,9 @@ static void serve_file(struct request *r)
     http_cache_forever(r);
 }
 
-/* Without a session, the calls would be refused. */
-static void announce_calls(struct request *r)
+/* Tells the browser to preload the API calls that every view makes first. They are left out without
+ * a session, since they would be refused. */
+static void add_preload_headers(struct request *r)
 {
     const struct access_rules *rules = &r->web->rules;
     const char *cookies = http_header(r, "Cookie");
@@ -119,11 +123,11 @@ static void serve_view(struct request *r)
                      slice_of(page_index_begin, (size_t)(page_index_end - page_index_begin)));
     http_add_header(r, "Content-Security-Policy", POLICY);
     http_add_header(r, "Referrer-Policy", "no-referrer");
-    announce_calls(r);
+    add_preload_headers(r);
 }
 
 /* The page uses relative links, so its URL needs the slash after the base path. */
-static void serve_slash(struct request *r)
+static void redirect_to_slash(struct request *r)
 {
     http_answer(r, 308, NULL, NULL);
     add_location_header(r, "/");
@@ -136,7 +140,7 @@ const struct api_route *page_route(const char *path)
     static const struct api_route file = {
         .method = "GET", .path = FOLDER, .right = RIGHT_ANYONE, .handle = serve_file};
     static const struct api_route slash = {
-        .method = "GET", .path = "", .right = RIGHT_ANYONE, .handle = serve_slash};
+        .method = "GET", .path = "", .right = RIGHT_ANYONE, .handle = redirect_to_slash};
     if (!*path)
         return &slash;
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++)

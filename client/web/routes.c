@@ -30,8 +30,9 @@ const size_t route_count = sizeof routes / sizeof routes[0];
 
 /* ---- paths ---- */
 
-/* The base path may be missing: proxies may remove it, and local health checks do not know it. */
-static void cut_base(struct request *r)
+/* Removes the base path from the request's path, if it is there. Proxies may have removed it
+ * already, and local health checks do not know it. */
+static void strip_base_path(struct request *r)
 {
     const char *base = r->web->options.base_path;
     size_t len = base ? strlen(base) : 0;
@@ -39,8 +40,9 @@ static void cut_base(struct request *r)
         r->path += len;
 }
 
-/* Whether the path has this form; if so, *ret is its {ID} or {NAME}. */
-static bool match(const char *form, const char *path, struct slice *ret_name)
+/* Whether the path matches the route's pattern `form`. If so, *ret_name is the part that stands for
+ * {ID} or {NAME}. */
+static bool match_path(const char *form, const char *path, struct slice *ret_name)
 {
     while (*form && *path) {
         if (*form == '{') {
@@ -57,14 +59,14 @@ static bool match(const char *form, const char *path, struct slice *ret_name)
     return !*form && !*path;
 }
 
-static bool same_method(const char *ours, const char *theirs)
+static bool method_matches(const char *ours, const char *theirs)
 {
     return strcmp(ours, strcmp(theirs, "HEAD") == 0 ? "GET" : theirs) == 0;
 }
 
-/* Moves the name out of the path, which ends there afterwards. ~ stands for /, because some proxies
- * decode %2F. */
-static int take_name(struct request *r, struct slice name)
+/* Decodes the {ID} or {NAME} in place and sets r->name; the path ends there afterwards. ~ stands
+ * for /, because some proxies decode %2F. */
+static int extract_path_name(struct request *r, struct slice name)
 {
     char *text = (char *)(uintptr_t)name.data;
     if (!text)
@@ -77,7 +79,8 @@ static int take_name(struct request *r, struct slice name)
     return error;
 }
 
-/* Pages of any site may use a watch token. Their browsers ask first if they add a header. */
+/* Answers a CORS preflight request. Pages of any site may use a watch token, and their browsers ask
+ * first if they add a header. */
 static void answer_preflight(struct request *r)
 {
     r->any_origin = true;
@@ -87,22 +90,23 @@ static void answer_preflight(struct request *r)
     http_add_header(r, "Access-Control-Max-Age", "86400");
 }
 
-/* Sets r->route, or answers. */
-static bool find(struct request *r)
+/* Sets r->route. Returns false after answering the request itself, with an error or as a
+ * preflight. */
+static bool find_route(struct request *r)
 {
     char allow[128] = "";
-    cut_base(r);
-    r->route = same_method("GET", r->method) ? page_route(r->path) : NULL;
+    strip_base_path(r);
+    r->route = method_matches("GET", r->method) ? page_route(r->path) : NULL;
     if (r->route)
         return true;
     for (size_t i = 0; i < route_count; i++) {
         const struct api_route *route = &routes[i];
         struct slice name = SLICE_EMPTY;
-        if (!match(route->path, r->path, &name))
+        if (!match_path(route->path, r->path, &name))
             continue;
-        if (same_method(route->method, r->method)) {
+        if (method_matches(route->method, r->method)) {
             r->route = route;
-            if (take_name(r, name)) {
+            if (extract_path_name(r, name)) {
                 answer_problem(r, MUSTER_EINVAL,
                                "the path has a %% without two hexadecimal digits");
                 return false;
@@ -129,7 +133,7 @@ static bool find(struct request *r)
 
 /* ---- parameters ---- */
 
-/* Returns the next word of a list; false: no more. */
+/* Copies the next word of a list that is separated by spaces. Returns false at its end. */
 static bool next_word(const char **list, char word[PARAM_BYTES])
 {
     *list += strspn(*list, " ");
@@ -140,7 +144,7 @@ static bool next_word(const char **list, char word[PARAM_BYTES])
 }
 
 /* Whether this parameter is a duplicate; only `topic` may be repeated. */
-static bool is_second(const struct request *r, size_t i)
+static bool is_repeated_param(const struct request *r, size_t i)
 {
     const char *name = r->params[i].name;
     while (i > 0 && strcmp(r->params[i - 1].name, name) != 0)
@@ -148,7 +152,8 @@ static bool is_second(const struct request *r, size_t i)
     return i > 0 && strcmp(name, "topic") != 0;
 }
 
-/* Answers if a parameter is unknown to the route or repeated, instead of ignoring it. */
+/* Returns false after answering with an error if a parameter is unknown to the route, repeated, or
+ * not UTF-8. */
 static bool check_params(struct request *r)
 {
     if (!r->route->params) /* the page reads the parameters of its views */
@@ -164,7 +169,7 @@ static bool check_params(struct request *r)
             known = known || strcmp(words[w], name) == 0;
             nearest_offer(&best, words[w]);
         }
-        if (known && is_second(r, i)) {
+        if (known && is_repeated_param(r, i)) {
             answer_problem(r, MUSTER_EINVAL, "the parameter %s appears twice", name);
             return false;
         }
@@ -185,9 +190,9 @@ static bool check_params(struct request *r)
 
 /* ---- bodies ---- */
 
-/* Answers if the body is compressed. Other values are ignored, since some clients name a character
- * set there. */
-static bool check_coding(struct request *r)
+/* Returns false after answering with 415 if the body is compressed. Other values of
+ * Content-Encoding are ignored, since some clients name a character set there. */
+static bool check_content_encoding(struct request *r)
 {
     static const char *const codings[] = {"gzip", "x-gzip", "deflate", "br", "zstd", "compress"};
     const char *list = r->route->body == ROUTE_NONE ? NULL : http_header(r, "Content-Encoding");
@@ -208,8 +213,9 @@ static bool check_coding(struct request *r)
 
 /* ---- the job or schedule in the path, for tokens that are limited to some queues ---- */
 
-/* The handler can ask for the job again, since its queue never changes. */
-static void on_job(struct request *r, int error, muster_reply_t *reply)
+/* Calls the route's handler if the job is in the token's scope. The check stays valid when the
+ * handler reads the job again, since a job's queue never changes. */
+static void on_scope_job_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = field_first_entry(reply);
     error = error || job.len ? error : MUSTER_EPROTO;
@@ -227,7 +233,7 @@ static bool broker_checks_queues(const struct api_route *route)
     return route->handle == web_replay || route->handle == web_step || route->handle == web_signal;
 }
 
-static void on_schedule(struct request *r, int error, muster_reply_t *reply)
+static void on_scope_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
     if (schedule_read(r, error, reply, &status))
@@ -240,7 +246,7 @@ void routes_begin(struct request *r)
 {
     if (r->web->ending)
         answer_problem(r, MUSTER_ESHUTDOWN, "%s", "");
-    else if (find(r) && admission_check(r) && check_params(r) && check_coding(r) &&
+    else if (find_route(r) && admission_check(r) && check_params(r) && check_content_encoding(r) &&
              r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);
 }
@@ -256,11 +262,11 @@ void routes_handle(struct request *r)
         if (!param_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);
-        pending_ask(r, &a, on_job);
+        pending_ask(r, &a, on_scope_job_reply);
     } else if (limited && route_has_prefix(r, "/v1/schedules/") &&
                r->route->right != RIGHT_SCHEDULE) { /* a PUT may create the schedule */
         if (param_path_name(r, "a schedule's name"))
-            schedule_ask(r, on_schedule);
+            schedule_ask(r, on_scope_schedule_reply);
     } else {
         r->route->handle(r);
     }

@@ -15,7 +15,8 @@
 
 struct zmq_pollitem_t;
 
-/* Kinds of questions with large answers: see pending.c. */
+/* Kinds of questions with large replies. Only a few of each kind may be in progress at once: see
+ * pending.c. */
 enum { TURNS_PAGES, TURNS_JOBS, TURNS_KINDS };
 struct turns {
     struct list waiting;
@@ -27,7 +28,7 @@ enum { SAMPLER_WORKERS, SAMPLER_CALENDAR, SAMPLER_QUEUES, SAMPLERS };
 struct web {
     struct options options;
     struct access_rules rules;
-    struct quota refusals;   /* lines of the log */
+    struct quota refusals;   /* limits how many refusals are logged */
     muster_client_t *client; /* own_loop: callbacks run in the loop */
     struct http *http;
     struct _zloop_t *loop; /* czmq's; only for loop.c */
@@ -48,10 +49,10 @@ struct web {
     uint64_t hurry_ms;        /* see hurry(); 0: its timer is not set */
     uint64_t ticks;           /* since the start */
     bool ending;              /* SIGTERM was received */
-    uint64_t end_ms;          /* then, open requests are dropped */
+    uint64_t end_ms;          /* when a shutdown drops the open requests */
     struct overdue overdue;   /* for /metrics */
 
-    /* Set by loop.c, so that the parts that it calls need not call it by name. */
+    /* loop.c sets these two functions, so that the code below it does not depend on it. */
     /* Until this time, deadlines of pending requests are checked every 10 ms, not every 200. */
     void (*hurry)(struct web *w, uint64_t until_ms);
     /* Starts or stops calling feed_read() when this item is readable. */

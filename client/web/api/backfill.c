@@ -13,26 +13,26 @@
 #include "client/web/routes.h"
 #include "client/web/web.h"
 
-#define TIMES_MAX 1000 /* per call; also in openapi.json */
+#define TIMES_MAX 1000 /* nominal times per call; openapi.json has this limit too */
 
-struct filling {
+struct backfill_call {
     struct backfill_run run;
     uint64_t from_ms, until_ms;
     int64_t next;             /* Unix seconds: where the next call continues; 0: done */
-    json_t *times;            /* of a dry run */
+    json_t *times;            /* the times that a dry run has found */
     struct retry_delay pause; /* while the broker refuses runs for now, or has no space */
 };
 
-static void filling_free(struct request *r)
+static void backfill_call_free(struct request *r)
 {
-    struct filling *f = r->state;
+    struct backfill_call *f = r->state;
     json_decref(f->times);
     free(f);
 }
 
 /* ---- the answer ---- */
 
-static json_t *second_json(int64_t second)
+static json_t *unix_seconds_json(int64_t second)
 {
     struct occurrence o = {.utc = second};
     char text[OCCURRENCE_TEXT_BYTES];
@@ -40,12 +40,12 @@ static json_t *second_json(int64_t second)
     return second ? json_string(text) : json_null();
 }
 
-static void tell(struct request *r)
+static void answer_result(struct request *r)
 {
-    struct filling *f = r->state;
+    struct backfill_call *f = r->state;
     const uint64_t *n = f->run.work.verdicts;
-    json_t *next = second_json(f->next);
-    json_t *since = second_json((int64_t)(f->run.remembered_ms / 1000));
+    json_t *next = unix_seconds_json(f->next);
+    json_t *since = unix_seconds_json((int64_t)(f->run.remembered_ms / 1000));
     if (!f->run.dry_run)
         calendar_mark_stale(r->web, r->name);
     if (f->run.dry_run)
@@ -62,28 +62,28 @@ static void tell(struct request *r)
                               "known_since", since, "next", next));
 }
 
-/* Leaves the remaining times to the next call. */
-static void stop(struct request *r, int error)
+/* Answers with what was done so far, and leaves the remaining times to the client's next call. */
+static void answer_partial_result(struct request *r, int error)
 {
-    struct filling *f = r->state;
+    struct backfill_call *f = r->state;
     (void)error;
     if (f->run.work.count)
         f->next = f->run.work.open[0].utc;
-    tell(r);
+    answer_result(r);
 }
 
 /* ---- the call ---- */
 
-static void step(struct request *r);
+static void send_next_request(struct request *r);
 
-static void add_time(void *times, const struct occurrence *o, const char *was)
+static void add_dry_run_time(void *times, const struct occurrence *o, const char *was)
 {
     (void)json_array_append_new(times, backfill_time_json(o, was));
 }
 
-static void tell_error(struct request *r, int error, const muster_reply_t *reply)
+static void answer_error(struct request *r, int error, const muster_reply_t *reply)
 {
-    const struct filling *f = r->state;
+    const struct backfill_call *f = r->state;
     if (f->run.paging && error == MUSTER_ENOTFOUND)
         answer_problem(r, error, "no such schedule: %s", r->name);
     else if (f->run.paging || reply)
@@ -94,38 +94,39 @@ static void tell_error(struct request *r, int error, const muster_reply_t *reply
                        r->name, err_text(error));
 }
 
-static void on_reply(struct request *r, int error, muster_reply_t *reply)
+static void on_backfill_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct filling *f = r->state;
+    struct backfill_call *f = r->state;
     if (error) {
-        tell_error(r, error, reply);
+        answer_error(r, error, reply);
     } else if (backfill_on_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
         answer_broker_error(r, MUSTER_EPROTO, NULL, "");
     } else if (f->run.step.stale) { /* the next call reads the new definition */
         backfill_settle_rest(&f->run.work);
-        stop(r, 0);
+        answer_partial_result(r, 0);
     } else if (f->run.dry_run || f->run.step.judged) {
         retry_delay_reset(&f->pause);
-        step(r);
+        send_next_request(r);
     } else {
         retry_delay_wait(&f->pause, r);
     }
 }
 
-static void step(struct request *r)
+static void send_next_request(struct request *r)
 {
-    struct filling *f = r->state;
+    struct backfill_call *f = r->state;
     struct msg m;
     if (!backfill_next_request(&f->run, &m)) {
-        tell(r);
+        answer_result(r);
         return;
     }
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, on_reply);
+    pending_ask(r, &a, on_backfill_reply);
 }
 
-/* Applies the limit; the next call starts with the first time after it. */
-static void cut(struct filling *f)
+/* Shortens the period to TIMES_MAX times, and records the first time after them as the start of the
+ * next call. */
+static void limit_period(struct backfill_call *f)
 {
     struct occurrence o;
     int64_t at = f->run.work.at;
@@ -139,52 +140,52 @@ static void cut(struct filling *f)
     }
 }
 
-static void begin(struct request *r, int error, muster_reply_t *reply)
+static void on_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct filling *f = r->state;
-    struct schedule_status seen;
-    if (!schedule_read(r, error, reply, &seen))
+    struct backfill_call *f = r->state;
+    struct schedule_status status;
+    if (!schedule_read(r, error, reply, &status))
         return;
-    if (!seen.planned) {
-        answer_problem(r, MUSTER_EINVAL, "%s: %s", r->name, seen.why);
+    if (!status.planned) {
+        answer_problem(r, MUSTER_EINVAL, "%s: %s", r->name, status.why);
         return;
     }
-    backfill_begin(&f->run, &seen, f->from_ms, f->until_ms);
-    cut(f);
-    step(r);
+    backfill_begin(&f->run, &status, f->from_ms, f->until_ms);
+    limit_period(f);
+    send_next_request(r);
 }
 
 void web_backfill(struct request *r)
 {
-    struct filling asked = {
+    struct backfill_call parsed = {
         .until_ms = UINT64_MAX,
-        .run = {.overlap = OVERLAP_ALLOW, .on_time = add_time, .pages_max = TIMES_MAX}};
+        .run = {.overlap = OVERLAP_ALLOW, .on_time = add_dry_run_time, .pages_max = TIMES_MAX}};
     const char *overlap = http_param(r, "overlap");
-    if (!param_path_name(r, "a schedule's name") || !param_time(r, "from", &asked.from_ms) ||
-        !param_time(r, "until", &asked.until_ms) || !param_flag(r, "dry_run", &asked.run.dry_run))
+    if (!param_path_name(r, "a schedule's name") || !param_time(r, "from", &parsed.from_ms) ||
+        !param_time(r, "until", &parsed.until_ms) || !param_flag(r, "dry_run", &parsed.run.dry_run))
         return;
-    if (!http_param(r, "from") || asked.from_ms > asked.until_ms) {
+    if (!http_param(r, "from") || parsed.from_ms > parsed.until_ms) {
         answer_problem(r, MUSTER_EINVAL, "from is the first time to be fired, and not after until");
         return;
     }
-    if (overlap && backfill_parse_overlap(overlap, &asked.run.overlap)) {
+    if (overlap && backfill_parse_overlap(overlap, &parsed.run.overlap)) {
         answer_problem(r, MUSTER_EINVAL, "overlap is " BACKFILL_OVERLAPS " here, not \"%.100s\"",
                        overlap);
         return;
     }
-    struct filling *f = malloc(sizeof *f);
-    asked.times = f ? json_array() : NULL;
-    if (!asked.times) {
+    struct backfill_call *f = malloc(sizeof *f);
+    parsed.times = f ? json_array() : NULL;
+    if (!parsed.times) {
         free(f);
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    *f = asked;
+    *f = parsed;
     f->run.name = r->name;
     f->run.user = f->times;
-    f->pause.again = step;
-    f->pause.over = stop;
+    f->pause.again = send_next_request;
+    f->pause.over = answer_partial_result;
     r->state = f;
-    r->on_end = filling_free;
-    schedule_ask(r, begin);
+    r->on_end = backfill_call_free;
+    schedule_ask(r, on_schedule_reply);
 }

@@ -9,27 +9,24 @@
 #include "client/web/routes.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
-#include "proto/wire/map_writer.h"
 
-#define POLL_MS 200 /* the broker holds no answer about a batch */
+#define POLL_MS 200 /* for ?wait=, since the broker cannot wait for a batch to end */
 
-/* {KEY: [...], "next": NEXT}: `next` continues the list as `after`, or is null. */
-static void tell_page(struct request *r, const char *key, const muster_reply_t *reply,
-                      const char *next)
+/* Answers with those entries of the reply that the token may see. */
+static void answer_page_in_scope(struct request *r, const char *key, const muster_reply_t *reply,
+                                 const char *next)
 {
-    struct buf out;
-    buf_init(&out, reply_body(reply).len + NAME_MAX_BYTES + 64);
-    struct map_writer map = wire_map_begin(&out);
-    token_scope_filter_list(r, reply_body(reply), put_key(&map, key));
-    put_cstr(&map, "next", reply->more ? next : NULL);
-    wire_map_end(&map);
-    answer_msgpack(r, 200, buf_slice(&out));
-    buf_fini(&out);
+    struct buf entries;
+    buf_init(&entries, reply_body(reply).len + 8);
+    token_scope_filter_list(r, reply_body(reply), &entries);
+    answer_list_page(r, key, buf_slice(&entries), reply->more ? next : NULL);
+    buf_fini(&entries);
 }
 
-/* ---- many ---- */
+/* ---- the list of batches ---- */
 
-static void ask_in_scope(struct request *r, struct msg_batches filter, pending_reply_fn *then)
+static void ask_batches_in_scope(struct request *r, struct msg_batches filter,
+                                 pending_reply_fn *then)
 {
     const struct access *queues = &r->grant.token->queues;
     filter.queues = (struct strs){.items = queues->patterns, .count = queues->count};
@@ -39,9 +36,10 @@ static void ask_in_scope(struct request *r, struct msg_batches filter, pending_r
 
 static void ask_list_page(struct request *r, const char *after);
 
-/* The broker's cursor may name a batch of any queue. A token for some queues gets the name of its
- * own last one instead, so the broker is asked until there is one. */
-static void tell_batches(struct request *r, int error, muster_reply_t *reply)
+/* The broker's cursor may name a batch of any queue, which a token for some queues must not see.
+ * Such a token gets the name of the last batch in its scope as the cursor, so further pages are
+ * read until there is one. */
+static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
 {
     char last[NAME_MAX_BYTES + 1];
     if (error) {
@@ -51,9 +49,9 @@ static void tell_batches(struct request *r, int error, muster_reply_t *reply)
     struct slice name = field_text(token_scope_last_entry(r, reply_body(reply)), "name");
     (void)snprintf(last, sizeof last, "%.*s", SLICE_FMT(name));
     if (grant_is_unrestricted(&r->grant))
-        tell_page(r, "batches", reply, reply->after_name);
+        answer_page_in_scope(r, "batches", reply, reply->after_name);
     else if (*last || !reply->more)
-        tell_page(r, "batches", reply, last);
+        answer_page_in_scope(r, "batches", reply, last);
     else
         ask_list_page(r, reply->after_name);
 }
@@ -68,7 +66,7 @@ static void ask_list_page(struct request *r, const char *after)
                                        .after = slice_str(after),
                                        .state = slice_str(http_param(r, "state")),
                                        .limit = limit};
-    ask_in_scope(r, filter, tell_batches);
+    ask_batches_in_scope(r, filter, on_list_reply);
 }
 
 void web_batches(struct request *r)
@@ -78,21 +76,21 @@ void web_batches(struct request *r)
         ask_list_page(r, after);
 }
 
-/* ---- one ---- */
+/* ---- one batch ---- */
 
-static void ask_batch(struct request *r, pending_reply_fn *then)
+static void ask_one_batch(struct request *r, pending_reply_fn *then)
 {
-    ask_in_scope(r, (struct msg_batches){.name = slice_str(r->name)}, then);
+    ask_batches_in_scope(r, (struct msg_batches){.name = slice_str(r->name)}, then);
 }
 
-struct waiting {
+struct batch_wait {
     struct pending pause;
     uint64_t until_ms;
 };
 
-static void on_batch(struct request *r, int error, muster_reply_t *reply)
+static void on_batch_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct waiting *w = r->state;
+    struct batch_wait *w = r->state;
     struct slice batch = field_first_entry(reply), state = field_text(batch, "state");
     struct buf shown;
     if (!token_scope_require_batch(r, error, reply))
@@ -108,15 +106,15 @@ static void on_batch(struct request *r, int error, muster_reply_t *reply)
     buf_fini(&shown);
 }
 
-static void after_pause(struct pending *p, int error)
+static void on_poll_timer(struct pending *p, int error)
 {
     if (error)
         answer_broker_error(p->request, error, NULL, "");
     else
-        ask_batch(p->request, on_batch);
+        ask_one_batch(p->request, on_batch_reply);
 }
 
-static void waiting_free(struct request *r)
+static void batch_wait_free(struct request *r)
 {
     free(r->state);
 }
@@ -128,17 +126,18 @@ void web_batch(struct request *r)
     if (!param_path_name(r, "a batch's name") ||
         !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
-    struct waiting *w = r->state = malloc(sizeof *w);
+    struct batch_wait *w = malloc(sizeof *w);
+    r->state = w;
     if (!w) {
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    *w = (struct waiting){.pause.late = after_pause, .until_ms = clock_ms() + wait_ms};
-    r->on_end = waiting_free;
-    ask_batch(r, on_batch);
+    *w = (struct batch_wait){.pause.late = on_poll_timer, .until_ms = clock_ms() + wait_ms};
+    r->on_end = batch_wait_free;
+    ask_one_batch(r, on_batch_reply);
 }
 
-/* ---- its results ---- */
+/* ---- the results of a batch ---- */
 
 static bool param_after(struct request *r, uint64_t *ret)
 {
@@ -148,7 +147,7 @@ static bool param_after(struct request *r, uint64_t *ret)
 
 static void ask_results_page(struct request *r, uint64_t after);
 
-static void tell_results(struct request *r, int error, muster_reply_t *reply)
+static void on_results_reply(struct request *r, int error, muster_reply_t *reply)
 {
     char next[MUSTER_ID_TEXT_BYTES];
     if (error) {
@@ -164,7 +163,7 @@ static void tell_results(struct request *r, int error, muster_reply_t *reply)
     if (reply->more && cursor == page.from)
         ask_results_page(r, page.examined);
     else
-        tell_page(r, "results", reply, next);
+        answer_page_in_scope(r, "results", reply, next);
 }
 
 static void ask_results_page(struct request *r, uint64_t after)
@@ -173,10 +172,10 @@ static void ask_results_page(struct request *r, uint64_t after)
     if (!param_number(r, "limit", 1, LIST_MAX, &limit))
         return;
     struct ask a = ask_batch_results(r->name, after, (uint32_t)limit);
-    pending_ask(r, &a, tell_results);
+    pending_ask(r, &a, on_results_reply);
 }
 
-static void ask_results(struct request *r, int error, muster_reply_t *reply)
+static void on_results_batch_reply(struct request *r, int error, muster_reply_t *reply)
 {
     uint64_t after = 0;
     if (token_scope_require_batch(r, error, reply) && param_after(r, &after))
@@ -186,5 +185,5 @@ static void ask_results(struct request *r, int error, muster_reply_t *reply)
 void web_batch_results(struct request *r)
 {
     if (param_path_name(r, "a batch's name"))
-        ask_batch(r, ask_results);
+        ask_one_batch(r, on_results_batch_reply);
 }

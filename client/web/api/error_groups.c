@@ -1,5 +1,5 @@
-/* error_groups.c: a table of groups, and 24 bytes per job, from which the time charts are made at
- * the end. */
+/* error_groups.c: groups failed jobs by their normalized error. Besides the groups, it keeps 24
+ * bytes per job, from which each group's chart over time is made at the end. */
 #include "client/web/api/error_groups.h"
 
 #include <inttypes.h>
@@ -12,15 +12,15 @@
 #include "proto/base/text/text.h"
 #include "proto/wire/map_writer.h"
 
-#define NAMES_MAX 100 /* of a group's kinds, queues or workers */
-#define VARIANTS  10  /* different messages of a group */
-#define NEWEST    10  /* listed per group */
-#define PARTS     120 /* maximum bars of a time chart */
-#define TEXT_MAX  4096
+#define NAMES_MAX    100 /* kinds, queues or workers listed per group */
+#define VARIANTS_MAX 10  /* different messages listed per group */
+#define NEWEST_MAX   10  /* newest jobs listed per group */
+#define BARS_MAX     120 /* maximum bars of a time chart */
+#define TEXT_MAX     4096
 
 struct tally {
     struct {
-        const struct slice *name; /* of error_groups.names */
+        const struct slice *name; /* points into error_groups.names */
         uint32_t count;
     } * rows;
     uint32_t count;
@@ -31,11 +31,11 @@ struct group {
     char *code, *message;
     uint32_t count, index;
     uint64_t first_ms, last_ms;
-    uint64_t ids[NEWEST];
+    uint64_t ids[NEWEST_MAX];
     struct tally kinds, queues, workers, variants;
 };
 
-struct seen {
+struct job_sample {
     uint64_t id, at_ms;
     uint32_t group;
 };
@@ -43,11 +43,11 @@ struct seen {
 struct error_groups {
     uint64_t only, others;
     struct idmap by_key;
-    struct strmap names; /* each once: a struct slice followed by its bytes */
+    struct strmap names; /* interned names: a struct slice, then its bytes */
     struct group *groups[ERROR_GROUPS_MAX];
     uint32_t group_count;
-    struct seen *seen;
-    size_t seen_count, seen_cap;
+    struct job_sample *samples;
+    size_t sample_count, sample_cap;
     struct buf jobs; /* if there is only one group: the newest jobs, unchanged */
 };
 
@@ -85,18 +85,19 @@ void error_groups_free(struct error_groups **g)
     strmap_fini(&all->names);
     idmap_fini(&all->by_key);
     buf_fini(&all->jobs);
-    free(all->seen);
+    free(all->samples);
     free(all);
 }
 
 /* ---- a job ---- */
 
-struct said {
+struct failure_info {
     struct slice kind, queue, worker, code, message;
     uint64_t id, at_ms;
 };
 
-/* A job that will be tried again may have been snoozed or lost since; empty if none is kept. */
+/* Returns the job's last failed attempt, or an empty slice if none is kept. That need not be its
+ * last attempt, since it may have been snoozed or lost afterwards. */
 static struct slice last_failure(struct slice job)
 {
     struct field_list attempts = field_entries_of(field_value(job, "attempts"));
@@ -107,13 +108,13 @@ static struct slice last_failure(struct slice job)
     return found;
 }
 
-static struct said said_by(struct slice job)
+static struct failure_info failure_info_of(struct slice job)
 {
     struct slice failure = field_job_state(job) == JOB_PARKED ? SLICE_EMPTY : last_failure(job);
     struct slice error = failure.len ? failure : field_value(job, "error");
     uint64_t finished_ms =
         failure.len ? field_time_ms(failure, "ended_at") : field_time_ms(job, "finished_at");
-    return (struct said){
+    return (struct failure_info){
         .kind = field_text(job, "kind"),
         .queue = field_text(job, "queue"),
         .worker = field_text(failure.len ? failure : job, "worker"),
@@ -124,23 +125,24 @@ static struct said said_by(struct slice job)
     };
 }
 
-/* Whether the message only says how a run ended. Then the reason may be different for each kind. */
-static bool says_nothing(const struct said *said)
+/* Whether the error only says how a run ended, such as a timeout or an exit status, and not why.
+ * Such errors are grouped by the job's kind. */
+static bool is_generic_error(const struct failure_info *info)
 {
     static const char *const codes[] = {"timeout", "stalled", "total_timeout", "lost"};
     static const char *const messages[] = {"exit status ", "ended by "};
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
-        if (slice_is(said->code, codes[i]))
+        if (slice_is(info->code, codes[i]))
             return true;
     for (size_t i = 0; i < sizeof messages / sizeof *messages; i++) {
         size_t len = strlen(messages[i]);
-        if (said->message.len > len && memcmp(said->message.data, messages[i], len) == 0)
+        if (info->message.len > len && memcmp(info->message.data, messages[i], len) == 0)
             return true;
     }
-    return said->message.len == 0;
+    return info->message.len == 0;
 }
 
-static size_t put(char *to, struct slice text, size_t max)
+static size_t copy_truncated(char *to, struct slice text, size_t max)
 {
     size_t len = text.len < max ? text.len : max;
     if (len)
@@ -148,23 +150,24 @@ static size_t put(char *to, struct slice text, size_t max)
     return len;
 }
 
-/* Never returns 0, which means none. */
-static uint64_t key_of(const struct said *said)
+/* Hashes the error's code and normalized message. The result is never 0, which stands for no
+ * group. */
+static uint64_t compute_group_key(const struct failure_info *info)
 {
     char text[TEXT_MAX + NAME_MAX_BYTES + 1];
-    struct slice message = said->message;
-    size_t len = put(text, said->code, NAME_MAX_BYTES);
+    struct slice message = info->message;
+    size_t len = copy_truncated(text, info->code, NAME_MAX_BYTES);
     text[len++] = '\0';
     message.len = message.len < TEXT_MAX ? message.len : TEXT_MAX;
-    len += says_nothing(said) ? put(text + len, said->kind, NAME_MAX_BYTES)
-                              : error_normalize(message, text + len);
+    len += is_generic_error(info) ? copy_truncated(text + len, info->kind, NAME_MAX_BYTES)
+                                  : error_normalize(message, text + len);
     uint64_t key = hash_bytes(slice_of(text, len));
-    return key + !key;
+    return key ? key : 1;
 }
 
 /* ---- groups ---- */
 
-static const struct slice *name_of(struct error_groups *g, struct slice text)
+static const struct slice *intern_name(struct error_groups *g, struct slice text)
 {
     struct slice *name = strmap_get(&g->names, text);
     if (name)
@@ -181,7 +184,7 @@ static const struct slice *name_of(struct error_groups *g, struct slice text)
     return name;
 }
 
-static int count_name(struct error_groups *g, struct tally *t, struct slice text, uint32_t most)
+static int tally_name(struct error_groups *g, struct tally *t, struct slice text, uint32_t most)
 {
     const struct slice *name = text.len ? strmap_get(&g->names, text) : NULL;
     for (uint32_t i = 0; i < t->count; i++) {
@@ -192,10 +195,10 @@ static int count_name(struct error_groups *g, struct tally *t, struct slice text
     }
     if (!text.len || t->count == most)
         return 0;
-    name = name_of(g, text);
+    name = intern_name(g, text);
     if (!name)
         return MUSTER_ENOMEM;
-    if ((t->count & (t->count - 1)) == 0) { /* the table is full */
+    if ((t->count & (t->count - 1)) == 0) { /* full at each power of two */
         void *more = realloc(t->rows, (t->count ? t->count * 2 : 1) * sizeof *t->rows);
         if (!more)
             return MUSTER_ENOMEM;
@@ -206,7 +209,8 @@ static int count_name(struct error_groups *g, struct tally *t, struct slice text
     return 0;
 }
 
-static struct group *group_new(struct error_groups *g, uint64_t key, const struct said *said)
+static struct group *group_new(struct error_groups *g, uint64_t key,
+                               const struct failure_info *info)
 {
     struct group *one = calloc(1, sizeof *one);
     if (!one)
@@ -214,8 +218,8 @@ static struct group *group_new(struct error_groups *g, uint64_t key, const struc
     one->key = key;
     one->first_ms = UINT64_MAX;
     one->index = g->group_count;
-    one->code = slice_dup(said->code);
-    one->message = slice_dup(said->message);
+    one->code = slice_dup(info->code);
+    one->message = slice_dup(info->message);
     if (!one->code || !one->message || idmap_put(&g->by_key, key, one)) {
         free(one->code);
         free(one->message);
@@ -225,47 +229,48 @@ static struct group *group_new(struct error_groups *g, uint64_t key, const struc
     return g->groups[g->group_count++] = one;
 }
 
-static int remember(struct error_groups *g, const struct said *said, struct group *one)
+static int add_job_to_group(struct error_groups *g, const struct failure_info *info,
+                            struct group *one)
 {
-    if (g->seen_count == g->seen_cap) {
-        size_t cap = g->seen_cap ? g->seen_cap * 2 : 256;
-        struct seen *more = realloc(g->seen, cap * sizeof *more);
+    if (g->sample_count == g->sample_cap) {
+        size_t cap = g->sample_cap ? g->sample_cap * 2 : 256;
+        struct job_sample *more = realloc(g->samples, cap * sizeof *more);
         if (!more)
             return MUSTER_ENOMEM;
-        g->seen = more;
-        g->seen_cap = cap;
+        g->samples = more;
+        g->sample_cap = cap;
     }
-    g->seen[g->seen_count++] = (struct seen){said->id, said->at_ms, one->index};
-    if (one->count < NEWEST)
-        one->ids[one->count] = said->id;
+    g->samples[g->sample_count++] = (struct job_sample){info->id, info->at_ms, one->index};
+    if (one->count < NEWEST_MAX)
+        one->ids[one->count] = info->id;
     one->count++;
-    one->first_ms = said->at_ms < one->first_ms ? said->at_ms : one->first_ms;
-    one->last_ms = said->at_ms > one->last_ms ? said->at_ms : one->last_ms;
+    one->first_ms = info->at_ms < one->first_ms ? info->at_ms : one->first_ms;
+    one->last_ms = info->at_ms > one->last_ms ? info->at_ms : one->last_ms;
     return 0;
 }
 
 int error_groups_add(struct error_groups *g, struct slice job)
 {
-    struct said said = said_by(job);
-    uint64_t key = key_of(&said);
-    if (!said.id || (g->only && key != g->only))
+    struct failure_info info = failure_info_of(job);
+    uint64_t key = compute_group_key(&info);
+    if (!info.id || (g->only && key != g->only))
         return 0;
     struct group *one = idmap_get(&g->by_key, key);
     if (!one && g->group_count == ERROR_GROUPS_MAX) {
         g->others++;
         return 0;
     }
-    one = one ? one : group_new(g, key, &said);
+    one = one ? one : group_new(g, key, &info);
     if (!one)
         return MUSTER_ENOMEM;
-    if (g->only && one->count < NEWEST)
+    if (g->only && one->count < NEWEST_MAX)
         wire_raw(&g->jobs, job);
     int error = g->jobs.error;
-    error = error ? error : count_name(g, &one->kinds, said.kind, NAMES_MAX);
-    error = error ? error : count_name(g, &one->queues, said.queue, NAMES_MAX);
-    error = error ? error : count_name(g, &one->workers, said.worker, NAMES_MAX);
-    error = error ? error : count_name(g, &one->variants, said.message, VARIANTS);
-    return error ? error : remember(g, &said, one);
+    error = error ? error : tally_name(g, &one->kinds, info.kind, NAMES_MAX);
+    error = error ? error : tally_name(g, &one->queues, info.queue, NAMES_MAX);
+    error = error ? error : tally_name(g, &one->workers, info.worker, NAMES_MAX);
+    error = error ? error : tally_name(g, &one->variants, info.message, VARIANTS_MAX);
+    return error ? error : add_job_to_group(g, &info, one);
 }
 
 /* ---- the answer ---- */
@@ -291,25 +296,25 @@ static void write_tally(struct map_writer *map, const char *key, const struct ta
 /* Time is divided into equal intervals, starting at `from_ms`. Their length (1 s, 2 s, 4 s ...) is
  * chosen so that PARTS are enough. They start at multiples of it, so that the chart stays stable
  * while new jobs are added. */
-struct times {
+struct time_axis {
     uint64_t from_ms, step_ms;
-    uint32_t parts;
+    uint32_t bars;
 };
 
-static struct times times_of(const struct error_groups *g)
+static struct time_axis choose_time_axis(const struct error_groups *g)
 {
     uint64_t first = UINT64_MAX, last = 0;
     for (uint32_t i = 0; i < g->group_count; i++) {
         first = g->groups[i]->first_ms < first ? g->groups[i]->first_ms : first;
         last = g->groups[i]->last_ms > last ? g->groups[i]->last_ms : last;
     }
-    struct times t = {.step_ms = 1000};
+    struct time_axis t = {.step_ms = 1000};
     if (!g->group_count)
         return t;
-    while (last / t.step_ms - first / t.step_ms >= PARTS)
+    while (last / t.step_ms - first / t.step_ms >= BARS_MAX)
         t.step_ms *= 2;
     t.from_ms = first / t.step_ms * t.step_ms;
-    t.parts = (uint32_t)((last - t.from_ms) / t.step_ms) + 1;
+    t.bars = (uint32_t)((last - t.from_ms) / t.step_ms) + 1;
     return t;
 }
 
@@ -319,18 +324,19 @@ static void write_jobs(const struct error_groups *g, const struct group *one,
                        struct map_writer *map)
 {
     char text[JOB_ID_TEXT_BYTES];
-    uint32_t count = g->only || one->count < NEWEST ? one->count : NEWEST;
+    uint32_t newest = one->count < NEWEST_MAX ? one->count : NEWEST_MAX;
+    uint32_t count = g->only ? one->count : newest;
     wire_array(put_key(map, "ids"), count);
     for (uint32_t i = 0; i < count; i++) {
-        job_id_format(g->only ? g->seen[i].id : one->ids[i], text);
+        job_id_format(g->only ? g->samples[i].id : one->ids[i], text);
         wire_cstr(map->out, text);
     }
-    wire_array(put_key(map, "jobs"), !g->only ? 0 : one->count < NEWEST ? one->count : NEWEST);
+    wire_array(put_key(map, "jobs"), g->only ? newest : 0);
     wire_raw(map->out, buf_slice(&g->jobs));
 }
 
 static void write_group(const struct error_groups *g, const struct group *one,
-                        const struct times *t, const uint32_t *counts, struct buf *out)
+                        const struct time_axis *t, const uint32_t *counts, struct buf *out)
 {
     char key[17];
     (void)snprintf(key, sizeof key, "%016" PRIx64, one->key);
@@ -345,14 +351,14 @@ static void write_group(const struct error_groups *g, const struct group *one,
     write_tally(&map, "queues", &one->queues);
     write_tally(&map, "workers", &one->workers);
     write_tally(&map, "variants", &one->variants);
-    wire_array(put_key(&map, "times"), t->parts);
-    for (uint32_t i = 0; i < t->parts; i++)
-        wire_uint(out, counts[one->index * t->parts + i]);
+    wire_array(put_key(&map, "times"), t->bars);
+    for (uint32_t i = 0; i < t->bars; i++)
+        wire_uint(out, counts[one->index * t->bars + i]);
     write_jobs(g, one, &map);
     wire_map_end(&map);
 }
 
-static int by_size(const void *a, const void *b)
+static int compare_largest_first(const void *a, const void *b)
 {
     const struct group *x = *(struct group *const *)a, *y = *(struct group *const *)b;
     if (x->count != y->count)
@@ -363,17 +369,17 @@ static int by_size(const void *a, const void *b)
 void error_groups_write(const struct error_groups *g, struct map_writer *map)
 {
     struct buf *out = map->out;
-    struct times t = times_of(g);
-    uint32_t *counts = calloc((size_t)g->group_count * t.parts + 1, sizeof *counts);
+    struct time_axis t = choose_time_axis(g);
+    uint32_t *counts = calloc((size_t)g->group_count * t.bars + 1, sizeof *counts);
     struct group *sorted[ERROR_GROUPS_MAX];
     if (!counts) {
         out->error = out->error ? out->error : MUSTER_ENOMEM;
         return;
     }
-    for (size_t i = 0; i < g->seen_count; i++)
-        counts[g->seen[i].group * t.parts + (g->seen[i].at_ms - t.from_ms) / t.step_ms]++;
+    for (size_t i = 0; i < g->sample_count; i++)
+        counts[g->samples[i].group * t.bars + (g->samples[i].at_ms - t.from_ms) / t.step_ms]++;
     memcpy(sorted, g->groups, g->group_count * sizeof(void *));
-    qsort(sorted, g->group_count, sizeof(void *), by_size);
+    qsort(sorted, g->group_count, sizeof(void *), compare_largest_first);
     wire_array(put_key(map, "groups"), g->group_count);
     for (uint32_t i = 0; i < g->group_count; i++)
         write_group(g, sorted[i], &t, counts, out);

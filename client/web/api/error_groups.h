@@ -9,14 +9,14 @@
 
 struct error_groups;
 
-/* `only`: include just this group, with the IDs of all its jobs; 0: all groups. Returns NULL when
- * out of memory. */
+/* Creates an empty set of groups. If `only` is not 0, it collects just the group with this key,
+ * with the IDs of all its jobs. Returns NULL when out of memory. */
 struct error_groups *error_groups_new(uint64_t only);
 void error_groups_free(struct error_groups **g);
 /* Adds a job map, which may be freed afterwards. Returns 0 or MUSTER_ENOMEM. */
 int error_groups_add(struct error_groups *g, struct slice job) MUSTER_MUSTCHECK;
-/* Appends pairs: "groups", the largest first, and totals.
- * Errors stay in the buffer. */
+/* Adds "groups", the largest first, and the totals to the map. An error is left in the map's
+ * buffer. */
 void error_groups_write(const struct error_groups *g, struct map_writer *map);
 
 #endif

@@ -11,33 +11,34 @@
 #include "client/web/routes.h"
 #include "proto/wire/map_writer.h"
 
-#define LOOK_DEFAULT 10000
-#define LOOK_MAX     100000
+#define SCAN_DEFAULT 10000
+#define SCAN_MAX     100000
 #define PAGE_JOBS    250 /* small, so that the store is soon free again */
-#define PAGES_MORE   50  /* with a filter, pages may have few jobs or none */
+#define EXTRA_PAGES  50  /* with a filter, pages may have few jobs or none */
 
-struct look {
+struct error_scan {
     struct muster_filter filter; /* borrows from the request */
     struct error_groups *groups;
     struct client_search search;
-    struct id_page page; /* all of the brokers' pages, as one */
-    uint64_t left, looked;
-    uint32_t pages; /* remaining */
-    bool begun;     /* there was at least one page */
+    struct id_page page;   /* all of the brokers' pages, as one */
+    uint64_t left, looked; /* jobs that may still be grouped, and those that were */
+    uint32_t pages;        /* pages that may still be read */
+    bool begun;            /* there was at least one page */
 };
 
-static void look_free(struct request *r)
+static void error_scan_free(struct request *r)
 {
-    struct look *l = r->state;
+    struct error_scan *l = r->state;
     error_groups_free(&l->groups);
     free(l);
     r->state = NULL;
 }
 
-/* {"groups": [...], ..., "looked": 10000, "looked_to": TIME, "next": ID} */
-static void tell(struct request *r, bool more)
+/* Answers with the groups and the number of jobs examined. If there are `more` jobs, "next" is the
+ * cursor at which to continue, and "looked_to" is its time. */
+static void answer_groups(struct request *r, bool more)
 {
-    const struct look *l = r->state;
+    const struct error_scan *l = r->state;
     char next[MUSTER_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
     struct buf out;
     uint64_t cursor = token_scope_next_cursor(r, &l->page);
@@ -59,13 +60,13 @@ static void tell(struct request *r, bool more)
 
 static void ask_page(struct request *r);
 
-static void looked(struct request *r, int error, muster_reply_t *reply)
+static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct look *l = r->state;
+    struct error_scan *l = r->state;
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (error && error != MUSTER_EDENIED && l->begun) { /* a partial result is better than none */
-        tell(r, true);
+        answer_groups(r, true);
         return;
     }
     if (error) {
@@ -90,19 +91,21 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
     if (more && l->left && (l->pages || !advanced))
         ask_page(r);
     else
-        tell(r, more);
+        answer_groups(r, more);
 }
 
 static void ask_page(struct request *r)
 {
-    struct look *l = r->state;
-    l->pages -= l->pages > 0;
+    struct error_scan *l = r->state;
+    if (l->pages > 0)
+        l->pages--;
     l->filter.limit = l->left < PAGE_JOBS ? (uint32_t)l->left : PAGE_JOBS;
     struct ask a = ask_list(&l->filter, &l->search, l->page.examined);
-    pending_ask(r, &a, looked);
+    pending_ask(r, &a, on_page_reply);
 }
 
-/* 16 hexadecimal digits, as in the answer. */
+/* Parses ?group=, which has 16 hexadecimal digits as in the answer. Returns false after answering
+ * with an error. */
 static bool param_group(struct request *r, uint64_t *ret)
 {
     const char *text = http_param(r, "group");
@@ -117,20 +120,21 @@ static bool param_group(struct request *r, uint64_t *ret)
 
 void web_errors(struct request *r)
 {
-    struct look l = {.page = {.from = UINT64_MAX, .falling = true}, .left = LOOK_DEFAULT};
+    struct error_scan l = {.page = {.from = UINT64_MAX, .falling = true}, .left = SCAN_DEFAULT};
     uint64_t group = 0;
     if (!param_filter(r, &l.filter) || !param_time(r, "since", &l.search.since_ms) ||
-        !param_group(r, &group) || !param_number(r, "look", 1, LOOK_MAX, &l.left) ||
+        !param_group(r, &group) || !param_number(r, "look", 1, SCAN_MAX, &l.left) ||
         !param_before(r, &l.page.from) || !param_failing(r, &l.search.failing))
         return;
     l.page.examined = l.page.from;
     l.filter.state = l.search.failing ? NULL : "parked";
-    l.search.ended = !l.search.failing && l.search.since_ms > 0; /* when they were parked */
-    l.pages = (uint32_t)(l.left / PAGE_JOBS) + PAGES_MORE;
+    /* `since` refers to the time of parking. */
+    l.search.ended = !l.search.failing && l.search.since_ms > 0;
+    l.pages = (uint32_t)(l.left / PAGE_JOBS) + EXTRA_PAGES;
     if (!grant_is_unrestricted(&r->grant))
         l.search.within = &r->grant.token->queues;
     l.groups = error_groups_new(group);
-    struct look *kept = l.groups ? malloc(sizeof *kept) : NULL;
+    struct error_scan *kept = l.groups ? malloc(sizeof *kept) : NULL;
     if (!kept) {
         error_groups_free(&l.groups);
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
@@ -138,6 +142,6 @@ void web_errors(struct request *r)
     }
     *kept = l;
     r->state = kept;
-    r->on_end = look_free;
+    r->on_end = error_scan_free;
     ask_page(r);
 }

@@ -15,27 +15,27 @@
 
 /* ---- one job ---- */
 
-/* Answers with the job if the order had an effect, or nothing was left to do; with 409 if the job's
- * state does not allow it. */
-static void tell_ordered(struct request *r, int error, muster_reply_t *reply, unsigned wanted,
-                         const char *idle)
+/* Answers with the job if its state is in the bit set `success_states`: the order had an effect, or
+ * nothing was left to do. Otherwise answers 409, with `state_error` as the reason. */
+static void answer_order_result(struct request *r, int error, muster_reply_t *reply,
+                                unsigned success_states, const char *state_error)
 {
     struct slice job = field_first_entry(reply);
     if (!job.len) {
         answer_broker_error(r, error ? error : MUSTER_EPROTO, reply, "");
     } else if (!field_is_job(job, reply, &error)) {
         answer_no_job(r, error);
-    } else if (wanted & 1u << field_job_state(job)) {
+    } else if (success_states & 1u << field_job_state(job)) {
         answer_msgpack(r, 200, job);
     } else {
         answer_problem(r, MUSTER_ESTATE, "job %s is %.*s: %s", r->name,
-                       SLICE_FMT(field_text(job, "state")), idle);
+                       SLICE_FMT(field_text(job, "state")), state_error);
     }
 }
 
-static void cancelled(struct request *r, int error, muster_reply_t *reply)
+static void on_cancel_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    tell_ordered(r, error, reply, 1u << JOB_CANCELLED, "there is nothing to cancel");
+    answer_order_result(r, error, reply, 1u << JOB_CANCELLED, "there is nothing to cancel");
 }
 
 void web_cancel(struct request *r)
@@ -44,19 +44,20 @@ void web_cancel(struct request *r)
     if (!param_path_id(r, &id))
         return;
     struct ask a = ask_cancel(&id, 1);
-    pending_ask(r, &a, cancelled);
+    pending_ask(r, &a, on_cancel_reply);
 }
 
-/* The states of a job that an order has sent on its way. */
-static unsigned on_its_way(const muster_reply_t *reply)
+/* Returns the bit set of states that mean success after a retry or run-now. The set is empty if the
+ * broker did not change the job. */
+static unsigned success_states_of(const muster_reply_t *reply)
 {
     bool changed = field_bool(field_first_entry(reply), "changed", true);
     return changed ? 1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING : 0;
 }
 
-static void made_due(struct request *r, int error, muster_reply_t *reply)
+static void on_run_now_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    tell_ordered(r, error, reply, on_its_way(reply), "it does not wait for a time");
+    answer_order_result(r, error, reply, success_states_of(reply), "it does not wait for a time");
 }
 
 void web_run_now(struct request *r)
@@ -65,16 +66,17 @@ void web_run_now(struct request *r)
     if (!param_path_id(r, &id))
         return;
     struct ask a = ask_parked(MUSTER_PARKED_RUN_DELAYED, &id, 1);
-    pending_ask(r, &a, made_due);
+    pending_ask(r, &a, on_run_now_reply);
 }
 
-static void retried(struct request *r, int error, muster_reply_t *reply)
+static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    tell_ordered(r, error, reply, on_its_way(reply), "it has not failed, or it has expired");
+    answer_order_result(r, error, reply, success_states_of(reply),
+                        "it has not failed, or it has expired");
 }
 
-/* Returns false after answering. */
-static bool retry_action(struct request *r, enum muster_parked_action *ret)
+/* Chooses the action by ?from_start=. Returns false after answering with an error. */
+static bool parse_retry_action(struct request *r, enum muster_parked_action *ret)
 {
     bool from_start = false;
     if (!param_flag(r, "from_start", &from_start))
@@ -87,14 +89,15 @@ void web_retry(struct request *r)
 {
     uint64_t id;
     enum muster_parked_action action;
-    if (!param_path_id(r, &id) || !retry_action(r, &action))
+    if (!param_path_id(r, &id) || !parse_retry_action(r, &action))
         return;
     struct ask a = ask_parked(action, &id, 1);
-    pending_ask(r, &a, retried);
+    pending_ask(r, &a, on_retry_reply);
 }
 
-/* Deleted jobs are reported as no longer existing. */
-static void deleted(struct request *r, int error, muster_reply_t *reply)
+/* The broker reports a job that it has deleted as missing, so a job that still exists means
+ * failure. */
+static void on_delete_reply(struct request *r, int error, muster_reply_t *reply)
 {
     int ignored;
     struct buf text;
@@ -107,20 +110,21 @@ static void deleted(struct request *r, int error, muster_reply_t *reply)
     http_answer(r, 200, "application/json", &text);
 }
 
-/* Parked and finished jobs need different requests, so this gets the job first. */
-static void delete_found(struct request *r, int error, muster_reply_t *reply)
+/* Deletes the job that the broker has just returned. Parked and finished jobs need different
+ * requests, which is why the job was read first. */
+static void on_job_to_delete(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = field_first_entry(reply);
     uint64_t id;
     if (!job.len || !field_is_job(job, reply, &error) || field_job_state(job) < JOB_COMPLETED) {
-        tell_ordered(r, error, reply, 0, "only parked and finished jobs can be deleted");
+        answer_order_result(r, error, reply, 0, "only parked and finished jobs can be deleted");
         return;
     }
     if (!param_path_id(r, &id))
         return;
     struct ask a = field_job_state(job) == JOB_PARKED ? ask_parked(MUSTER_PARKED_DELETE, &id, 1)
                                                       : ask_delete(&id, 1, NULL);
-    pending_ask(r, &a, deleted);
+    pending_ask(r, &a, on_delete_reply);
 }
 
 void web_delete(struct request *r)
@@ -129,29 +133,30 @@ void web_delete(struct request *r)
     if (!param_path_id(r, &id))
         return;
     struct ask a = ask_get(&id, 1);
-    pending_ask(r, &a, delete_found);
+    pending_ask(r, &a, on_job_to_delete);
 }
 
 /* ---- all that match ---- */
 
-/* An order is carried out in slices, so that the brokers can serve others in between. */
-struct order {
+/* An order for all jobs that match a filter. It is carried out in slices, so that the brokers can
+ * serve others in between. */
+struct filter_order {
     struct muster_filter filter;      /* borrows from the request */
-    const char *group_key, *batch;    /* the same; NULL: any */
+    const char *group_key, *batch;    /* borrowed as well; NULL: any */
     enum muster_parked_action action; /* 0: cancel */
     uint64_t count, running;
-    struct ask slice; /* the current one */
+    struct ask slice; /* the request for the current slice */
 };
 
-static void order_free(struct request *r)
+static void filter_order_free(struct request *r)
 {
     free(r->state);
     r->state = NULL;
 }
 
-static void tell_count(struct request *r)
+static void answer_count(struct request *r)
 {
-    const struct order *o = r->state;
+    const struct filter_order *o = r->state;
     struct buf text;
     buf_init(&text, 128);
     (void)buf_printf(&text, "{\"%s\":%" PRIu64, order_count_name(o->action), o->count);
@@ -161,14 +166,14 @@ static void tell_count(struct request *r)
     http_answer(r, 200, "application/json", &text);
 }
 
-static void ask_slice(struct request *r, const muster_reply_t *before);
+static void send_next_slice(struct request *r, const muster_reply_t *before);
 
-static void on_slice(struct request *r, int error, muster_reply_t *reply)
+static void on_slice_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct order *o = r->state;
+    struct filter_order *o = r->state;
     r->skipped = error ? error : r->skipped;
     if (ask_redirect_to_next(r->web->client, &o->slice, error, reply)) {
-        pending_ask(r, &o->slice, on_slice);
+        pending_ask(r, &o->slice, on_slice_reply);
         return;
     }
     if (error && !(reply && reply->partial)) {
@@ -179,42 +184,46 @@ static void on_slice(struct request *r, int error, muster_reply_t *reply)
         struct field_list jobs = field_list_of(reply);
         struct slice job;
         while (field_list_next(&jobs, &job))
-            o->count += field_bool(job, "changed", true);
+            if (field_bool(job, "changed", true))
+                o->count++;
     } else {
         ask_cancelled(r->web->client, &o->slice, reply);
         o->count += field_number(reply_body(reply), "cancelled");
         o->running += field_number(reply_body(reply), "running");
     }
     if (muster_reply_more(reply, o->action ? &o->filter.after : NULL))
-        ask_slice(r, reply);
+        send_next_slice(r, reply);
     else if (r->skipped)
         answer_order_incomplete(r, r->skipped, NULL, o->count, o->action);
     else
-        tell_count(r);
+        answer_count(r);
 }
 
-static void ask_slice(struct request *r, const muster_reply_t *before)
+static void send_next_slice(struct request *r, const muster_reply_t *before)
 {
-    struct order *o = r->state;
+    struct filter_order *o = r->state;
     o->slice =
         o->action ? ask_parked_all(o->action, &o->filter) : ask_cancel_all(&o->filter, before);
     if (o->action)
         o->slice.request.parked.group_key = slice_str(o->group_key);
     else
         o->slice.request.cancel.group_key = slice_str(o->group_key);
-    if (o->action && r->skipped) /* not to wait for it at every slice */
+    if (o->action && r->skipped) /* do not wait for an absent broker again */
         o->slice.whom = ASK_CONNECTED;
     ask_only_batch(&o->slice, o->batch);
-    pending_ask(r, &o->slice, on_slice);
+    pending_ask(r, &o->slice, on_slice_reply);
 }
 
-/* Orders for all jobs need an explicit parameter. */
-static void order_all(struct request *r, enum muster_parked_action action)
+/* Starts an order for the jobs in the body, or for those that match the parameters. Without any
+ * filter it requires all=true, so that nobody changes all jobs by mistake. */
+static void start_filter_order(struct request *r, enum muster_parked_action action)
 {
     struct muster_filter filter = {0};
     const char *group_key, *batch;
     bool all = false;
-    if (job_control_by_id(r, action) || !param_filter(r, &filter) || !param_flag(r, "all", &all) ||
+    if (job_control_by_id(r, action))
+        return;
+    if (!param_filter(r, &filter) || !param_flag(r, "all", &all) ||
         !param_key(r, "group_key", &group_key) || !param_batch(r, "batch", &batch))
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
@@ -225,25 +234,26 @@ static void order_all(struct request *r, enum muster_parked_action action)
     if (!filter.queue &&
         !token_scope_require_all_queues(r, "without queue= this is an order for jobs"))
         return;
-    struct order *o = malloc(sizeof *o);
+    struct filter_order *o = malloc(sizeof *o);
     if (!o) {
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    *o = (struct order){.filter = filter, .group_key = group_key, .batch = batch, .action = action};
+    *o = (struct filter_order){
+        .filter = filter, .group_key = group_key, .batch = batch, .action = action};
     r->state = o;
-    r->on_end = order_free;
-    ask_slice(r, NULL);
+    r->on_end = filter_order_free;
+    send_next_slice(r, NULL);
 }
 
 void web_cancel_all(struct request *r)
 {
-    order_all(r, 0);
+    start_filter_order(r, 0);
 }
 
 /* With state=parked, jobs that wait for their next attempt stay as they are. Returns false after
  * answering. */
-static bool only_parked(struct request *r, enum muster_parked_action *action)
+static bool parse_retry_state(struct request *r, enum muster_parked_action *action)
 {
     const char *state = http_param(r, "state");
     if (!state)
@@ -259,18 +269,19 @@ static bool only_parked(struct request *r, enum muster_parked_action *action)
 void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
-    if (retry_action(r, &action) && only_parked(r, &action))
-        order_all(r, action);
+    if (parse_retry_action(r, &action) && parse_retry_state(r, &action))
+        start_filter_order(r, action);
 }
 
 void web_delete_all(struct request *r)
 {
-    order_all(r, MUSTER_PARKED_DELETE);
+    start_filter_order(r, MUSTER_PARKED_DELETE);
 }
 
 /* ---- queues ---- */
 
-static void tell_queue(struct request *r, int error, const muster_reply_t *reply, bool paused)
+static void answer_queue_paused(struct request *r, int error, const muster_reply_t *reply,
+                                bool paused)
 {
     struct buf text;
     if (error) {
@@ -283,24 +294,24 @@ static void tell_queue(struct request *r, int error, const muster_reply_t *reply
     http_answer(r, 200, "application/json", &text);
 }
 
-static void paused_rest(struct request *r, int error, muster_reply_t *reply)
+static void on_pause_rest_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    tell_queue(r, error ? error : r->skipped, reply, true);
+    answer_queue_paused(r, error ? error : r->skipped, reply, true);
 }
 
-static void paused(struct request *r, int error, muster_reply_t *reply)
+static void on_pause_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct ask rest = ask_pause_rest(r->name, error);
     r->skipped = error;
     if (reply && reply->partial)
-        pending_ask(r, &rest, paused_rest);
+        pending_ask(r, &rest, on_pause_rest_reply);
     else
-        tell_queue(r, error, reply, true);
+        answer_queue_paused(r, error, reply, true);
 }
 
-static void resumed(struct request *r, int error, muster_reply_t *reply)
+static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    tell_queue(r, error, reply, false);
+    answer_queue_paused(r, error, reply, false);
 }
 
 void web_pause(struct request *r)
@@ -308,7 +319,7 @@ void web_pause(struct request *r)
     if (!param_path_name(r, "a queue's name"))
         return;
     struct ask a = ask_pause(r->name, true);
-    pending_ask(r, &a, paused);
+    pending_ask(r, &a, on_pause_reply);
 }
 
 void web_resume(struct request *r)
@@ -316,5 +327,5 @@ void web_resume(struct request *r)
     if (!param_path_name(r, "a queue's name"))
         return;
     struct ask a = ask_pause(r->name, false);
-    pending_ask(r, &a, resumed);
+    pending_ask(r, &a, on_resume_reply);
 }

@@ -20,7 +20,7 @@
 #define BODY     "{\"ids\": [\"6h8jeybb000r0\"]}, with 1 to 1000 ids"
 #define TEXT_MAX ((size_t)1 << 30) /* the reply is already in memory */
 
-struct chosen {
+struct id_order {
     enum muster_parked_action action; /* 0: cancel */
     uint64_t done, running;
     uint32_t count, refused_count;
@@ -28,9 +28,9 @@ struct chosen {
     uint64_t ids[IDS_PER_REQUEST];
 };
 
-static void chosen_free(struct request *r)
+static void id_order_free(struct request *r)
 {
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     buf_fini(&c->refused);
     free(c);
     r->state = NULL;
@@ -38,7 +38,7 @@ static void chosen_free(struct request *r)
 
 /* ---- the body ---- */
 
-static bool named(const struct chosen *c, uint64_t id)
+static bool has_id(const struct id_order *c, uint64_t id)
 {
     for (uint32_t i = 0; i < c->count; i++)
         if (c->ids[i] == id)
@@ -46,8 +46,9 @@ static bool named(const struct chosen *c, uint64_t id)
     return false;
 }
 
-/* Returns false after answering. */
-static bool read_id(struct request *r, struct chosen *c, struct wire_reader *from)
+/* Reads one ID of the body, and adds it unless it is a duplicate. Returns false after answering
+ * with an error. */
+static bool parse_id(struct request *r, struct id_order *c, struct wire_reader *from)
 {
     char text[256];
     uint64_t id;
@@ -59,12 +60,12 @@ static bool read_id(struct request *r, struct chosen *c, struct wire_reader *fro
     (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(token.bytes));
     if (!param_id(r, "each of ids", text, &id))
         return false;
-    if (!named(c, id))
+    if (!has_id(c, id))
         c->ids[c->count++] = id;
     return true;
 }
 
-static bool read_ids(struct request *r, struct chosen *c, struct slice body)
+static bool parse_ids(struct request *r, struct id_order *c, struct slice body)
 {
     struct wire_reader from = {body};
     struct wire_token map, key, ids;
@@ -76,36 +77,37 @@ static bool read_ids(struct request *r, struct chosen *c, struct slice body)
         return false;
     }
     for (uint32_t i = 0; i < ids.count; i++)
-        if (!read_id(r, c, &from))
+        if (!parse_id(r, c, &from))
             return false;
     return true;
 }
 
-/* Sets r->state, or answers the request. */
-static bool read_body(struct request *r)
+/* Parses the body's IDs into a new struct id_order in r->state. Returns false after answering with
+ * an error. */
+static bool parse_body(struct request *r)
 {
     char why[256] = "";
     struct buf body;
-    struct chosen *c = calloc(1, sizeof *c);
+    struct id_order *c = calloc(1, sizeof *c);
     if (!c) {
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return false;
     }
     r->state = c;
-    r->on_end = chosen_free;
+    r->on_end = id_order_free;
     buf_init(&c->refused, TEXT_MAX);
     buf_init(&body, r->body.len * 2 + 64);
     int error = json_to_msgpack((const char *)r->body.data, r->body.len, &body, why, sizeof why);
     if (error)
         answer_problem(r, error, "%s", why);
-    bool read = !error && read_ids(r, c, buf_slice(&body));
+    bool read = !error && parse_ids(r, c, buf_slice(&body));
     buf_fini(&body);
     return read;
 }
 
 /* ---- the result for each job ---- */
 
-static void refuse(struct chosen *c, uint64_t id, int error, const char *text)
+static void add_refusal(struct id_order *c, uint64_t id, int error, const char *text)
 {
     char name[MUSTER_ID_TEXT_BYTES];
     muster_id_format(id, name);
@@ -119,11 +121,11 @@ static void refuse(struct chosen *c, uint64_t id, int error, const char *text)
     c->refused_count++;
 }
 
-static void refuse_state(struct chosen *c, uint64_t id, struct slice job)
+static void add_state_refusal(struct id_order *c, uint64_t id, struct slice job)
 {
     char text[128];
     (void)snprintf(text, sizeof text, "it is %.*s", SLICE_FMT(field_text(job, "state")));
-    refuse(c, id, MUSTER_ESTATE, text);
+    add_refusal(c, id, MUSTER_ESTATE, text);
 }
 
 const char *order_count_name(enum muster_parked_action action)
@@ -131,10 +133,11 @@ const char *order_count_name(enum muster_parked_action action)
     return !action ? "cancelled" : action == MUSTER_PARKED_DELETE ? "deleted" : "retried";
 }
 
-/* {"retried": 2, "refused": [{"id": ID, "error": {"code": "gone", "message": "..."}}]} */
-static void tell(struct request *r)
+/* Answers with the counts and the refused jobs, for example {"retried": 2, "refused": [{"id": ID,
+ * "error": {"code": "gone", "message": "..."}}]}. */
+static void answer_counts(struct request *r)
 {
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     struct buf map;
     buf_init(&map, TEXT_MAX);
     struct map_writer answer = wire_map_begin(&map);
@@ -160,37 +163,40 @@ void answer_order_incomplete(struct request *r, int error, const muster_reply_t 
     answer_broker_error(r, error, reply, about);
 }
 
-static void finish(struct request *r, int error)
+static void answer_counts_or_error(struct request *r, int error)
 {
-    const struct chosen *c = r->state;
+    const struct id_order *c = r->state;
     if (error)
         answer_order_incomplete(r, error, NULL, c->done, c->action);
     else
-        tell(r);
+        answer_counts(r);
 }
 
-/* Deleted jobs are reported as no longer existing. */
-static void count(struct chosen *c, uint64_t id, struct slice job, const muster_reply_t *reply)
+/* Counts a job as done or refused. After a delete, the broker reports the job as missing, which
+ * means success. */
+static void count_job_result(struct id_order *c, uint64_t id, struct slice job,
+                             const muster_reply_t *reply)
 {
     int error;
-    bool there = field_is_job(job, reply, &error);
+    bool exists = field_is_job(job, reply, &error);
     bool deletes = c->action == MUSTER_PARKED_DELETE;
-    if (!there && deletes && (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)) {
+    if (!exists && deletes && (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)) {
         c->done++;
-    } else if (!there) {
-        refuse(c, id, error, problem_text(error));
+    } else if (!exists) {
+        add_refusal(c, id, error, problem_text(error));
     } else if (deletes || (c->action && !field_bool(job, "changed", true)) ||
                (!c->action && field_job_state(job) != JOB_CANCELLED)) {
-        refuse_state(c, id, job);
+        add_state_refusal(c, id, job);
     } else {
         c->done++;
-        c->running += field_bool(job, "stopping", false);
+        if (field_bool(job, "stopping", false))
+            c->running++;
     }
 }
 
-static void ordered(struct request *r, int error, muster_reply_t *reply)
+static void on_order_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (!jobs.count) {
@@ -198,24 +204,24 @@ static void ordered(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++)
-        count(c, c->ids[i], job, reply);
-    finish(r, error);
+        count_job_result(c, c->ids[i], job, reply);
+    answer_counts_or_error(r, error);
 }
 
-static void order(struct request *r)
+static void send_order(struct request *r)
 {
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     struct ask a =
         c->action ? ask_parked(c->action, c->ids, c->count) : ask_cancel(c->ids, c->count);
     if (c->count)
-        pending_ask(r, &a, ordered);
+        pending_ask(r, &a, on_order_reply);
     else
-        tell(r);
+        answer_counts(r);
 }
 
 /* Treats jobs in queues that the token cannot reach as nonexistent. */
-static bool is_there(const struct request *r, struct slice job, const muster_reply_t *reply,
-                     int *ret_error)
+static bool job_exists_in_scope(const struct request *r, struct slice job,
+                                const muster_reply_t *reply, int *ret_error)
 {
     if (!field_is_job(job, reply, ret_error))
         return false;
@@ -223,10 +229,11 @@ static bool is_there(const struct request *r, struct slice job, const muster_rep
     return grant_reaches(&r->grant, field_text(job, "queue"));
 }
 
-/* Selects the jobs to which the order can apply. */
-static void looked(struct request *r, int error, muster_reply_t *reply)
+/* Refuses the jobs that are missing, out of the token's scope, or in the wrong state for a delete,
+ * and sends the order for the others. */
+static void on_lookup_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     uint32_t left = 0;
@@ -235,27 +242,29 @@ static void looked(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     for (uint32_t i = 0; i < c->count && field_list_next(&jobs, &job); i++) {
-        if (!is_there(r, job, reply, &error))
-            refuse(c, c->ids[i], error, problem_text(error));
+        if (!job_exists_in_scope(r, job, reply, &error))
+            add_refusal(c, c->ids[i], error, problem_text(error));
         else if (c->action == MUSTER_PARKED_DELETE && field_job_state(job) != JOB_PARKED)
-            refuse_state(c, c->ids[i], job);
+            add_state_refusal(c, c->ids[i], job);
         else
             c->ids[left++] = c->ids[i];
     }
     c->count = left;
-    order(r);
+    send_order(r);
 }
 
-/* Returns NULL after answering. */
-static struct chosen *choose_listed(struct request *r, enum muster_parked_action action)
+/* Parses an order whose body lists the jobs, and records it for the audit. Returns NULL after
+ * answering with an error. */
+static struct id_order *parse_order(struct request *r, enum muster_parked_action action)
 {
-    if (r->param_count > (http_param(r, "from_start") != NULL)) {
+    size_t allowed_params = http_param(r, "from_start") ? 1 : 0;
+    if (r->param_count > allowed_params) {
         answer_problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
         return NULL;
     }
-    if (!read_body(r))
+    if (!parse_body(r))
         return NULL;
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     audit_set_jobs(r, c->ids, c->count);
     c->action = action;
     return c;
@@ -265,22 +274,22 @@ bool job_control_by_id(struct request *r, enum muster_parked_action action)
 {
     if (!r->body.len)
         return false;
-    struct chosen *c = choose_listed(r, action);
+    struct id_order *c = parse_order(r, action);
     if (!c)
         return true;
     struct ask a = ask_get(c->ids, c->count);
     if (action == MUSTER_PARKED_DELETE || !grant_is_unrestricted(&r->grant))
-        pending_ask(r, &a, looked);
+        pending_ask(r, &a, on_lookup_reply);
     else
-        order(r);
+        send_order(r);
     return true;
 }
 
 /* ---- finished jobs ---- */
 
-static void finished_deleted(struct request *r, int error, muster_reply_t *reply)
+static void on_delete_finished_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     if (error && !jobs.count) {
@@ -291,26 +300,26 @@ static void finished_deleted(struct request *r, int error, muster_reply_t *reply
         if (field_bool(job, "deleted", false))
             c->done++;
         else if (!field_is_job(job, reply, &why))
-            refuse(c, field_id(job), why,
-                   why == MUSTER_ESTATE ? "it has not finished" : problem_text(why));
+            add_refusal(c, field_id(job), why,
+                        why == MUSTER_ESTATE ? "it has not finished" : problem_text(why));
     }
-    finish(r, error);
+    answer_counts_or_error(r, error);
 }
 
 void web_delete_finished(struct request *r)
 {
-    const struct chosen *c = choose_listed(r, MUSTER_PARKED_DELETE);
+    const struct id_order *c = parse_order(r, MUSTER_PARKED_DELETE);
     if (!c)
         return;
     struct ask a = ask_delete(c->ids, c->count,
                               grant_is_unrestricted(&r->grant) ? NULL : &r->grant.token->queues);
-    pending_ask(r, &a, finished_deleted);
+    pending_ask(r, &a, on_delete_finished_reply);
 }
 
 /* ---- export ---- */
 
 /* Writes the job as a line for `muster submit --file`, without defaults. */
-static void write_line(struct slice job, struct buf *map, struct buf *out)
+static void write_export_line(struct slice job, struct buf *map, struct buf *out)
 {
     static const char *const keys[] = {"priority",    "max_attempts",  "backoff",
                                        "run_timeout", "total_timeout", "stall",
@@ -336,7 +345,7 @@ static void write_line(struct slice job, struct buf *map, struct buf *out)
         out->error = out->error ? out->error : MUSTER_EPROTO;
 }
 
-static void tell_lines(struct request *r, int error, muster_reply_t *reply)
+static void on_export_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct field_list jobs = field_list_of(reply);
     struct slice lacking = SLICE_EMPTY;
@@ -349,11 +358,11 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
     buf_init(&map, TEXT_MAX);
     buf_init(&lines, TEXT_MAX);
     while (field_list_next(&jobs, &job)) {
-        if (!is_there(r, job, reply, &error))
+        if (!job_exists_in_scope(r, job, reply, &error))
             continue;
         if (field_job_lacks_args(job))
             lacking = field_text(job, "id");
-        write_line(job, &map, &lines);
+        write_export_line(job, &map, &lines);
     }
     if (lacking.len)
         answer_problem(r, MUSTER_ESTATE,
@@ -369,9 +378,9 @@ static void tell_lines(struct request *r, int error, muster_reply_t *reply)
 
 void web_export(struct request *r)
 {
-    if (!read_body(r))
+    if (!parse_body(r))
         return;
-    struct chosen *c = r->state;
+    struct id_order *c = r->state;
     struct ask a = ask_get(c->ids, c->count);
-    pending_ask(r, &a, tell_lines);
+    pending_ask(r, &a, on_export_reply);
 }

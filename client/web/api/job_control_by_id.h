@@ -9,9 +9,11 @@
  * deleted (`action`) or cancelled (0), and the refused ones. Returns false if there is no body;
  * then the parameters select the jobs. */
 bool job_control_by_id(struct request *r, enum muster_parked_action action);
-/* The name of the count in the answer to an order; action 0: cancel. */
+/* Returns the key of the count in an order's answer: "retried", "deleted", or "cancelled" for
+ * action 0. */
 const char *order_count_name(enum muster_parked_action action);
-/* Answers that an order has ended early. What was done stays, and repeating it does the rest. */
+/* Answers with an error for an order that stopped after `count` jobs. Those stay changed, and the
+ * client can repeat the order for the rest. */
 void answer_order_incomplete(struct request *r, int error, const muster_reply_t *reply,
                              uint64_t count, enum muster_parked_action action);
 

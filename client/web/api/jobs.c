@@ -13,9 +13,9 @@
 #include "proto/base/text/text.h"
 #include "proto/wire/map_writer.h"
 
-/* ---- one ---- */
+/* ---- one job ---- */
 
-static void tell_watched(struct request *r, struct slice job)
+static void answer_watched_job(struct request *r, struct slice job)
 {
     struct buf map;
     buf_init(&map, job.len + 256);
@@ -24,7 +24,7 @@ static void tell_watched(struct request *r, struct slice job)
     buf_fini(&map);
 }
 
-static void tell_job(struct request *r, int error, muster_reply_t *reply)
+static void on_job_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = field_first_entry(reply);
     if (!job.len) {
@@ -34,21 +34,22 @@ static void tell_job(struct request *r, int error, muster_reply_t *reply)
     if (!field_is_job(job, reply, &error))
         answer_no_job(r, error);
     else if (r->grant.job)
-        tell_watched(r, job);
+        answer_watched_job(r, job);
     else
         answer_msgpack(r, 200, job);
 }
 
-/* If the broker restarts while it holds the answer, it holds the next one for as long again. */
-static void tell_waited(struct request *r, int error, muster_reply_t *reply)
+/* A broker that restarts during a WAIT begins the wait anew, so our deadline may pass without a
+ * reply. The client then gets the job's current state instead of a timeout. */
+static void on_wait_reply(struct request *r, int error, muster_reply_t *reply)
 {
     uint64_t id;
     if (error != MUSTER_ETIMEOUT || reply || !param_path_id(r, &id)) {
-        tell_job(r, error, reply);
+        on_job_reply(r, error, reply);
         return;
     }
     struct ask a = ask_get(&id, 1);
-    pending_ask(r, &a, tell_job);
+    pending_ask(r, &a, on_job_reply);
 }
 
 /* With `wait`, answers when the job has ended or is parked, or when that time is over; otherwise at
@@ -59,10 +60,10 @@ void web_job(struct request *r)
     if (!param_path_id(r, &id) || !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct ask a = wait_ms ? ask_wait(&id, 1, wait_ms) : ask_get(&id, 1);
-    pending_ask(r, &a, wait_ms ? tell_waited : tell_job);
+    pending_ask(r, &a, wait_ms ? on_wait_reply : on_job_reply);
 }
 
-/* ---- many ---- */
+/* ---- the list of jobs ---- */
 
 static bool param_cursor(struct request *r, struct id_page *ret)
 {
@@ -99,7 +100,7 @@ static void answer_page(struct request *r, const muster_reply_t *reply, uint64_t
 
 static void ask_page(struct request *r, uint64_t from, bool falling);
 
-static void tell_jobs(struct request *r, int error, muster_reply_t *reply)
+static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct id_page page;
     if (error) {
@@ -126,11 +127,11 @@ static bool param_search(struct request *r, struct client_search *ret)
                        TEXT_SEARCH_BYTES - 1);
         return false;
     }
-    /* Otherwise, others' jobs could fill the answer, and the progress of a search would reveal
-     * whether they contain a word. */
+    /* The broker must search only the token's queues. Otherwise, others' jobs could fill the
+     * answer, and the progress of a search would reveal whether they contain a word. */
     if (!grant_is_unrestricted(&r->grant))
         ret->within = &r->grant.token->queues;
-    ret->no_values = r->web->options.hide != NULL; /* otherwise, they could be guessed */
+    ret->no_values = r->web->options.hide != NULL; /* a search could reveal hidden values */
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
            param_flag(r, "ended", &ret->ended) && param_failing(r, &ret->failing) &&
            param_batch(r, "batch", &ret->batch) && param_key(r, "group_key", &ret->group_key) &&
@@ -138,7 +139,7 @@ static bool param_search(struct request *r, struct client_search *ret)
            param_key(r, "idempotency_key", &ret->key);
 }
 
-/* Only a list knows the state "failed". */
+/* Like param_filter(), but also accepts state=failed, which exists only for lists. */
 static bool param_list_filter(struct request *r, struct muster_filter *ret)
 {
     ret->state = http_param(r, "state");
@@ -157,10 +158,10 @@ static void ask_page(struct request *r, uint64_t from, bool falling)
         return;
     filter.limit = (uint32_t)limit;
     struct ask a = ask_list(&filter, &search, falling ? from : 0);
-    pending_ask(r, &a, tell_jobs);
+    pending_ask(r, &a, on_list_reply);
 }
 
-/* Newest first, or with `after` by ascending ID. */
+/* Lists jobs, newest first. With ?after=, lists them by ascending ID. */
 void web_jobs(struct request *r)
 {
     struct id_page page;

@@ -9,7 +9,6 @@
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "proto/base/limits.h"
-#include "proto/wire/map_writer.h"
 
 #define NUMBER_BYTES 24
 
@@ -19,10 +18,11 @@ void web_limits(struct request *r)
     pending_ask(r, &a, token_scope_answer_list);
 }
 
-/* ---- changing one ---- */
+/* ---- changing a limit ---- */
 
-/* Answers with the limit as it is afterwards. */
-static void change(struct request *r, const struct limit_texts *limit)
+/* Checks the limit and the token's scope, and sends the limit to the broker. The client gets the
+ * limit as it is afterwards. */
+static void send_limit(struct request *r, const struct limit_texts *limit)
 {
     char why[LIMIT_WHY_SIZE];
     struct msg_limit_set set;
@@ -30,8 +30,10 @@ static void change(struct request *r, const struct limit_texts *limit)
         answer_problem(r, MUSTER_EINVAL, "%s", why);
         return;
     }
-    if (limit->kind ? !token_scope_require_all_queues(r, "the limit of a kind is for jobs")
-                    : !token_scope_require_queue(r, limit->queue))
+    bool allowed = limit->kind
+                       ? token_scope_require_all_queues(r, "the limit of a kind is for jobs")
+                       : token_scope_require_queue(r, limit->queue);
+    if (!allowed)
         return;
     struct ask a = ask_limit_set(&set);
     pending_ask(r, &a, answer_body);
@@ -44,12 +46,13 @@ void web_limit_unset(struct request *r)
                                 .group_key = http_param(r, "group_key"),
                                 .settings = {"none", "none", "none", "none", "none"}};
     if (param_flag(r, "each_group", &limit.each_group))
-        change(r, &limit);
+        send_limit(r, &limit);
 }
 
-/* Returns false after answering. A setting that is a number is written to `numbers`. */
-static bool read_pair(struct request *r, const char *name, const json_t *value,
-                      struct limit_texts *to, char numbers[LIMIT_SETTINGS][NUMBER_BYTES])
+/* Stores one key of the body in `to` as text; the text of a number goes into `numbers`. Returns
+ * false after answering with an error. */
+static bool parse_limit_field(struct request *r, const char *name, const json_t *value,
+                              struct limit_texts *to, char numbers[LIMIT_SETTINGS][NUMBER_BYTES])
 {
     const struct {
         const char *name, **text;
@@ -93,15 +96,16 @@ static bool read_pair(struct request *r, const char *name, const json_t *value,
     return true;
 }
 
-static void set_from(struct request *r, json_t *body)
+static void set_limit_from_json(struct request *r, json_t *body)
 {
     struct limit_texts limit = {0};
     char numbers[LIMIT_SETTINGS][NUMBER_BYTES];
     for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at))
-        if (!read_pair(r, json_object_iter_key(at), json_object_iter_value(at), &limit, numbers))
+        if (!parse_limit_field(r, json_object_iter_key(at), json_object_iter_value(at), &limit,
+                               numbers))
             return;
     audit_set_body(r, body);
-    change(r, &limit);
+    send_limit(r, &limit);
 }
 
 void web_limit_set(struct request *r)
@@ -119,27 +123,18 @@ void web_limit_set(struct request *r)
             r, MUSTER_EINVAL,
             "the body must be an object such as {\"queue\": \"mail\", \"concurrency\": 20}");
     else
-        set_from(r, body);
+        set_limit_from_json(r, body);
     json_decref(body);
 }
 
 /* ---- groups ---- */
 
-/* {"groups": [...], "next": NAME}: `next` continues the list as `after`, or is null. */
-static void tell_groups(struct request *r, int error, muster_reply_t *reply)
+static void on_groups_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct buf out;
-    if (error) {
+    if (error)
         answer_broker_error(r, error, reply, "");
-        return;
-    }
-    buf_init(&out, reply_body(reply).len + KEY_MAX_BYTES + 64);
-    struct map_writer map = wire_map_begin(&out);
-    wire_raw(put_key(&map, "groups"), reply_body(reply));
-    put_cstr(&map, "next", reply->more ? reply->after_name : NULL);
-    wire_map_end(&map);
-    answer_msgpack(r, 200, buf_slice(&out));
-    buf_fini(&out);
+    else
+        answer_list_page(r, "groups", reply_body(reply), reply->more ? reply->after_name : NULL);
 }
 
 void web_groups(struct request *r)
@@ -156,5 +151,5 @@ void web_groups(struct request *r)
                                                    .limit = limit,
                                                    .group_key = slice_str(group_key),
                                                    .limited = limited});
-    pending_ask(r, &a, tell_groups);
+    pending_ask(r, &a, on_groups_reply);
 }

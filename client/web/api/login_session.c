@@ -5,7 +5,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
 
-static void append_list(struct buf *text, const char *key, const struct access *access)
+static void append_patterns_json(struct buf *text, const char *key, const struct access *access)
 {
     (void)buf_printf(text, ",\"%s\":[", key);
     for (uint32_t i = 0; i < access->count; i++)
@@ -13,8 +13,8 @@ static void append_list(struct buf *text, const char *key, const struct access *
     (void)buf_append(text, "]", 1);
 }
 
-/* Returns who is signed in, so that the page only offers what is allowed. Names and patterns need
- * no escaping. */
+/* Answers with the token's name, role and scope, so that the page offers only what is allowed.
+ * Names and patterns need no JSON escaping. */
 void web_session(struct request *r)
 {
     const struct token *token = r->grant.token;
@@ -22,8 +22,8 @@ void web_session(struct request *r)
     buf_init(&text, 1u << 20);
     (void)buf_printf(&text, "{\"name\":\"%s\",\"role\":\"%s\"", token->name,
                      web_role_names[token->role]);
-    append_list(&text, "queues", &token->queues);
-    append_list(&text, "schedules", &token->schedules);
+    append_patterns_json(&text, "queues", &token->queues);
+    append_patterns_json(&text, "schedules", &token->schedules);
     json_t *user = *r->user ? json_string(r->user) : NULL;
     if (user && !buf_printf(&text, ",\"user\":"))
         (void)!json_print(user, &text); /* the buffer keeps its error */
@@ -36,7 +36,7 @@ void web_session(struct request *r)
     buf_fini(&text);
 }
 
-static void set_cookie(struct request *r, const struct grant *grant)
+static void set_session_cookie(struct request *r, const struct grant *grant)
 {
     char cookie[ACCESS_COOKIE_BYTES];
     access_format_cookie(&r->web->rules, slice_str(http_header(r, "Host")), grant,
@@ -47,11 +47,11 @@ static void set_cookie(struct request *r, const struct grant *grant)
 void web_session_begin(struct request *r)
 {
     web_session(r);
-    set_cookie(r, &r->grant);
+    set_session_cookie(r, &r->grant);
 }
 
 void web_session_end(struct request *r)
 {
     http_answer_text(r, 200, "application/json", slice_str("{\"ended\":true}\n"));
-    set_cookie(r, NULL);
+    set_session_cookie(r, NULL);
 }

@@ -17,7 +17,7 @@
 
 struct scrape {
     struct pending pending;
-    size_t open, brokers; /* open: unanswered questions */
+    size_t unanswered, brokers; /* unanswered: questions in progress */
     struct part {
         struct scrape *scrape;
         struct question *question; /* NULL: answered or never asked */
@@ -32,36 +32,36 @@ static void scrape_free(struct scrape *s)
     free(s);
 }
 
-static int write_page(const struct scrape *s, struct buf *page)
+static int write_metrics_page(const struct scrape *s, struct buf *page)
 {
     struct web *w = s->pending.request->web;
     const muster_reply_t *schedules = s->brokers ? s->parts[METRICS_SCHEDULES].reply : NULL;
     struct buf overdue;
-    struct metrics_broker *told = calloc(s->brokers + 1, sizeof *told);
-    if (!told)
+    struct metrics_broker *reports = calloc(s->brokers + 1, sizeof *reports);
+    if (!reports)
         return MUSTER_ENOMEM;
     for (size_t i = 0; i < s->brokers * METRICS_ASKS; i++) {
-        told[i / METRICS_ASKS].bodies[i % METRICS_ASKS] = reply_body(s->parts[i].reply);
+        reports[i / METRICS_ASKS].bodies[i % METRICS_ASKS] = reply_body(s->parts[i].reply);
     }
     for (size_t i = 0; i < s->brokers; i++)
-        told[i].name = brokers_endpoint_at(w->client, i);
+        reports[i].name = brokers_endpoint_at(w->client, i);
     buf_init(&overdue, 64);
     if (schedules)
         overdue_check_page(&w->overdue, w->zones, schedules, &overdue);
-    told[0].bodies[METRICS_SCHEDULES] = buf_slice(&overdue);
-    int error = metrics_write(page, told, s->brokers);
+    reports[0].bodies[METRICS_SCHEDULES] = buf_slice(&overdue);
+    int error = metrics_write(page, reports, s->brokers);
     buf_fini(&overdue);
-    free(told);
+    free(reports);
     return error;
 }
 
-/* Answers with the available data. */
-static void answer(struct scrape *s)
+/* Answers with the metrics from the replies that have arrived, and frees the scrape. */
+static void answer_scrape(struct scrape *s)
 {
     struct request *r = s->pending.request;
     struct buf page;
     buf_init(&page, PAGE_MAX);
-    int error = write_page(s, &page);
+    int error = write_metrics_page(s, &page);
     scrape_free(s);
     if (error)
         answer_problem(r, error, "%s", "");
@@ -70,7 +70,7 @@ static void answer(struct scrape *s)
     buf_fini(&page);
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_reply(void *user, int error, muster_reply_t *reply)
 {
     struct part *part = user;
     struct scrape *s = part->scrape;
@@ -78,32 +78,34 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     if (error)
         muster_reply_destroy(&reply);
     part->reply = reply;
-    if (--s->open == 0) {
+    s->unanswered--;
+    if (s->unanswered == 0) {
         pending_remove(&s->pending);
-        answer(s);
+        answer_scrape(s);
     }
 }
 
-static void late(struct pending *p, int error)
+static void on_timeout(struct pending *p, int error)
 {
     struct scrape *s = CONTAINER_OF(p, struct scrape, pending);
     (void)error;
     for (size_t i = 0; i < s->brokers * METRICS_ASKS; i++)
         if (s->parts[i].question)
             (void)client_stop_asking(p->request->web->client, s->parts[i].question);
-    answer(s);
+    answer_scrape(s);
 }
 
 /* Returns how many of the questions this broker can answer. */
-static size_t answerable(muster_client_t *client, size_t broker)
+static size_t count_answerable_questions(muster_client_t *client, size_t broker)
 {
     struct muster_broker_info info;
     if (brokers_get_info(client, broker, &info))
-        return broker ? METRICS_SCHEDULES : METRICS_ASKS; /* only the first one has schedules */
+        return broker ? METRICS_SCHEDULES : METRICS_ASKS; /* only the first broker has schedules */
     return brokers_is_unready(client, broker) ? METRICS_STATS + 1 : 0;
 }
 
-/* Brokers that do not answer are reported as down. */
+/* Sends one broker the questions for the metrics. A broker that does not answer is reported as
+ * down. */
 static void ask_broker(struct scrape *s, size_t broker)
 {
     const struct web *w = s->pending.request->web;
@@ -114,23 +116,24 @@ static void ask_broker(struct scrape *s, size_t broker)
                                      ask_limits(),
                                      ask_batches(&(struct msg_batches){.totals = 1}),
                                      ask_first(&schedules)};
-    size_t count = answerable(w->client, broker);
+    size_t count = count_answerable_questions(w->client, broker);
     asks[METRICS_QUEUES].request.queues.metrics = 1;
     for (size_t i = 0; i < count; i++) {
         struct part *part = &s->parts[broker * METRICS_ASKS + i];
         part->scrape = s;
         asks[i].whom = ASK_ROUTE;
         asks[i].route = broker;
-        if (!client_ask_async(w->client, &asks[i], on_answer, part, &part->question))
-            s->open++;
+        if (!client_ask_async(w->client, &asks[i], on_reply, part, &part->question))
+            s->unanswered++;
     }
 }
 
-/* Prometheus sends its timeout, so answers before that with the available data. */
-static void be_in_time(struct scrape *s)
+/* Prometheus sends its timeout in a header. This moves our deadline before it, so that Prometheus
+ * gets the available metrics instead of none. */
+static void apply_scrape_timeout(struct scrape *s)
 {
-    const char *told = http_header(s->pending.request, "X-Prometheus-Scrape-Timeout-Seconds");
-    double seconds = told ? strtod(told, NULL) : 0;
+    const char *header = http_header(s->pending.request, "X-Prometheus-Scrape-Timeout-Seconds");
+    double seconds = header ? strtod(header, NULL) : 0;
     if (seconds > 0 && seconds < 60) {
         uint64_t ms = (uint64_t)(seconds * 800);
         uint64_t until_ms = clock_ms() + (ms > LATE_MS ? ms - LATE_MS : 0);
@@ -151,14 +154,14 @@ void web_metrics(struct request *r)
         answer_problem(r, error ? error : MUSTER_ENOMEM, "%s", "");
         return;
     }
-    s->pending.late = late;
+    s->pending.late = on_timeout;
     s->brokers = status.brokers;
     pending_add(&s->pending, r, 0);
-    be_in_time(s);
+    apply_scrape_timeout(s);
     for (size_t i = 0; i < s->brokers; i++)
         ask_broker(s, i);
-    if (s->open == 0) {
+    if (s->unanswered == 0) {
         pending_remove(&s->pending);
-        answer(s);
+        answer_scrape(s);
     }
 }

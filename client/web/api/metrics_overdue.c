@@ -1,17 +1,21 @@
-/* metrics_overdue.c: uses this machine's time zones, like `muster schedule list`. */
+/* metrics_overdue.c: finds the most overdue schedule for /metrics. Due times are computed with this
+ * machine's time zones, as in `muster schedule list`. */
 #include "client/web/api/metrics_overdue.h"
 
 #include "client/lib/reply.h"
 #include "client/schedules/status.h"
 #include "proto/wire/map_writer.h"
 
-/* Returns false if the page cannot be decoded. */
-static bool read_page(struct overdue *o, struct zones *zones, struct schedules_answer *page)
+/* Raises o->ms to the longest delay among the page's schedules. Returns false if the page cannot be
+ * decoded. */
+static bool update_max_overdue(struct overdue *o, struct zones *zones,
+                               struct schedules_answer *page)
 {
-    struct schedule_status seen;
+    struct schedule_status status;
     int more;
-    while ((more = schedule_status_next(page, zones, &seen)) == 1) {
-        uint64_t since_ms = schedule_first_due(&seen), ms = since_ms ? seen.now_ms - since_ms : 0;
+    while ((more = schedule_status_next(page, zones, &status)) == 1) {
+        uint64_t since_ms = schedule_first_due(&status),
+                 ms = since_ms ? status.now_ms - since_ms : 0;
         o->ms = ms > o->ms ? ms : o->ms;
     }
     return more == 0;
@@ -25,7 +29,7 @@ void overdue_check_page(struct overdue *o, struct zones *zones, const muster_rep
         return;
     if (page.reset)
         o->ms = 0;
-    bool whole = read_page(o, zones, &page);
+    bool whole = update_max_overdue(o, zones, &page);
     uint64_t ms = o->ms > o->before_ms ? o->ms : o->before_ms;
     bool more = whole && muster_reply_more(reply, NULL);
     if (!more || schedules_cursor_advance(&o->cursor, &page, more)) {

@@ -17,7 +17,8 @@ struct overdue {
     uint64_t ms, before_ms; /* the maximum of this round so far, and of the previous round */
 };
 
-/* Checks a page, and appends the map {"owed_s": seconds}. */
+/* Checks the page of schedules in `reply`, and appends the map {"owed_s": seconds} with the longest
+ * delay that is known. */
 void overdue_check_page(struct overdue *o, struct zones *zones, const muster_reply_t *reply,
                         struct buf *out);
 

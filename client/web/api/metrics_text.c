@@ -9,7 +9,7 @@
 
 /* ---- the objects that metrics describe ---- */
 
-enum of {
+enum subject {
     OF_BROKER,
     OF_QUEUE,
     OF_WORKER,
@@ -23,9 +23,9 @@ enum of {
 
 static const struct {
     enum metrics_ask ask;
-    const char *key;   /* of the name in the answer's maps; NULL: the answer is a single entry */
+    const char *key;   /* the key of an entry's name; NULL: the answer is one entry */
     const char *label; /* the label for that name */
-} ofs[OF_COUNT] = {
+} subjects[OF_COUNT] = {
     [OF_BROKER] = {METRICS_STATS, NULL, NULL},
     [OF_QUEUE] = {METRICS_QUEUES, "queue", "queue"},
     [OF_WORKER] = {METRICS_WORKERS, "name", "worker"},
@@ -41,7 +41,7 @@ struct entry {
     size_t labels, labels_len; /* in page.labels, of the first entry with that name */
 };
 
-/* A broker's entries of one kind, by name. */
+/* A broker's entries for one subject, such as its queues, sorted by name. */
 struct entries {
     struct entry *list;
     size_t count;
@@ -62,7 +62,7 @@ struct group {
 
 struct metric {
     const char *name, *type;
-    enum of of;
+    enum subject of;
     const char *where;
     void (*write)(struct page *p, const struct metric *m, const struct group *g);
     const char *labels, *meaning;
@@ -70,33 +70,33 @@ struct metric {
 
 /* ---- lines ---- */
 
-static void put(struct buf *out, const char *text)
+static void put_string(struct buf *out, const char *text)
 {
     (void)buf_append(out, text, strlen(text));
 }
 
 static void put_label(struct buf *out, const char *name, struct slice value)
 {
-    put(out, name);
-    put(out, "=\"");
+    put_string(out, name);
+    put_string(out, "=\"");
     for (size_t i = 0; i < value.len; i++) {
         char c = (char)value.data[i];
         if (c == '\n')
-            put(out, "\\n");
+            put_string(out, "\\n");
         else if (c == '"' || c == '\\')
             (void)buf_append(out, (char[]){'\\', c}, 2);
         else
             (void)buf_append(out, &c, 1);
     }
-    put(out, "\"");
+    put_string(out, "\"");
 }
 
 static void begin_line(struct page *p, const struct metric *m, const char *suffix,
                        const struct group *g)
 {
-    put(p->out, m->name);
-    put(p->out, suffix);
-    put(p->out, "{");
+    put_string(p->out, m->name);
+    put_string(p->out, suffix);
+    put_string(p->out, "{");
     (void)buf_append(p->out, g->labels.data, g->labels.len);
 }
 
@@ -113,15 +113,17 @@ static void put_line(struct page *p, const struct metric *m, const struct group 
 {
     begin_line(p, m, "", g);
     if (*m->labels) {
-        put(p->out, ",");
-        put(p->out, m->labels);
+        put_string(p->out, ",");
+        put_string(p->out, m->labels);
     }
     end_line(p, value);
 }
 
 /* ---- values ---- */
 
-static struct slice find(struct slice map, const char *where)
+/* Returns the value at a path of keys with dots, such as "health.healthy"; empty if it is
+ * missing. */
+static struct slice find_by_path(struct slice map, const char *where)
 {
     char key[32];
     while (map.len && *where) {
@@ -131,12 +133,14 @@ static struct slice find(struct slice map, const char *where)
         memcpy(key, where, len);
         key[len] = '\0';
         map = field_value(map, key);
-        where += len + (where[len] == '.');
+        where += len;
+        if (*where == '.')
+            where++;
     }
     return map;
 }
 
-/* Returns false if it is unknown. */
+/* Reads a number, or a boolean as 0 or 1. Returns false for any other value. */
 static bool read_number(struct wire_reader *r, double *ret)
 {
     struct wire_token token;
@@ -162,7 +166,7 @@ static bool read_number(struct wire_reader *r, double *ret)
 
 static bool number_at(struct slice map, const char *where, double *ret)
 {
-    struct wire_reader r = {find(map, where)};
+    struct wire_reader r = {find_by_path(map, where)};
     return read_number(&r, ret);
 }
 
@@ -170,7 +174,7 @@ static bool number_at(struct slice map, const char *where, double *ret)
 
 static void write_up(struct page *p, const struct metric *m, const struct group *g)
 {
-    put_line(p, m, g, g->list->map.len > 0);
+    put_line(p, m, g, g->list->map.len > 0 ? 1 : 0);
 }
 
 static void write_scaled(struct page *p, const struct metric *m, const struct group *g,
@@ -198,7 +202,8 @@ static void write_millis(struct page *p, const struct metric *m, const struct gr
     write_scaled(p, m, g, 1000);
 }
 
-/* An older broker has no limits, so only a pause keeps its ready jobs back. */
+/* Writes the age of the oldest job that waits only for a worker. An older broker does not report
+ * that; it has no limits either, so its oldest ready job serves, unless the queue is paused. */
 static void write_waiting(struct page *p, const struct metric *m, const struct group *g)
 {
     double age;
@@ -214,10 +219,10 @@ static void write_build_info(struct page *p, const struct metric *m, const struc
     if (!version.len)
         return;
     begin_line(p, m, "", g);
-    put(p->out, ",");
+    put_string(p->out, ",");
     put_label(p->out, "version", version);
     if (commit.len) { /* brokers before 0.2.0 report none */
-        put(p->out, ",");
+        put_string(p->out, ",");
         put_label(p->out, "commit", commit);
     }
     end_line(p, 1);
@@ -225,30 +230,31 @@ static void write_build_info(struct page *p, const struct metric *m, const struc
 
 static void write_length(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct field_list entries = field_entries_of(find(g->list->map, m->where));
+    struct field_list entries = field_entries_of(find_by_path(g->list->map, m->where));
     if (entries.left.data)
         put_line(p, m, g, entries.count);
 }
 
 static void write_reasons(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct field_list reasons = field_entries_of(find(g->list->map, m->where));
+    struct field_list reasons = field_entries_of(find_by_path(g->list->map, m->where));
     for (struct slice reason; field_list_next(&reasons, &reason);) {
         begin_line(p, m, "", g);
-        put(p->out, ",");
+        put_string(p->out, ",");
         put_label(p->out, m->labels, field_text(reason, "code"));
         end_line(p, 1);
     }
 }
 
-/* {buckets: [[upper bound, cumulative count] ...], count, sum} */
+/* Writes a histogram that the broker reports as {buckets: [[upper bound, cumulative count] ...],
+ * count, sum}. */
 static void write_histogram(struct page *p, const struct metric *m, const struct group *g)
 {
-    struct slice told = find(g->list->map, m->where);
+    struct slice histogram = find_by_path(g->list->map, m->where);
     double bound, count, sum;
-    if (!number_at(told, "count", &count) || !number_at(told, "sum", &sum) || count == 0)
+    if (!number_at(histogram, "count", &count) || !number_at(histogram, "sum", &sum) || count == 0)
         return; /* there may be thousands of idle queues, with 20 lines each */
-    struct field_list buckets = field_entries_of(find(told, "buckets"));
+    struct field_list buckets = field_entries_of(find_by_path(histogram, "buckets"));
     for (struct wire_reader r; field_list_next(&buckets, &r.left);) {
         struct wire_token pair;
         double up_to;
@@ -260,7 +266,7 @@ static void write_histogram(struct page *p, const struct metric *m, const struct
         end_line(p, up_to);
     }
     begin_line(p, m, "_bucket", g);
-    put(p->out, ",le=\"+Inf\"");
+    put_string(p->out, ",le=\"+Inf\"");
     end_line(p, count);
     begin_line(p, m, "_sum", g);
     end_line(p, sum);
@@ -268,7 +274,8 @@ static void write_histogram(struct page *p, const struct metric *m, const struct
     end_line(p, count);
 }
 
-/* Counts the array's entries with this text at this key. */
+/* Writes how many entries of the array have the text m->labels under the key m->where, such as the
+ * workers whose state is "alive". */
 static void write_tally(struct page *p, const struct metric *m, const struct group *g)
 {
     size_t count = 0;
@@ -276,14 +283,16 @@ static void write_tally(struct page *p, const struct metric *m, const struct gro
     if (!g->list->map.len)
         return;
     for (struct slice each; field_list_next(&entries, &each);)
-        count += slice_is(field_text(each, m->where), m->labels);
+        if (slice_is(field_text(each, m->where), m->labels))
+            count++;
     begin_line(p, m, "", g);
-    put(p->out, ",");
+    put_string(p->out, ",");
     put_label(p->out, m->where, slice_str(m->labels));
     end_line(p, (double)count);
 }
 
-/* Workers may have more jobs than slots; the others are waiting. */
+/* Writes a worker's busy slots. A worker may hold more jobs than it has slots; those are
+ * prefetched, and do not count. */
 static void write_busy(struct page *p, const struct metric *m, const struct group *g)
 {
     double sum = 0, has, slots;
@@ -297,14 +306,16 @@ static void write_failing(struct page *p, const struct metric *m, const struct g
 {
     double count = 0;
     for (size_t i = 0; i < g->count; i++) {
-        struct field_list kinds = field_entries_of(find(g->list[i].map, m->where));
+        struct field_list kinds = field_entries_of(find_by_path(g->list[i].map, m->where));
         for (struct slice kind; field_list_next(&kinds, &kind);)
-            count += field_text(kind, "retry_at").len > 0;
+            if (field_text(kind, "retry_at").len > 0)
+                count++;
     }
     put_line(p, m, g, count);
 }
 
-/* A limit has the name of a queue or of a kind. That of each group is left out. */
+/* Writes a value of each limit of a queue or kind. Limits that apply to each group separately are
+ * left out. */
 static void write_limit(struct page *p, const struct metric *m, const struct group *g)
 {
     double value;
@@ -322,7 +333,7 @@ static const struct metric metrics[] = {
 
 /* ---- the page ---- */
 
-static int by_name(const void *a, const void *b)
+static int compare_by_name(const void *a, const void *b)
 {
     const struct entry *x = a, *y = b;
     size_t shorter = x->name.len < y->name.len ? x->name.len : y->name.len;
@@ -330,7 +341,7 @@ static int by_name(const void *a, const void *b)
     return order ? order : (x->name.len > y->name.len) - (x->name.len < y->name.len);
 }
 
-static void put_labels(struct page *p, const struct metrics_broker *b, enum of of,
+static void put_labels(struct page *p, const struct metrics_broker *b, enum subject of,
                        struct entries *e)
 {
     for (size_t i = 0; i < e->count; i++) {
@@ -339,32 +350,33 @@ static void put_labels(struct page *p, const struct metrics_broker *b, enum of o
             continue;
         entry->labels = p->labels.len;
         put_label(&p->labels, "broker", slice_str(b->name));
-        if (ofs[of].label) {
-            put(&p->labels, ",");
-            put_label(&p->labels, ofs[of].label, entry->name);
+        if (subjects[of].label) {
+            put_string(&p->labels, ",");
+            put_label(&p->labels, subjects[of].label, entry->name);
         }
         entry->labels_len = p->labels.len - entry->labels;
     }
 }
 
-static int take_entries(struct page *p, const struct metrics_broker *b, enum of of,
-                        struct entries *ret)
+static int collect_entries(struct page *p, const struct metrics_broker *b, enum subject of,
+                           struct entries *ret)
 {
-    struct slice body = b->bodies[ofs[of].ask];
+    struct slice body = b->bodies[subjects[of].ask];
     struct field_list all = field_entries_of(body);
-    uint32_t count = ofs[of].key ? all.count : 1;
-    if (count > body.len) /* each has at least one byte */
+    uint32_t count = subjects[of].key ? all.count : 1;
+    if (count > body.len) /* each entry takes at least one byte */
         count = 1;
     ret->list = calloc((size_t)count + 1, sizeof *ret->list);
     if (!ret->list)
         return MUSTER_ENOMEM;
-    if (!ofs[of].key)
+    if (!subjects[of].key)
         ret->list[ret->count++].map = body; /* also for unavailable brokers */
-    while (ofs[of].key && ret->count < count && field_list_next(&all, &ret->list[ret->count].map)) {
+    while (subjects[of].key && ret->count < count &&
+           field_list_next(&all, &ret->list[ret->count].map)) {
         struct entry *e = &ret->list[ret->count++];
-        e->name = field_text(e->map, ofs[of].key);
+        e->name = field_text(e->map, subjects[of].key);
     }
-    qsort(ret->list, ret->count, sizeof *ret->list, by_name);
+    qsort(ret->list, ret->count, sizeof *ret->list, compare_by_name);
     put_labels(p, b, of, ret);
     return p->labels.error;
 }
@@ -381,7 +393,7 @@ static void write_metric(struct page *p, const struct metric *m, const struct en
     }
 }
 
-static void write_all(struct page *p, size_t brokers)
+static void write_all_metrics(struct page *p, size_t brokers)
 {
     for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
         const struct metric *m = &metrics[i];
@@ -399,9 +411,10 @@ int metrics_write(struct buf *out, const struct metrics_broker *brokers, size_t 
     int error = p.entries ? 0 : MUSTER_ENOMEM;
     buf_init(&p.labels, out->max);
     for (size_t i = 0; !error && i < count * OF_COUNT; i++)
-        error = take_entries(&p, &brokers[i / OF_COUNT], (enum of)(i % OF_COUNT), &p.entries[i]);
+        error = collect_entries(&p, &brokers[i / OF_COUNT], (enum subject)(i % OF_COUNT),
+                                &p.entries[i]);
     if (!error)
-        write_all(&p, count);
+        write_all_metrics(&p, count);
     for (size_t i = 0; p.entries && i < count * OF_COUNT; i++)
         free(p.entries[i].list);
     free(p.entries);

@@ -16,8 +16,8 @@ enum metrics_ask {
 };
 
 struct metrics_broker {
-    const char *name;                  /* its label */
-    struct slice bodies[METRICS_ASKS]; /* of its replies; empty: none */
+    const char *name;                  /* the value of the label "broker" */
+    struct slice bodies[METRICS_ASKS]; /* the bodies of its replies; empty: no reply */
 };
 
 /* Appends all metrics. Returns 0, MUSTER_ENOMEM, or the buffer's error. */

@@ -20,11 +20,12 @@ struct change {
     const char *source;
     bool allow_empty;
     struct entries entries;
-    json_t *names, *former; /* sets, as the keys of objects: the entries; what is to be deleted */
+    /* JSON objects used as sets of names: the schedules to put, and those to delete. */
+    json_t *names, *obsolete;
     struct schedules_cursor cursor;
-    uint32_t sent;              /* number of entries */
-    void *undeleted;            /* iterator of `former` */
-    char why[ACCESS_WHY_BYTES]; /* a stored schedule is in the way */
+    uint32_t sent;              /* entries that were sent to the broker */
+    void *next_obsolete;        /* the next name in `obsolete` to delete */
+    char why[ACCESS_WHY_BYTES]; /* why a stored schedule forbids the change */
 };
 
 static void change_free(struct request *r)
@@ -32,13 +33,13 @@ static void change_free(struct request *r)
     struct change *c = r->state;
     entries_fini(&c->entries);
     json_decref(c->names);
-    json_decref(c->former);
+    json_decref(c->obsolete);
     free(c);
 }
 
 /* ---- writing ---- */
 
-static json_t *keys_of(json_t *set)
+static json_t *keys_as_array(json_t *set)
 {
     json_t *list = json_array();
     for (void *at = json_object_iter(set); at; at = json_object_iter_next(set, at))
@@ -46,22 +47,23 @@ static json_t *keys_of(json_t *set)
     return list;
 }
 
-static void reply_done(struct request *r)
+static void answer_done(struct request *r)
 {
     const struct change *c = r->state;
     if (!*r->name)
-        answer_json(r, json_pack("{s:o, s:o}", "schedules", keys_of(c->names), "deleted",
-                                 keys_of(c->former)));
+        answer_json(r, json_pack("{s:o, s:o}", "schedules", keys_as_array(c->names), "deleted",
+                                 keys_as_array(c->obsolete)));
     else if (c->entries.count)
         web_schedule(r);
-    else if (json_object_size(c->former))
+    else if (json_object_size(c->obsolete))
         answer_json(r, json_pack("{s:s, s:b}", "name", r->name, "deleted", true));
     else
         answer_problem(r, MUSTER_ENOTFOUND, "no such schedule: %s", r->name);
 }
 
-/* Returns the limit of the broker that has the schedules, and has answered already. */
-static uint32_t max_payload(const struct request *r)
+/* Returns the largest args that the broker with the schedules accepts. That broker has already
+ * answered this request, so its limit is known. */
+static uint32_t broker_max_payload(const struct request *r)
 {
     struct muster_broker_info broker;
     bool known = brokers_get_info(r->web->client, 0, &broker) ||
@@ -69,8 +71,9 @@ static uint32_t max_payload(const struct request *r)
     return known ? broker.max_payload : 0;
 }
 
-/* Sends the next message after the answer to the previous one. */
-static void write_next(struct request *r, int error, muster_reply_t *reply)
+/* Sends the next part of the change once the previous one is answered: first the puts, then the
+ * deletions. Answers the client after the last. */
+static void send_next_change(struct request *r, int error, muster_reply_t *reply)
 {
     struct change *c = r->state;
     uint8_t lengths[ENTRIES_LENGTHS_BYTES];
@@ -81,30 +84,31 @@ static void write_next(struct request *r, int error, muster_reply_t *reply)
         return;
     }
     if (c->sent < c->entries.count) {
-        m = entries_message(&c->entries, c->source, c->sent, max_payload(r), lengths);
+        m = entries_message(&c->entries, c->source, c->sent, broker_max_payload(r), lengths);
         c->sent += (uint32_t)m.schedule_put.count;
-    } else if (c->undeleted) {
+    } else if (c->next_obsolete) {
         uint32_t count = 0;
-        for (; c->undeleted && count < SCHEDULES_PER_PUT; count++) {
-            names[count] = slice_str(json_object_iter_key(c->undeleted));
-            c->undeleted = json_object_iter_next(c->former, c->undeleted);
+        for (; c->next_obsolete && count < SCHEDULES_PER_PUT; count++) {
+            names[count] = slice_str(json_object_iter_key(c->next_obsolete));
+            c->next_obsolete = json_object_iter_next(c->obsolete, c->next_obsolete);
         }
         m.schedule_act.action = SCHEDULE_DELETE;
         m.schedule_act.names = (struct strs){.items = names, .count = count};
         m.schedule_act.source = slice_str(c->source);
     } else {
-        reply_done(r);
+        answer_done(r);
         return;
     }
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, write_next);
+    pending_ask(r, &a, send_next_change);
 }
 
-/* Makes the last checks before anything changes. */
-static void write_all(struct request *r)
+/* Checks the size of the args and refuses an accidental empty set, and then sends the first
+ * change. */
+static void begin_writing(struct request *r)
 {
     struct change *c = r->state;
-    uint32_t most = max_payload(r);
+    uint32_t most = broker_max_payload(r);
     for (uint32_t i = 0; i < c->entries.count; i++) {
         struct msg_schedule s = entries_decode(&c->entries, i);
         if (s.args.len > most) {
@@ -113,30 +117,31 @@ static void write_all(struct request *r)
             return;
         }
     }
-    c->undeleted = json_object_iter(c->former);
-    if (!*r->name && !c->entries.count && c->undeleted && !c->allow_empty)
+    c->next_obsolete = json_object_iter(c->obsolete);
+    if (!*r->name && !c->entries.count && c->next_obsolete && !c->allow_empty)
         answer_problem(
             r, MUSTER_EINVAL,
             "the set is empty, which would delete all schedules of the source %s (%zu); if you "
             "mean that, set allow_empty",
-            c->source, json_object_size(c->former));
+            c->source, json_object_size(c->obsolete));
     else
-        write_next(r, 0, NULL);
+        send_next_change(r, 0, NULL);
 }
 
 /* ---- what the broker has ---- */
 
-/* For a token that is limited to some queues, schedules of other queues do not exist, except that
- * their names are taken. */
-static int check_stored(void *request, const struct schedule_status *seen)
+/* Refuses the change if it would overwrite a schedule of another source or queue, and collects the
+ * source's schedules that are to be deleted. For a token that is limited to some queues, schedules
+ * of other queues do not exist, except that their names are taken. */
+static int check_stored_schedule(void *request, const struct schedule_status *status)
 {
     struct request *r = request;
     struct change *c = r->state;
     char name[NAME_MAX_BYTES + 1];
-    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->stored.name));
-    bool put = json_object_get(c->names, name), reached = schedule_is_in_scope(r, seen);
-    (void)json_object_del(c->former, name);
-    if (seen->stored.deleted || (!reached && !put))
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(status->stored.name));
+    bool put = json_object_get(c->names, name), reached = schedule_is_in_scope(r, status);
+    (void)json_object_del(c->obsolete, name);
+    if (status->stored.deleted || (!reached && !put))
         return 0;
     if (!reached) {
         (void)snprintf(c->why, sizeof c->why,
@@ -144,27 +149,27 @@ static int check_stored(void *request, const struct schedule_status *seen)
         admission_log_refusal(r, c->why);
         return MUSTER_EDENIED;
     }
-    if (slice_is(seen->stored.source, c->source))
-        return !put && json_object_set_new(c->former, name, json_true()) ? MUSTER_ENOMEM : 0;
+    if (slice_is(status->stored.source, c->source))
+        return !put && json_object_set_new(c->obsolete, name, json_true()) ? MUSTER_ENOMEM : 0;
     if (!put && !*r->name)
         return 0;
     (void)snprintf(c->why, sizeof c->why, "schedule %s belongs to the source %.*s", name,
-                   SLICE_FMT(seen->stored.source));
+                   SLICE_FMT(status->stored.source));
     return MUSTER_EOWNED;
 }
 
-static void forget_stored(void *request)
+static void on_broker_restart(void *request)
 {
     const struct change *c = ((struct request *)request)->state;
-    (void)json_object_clear(c->former);
+    (void)json_object_clear(c->obsolete);
 }
 
-static void read_stored(struct request *r);
+static void ask_stored(struct request *r);
 
-static void on_stored(struct request *r, int error, muster_reply_t *reply)
+static void on_stored_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct change *c = r->state;
-    const struct schedules_reader reader = {check_stored, forget_stored, r};
+    const struct schedules_reader reader = {check_stored_schedule, on_broker_restart, r};
     bool is_new = error == MUSTER_ENOTFOUND;
     error = error ? error : schedules_page_read(reply, r->web->zones, &reader, &c->cursor);
     if (error == MUSTER_EOWNED)
@@ -175,19 +180,19 @@ static void on_stored(struct request *r, int error, muster_reply_t *reply)
     else if (error && !is_new)
         answer_broker_error(r, error, reply, "");
     else if (!is_new && muster_reply_more(reply, NULL))
-        read_stored(r);
+        ask_stored(r);
     else
-        write_all(r);
+        begin_writing(r);
 }
 
 /* Asks for the schedule in the path, or for the next page of all. */
-static void read_stored(struct request *r)
+static void ask_stored(struct request *r)
 {
     const struct change *c = r->state;
     struct msg m = {.type = MSG_SCHEDULES, .schedules = c->cursor.at};
     m.schedules.name = slice_str(r->name);
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, on_stored);
+    pending_ask(r, &a, on_stored_reply);
 }
 
 /* ---- the request; a function that returns false has answered it ---- */
@@ -221,8 +226,9 @@ static bool add_entries(struct request *r, struct slice set)
     return valid;
 }
 
-/* Converts the body as that of a submit, so that the args become the same bytes. */
-static bool read_body(struct request *r)
+/* Parses the body into entries. It uses the same conversion as a submit, so that equal args become
+ * the same bytes. */
+static bool parse_body(struct request *r)
 {
     char why[256] = "";
     struct buf packed;
@@ -236,8 +242,9 @@ static bool read_body(struct request *r)
     return valid;
 }
 
-/* A sync has no default source, since it would delete the schedules that were put one by one. */
-static bool begin(struct request *r)
+/* Checks the name and the source, and sets up r->state. A sync has no default source, since it
+ * would delete the schedules that were put one by one. */
+static bool begin_change(struct request *r)
 {
     const char *source;
     if ((*r->name && !param_path_name(r, "a schedule's name")) || !param_name(r, "source", &source))
@@ -246,15 +253,16 @@ static bool begin(struct request *r)
         answer_problem(r, MUSTER_EINVAL, "source must be app or app/NAME, such as app/shop");
         return false;
     }
-    struct change *c = r->state = calloc(1, sizeof *c);
+    struct change *c = calloc(1, sizeof *c);
+    r->state = c;
     if (c) {
         r->on_end = change_free;
         c->source = source ? source : SOURCE_OF_APPLICATIONS;
         buf_init(&c->entries.bytes, SCHEDULES_BYTES_MAX);
         c->names = json_object();
-        c->former = json_object();
+        c->obsolete = json_object();
     }
-    if (c && c->names && c->former)
+    if (c && c->names && c->obsolete)
         return param_flag(r, "allow_empty", &c->allow_empty);
     answer_problem(r, MUSTER_ENOMEM, "%s", "");
     return false;
@@ -262,8 +270,8 @@ static bool begin(struct request *r)
 
 void web_schedule_put(struct request *r)
 {
-    if (begin(r) && read_body(r))
-        read_stored(r);
+    if (begin_change(r) && parse_body(r))
+        ask_stored(r);
 }
 
 void web_schedules_sync(struct request *r)
@@ -273,6 +281,6 @@ void web_schedules_sync(struct request *r)
 
 void web_schedule_delete(struct request *r)
 {
-    if (begin(r))
-        read_stored(r);
+    if (begin_change(r))
+        ask_stored(r);
 }

@@ -16,12 +16,12 @@
 #include "proto/base/text/text.h"
 #include "proto/model/schedule.h"
 
-#define TIMES      5 /* upcoming times listed per schedule */
-#define RUNS_LIMIT 100
+#define UPCOMING_TIMES 5 /* upcoming times listed per schedule */
+#define RUNS_LIMIT     100
 /* If the last manual run is further in the future than this, the broker's clock was set back. */
 #define TRIGGERED_AHEAD_MS 10000
 
-static void no_schedule(struct request *r, int error, const muster_reply_t *reply)
+static void answer_schedule_error(struct request *r, int error, const muster_reply_t *reply)
 {
     if (error == MUSTER_ENOTFOUND)
         answer_problem(r, error, "no such schedule: %s", r->name);
@@ -29,13 +29,13 @@ static void no_schedule(struct request *r, int error, const muster_reply_t *repl
         answer_broker_error(r, error, reply, "");
 }
 
-/* ---- one ---- */
+/* ---- one schedule ---- */
 
-bool schedule_is_in_scope(const struct request *r, const struct schedule_status *seen)
+bool schedule_is_in_scope(const struct request *r, const struct schedule_status *status)
 {
     return grant_is_unrestricted(&r->grant) ||
-           grant_reaches_schedule(&r->grant, seen->stored.name,
-                                  seen->readable ? seen->definition.queue : SLICE_EMPTY);
+           grant_reaches_schedule(&r->grant, status->stored.name,
+                                  status->readable ? status->definition.queue : SLICE_EMPTY);
 }
 
 bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
@@ -50,25 +50,26 @@ bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
     if (!error && (ret->stored.deleted || !schedule_is_in_scope(r, ret)))
         error = MUSTER_ENOTFOUND;
     if (error)
-        no_schedule(r, error, reply);
+        answer_schedule_error(r, error, reply);
     return !error;
 }
 
-/* Returns a new reference, or NULL when out of memory. */
-static json_t *shown(const struct schedule_status *seen, unsigned times)
+/* Returns the schedule as JSON without its hidden values: a new reference, or NULL when out of
+ * memory. */
+static json_t *redacted_schedule_json(const struct schedule_status *status, unsigned times)
 {
-    json_t *tree = schedule_json(seen, times);
+    json_t *tree = schedule_json(status, times);
     if (!redact_in_args(json_object_get(json_object_get(tree, "entry"), "args")))
         return tree;
     json_decref(tree);
     return NULL;
 }
 
-static void tell_one(struct request *r, int error, muster_reply_t *reply)
+static void on_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct schedule_status seen;
-    if (schedule_read(r, error, reply, &seen))
-        answer_json(r, shown(&seen, TIMES));
+    struct schedule_status status;
+    if (schedule_read(r, error, reply, &status))
+        answer_json(r, redacted_schedule_json(&status, UPCOMING_TIMES));
 }
 
 void schedule_ask(struct request *r, pending_reply_fn *then)
@@ -82,10 +83,10 @@ void schedule_ask(struct request *r, pending_reply_fn *then)
 void web_schedule(struct request *r)
 {
     if (param_path_name(r, "a schedule's name"))
-        schedule_ask(r, tell_one);
+        schedule_ask(r, on_schedule_reply);
 }
 
-/* ---- all ---- */
+/* ---- the list of schedules ---- */
 
 /* Schedules come by ascending revision, possibly repeatedly; `object` has the latest versions by
  * name. */
@@ -101,12 +102,12 @@ static void listing_free(struct request *r)
     free(l);
 }
 
-static int by_name(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static void tell_all(struct request *r)
+static void answer_sorted_list(struct request *r)
 {
     struct listing *l = r->state;
     size_t count = json_object_size(l->object), at = 0;
@@ -118,28 +119,29 @@ static void tell_all(struct request *r)
             names[at++] = name;
     }
     if (names)
-        qsort(names, at, sizeof *names, by_name);
+        qsort(names, at, sizeof *names, compare_names);
     for (size_t i = 0; i < at; i++)
         (void)json_array_append(list, json_object_get(l->object, names[i]));
     free(names);
     answer_json(r, list);
 }
 
-static int take(void *request, const struct schedule_status *seen)
+static int add_to_listing(void *request, const struct schedule_status *status)
 {
     struct request *r = request;
     struct listing *l = r->state;
     const char *source = http_param(r, "source");
     char name[NAME_MAX_BYTES + 1];
-    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(seen->stored.name));
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(status->stored.name));
     (void)json_object_del(l->object, name);
-    if (seen->stored.deleted || !schedule_is_in_scope(r, seen) ||
-        (source && !slice_is(seen->stored.source, source)))
+    if (status->stored.deleted || !schedule_is_in_scope(r, status) ||
+        (source && !slice_is(status->stored.source, source)))
         return 0;
-    return json_object_set_new(l->object, name, shown(seen, 1)) ? MUSTER_ENOMEM : 0;
+    return json_object_set_new(l->object, name, redacted_schedule_json(status, 1)) ? MUSTER_ENOMEM
+                                                                                   : 0;
 }
 
-static void forget(void *request)
+static void clear_listing(void *request)
 {
     const struct listing *l = ((struct request *)request)->state;
     (void)json_object_clear(l->object);
@@ -147,10 +149,11 @@ static void forget(void *request)
 
 static void ask_page(struct request *r);
 
-static void on_page(struct request *r, int error, muster_reply_t *reply)
+static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct listing *l = r->state;
-    const struct schedules_reader reader = {.take = take, .forget = forget, .user = r};
+    const struct schedules_reader reader = {
+        .take = add_to_listing, .forget = clear_listing, .user = r};
     if (error) {
         answer_broker_error(r, error, reply, "");
         return;
@@ -161,7 +164,7 @@ static void on_page(struct request *r, int error, muster_reply_t *reply)
     else if (muster_reply_more(reply, NULL))
         ask_page(r);
     else
-        tell_all(r);
+        answer_sorted_list(r);
 }
 
 static void ask_page(struct request *r)
@@ -169,7 +172,7 @@ static void ask_page(struct request *r)
     const struct listing *l = r->state;
     struct msg m = {.type = MSG_SCHEDULES, .schedules = l->cursor.at};
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, on_page);
+    pending_ask(r, &a, on_page_reply);
 }
 
 void web_schedules(struct request *r)
@@ -190,11 +193,12 @@ void web_schedules(struct request *r)
 
 /* ---- past runs ---- */
 
-/* {"runs": [...], "next": TIME}: `next` is the value of `before` for older runs, or null. */
-static void tell_runs(struct request *r, int error, muster_reply_t *reply)
+/* Answers with {"runs": [...], "next": TIME}. The client passes `next` as `before` to get older
+ * runs; it is null on the last page. */
+static void on_runs_reply(struct request *r, int error, muster_reply_t *reply)
 {
     if (error) {
-        no_schedule(r, error, reply);
+        answer_schedule_error(r, error, reply);
         return;
     }
     struct field_list rows = field_list_of(reply);
@@ -219,42 +223,42 @@ void web_runs(struct request *r)
         return;
     struct msg m = ledger_request(r->name, from_ms, before_ms, limit);
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, tell_runs);
+    pending_ask(r, &a, on_runs_reply);
 }
 
 /* ---- manual runs ---- */
 
-struct triggering {
+struct manual_run {
     struct trigger trigger;
     struct retry_delay pause;
 };
 
-static void triggering_free(struct request *r)
+static void manual_run_free(struct request *r)
 {
     free(r->state);
 }
 
-static void go_on(struct request *r, enum trigger_step step);
+static void continue_trigger(struct request *r, enum trigger_step step);
 
-static void look(struct request *r, int error, muster_reply_t *reply)
+static void on_ledger_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct triggering *t = r->state;
+    struct manual_run *t = r->state;
     if (error)
-        no_schedule(r, error, reply);
+        answer_schedule_error(r, error, reply);
     else
-        go_on(r, trigger_on_ledger_row(&t->trigger, field_first_entry(reply)));
+        continue_trigger(r, trigger_on_ledger_row(&t->trigger, field_first_entry(reply)));
 }
 
 static void ask_ledger(struct request *r)
 {
-    const struct triggering *t = r->state;
+    const struct manual_run *t = r->state;
     uint64_t nominal_ms = t->trigger.nominal_ms;
     struct msg m = ledger_request(r->name, nominal_ms, nominal_ms + 1, 1);
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, look);
+    pending_ask(r, &a, on_ledger_reply);
 }
 
-static void tell_fired(struct request *r, const char *job)
+static void answer_triggered(struct request *r, const char *job)
 {
     struct buf text;
     buf_init(&text, 512);
@@ -262,12 +266,12 @@ static void tell_fired(struct request *r, const char *job)
     http_answer(r, 201, "application/json", &text);
 }
 
-static void go_on(struct request *r, enum trigger_step step)
+static void continue_trigger(struct request *r, enum trigger_step step)
 {
-    struct triggering *t = r->state;
+    struct manual_run *t = r->state;
     switch (step) {
     case TRIGGER_DONE:
-        tell_fired(r, t->trigger.job);
+        answer_triggered(r, t->trigger.job);
         break;
     case TRIGGER_AGAIN:
         retry_delay_wait(&t->pause, r);
@@ -284,9 +288,9 @@ static void go_on(struct request *r, enum trigger_step step)
     }
 }
 
-static void fired(struct request *r, int error, muster_reply_t *reply)
+static void on_fire_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    struct triggering *t = r->state;
+    struct manual_run *t = r->state;
     if (!reply &&
         (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_ESHUTDOWN))
         answer_problem(
@@ -296,30 +300,31 @@ static void fired(struct request *r, int error, muster_reply_t *reply)
     else if (error)
         answer_broker_error(r, error, reply, r->name);
     else
-        go_on(r, trigger_on_fire_reply(&t->trigger, reply_body(reply)));
+        continue_trigger(r, trigger_on_fire_reply(&t->trigger, reply_body(reply)));
 }
 
-/* Uses the current definition. Manual runs at the same moment get different times. */
-static void fire(struct request *r, int error, muster_reply_t *reply)
+/* Sends FIRE for the revision of the schedule that was just read. Manual runs at the same moment
+ * get different nominal times, so that each starts a job. */
+static void send_fire(struct request *r, int error, muster_reply_t *reply)
 {
-    struct triggering *t = r->state;
-    struct schedule_status seen;
-    if (!schedule_read(r, error, reply, &seen))
+    struct manual_run *t = r->state;
+    struct schedule_status status;
+    if (!schedule_read(r, error, reply, &status))
         return;
-    if (!t->trigger.nominal_ms && r->web->triggered_ms < seen.now_ms + TRIGGERED_AHEAD_MS)
+    if (!t->trigger.nominal_ms && r->web->triggered_ms < status.now_ms + TRIGGERED_AHEAD_MS)
         t->trigger.after_ms = r->web->triggered_ms;
-    struct msg m = trigger_message(&t->trigger, &seen);
+    struct msg m = trigger_message(&t->trigger, &status);
     r->web->triggered_ms = t->trigger.nominal_ms;
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, fired);
+    pending_ask(r, &a, on_fire_reply);
 }
 
-static void trigger(struct request *r)
+static void attempt_trigger(struct request *r)
 {
-    schedule_ask(r, fire);
+    schedule_ask(r, send_fire);
 }
 
-static void put_off(struct request *r, int error)
+static void answer_trigger_postponed(struct request *r, int error)
 {
     answer_problem(r, error, "%s: %s", r->name,
                    error == MUSTER_EBUSY ? "the broker keeps postponing it" : problem_text(error));
@@ -336,26 +341,28 @@ void web_trigger(struct request *r)
             "runs before repeating a call");
         return;
     }
-    struct triggering *t = r->state = calloc(1, sizeof *t);
-    r->on_end = triggering_free;
+    struct manual_run *t = calloc(1, sizeof *t);
+    r->state = t;
+    r->on_end = manual_run_free;
     if (!t) {
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    t->pause.again = trigger;
-    t->pause.over = put_off;
-    trigger(r);
+    t->pause.again = attempt_trigger;
+    t->pause.over = answer_trigger_postponed;
+    attempt_trigger(r);
 }
 
 /* ---- pause and resume ---- */
 
-static void acted(struct request *r, int error, const muster_reply_t *reply, bool paused)
+static void answer_pause_result(struct request *r, int error, const muster_reply_t *reply,
+                                bool paused)
 {
     struct slice code = field_text(field_first_entry(reply), "code");
     if (!error && code.len)
         error = err_parse(code);
     if (error) {
-        no_schedule(r, error, reply);
+        answer_schedule_error(r, error, reply);
         return;
     }
     struct buf text;
@@ -365,17 +372,17 @@ static void acted(struct request *r, int error, const muster_reply_t *reply, boo
     http_answer(r, 200, "application/json", &text);
 }
 
-static void paused(struct request *r, int error, muster_reply_t *reply)
+static void on_pause_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    acted(r, error, reply, true);
+    answer_pause_result(r, error, reply, true);
 }
 
-static void resumed(struct request *r, int error, muster_reply_t *reply)
+static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    acted(r, error, reply, false);
+    answer_pause_result(r, error, reply, false);
 }
 
-static void act(struct request *r, enum schedule_action action, pending_reply_fn *then)
+static void send_action(struct request *r, enum schedule_action action, pending_reply_fn *then)
 {
     struct slice name = slice_str(r->name);
     struct msg m = {.type = MSG_SCHEDULE_ACT};
@@ -389,10 +396,10 @@ static void act(struct request *r, enum schedule_action action, pending_reply_fn
 
 void web_schedule_pause(struct request *r)
 {
-    act(r, SCHEDULE_PAUSE, paused);
+    send_action(r, SCHEDULE_PAUSE, on_pause_reply);
 }
 
 void web_schedule_resume(struct request *r)
 {
-    act(r, SCHEDULE_RESUME, resumed);
+    send_action(r, SCHEDULE_RESUME, on_resume_reply);
 }

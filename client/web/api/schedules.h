@@ -1,16 +1,18 @@
-/* schedules.h: access to the path's schedule. */
+/* schedules.h: reads the schedule that a request's path names. */
 #ifndef CLIENT_WEB_API_SCHEDULES_H
 #define CLIENT_WEB_API_SCHEDULES_H
 
 #include "client/schedules/status.h"
 #include "client/web/request/pending.h"
 
-/* Requests it; `then` decodes it. */
+/* Asks the broker for the schedule in the path. `then` gets the reply, and can decode it with
+ * schedule_read(). */
 void schedule_ask(struct request *r, pending_reply_fn *then);
-/* Returns false after answering with an error. *ret borrows from the reply. */
+/* Decodes the reply to schedule_ask() into *ret, which borrows from it. Returns false after
+ * answering with an error, also if the schedule is out of the token's scope. */
 bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
                    struct schedule_status *ret);
 /* Whether the request's token is for this schedule and its queue. */
-bool schedule_is_in_scope(const struct request *r, const struct schedule_status *seen);
+bool schedule_is_in_scope(const struct request *r, const struct schedule_status *status);
 
 #endif

@@ -9,7 +9,7 @@
 
 #define INFO_BYTES 256
 
-/* Only says that this process works; /readyz also checks the broker. */
+/* Answers as long as this process works. /readyz also checks the broker. */
 void web_healthz(struct request *r)
 {
     http_answer_text(r, 200, "application/json", slice_str("{\"healthy\":true}\n"));
@@ -25,7 +25,8 @@ void web_readyz(struct request *r)
         answer_broker_error(r, error ? error : MUSTER_ENOBROKER, NULL, "");
 }
 
-/* Answers at once, also without a broker: libraries ask inside of a user's transaction. */
+/* Answers with the broker's payload limit, or null if no broker is connected. It never waits, since
+ * libraries call it inside a user's transaction. */
 void web_info(struct request *r)
 {
     struct muster_broker_info broker;
@@ -54,7 +55,8 @@ static int merge_stats(const struct merge *how, muster_reply_t *const *replies, 
     return (*ret)->body.error;
 }
 
-/* A single reply is not merged, so it is not an array yet. */
+/* Answers with an array of all brokers' statistics. The reply of a single broker has not been
+ * merged, so it is wrapped in an array here. */
 static void answer_all_stats(struct request *r, int error, muster_reply_t *reply)
 {
     muster_reply_t *list = NULL;
@@ -89,8 +91,9 @@ void web_workers(struct request *r)
     pending_ask(r, &a, answer_body);
 }
 
-/* Answers with the affected workers, since several may have the same name. */
-static void drain(struct request *r, bool drained)
+/* Drains or resumes the workers with the path's name. The answer lists them, since several may have
+ * that name. */
+static void set_drained(struct request *r, bool drained)
 {
     if (!token_scope_require_all_queues(r, "workers are"))
         return;
@@ -100,10 +103,10 @@ static void drain(struct request *r, bool drained)
 
 void web_drain(struct request *r)
 {
-    drain(r, true);
+    set_drained(r, true);
 }
 
 void web_worker_resume(struct request *r)
 {
-    drain(r, false);
+    set_drained(r, false);
 }

@@ -20,12 +20,12 @@ struct body {
     struct request *request;
     uint64_t id;       /* of the job in the path */
     struct buf packed; /* the object as msgpack */
-    struct slice name; /* of the step; empty unless it is valid */
+    struct slice name; /* the step's name; empty unless it is valid */
     struct buf code, message;
 };
 
-__attribute__((format(printf, 2, 3))) static bool refuse(const struct body *b, const char *format,
-                                                         ...)
+__attribute__((format(printf, 2, 3))) static bool refuse_body(const struct body *b,
+                                                              const char *format, ...)
 {
     char why[512];
     va_list args;
@@ -41,8 +41,9 @@ __attribute__((format(printf, 2, 3))) static bool refuse(const struct body *b, c
 
 /* ---- the keys of a body ---- */
 
-/* WIRE_NIL if the key is missing, so that null means the same. */
-static struct wire_token member(const struct body *b, const char *key)
+/* Returns the body's value for a key. A missing key gives WIRE_NIL, so it means the same as
+ * null. */
+static struct wire_token body_field(const struct body *b, const char *key)
 {
     return field_token(buf_slice(&b->packed), key);
 }
@@ -55,22 +56,24 @@ static bool is_listed(struct slice key, const char *keys)
     return false;
 }
 
-/* `keys` are those that the object may have, separated by commas. */
+/* Checks that `object` is an object with no other keys than `keys`, which are separated by
+ * commas. */
 static bool check_keys(const struct body *b, const char *what, struct slice object,
                        const char *keys)
 {
     struct field_list pairs = field_pairs_of(object);
     if (!pairs.left.data)
-        return refuse(b, "%s must be a JSON object with the keys %s", what, keys);
+        return refuse_body(b, "%s must be a JSON object with the keys %s", what, keys);
     for (struct slice key, value; field_pair_next(&pairs, &key, &value);)
         if (!is_listed(key, keys))
-            return refuse(b, "%s has the unknown key \"%.*s\"; there are: %s", what,
-                          key.len < 100 ? (int)key.len : 100, (const char *)key.data, keys);
+            return refuse_body(b, "%s has the unknown key \"%.*s\"; there are: %s", what,
+                               key.len < 100 ? (int)key.len : 100, (const char *)key.data, keys);
     return true;
 }
 
-/* JSON that needs a repair is parsed too, so that its refusal can name the step. Only an error is
- * accepted in its repaired form: a broken character in its message must not park the job. */
+/* Parses the body as an object with these keys. JSON that needs a repair, such as a broken
+ * character, is parsed too, so that its refusal can name the step. Only a body that reports an
+ * error is accepted after a repair: a broken character in its message must not park the job. */
 static bool parse_object(struct body *b, const char *keys)
 {
     char why[256] = "";
@@ -84,17 +87,18 @@ static bool parse_object(struct body *b, const char *keys)
     }
     struct slice name = field_text(buf_slice(&b->packed), "name");
     b->name = step_name_valid(name) ? name : SLICE_EMPTY;
-    if (error || (*why && member(b, "error").kind == WIRE_NIL))
-        return refuse(b, "not JSON: %s", why);
+    if (error || (*why && body_field(b, "error").kind == WIRE_NIL))
+        return refuse_body(b, "not JSON: %s", why);
     return check_keys(b, "the body", buf_slice(&b->packed), keys);
 }
 
 static bool check_name(const struct body *b)
 {
-    return b->name.len || refuse(b, "name must be a string of " STEP_NAME_RULE);
+    return b->name.len || refuse_body(b, "name must be a string of " STEP_NAME_RULE);
 }
 
-/* A run's token is ID.RUN. */
+/* Parses the body's "token", which has the form ID.RUN, and checks that the ID is the job in the
+ * path. */
 static bool parse_token(const struct body *b, uint64_t *ret_run)
 {
     char text[JOB_ID_TEXT_BYTES + 16], *end;
@@ -108,8 +112,8 @@ static bool parse_token(const struct body *b, uint64_t *ret_run)
     *ret_run = strtoull(run, &end, 10);
     if (!whole || job_id_parse(text, &id) || *run < '1' || *run > '9' || *end ||
         *ret_run > UINT32_MAX)
-        return refuse(b, "token must be the run's token, such as \"%s.1\"", b->request->name);
-    return id == b->id || refuse(b, "the token is for job %s, not %s", text, b->request->name);
+        return refuse_body(b, "token must be the run's token, such as \"%s.1\"", b->request->name);
+    return id == b->id || refuse_body(b, "the token is for job %s, not %s", text, b->request->name);
 }
 
 /* Finds the key's value among the first `count` of `names`. */
@@ -120,24 +124,27 @@ static bool parse_choice(const struct body *b, const char *key, const char *cons
     for (*ret = 0; *ret < count; ++*ret)
         if (slice_is(text, names[*ret]))
             return true;
-    return refuse(b, "%s must be %s", key, choices);
+    return refuse_body(b, "%s must be %s", key, choices);
 }
 
-/* A fraction is rounded up, so that no wait ends early. */
+/* Parses an optional number of milliseconds. A fraction is rounded up, so that no wait ends
+ * early. */
 static bool parse_ms(const struct body *b, const char *key, uint64_t *ret)
 {
-    if (member(b, key).kind == WIRE_NIL)
+    if (body_field(b, key).kind == WIRE_NIL)
         return true;
     double ms = field_real(buf_slice(&b->packed), key, -1);
     if (ms < 0 || ms > (double)DELAY_MAX_MS)
-        return refuse(b, "%s must be a number from 0 to %llu (ten years)", key, DELAY_MAX_MS);
-    *ret = (uint64_t)ms + ((double)(uint64_t)ms < ms);
+        return refuse_body(b, "%s must be a number from 0 to %llu (ten years)", key, DELAY_MAX_MS);
+    *ret = (uint64_t)ms;
+    if ((double)*ret < ms)
+        ++*ret;
     return true;
 }
 
 /* Returns up to `most` bytes of the text in the form that the wire takes: whole characters, and no
  * NUL. */
-static struct slice cut(struct slice text, size_t most, struct buf *to)
+static struct slice truncate_utf8(struct slice text, size_t most, struct buf *to)
 {
     (void)utf8_mend(slice_of(text.data, text.len < most + 4 ? text.len : most + 4), to);
     struct slice kept = slice_of(to->data, to->len < most ? to->len : most);
@@ -148,15 +155,15 @@ static struct slice cut(struct slice text, size_t most, struct buf *to)
 static bool parse_error(struct body *b, struct slice *ret_code, struct slice *ret_message)
 {
     struct slice error = field_value(buf_slice(&b->packed), "error");
-    if (member(b, "error").kind == WIRE_NIL)
+    if (body_field(b, "error").kind == WIRE_NIL)
         return true;
     if (!check_keys(b, "error", error, "code,message"))
         return false;
     enum wire_kind message = field_token(error, "message").kind;
     if (!field_text(error, "code").len || (message != WIRE_STR && message != WIRE_NIL))
-        return refuse(b, "an error needs a code; its code and message must be strings");
-    *ret_code = cut(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
-    *ret_message = cut(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);
+        return refuse_body(b, "an error needs a code; its code and message must be strings");
+    *ret_code = truncate_utf8(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
+    *ret_message = truncate_utf8(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);
     if (b->code.error || b->message.error)
         answer_problem(b->request, MUSTER_ENOMEM, "%s", "");
     return !b->code.error && !b->message.error;
@@ -184,19 +191,19 @@ static bool parse_step(struct body *b, struct msg *m)
         !parse_error(b, &s->code, &s->message))
         return false;
     s->name = b->name;
-    if (member(b, "timeout_ms").kind != WIRE_NIL)
-        s->has = MSG_BIT(step, timeout_ms); /* 0 is sent as well */
-    if (member(b, "result").kind != WIRE_NIL)
+    if (body_field(b, "timeout_ms").kind != WIRE_NIL)
+        s->has = MSG_BIT(step, timeout_ms); /* send a timeout of 0 too */
+    if (body_field(b, "result").kind != WIRE_NIL)
         s->value = field_value(buf_slice(&b->packed), "result");
     if (s->state == STEP_DONE)
-        return !s->code.len || refuse(b, "a step that is done cannot have an error");
+        return !s->code.len || refuse_body(b, "a step that is done cannot have an error");
     if (s->value.len)
-        return refuse(b, "only a step that is done can have a result");
-    return s->state == STEP_OPEN || s->code.len || refuse(b, "a failed step needs an error");
+        return refuse_body(b, "only a step that is done can have a result");
+    return s->state == STEP_OPEN || s->code.len || refuse_body(b, "a failed step needs an error");
 }
 
 /* The audit log gets the name, but not the value, which may be a secret. */
-static void audit_name(const struct body *b)
+static void audit_signal_name(const struct body *b)
 {
     json_t *shown = json_pack("{s:s%}", "name", (const char *)b->name.data, b->name.len);
     if (shown)
@@ -211,18 +218,18 @@ static bool parse_signal(struct body *b, struct msg *m)
     if (!parse_object(b, "name,value,error") || !check_name(b) ||
         !parse_error(b, &s->code, &s->message))
         return false;
-    if (s->code.len && member(b, "value").kind != WIRE_NIL)
-        return refuse(b, "a signal has either a value or an error, not both");
+    if (s->code.len && body_field(b, "value").kind != WIRE_NIL)
+        return refuse_body(b, "a signal has either a value or an error, not both");
     s->name = b->name;
     s->value = s->code.len ? SLICE_EMPTY : field_value(buf_slice(&b->packed), "value");
-    audit_name(b);
+    audit_signal_name(b);
     return true;
 }
 
 /* ---- the routes ---- */
 
-static void forward(struct request *r, bool (*parse)(struct body *b, struct msg *m),
-                    pending_reply_fn *then)
+static void forward_to_broker(struct request *r, bool (*parse)(struct body *b, struct msg *m),
+                              pending_reply_fn *then)
 {
     struct body b = {.request = r};
     struct msg m;
@@ -239,7 +246,8 @@ static void forward(struct request *r, bool (*parse)(struct body *b, struct msg 
     buf_fini(&b.message);
 }
 
-/* Not masked by --hide, since the job computes with these values. */
+/* Answers with the reply's body between `before` and `after`. --hide does not apply, since the job
+ * computes with these values. */
 static void answer_unmasked(struct request *r, int error, const muster_reply_t *reply,
                             const char *before, const char *after)
 {
@@ -277,15 +285,15 @@ static void answer_signal(struct request *r, int error, muster_reply_t *reply)
 
 void web_replay(struct request *r)
 {
-    forward(r, parse_replay, answer_steps);
+    forward_to_broker(r, parse_replay, answer_steps);
 }
 
 void web_step(struct request *r)
 {
-    forward(r, parse_step, answer_step);
+    forward_to_broker(r, parse_step, answer_step);
 }
 
 void web_signal(struct request *r)
 {
-    forward(r, parse_signal, answer_signal);
+    forward_to_broker(r, parse_signal, answer_signal);
 }

@@ -19,8 +19,8 @@ struct submit {
     struct pending pending;
     struct queued_submit queued;
     struct job_batch_scope scope;
-    uint64_t batch;   /* submit_batch_number() */
-    bool handed_over; /* to the client's handle */
+    uint64_t batch;   /* the job's submit_batch_number() */
+    bool handed_over; /* the client's handle has accepted the job */
     char kind[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
 };
 
@@ -31,7 +31,7 @@ static void submit_free(struct submit *s)
     free(s);
 }
 
-static void add_location(struct request *r, uint64_t job)
+static void add_job_location(struct request *r, uint64_t job)
 {
     char id[MUSTER_ID_TEXT_BYTES], path[MUSTER_ID_TEXT_BYTES + 16];
     muster_id_format(job, id);
@@ -39,12 +39,12 @@ static void add_location(struct request *r, uint64_t job)
     add_location_header(r, path);
 }
 
-static void tell_refused(struct request *r, const struct muster_ack *ack)
+static void answer_refused(struct request *r, const struct muster_ack *ack)
 {
     answer_problem(r, ack->error, "%s%s", ack->text ? ack->text : "",
                    ack->error == MUSTER_ESHARD_AWAY ? "; the job was not stored" : "");
     if (ack->error == MUSTER_ECONFLICT && ack->id)
-        add_location(r, ack->id);
+        add_job_location(r, ack->id);
 }
 
 uint64_t submit_batch_number(const struct request *r, const struct new_job *job)
@@ -66,8 +66,9 @@ void submit_format_watch_tokens(const struct request *r, uint64_t job, uint64_t 
     (void)snprintf(ret + used, SUBMIT_TOKENS_BYTES - used, ",\"batch_watch_token\":\"%s\"", token);
 }
 
-/* Names contain no characters that need escaping in JSON. */
-static void tell_stored(struct request *r, const struct submit *s, const struct muster_ack *ack)
+/* Answers with the stored job's ID. Kinds and queues contain no characters that need escaping in
+ * JSON. */
+static void answer_stored(struct request *r, const struct submit *s, const struct muster_ack *ack)
 {
     char id[MUSTER_ID_TEXT_BYTES], watch[SUBMIT_TOKENS_BYTES];
     struct buf text;
@@ -77,7 +78,7 @@ static void tell_stored(struct request *r, const struct submit *s, const struct 
     (void)buf_printf(&text, "{\"id\":\"%s\",\"kind\":\"%s\",\"queue\":\"%s\",\"duplicate\":%s%s}\n",
                      id, s->kind, s->queue, ack->duplicate ? "true" : "false", watch);
     http_answer(r, ack->duplicate ? 200 : 201, "application/json", &text);
-    add_location(r, ack->id);
+    add_job_location(r, ack->id);
 }
 
 static void on_ack(void *user, const struct muster_ack *ack)
@@ -86,14 +87,14 @@ static void on_ack(void *user, const struct muster_ack *ack)
     struct request *r = s->pending.request;
     pending_remove(&s->pending);
     if (r && ack->error)
-        tell_refused(r, ack);
+        answer_refused(r, ack);
     else if (r)
-        tell_stored(r, s, ack);
+        answer_stored(r, s, ack);
     submit_free(s);
 }
 
 /* Withdraws the job if it was not sent yet; otherwise, it may still be stored. */
-static void late(struct pending *p, int error)
+static void on_timeout(struct pending *p, int error)
 {
     struct submit *s = CONTAINER_OF(p, struct submit, pending);
     struct request *r = p->request;
@@ -103,7 +104,7 @@ static void late(struct pending *p, int error)
         answer_problem(r, MUSTER_ETIMEOUT, "%s; " SUBMIT_UNSURE, pending_error_text(r, error));
         return;
     }
-    /* 504 would mean that it may have been stored */
+    /* The job was certainly not stored, and a timeout (504) would say that it may have been. */
     answer_problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
                    pending_error_text(r, error));
     submit_free(s);
@@ -155,9 +156,10 @@ bool submit_parse_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1
     if (!text)
         return true;
     bool quoted = len >= 2 && text[0] == '"' && text[len - 1] == '"';
-    const char *at = text + quoted, *end = text + len - quoted;
+    const char *at = quoted ? text + 1 : text, *end = quoted ? text + len - 1 : text + len;
     for (len = 0; at < end && len < most; at++) {
-        at += quoted && *at == '\\' && at + 1 < end && strchr("\\\"", at[1]); /* RFC 8941 */
+        if (quoted && *at == '\\' && at + 1 < end && strchr("\\\"", at[1]))
+            at++; /* skips the backslash of an escape, as in RFC 8941 */
         ret[len++] = *at;
     }
     ret[len] = '\0';
@@ -171,8 +173,9 @@ bool submit_parse_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1
     return false;
 }
 
-/* Returns false after answering: the key in the header cannot be used for the job. */
-static bool take_key(struct request *r, struct ndjson_line *line)
+/* Gives the job the key from the header Idempotency-Key. Returns false after answering with an
+ * error, if the key is invalid or differs from the body's. */
+static bool apply_idempotency_key(struct request *r, struct ndjson_line *line)
 {
     struct job_options *options = &line->job.options;
     const struct job_value *own = &options->values[JOB_OPTION_idempotency_key];
@@ -187,7 +190,8 @@ static bool take_key(struct request *r, struct ndjson_line *line)
         return false;
     }
     char *key = memcpy(line->texts[JOB_OPTION_idempotency_key], given, strlen(given) + 1);
-    (void)!job_option_set(options, JOB_OPTION_idempotency_key, key, why); /* it was checked */
+    /* The key was checked above. */
+    (void)!job_option_set(options, JOB_OPTION_idempotency_key, key, why);
     return true;
 }
 
@@ -218,7 +222,7 @@ static bool send_job(struct submit *s, struct new_job *job)
 }
 
 /* Parses the body as a job, into web.line. Returns false after answering. */
-static bool read_job(struct request *r)
+static bool parse_job(struct request *r)
 {
     struct ndjson_line *line = &r->web->line;
     const struct new_job template = submit_template(r);
@@ -234,16 +238,18 @@ static bool read_job(struct request *r)
     else if (!token_scope_allows_submit(r, &line->job, why, sizeof why))
         answer_problem(r, MUSTER_EDENIED, "%s", why);
     else
-        return take_key(r, line) && param_flag(r, "temporary_key", &line->job.temporary_key);
+        return apply_idempotency_key(r, line) &&
+               param_flag(r, "temporary_key", &line->job.temporary_key);
     return false;
 }
 
-/* The body was already parsed successfully. */
-static bool again(struct queued_submit *waiting)
+/* Tries again to submit a job that has waited for room. The body is parsed anew, since all requests
+ * share web.line. */
+static bool retry_submit(struct queued_submit *waiting)
 {
     struct submit *s = CONTAINER_OF(waiting, struct submit, queued);
     struct request *r = s->pending.request;
-    if (read_job(r))
+    if (parse_job(r))
         return send_job(s, &r->web->line.job);
     pending_remove(&s->pending);
     submit_free(s);
@@ -253,7 +259,7 @@ static bool again(struct queued_submit *waiting)
 void web_submit(struct request *r)
 {
     struct muster_client_status status;
-    if (!read_job(r))
+    if (!parse_job(r))
         return;
     /* Accepts nothing while no broker is available, so that the job is certainly not stored. */
     int error = muster_client_status(r->web->client, &status);
@@ -266,8 +272,8 @@ void web_submit(struct request *r)
         answer_problem(r, MUSTER_ENOMEM, "the job was not stored");
         return;
     }
-    s->pending.late = late;
-    s->queued.again = again;
+    s->pending.late = on_timeout;
+    s->queued.again = retry_submit;
     list_init(&s->queued.link);
     pending_add(&s->pending, r, 0);
     (void)send_job(s, &r->web->line.job);

@@ -10,9 +10,9 @@
 #include "client/web/auth/origin.h"
 #include "proto/base/map.h"
 
-#define SESSION_SECONDS (30u * 24 * 3600)
-#define ASK             "Bearer realm=\"muster\""
-#define ASK_AGAIN       ASK ", error=\"invalid_token\""
+#define SESSION_SECONDS   (30u * 24 * 3600)
+#define CHALLENGE         "Bearer realm=\"muster\""
+#define CHALLENGE_INVALID CHALLENGE ", error=\"invalid_token\""
 
 static const struct {
     bool anyone, watch, roles[WEB_ROLE_COUNT];
@@ -22,7 +22,7 @@ static const struct {
 #include "client/web/auth/rights.def"
 };
 
-static const char *least_role(enum right right)
+static const char *least_role_name(enum right right)
 {
     enum web_role role = WEB_ROLE_READ;
     while (!rights[right].roles[role])
@@ -31,10 +31,10 @@ static const char *least_role(enum right right)
 }
 
 /* How the requester has identified itself. */
-enum shown { SHOWN_NOTHING, SHOWN_HEADER, SHOWN_ADDRESS, SHOWN_COOKIE };
+enum credential { CREDENTIAL_NONE, CREDENTIAL_HEADER, CREDENTIAL_URL, CREDENTIAL_COOKIE };
 
-__attribute__((format(printf, 3, 4))) static bool refuse(struct access_verdict *v, unsigned status,
-                                                         const char *format, ...)
+__attribute__((format(printf, 3, 4))) static bool deny(struct access_verdict *v, unsigned status,
+                                                       const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -42,11 +42,11 @@ __attribute__((format(printf, 3, 4))) static bool refuse(struct access_verdict *
     va_end(args);
     v->status = status;
     if (status == 401 && !v->challenge)
-        v->challenge = ASK_AGAIN;
+        v->challenge = CHALLENGE_INVALID;
     return false;
 }
 
-/* ---- who is asking ---- */
+/* ---- authentication ---- */
 
 static bool is_https(const struct access_rules *rules)
 {
@@ -73,8 +73,7 @@ static struct slice cookie_value(struct slice cookies, const char *name)
     while (cookies.len) {
         const uint8_t *end = memchr(cookies.data, ';', cookies.len);
         struct slice one = slice_of(cookies.data, end ? (size_t)(end - cookies.data) : cookies.len);
-        cookies =
-            slice_of(cookies.data + one.len + (end != NULL), cookies.len - one.len - (end != NULL));
+        slice_skip(&cookies, end ? one.len + 1 : one.len);
         while (one.len && *one.data == ' ')
             slice_skip(&one, 1);
         if (one.len > len && one.data[len] == '=' && memcmp(one.data, name, len) == 0)
@@ -83,8 +82,9 @@ static struct slice cookie_value(struct slice cookies, const char *name)
     return SLICE_EMPTY;
 }
 
-/* Takes the token out of "Bearer TOKEN". */
-static bool take_bearer(struct slice *header)
+/* Removes "Bearer " from the start of the header's value. Returns false if it has another
+ * scheme. */
+static bool strip_bearer_prefix(struct slice *header)
 {
     static const char scheme[] = "Bearer ";
     const size_t len = sizeof scheme - 1;
@@ -96,181 +96,182 @@ static bool take_bearer(struct slice *header)
     return true;
 }
 
-static bool take_pass(const struct access_rules *rules, enum signed_token_kind kind,
-                      struct slice text, uint64_t now_unix, struct access_verdict *v)
+static bool authenticate_signed_token(const struct access_rules *rules, enum signed_token_kind kind,
+                                      struct slice text, uint64_t now_unix,
+                                      struct access_verdict *v)
 {
-    struct signed_token pass;
-    struct token *by = signed_token_verify(rules->tokens, kind, text, &pass);
+    struct signed_token content;
+    struct token *signer = signed_token_verify(rules->tokens, kind, text, &content);
     const char *what = kind == SIGNED_TOKEN_WATCH ? "token" : "session";
     v->any_origin = kind == SIGNED_TOKEN_WATCH; /* also lets the page read why it is refused */
-    if (!by && rules->open)
-        return refuse(
-            v, 401,
-            "this %s is not known: it was damaged, or muster web was started again since; "
-            "with --tokens or --data it would last",
-            what);
-    if (!by || (kind == SIGNED_TOKEN_WATCH) != (pass.job != 0))
-        return refuse(v, 401, "this %s is not known: it was damaged, or revoked", what);
-    if (pass.until_unix <= now_unix)
-        return refuse(v, 401, "this %s has expired; get a new one", what);
-    v->grant = (struct grant){token_hold(by), pass.job, pass.until_unix};
+    if (!signer && rules->open)
+        return deny(v, 401,
+                    "this %s is not known: it was damaged, or muster web was started again since; "
+                    "with --tokens or --data it would last",
+                    what);
+    if (!signer || (kind == SIGNED_TOKEN_WATCH) != (content.job != 0))
+        return deny(v, 401, "this %s is not known: it was damaged, or revoked", what);
+    if (content.until_unix <= now_unix)
+        return deny(v, 401, "this %s has expired; get a new one", what);
+    v->grant = (struct grant){token_hold(signer), content.job, content.until_unix};
     return true;
 }
 
-static bool take_header(const struct access_rules *rules, struct slice text, uint64_t now_unix,
-                        struct access_verdict *v)
+static bool authenticate_header(const struct access_rules *rules, struct slice text,
+                                uint64_t now_unix, struct access_verdict *v)
 {
-    if (!take_bearer(&text))
-        return refuse(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
+    if (!strip_bearer_prefix(&text))
+        return deny(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
     struct token *token = tokens_find(rules->tokens, text);
     if (!token && text.len == SIGNED_TOKEN_TEXT_BYTES - 1)
-        return take_pass(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
+        return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
     if (!token)
-        return refuse(v, 401,
-                      "this token is not known: it begins with " TOKEN_PREFIX
-                      ", and its hash has to be in the file of tokens");
+        return deny(v, 401,
+                    "this token is not known: it begins with " TOKEN_PREFIX
+                    ", and its hash has to be in the file of tokens");
     v->grant.token = token_hold(token);
     return true;
 }
 
-static bool find_who(const struct access_rules *rules, const struct access_request *r,
-                     uint64_t now_unix, struct access_verdict *v, enum shown *ret_shown)
+static bool authenticate(const struct access_rules *rules, const struct access_request *r,
+                         uint64_t now_unix, struct access_verdict *v,
+                         enum credential *ret_credential)
 {
     char cookie[ACCESS_NAME_BYTES];
     access_cookie_name(rules, r->host, cookie);
     struct slice session = cookie_value(r->cookie, cookie);
-    *ret_shown = r->authorization.len ? SHOWN_HEADER
-                 : r->token.len       ? SHOWN_ADDRESS
-                 : session.len        ? SHOWN_COOKIE
-                                      : SHOWN_NOTHING;
-    switch (*ret_shown) {
-    case SHOWN_HEADER:
-        return take_header(rules, r->authorization, now_unix, v);
-    case SHOWN_ADDRESS:
+    *ret_credential = r->authorization.len ? CREDENTIAL_HEADER
+                      : r->token.len       ? CREDENTIAL_URL
+                      : session.len        ? CREDENTIAL_COOKIE
+                                           : CREDENTIAL_NONE;
+    switch (*ret_credential) {
+    case CREDENTIAL_HEADER:
+        return authenticate_header(rules, r->authorization, now_unix, v);
+    case CREDENTIAL_URL:
         if (token_has_prefix(r->token))
-            return refuse(v, 401,
-                          "addresses are written into logs: only a watch token may stand "
-                          "there, others in \"Authorization: Bearer TOKEN\"");
-        return take_pass(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
-    case SHOWN_COOKIE:
-        return take_pass(rules, SIGNED_TOKEN_SESSION, session, now_unix, v);
-    case SHOWN_NOTHING:
+            return deny(v, 401,
+                        "addresses are written into logs: only a watch token may stand "
+                        "there, others in \"Authorization: Bearer TOKEN\"");
+        return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
+    case CREDENTIAL_COOKIE:
+        return authenticate_signed_token(rules, SIGNED_TOKEN_SESSION, session, now_unix, v);
+    case CREDENTIAL_NONE:
         break;
     }
-    v->challenge = ASK;
-    return refuse(v, 401,
-                  "a token is missing: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or "
-                  "send \"Authorization: Bearer TOKEN\"; `muster web token NAME --role %s` "
-                  "makes one",
-                  least_role(r->right));
+    v->challenge = CHALLENGE;
+    return deny(v, 401,
+                "a token is missing: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or "
+                "send \"Authorization: Bearer TOKEN\"; `muster web token NAME --role %s` "
+                "makes one",
+                least_role_name(r->right));
 }
 
 /* ---- which page the request comes from ---- */
 
 /* Browsers report the page that makes a request, and pages cannot forge this. Cookies are only sent
  * by browsers, so a request with one must have one of these two headers. */
-static bool comes_from_us(const struct access_rules *rules, const struct access_request *r,
-                          enum shown shown, struct access_verdict *v)
+static bool check_same_origin(const struct access_rules *rules, const struct access_request *r,
+                              enum credential credential, struct access_verdict *v)
 {
     bool same = slice_is(r->fetch_site, "same-origin") || slice_is(r->fetch_site, "none");
     if (r->fetch_site.len && !same)
-        return refuse(v, 403, "pages of other sites cannot change anything here");
-    if (!r->origin.len && !r->fetch_site.len && shown == SHOWN_COOKIE)
-        return refuse(v, 403,
-                      "with a cookie, the Origin header is required; programs should send "
-                      "\"Authorization: Bearer TOKEN\"");
-    /* Pages that keep their address secret have no Origin. */
+        return deny(v, 403, "pages of other sites cannot change anything here");
+    if (!r->origin.len && !r->fetch_site.len && credential == CREDENTIAL_COOKIE)
+        return deny(v, 403,
+                    "with a cookie, the Origin header is required; programs should send "
+                    "\"Authorization: Bearer TOKEN\"");
+    /* A page that hides its address with a referrer policy sends no Origin, or "null". */
     if (!r->origin.len || (same && slice_is(r->origin, "null")))
         return true;
     if (origin_matches_host(r->origin, r->host) ||
         (rules->public_url && origin_matches_url(r->origin, rules->public_url)))
         return true;
-    return refuse(v, 403,
-                  "pages of %.*s cannot change anything here; if that is the address of muster web "
-                  "behind a proxy, set it with --public-url",
-                  (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data);
+    return deny(v, 403,
+                "pages of %.*s cannot change anything here; if that is the address of muster web "
+                "behind a proxy, set it with --public-url",
+                (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data);
 }
 
-/* ---- whether it is allowed ---- */
+/* ---- authorization ---- */
 
 static bool check_role(const struct access_request *r, struct access_verdict *v)
 {
     const struct token *token = v->grant.token;
     if (v->grant.job && !rights[r->right].watch)
-        return refuse(v, 403,
-                      "a watch token allows only reading one job and its events, or one batch");
+        return deny(v, 403,
+                    "a watch token allows only reading one job and its events, or one batch");
     if (v->grant.job &&
         v->grant.job != (r->batch.len ? signed_token_batch_number(token, r->batch) : r->job))
-        return refuse(v, 403, "this watch token is for another job or batch");
+        return deny(v, 403, "this watch token is for another job or batch");
     if (v->grant.job)
         return true;
     if (r->right == RIGHT_SCHEDULE && !access_is_whole(&token->schedules))
-        return refuse(v, 403,
-                      "the token %s is limited by --schedule, so it cannot change schedules",
-                      token->name);
+        return deny(v, 403, "the token %s is limited by --schedule, so it cannot change schedules",
+                    token->name);
     if (rights[r->right].roles[token->role] ||
         (r->right == RIGHT_SCHEDULE && token->manages_schedules))
         return true;
     if (r->right == RIGHT_SCHEDULE)
-        return refuse(v, 403,
-                      "the token %s has the role %s, and this needs operate, or a token from "
-                      "`muster web token NAME --role submit --manage-schedules`",
-                      token->name, web_role_names[token->role]);
-    return refuse(v, 403, "the token %s has the role %s, and this needs %s", token->name,
-                  web_role_names[token->role], least_role(r->right));
+        return deny(v, 403,
+                    "the token %s has the role %s, and this needs operate, or a token from "
+                    "`muster web token NAME --role submit --manage-schedules`",
+                    token->name, web_role_names[token->role]);
+    return deny(v, 403, "the token %s has the role %s, and this needs %s", token->name,
+                web_role_names[token->role], least_role_name(r->right));
 }
 
-static const char *first_of(const struct access *access, int *ret_len)
+static const char *first_pattern(const struct access *access, int *ret_len)
 {
     *ret_len = (int)access->patterns[0].len;
     return (const char *)access->patterns[0].data;
 }
 
-static bool check_reach(const struct access_request *r, struct access_verdict *v)
+static bool check_scope(const struct access_request *r, struct access_verdict *v)
 {
     const struct token *token = v->grant.token;
     int len;
     if (v->grant.job || r->about == ABOUT_ITSELF)
         return true;
     if (r->about != ABOUT_SCHEDULES && !access_is_whole(&token->schedules)) {
-        const char *first = first_of(&token->schedules, &len);
-        return refuse(v, 403, "the token %s is for schedules alone (%.*s%s)", token->name, len,
-                      first, token->schedules.count > 1 ? " ..." : "");
+        const char *first = first_pattern(&token->schedules, &len);
+        return deny(v, 403, "the token %s is for schedules alone (%.*s%s)", token->name, len, first,
+                    token->schedules.count > 1 ? " ..." : "");
     }
     if (r->schedule.len && !access_covers(&token->schedules, r->schedule))
-        return refuse(v, 403, "the token %s is not for the schedule %.*s", token->name,
-                      SLICE_FMT(r->schedule));
+        return deny(v, 403, "the token %s is not for the schedule %.*s", token->name,
+                    SLICE_FMT(r->schedule));
     if (r->queue.len && !access_covers(&token->queues, r->queue))
-        return refuse(v, 403, "the token %s is not for the queue %.*s", token->name,
-                      SLICE_FMT(r->queue));
+        return deny(v, 403, "the token %s is not for the queue %.*s", token->name,
+                    SLICE_FMT(r->queue));
     return true;
 }
 
-static bool judge(const struct access_rules *rules, const struct access_request *r,
-                  uint64_t now_unix, struct access_verdict *v)
+static bool check_request(const struct access_rules *rules, const struct access_request *r,
+                          uint64_t now_unix, struct access_verdict *v)
 {
-    enum shown shown = SHOWN_NOTHING;
+    enum credential credential = CREDENTIAL_NONE;
     if (rules->open && !host_is_loopback(r->host))
-        return refuse(v, 421,
-                      "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
-                      "[::1], not as \"%.*s\"",
-                      (int)(r->host.len < 100 ? r->host.len : 100),
-                      r->host.len ? (const char *)r->host.data : "");
+        return deny(v, 421,
+                    "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
+                    "[::1], not as \"%.*s\"",
+                    (int)(r->host.len < 100 ? r->host.len : 100),
+                    r->host.len ? (const char *)r->host.data : "");
     if (rules->open && !r->token.len) {
         size_t cursor = 0;
         v->grant.token = token_hold(strmap_next(&rules->tokens->by_name, &cursor));
-    } else if (!rights[r->right].anyone && !find_who(rules, r, now_unix, v, &shown))
+    } else if (!rights[r->right].anyone && !authenticate(rules, r, now_unix, v, &credential))
         return false;
-    if (r->changes && shown != SHOWN_HEADER && !comes_from_us(rules, r, shown, v))
+    if (r->changes && credential != CREDENTIAL_HEADER &&
+        !check_same_origin(rules, r, credential, v))
         return false;
-    return !v->grant.token || (check_role(r, v) && check_reach(r, v));
+    return !v->grant.token || (check_role(r, v) && check_scope(r, v));
 }
 
 void access_decide(const struct access_rules *rules, const struct access_request *r,
                    uint64_t now_unix, struct access_verdict *ret)
 {
     *ret = (struct access_verdict){0};
-    if (!judge(rules, r, now_unix, ret))
+    if (!check_request(rules, r, now_unix, ret))
         grant_release(&ret->grant);
 }
 
@@ -295,7 +296,7 @@ void access_format_cookie(const struct access_rules *rules, struct slice host,
 
 /* ---- at the start ---- */
 
-static bool is_here(const struct sockaddr *address)
+static bool is_local_address(const struct sockaddr *address)
 {
     const struct sockaddr_in *v4 = (const struct sockaddr_in *)(const void *)address;
     const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)(const void *)address;
@@ -313,7 +314,7 @@ int access_check_listen_address(const struct access_rules *rules, const struct s
         (void)snprintf(why, why_size,
                        "public-url: \"%s\" is not an address such as https://jobs.example.org",
                        rules->public_url);
-    else if (rules->open && !is_here(address))
+    else if (rules->open && !is_local_address(address))
         (void)snprintf(why, why_size, "serving other machines needs tokens: %s", make);
     else if (rules->open && rules->public_url && !url_is_loopback(rules->public_url))
         (void)snprintf(why, why_size, "public-url: %s is not this machine, which needs tokens: %s",

@@ -22,10 +22,11 @@ enum right {
     RIGHT_COUNT
 };
 
-/* What a route deals with. Tokens that are limited to schedules can only reach those. */
+/* What a route deals with. A token that is limited to schedules cannot use the routes about
+ * jobs. */
 enum access_subject {
-    ABOUT_JOBS,      /* and queues, workers, statistics */
-    ABOUT_SCHEDULES, /* and the jobs that they run */
+    ABOUT_JOBS,      /* jobs, queues, workers and statistics */
+    ABOUT_SCHEDULES, /* schedules and the jobs that they run */
     ABOUT_ITSELF     /* the browser's session */
 };
 
@@ -44,19 +45,20 @@ struct access_request {
     enum right right;
     enum access_subject about;
     struct slice queue, schedule, batch; /* named by the request */
-    uint64_t job;                        /* the job that it refers to, or 0 */
+    uint64_t job;                        /* the ID of the job in the path, or 0 */
 };
 
 struct access_verdict {
     unsigned status; /* 0: served; or 401 with `challenge`, 403, 421 (the Host is not ours) */
     struct grant grant;
     char why[ACCESS_WHY_BYTES]; /* for people: why it is refused */
-    const char *challenge;      /* WWW-Authenticate */
+    const char *challenge;      /* the value of the header WWW-Authenticate */
     /* Pages of any site may read the answer, since the watch token in the address is sufficient. */
     bool any_origin;
 };
 
-/* Release the grant afterwards. */
+/* Decides whether to serve the request. The caller must call grant_release() on the verdict's
+ * grant. */
 void access_decide(const struct access_rules *rules, const struct access_request *r,
                    uint64_t now_unix, struct access_verdict *ret);
 
@@ -65,13 +67,13 @@ void access_decide(const struct access_rules *rules, const struct access_request
  * another. */
 void access_cookie_name(const struct access_rules *rules, struct slice host,
                         char ret[ACCESS_NAME_BYTES]);
-/* The value of Set-Cookie that starts the browser's session, or ends it if `g` is NULL. If a
- * session requests another one, that does not last longer. */
+/* Writes the value of Set-Cookie that starts a browser's session, or ends it if `g` is NULL. A
+ * session that is started from another one expires no later than that. */
 void access_format_cookie(const struct access_rules *rules, struct slice host,
                           const struct grant *g, uint64_t now_unix, char ret[ACCESS_COOKIE_BYTES]);
 
-/* Whether the server may listen at this address with these rules. Returns MUSTER_EINVAL with
- * `why`. */
+/* Checks that the server may listen at this address: without tokens, it must be reachable only from
+ * this machine. Returns 0, or MUSTER_EINVAL with `why`. */
 int access_check_listen_address(const struct access_rules *rules, const struct sockaddr *address,
                                 char *why, size_t why_size) MUSTER_MUSTCHECK;
 

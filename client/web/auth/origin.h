@@ -12,11 +12,11 @@ struct slice host_port(struct slice host);
 bool origin_matches_host(struct slice origin, struct slice host);
 /* Whether an Origin matches the URL. */
 bool origin_matches_url(struct slice origin, const char *url);
-/* Whether it is an http:// or https:// URL with a host and without invalid characters. */
+/* Whether `url` begins with http:// or https:// and a host without invalid characters. */
 bool url_valid(const char *url);
-/* Whether its host always means this machine. */
+/* Whether the URL's host always means this machine. */
 bool url_is_loopback(const char *url);
-/* Its path without a slash at the end; empty if `url` is NULL. */
+/* Returns the URL's path without a trailing slash; empty if `url` is NULL. */
 struct slice url_path(const char *url);
 
 #endif

@@ -13,7 +13,7 @@
 #include "proto/conn/curve.h"
 #include "proto/settings/access_file.h"
 
-#define LINE         "a line is NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...]"
+#define LINE_FORMAT  "a line is NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...]"
 #define SCHEDULE     "schedule="
 #define SECRET_BYTES 32
 #define SECRET_FILE  "watch-secret"
@@ -49,12 +49,12 @@ bool token_has_prefix(struct slice text)
     return text.len >= len && memcmp(text.data, TOKEN_PREFIX, len) == 0;
 }
 
-static struct slice name_of(const struct token *token)
+static struct slice token_name(const struct token *token)
 {
     return slice_str(token->name);
 }
 
-static bool same(const struct token *a, const struct token *b)
+static bool tokens_equal(const struct token *a, const struct token *b)
 {
     return a->role == b->role && a->manages_schedules == b->manages_schedules &&
            memcmp(a->hash, b->hash, sizeof a->hash) == 0 && access_same(&a->queues, &b->queues) &&
@@ -63,7 +63,7 @@ static bool same(const struct token *a, const struct token *b)
 
 /* Derives the signing key from the token's hash. So it is valid as long as the token, is the same
  * in every muster-web with this file, and need not be stored. */
-static void make_key(struct token *token)
+static void derive_signing_key(struct token *token)
 {
     static const uint8_t purpose[] = "muster web signs with this";
     uint8_t made[sizeof token->key + sizeof token->number];
@@ -101,7 +101,7 @@ struct reader {
     struct strmap by_hash;
 };
 
-static int take_limits(struct access_file *f, struct slice line, struct token *token)
+static int parse_scope(struct access_file *f, struct slice line, struct token *token)
 {
     struct patterns queues = {.count = 0}, schedules = {.count = 0};
     const size_t before = strlen(SCHEDULE);
@@ -126,18 +126,18 @@ static int take_limits(struct access_file *f, struct slice line, struct token *t
     return error ? error : access_set(&token->schedules, schedules.each, schedules.count);
 }
 
-static int take_token(struct reader *r, struct slice line, struct token *token)
+static int parse_token(struct reader *r, struct slice line, struct token *token)
 {
     struct access_file *f = &r->file;
     struct slice name = word_take(&line), role = word_take(&line), hash = word_take(&line);
     if (!name_valid(name))
         return access_file_refuse(f,
                                   "a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a "
-                                  "letter or digit; " LINE,
+                                  "letter or digit; " LINE_FORMAT,
                                   NAME_MAX_BYTES);
     memcpy(token->name, name.data, name.len);
     if (!role.len || !hash.len)
-        return access_file_refuse(f, "%s: the %s is missing: " LINE, token->name,
+        return access_file_refuse(f, "%s: the %s is missing: " LINE_FORMAT, token->name,
                                   role.len ? "hash" : "role");
     int which = access_file_parse_role(f, role, web_role_names, WEB_ROLE_COUNT);
     if (which < 0)
@@ -151,35 +151,35 @@ static int take_token(struct reader *r, struct slice line, struct token *token)
         return access_file_refuse(f, "%s: its hash must have 64 hex digits", token->name);
     if (strmap_get(&r->tokens->by_name, name))
         return access_file_refuse(f, "there is another %s above", token->name);
-    const struct token *twin = strmap_get(&r->by_hash, slice_of(token->hash, sizeof token->hash));
-    if (twin)
-        return access_file_refuse(f, "%s has the same hash as %s above", token->name, twin->name);
+    const struct token *other = strmap_get(&r->by_hash, slice_of(token->hash, sizeof token->hash));
+    if (other)
+        return access_file_refuse(f, "%s has the same hash as %s above", token->name, other->name);
     if (r->tokens->by_name.count == TOKENS_MAX)
         return access_file_refuse(f, "more than %d tokens", TOKENS_MAX);
-    make_key(token);
-    return take_limits(f, line, token);
+    derive_signing_key(token);
+    return parse_scope(f, line, token);
 }
 
-static int take_line(struct reader *r, struct slice line)
+static int add_token_from_line(struct reader *r, struct slice line)
 {
     struct token *token = calloc(1, sizeof *token);
     if (!token)
         return MUSTER_ENOMEM;
     token->refs = 1;
-    int error = take_token(r, line, token);
+    int error = parse_token(r, line, token);
     if (!error)
         error = strmap_put(&r->by_hash, slice_of(token->hash, sizeof token->hash), token);
     if (!error)
-        error = strmap_put(&r->tokens->by_name, name_of(token), token);
+        error = strmap_put(&r->tokens->by_name, token_name(token), token);
     if (error)
         token_release(token);
     return error;
 }
 
-static int check_reach(struct access_file *f)
+static int check_file_mode(struct access_file *f)
 {
-    struct stat about;
-    if (stat(f->path, &about) || !(about.st_mode & S_IRWXO))
+    struct stat info;
+    if (stat(f->path, &info) || !(info.st_mode & S_IRWXO))
         return 0;
     (void)snprintf(f->why, f->why_size,
                    "%s says who may do what, and every user of this machine may open it: "
@@ -194,11 +194,11 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
     struct slice line;
     int error = access_file_open(&r.file, path, why, why_size);
     if (!error)
-        error = check_reach(&r.file);
+        error = check_file_mode(&r.file);
     if (!r.tokens || sodium_init() < 0)
         error = MUSTER_ENOMEM;
     while (!error && access_file_next(&r.file, &line, &error))
-        error = take_line(&r, line);
+        error = add_token_from_line(&r, line);
     if (!error && r.file.text.len)
         error = access_file_check_complete(&r.file);
     access_file_close(&r.file);
@@ -225,7 +225,7 @@ int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_siz
 
 /* Replaces the secret with the one in the directory, or stores it there. Errors only mean that
  * watch tokens end with this process; the history reports a directory that cannot be written. */
-static void keep_secret(const char *dir, uint8_t secret[TOKEN_HASH_BYTES])
+static void load_or_save_secret(const char *dir, uint8_t secret[TOKEN_HASH_BYTES])
 {
     char path[PATH_MAX];
     uint8_t kept[TOKEN_HASH_BYTES];
@@ -250,9 +250,9 @@ int tokens_new_anonymous(const char *dir, struct tokens **ret)
         *token = (struct token){.role = WEB_ROLE_OPERATE, .refs = 1};
         randombytes_buf(token->hash, sizeof token->hash);
         if (dir)
-            keep_secret(dir, token->hash);
-        make_key(token);
-        if (strmap_put(&tokens->by_name, name_of(token), token) == 0)
+            load_or_save_secret(dir, token->hash);
+        derive_signing_key(token);
+        if (strmap_put(&tokens->by_name, token_name(token), token) == 0)
             return 0;
     }
     free(token);
@@ -279,15 +279,15 @@ void tokens_replace(struct tokens *tokens, struct tokens **newer)
     struct strmap *next = &(*newer)->by_name;
     size_t cursor = 0;
     for (struct token *old; (old = strmap_next(&tokens->by_name, &cursor));) {
-        struct token *twin = strmap_get(next, name_of(old));
-        if (!twin || !same(old, twin)) {
+        struct token *other = strmap_get(next, token_name(old));
+        if (!other || !tokens_equal(old, other)) {
             old->revoked = true;
             token_release(old);
             continue;
         }
-        (void)strmap_remove(next, name_of(twin));
-        (void)strmap_put(next, name_of(old), old); /* the new entry has made room */
-        token_release(twin);
+        (void)strmap_remove(next, token_name(other));
+        (void)strmap_put(next, token_name(old), old); /* cannot fail: the removal made room */
+        token_release(other);
     }
     strmap_fini(&tokens->by_name);
     *tokens = **newer;
@@ -295,8 +295,9 @@ void tokens_replace(struct tokens *tokens, struct tokens **newer)
     *newer = NULL;
 }
 
-/* Only such a text has enough entropy for a plain hash. */
-static bool is_token(struct slice text)
+/* Whether the text is the prefix and 64 hex digits. Only such tokens are accepted, since a weaker
+ * one could be guessed from its unsalted hash. */
+static bool is_well_formed_token(struct slice text)
 {
     const size_t before = strlen(TOKEN_PREFIX);
     uint8_t secret[SECRET_BYTES];
@@ -311,7 +312,7 @@ struct token *tokens_find(const struct tokens *tokens, struct slice text)
     uint8_t hash[TOKEN_HASH_BYTES];
     struct token *found = NULL;
     size_t cursor = 0;
-    if (!is_token(text))
+    if (!is_well_formed_token(text))
         return NULL;
     token_hash(text, hash);
     for (struct token *token; (token = strmap_next(&tokens->by_name, &cursor));)

@@ -27,12 +27,12 @@ enum web_role {
 struct token {
     char name[NAME_MAX_BYTES + 1];
     enum web_role role;
-    bool manages_schedules; /* it may put and delete those of applications */
+    bool manages_schedules; /* it may put and delete the schedules of applications */
     struct access queues, schedules;
     uint8_t hash[TOKEN_HASH_BYTES]; /* SHA-256 of its text */
-    uint8_t key[32];                /* signs passes (signed_token.h) */
-    uint32_t number;                /* identifies the signer in a pass; may not be unique */
-    struct quota orders;            /* lines of the log */
+    uint8_t key[32];                /* signs watch tokens and sessions (signed_token.h) */
+    uint32_t number;                /* identifies it in what it signs; need not be unique */
+    struct quota orders;            /* limits how many of its orders are logged */
     uint32_t refs;
     bool revoked; /* it was removed from the file, or changed */
 };
@@ -46,7 +46,7 @@ extern const char *const web_role_names[WEB_ROLE_COUNT];
 /* Reads a file with at least one token. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with
  * file, line and error in `why`. */
 int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* The same, but the file may have no tokens. */
+/* Like tokens_read(), but accepts a file without tokens. */
 int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why,
                             size_t why_size) MUSTER_MUSTCHECK;
 /* Creates the table for servers without tokens, with one nameless token for all requests from this
@@ -58,9 +58,10 @@ void tokens_free(struct tokens **tokens);
  * their object; the other old ones are revoked. */
 void tokens_replace(struct tokens *tokens, struct tokens **newer);
 
-/* Whether a text looks like a token. */
+/* Whether a text begins with TOKEN_PREFIX, and so is meant to be a token. */
 bool token_has_prefix(struct slice text);
-/* Finds the token with this text; NULL: none. Takes constant time. */
+/* Returns the token with this text, or NULL. The time that this takes does not depend on which
+ * token matches. The table keeps the reference. */
 struct token *tokens_find(const struct tokens *tokens, struct slice text);
 
 struct token *token_hold(struct token *token);

@@ -14,35 +14,36 @@
 #include "proto/conn/curve.h"
 
 #define FILE_MAX_BYTES (64u << 20)
-#define HEAD                                                                                       \
+#define FILE_HEADER                                                                                \
     "# Who may ask muster web for what; `muster web token` adds a line. Each is\n"                 \
     "# NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...]; to revoke a token, delete its "    \
     "line,\n# and reload muster web.\n"
 
-struct adding {
-    char path[PATH_MAX], fresh[PATH_MAX + 8]; /* the real path of the file; its replacement */
-    int fd;                                   /* the current file, locked */
-    struct stat about;
+struct file_update {
+    char path[PATH_MAX], new_path[PATH_MAX + 8]; /* the real path of the file; its replacement */
+    int fd;                                      /* the current file, locked */
+    struct stat info;
     char *why;
     size_t why_size;
 };
 
-static int failed(struct adding *a, const char *what, const char *path)
+static int report_errno(struct file_update *a, const char *what, const char *path)
 {
     (void)snprintf(a->why, a->why_size, "cannot %s %s: %s", what, path, strerror(errno));
     return MUSTER_EIO;
 }
 
-/* The file may have been replaced while waiting for its lock; then locks the new one. */
-static int lock(struct adding *a)
+/* Opens and locks the tokens file. If another process replaced the file while this one waited for
+ * the lock, it locks the new file instead. */
+static int open_and_lock(struct file_update *a)
 {
     for (;;) {
         struct stat now;
         a->fd = open(a->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-        if (a->fd < 0 || flock(a->fd, LOCK_EX) || fstat(a->fd, &a->about))
-            return failed(a, "open", a->path);
-        if (stat(a->path, &now) == 0 && now.st_ino == a->about.st_ino &&
-            now.st_dev == a->about.st_dev)
+        if (a->fd < 0 || flock(a->fd, LOCK_EX) || fstat(a->fd, &a->info))
+            return report_errno(a, "open", a->path);
+        if (stat(a->path, &now) == 0 && now.st_ino == a->info.st_ino &&
+            now.st_dev == a->info.st_dev)
             return 0;
         (void)close(a->fd);
     }
@@ -54,13 +55,14 @@ static void append_patterns(struct buf *text, const char *before, const struct a
         (void)buf_printf(text, " %s%.*s", before, SLICE_FMT(access->patterns[i]));
 }
 
-static int make_text(const struct adding *a, const struct token *token, struct buf *text)
+static int build_new_content(const struct file_update *a, const struct token *token,
+                             struct buf *text)
 {
     char hash[CURVE_TEXT_BYTES];
     curve_format(token->hash, hash);
     int error = file_read_all(a->fd, text);
     if (!error && text->len == 0)
-        (void)buf_append(text, HEAD, strlen(HEAD));
+        (void)buf_append(text, FILE_HEADER, strlen(FILE_HEADER));
     (void)buf_printf(text, "%s %s %s", token->name, web_role_names[token->role], hash);
     append_patterns(text, "", &token->queues);
     append_patterns(text, "schedule=", &token->schedules);
@@ -68,15 +70,16 @@ static int make_text(const struct adding *a, const struct token *token, struct b
     return error ? error : text->error;
 }
 
-/* Keeps the owner and mode, since root may add to a file that a service reads. */
-static int write_fresh(struct adding *a, struct slice text)
+/* Writes the replacement with the owner and mode of the current file, since root may add a token to
+ * a file that a service reads. */
+static int write_new_file(struct file_update *a, struct slice text)
 {
-    (void)unlink(a->fresh); /* left by a process that was killed */
-    int fd = open(a->fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    (void)unlink(a->new_path); /* left by a process that was killed */
+    int fd = open(a->new_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
-        return failed(a, "write", a->fresh);
-    bool done = fchown(fd, a->about.st_uid, a->about.st_gid) == 0 &&
-                fchmod(fd, a->about.st_mode & 0770) == 0;
+        return report_errno(a, "write", a->new_path);
+    bool done =
+        fchown(fd, a->info.st_uid, a->info.st_gid) == 0 && fchmod(fd, a->info.st_mode & 0770) == 0;
     while (done && text.len) {
         ssize_t wrote = write(fd, text.data, text.len);
         done = wrote > 0 || errno == EINTR;
@@ -84,63 +87,63 @@ static int write_fresh(struct adding *a, struct slice text)
             text = slice_of(text.data + wrote, text.len - (size_t)wrote);
     }
     done = done && fsync(fd) == 0;
-    int error = done ? 0 : failed(a, "write", a->fresh);
+    int error = done ? 0 : report_errno(a, "write", a->new_path);
     if (close(fd) && !error)
-        error = failed(a, "write", a->fresh);
+        error = report_errno(a, "write", a->new_path);
     return error;
 }
 
-/* Makes the change survive a power failure. */
-static int sync_folder(struct adding *a)
+/* Syncs the file's directory, so that the rename survives a power failure. */
+static int sync_directory(struct file_update *a)
 {
-    char *slash = strrchr(a->fresh, '/');
+    char *slash = strrchr(a->new_path, '/');
     if (slash)
-        slash[slash == a->fresh] = '\0';
-    const char *folder = slash ? a->fresh : ".";
+        slash[slash == a->new_path ? 1 : 0] = '\0'; /* the root keeps its slash */
+    const char *folder = slash ? a->new_path : ".";
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int error = fd < 0 || fsync(fd) ? failed(a, "sync", folder) : 0;
+    int error = fd < 0 || fsync(fd) ? report_errno(a, "sync", folder) : 0;
     if (fd >= 0)
         (void)close(fd);
     return error;
 }
 
-static int replace(struct adding *a, const struct token *token)
+static int replace_file(struct file_update *a, const struct token *token)
 {
     struct buf text;
     buf_init(&text, FILE_MAX_BYTES);
-    int error = make_text(a, token, &text);
+    int error = build_new_content(a, token, &text);
     if (error)
         (void)snprintf(a->why, a->why_size, "%s: %s", a->path, file_error_text(error));
     else
-        error = write_fresh(a, buf_slice(&text));
-    if (!error && rename(a->fresh, a->path))
-        error = failed(a, "replace", a->path);
+        error = write_new_file(a, buf_slice(&text));
+    if (!error && rename(a->new_path, a->path))
+        error = report_errno(a, "replace", a->path);
     if (error)
-        (void)unlink(a->fresh);
+        (void)unlink(a->new_path);
     buf_fini(&text);
-    return error ? error : sync_folder(a);
+    return error ? error : sync_directory(a);
 }
 
 int tokens_add(const char *path, const struct token *token, char *why, size_t why_size)
 {
-    struct adding a = {.fd = -1, .why = why, .why_size = why_size};
-    struct tokens *there = NULL;
-    if (!realpath(path, a.path)) /* it does not exist yet */
+    struct file_update a = {.fd = -1, .why = why, .why_size = why_size};
+    struct tokens *existing = NULL;
+    if (!realpath(path, a.path)) /* the file does not exist yet */
         (void)snprintf(a.path, sizeof a.path, "%s", path);
-    (void)snprintf(a.fresh, sizeof a.fresh, "%s.new", a.path);
-    int error = lock(&a);
+    (void)snprintf(a.new_path, sizeof a.new_path, "%s.new", a.path);
+    int error = open_and_lock(&a);
     if (!error)
-        error = tokens_read_allow_empty(a.path, &there, why, why_size);
-    if (!error && strmap_get(&there->by_name, slice_str(token->name))) {
+        error = tokens_read_allow_empty(a.path, &existing, why, why_size);
+    if (!error && strmap_get(&existing->by_name, slice_str(token->name))) {
         (void)snprintf(why, why_size,
                        "%s already has a token %s; use another name, or delete its line first",
                        path, token->name);
         error = MUSTER_EINUSE;
     }
     if (!error)
-        error = replace(&a, token);
+        error = replace_file(&a, token);
     if (a.fd >= 0)
         (void)close(a.fd);
-    tokens_free(&there);
+    tokens_free(&existing);
     return error;
 }

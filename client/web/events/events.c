@@ -24,12 +24,12 @@
 struct reader {
     struct stream stream;
     struct feed_listener listener;
-    struct list link; /* in events.waiting, until it begins */
+    struct list link; /* in events.waiting, until its stream begins */
     struct topics topics;
     uint64_t begin_ms;
-    uint64_t place;  /* in the ring, of the next event that may match; NOWHERE: none is left */
-    uint64_t number; /* of its last event */
-    const char *gap; /* why it has to read the state again */
+    uint64_t place;  /* ring position of the next event that may match, or NOWHERE */
+    uint64_t number; /* the number of the last event that it has passed */
+    const char *gap; /* why it has missed events; NULL: it has not */
     char words[];
 };
 
@@ -38,26 +38,28 @@ static struct events *events_of(const struct reader *r)
     return r->stream.request->web->events;
 }
 
-/* Events without a queue are only for those who can reach everything. */
+/* Whether the reader's token may see an event of this queue. Events without a queue need an
+ * unrestricted token. */
 static bool may_see(const struct reader *r, struct slice queue)
 {
     const struct grant *g = &r->stream.request->grant;
     return queue.len ? grant_reaches(g, queue) : grant_is_unrestricted(g);
 }
 
-/* ---- telling ---- */
+/* ---- sending events ---- */
 
-static void put_id(struct reader *r)
+static void put_event_id(struct reader *r)
 {
     stream_print(&r->stream, "id: %s-%" PRIx64 "\n", events_of(r)->start, r->number);
 }
 
-/* Skips unread events, because the state that the reader fetches now includes them. */
-static void tell_gap(struct reader *r)
+/* Tells the reader that it has missed events. Its unread ones are skipped, since the state that it
+ * will now fetch includes them. */
+static void put_gap_event(struct reader *r)
 {
     r->place = NOWHERE;
     r->number = events_of(r)->ring.last;
-    put_id(r);
+    put_event_id(r);
     stream_print(&r->stream, "event: gap\ndata: {\"reason\":\"%s\"}\n\n", r->gap);
     r->gap = NULL;
 }
@@ -80,30 +82,32 @@ static bool next_record(struct reader *r, struct ring_record *ret)
     return false;
 }
 
-static bool next(struct stream *s)
+static bool put_next_event(struct stream *s)
 {
     struct reader *r = CONTAINER_OF(s, struct reader, stream);
     struct ring_record record;
     if (!r->gap && next_record(r, &record)) {
-        put_id(r);
+        put_event_id(r);
         stream_put(s, record.text);
         return true;
     }
     if (r->gap) {
-        tell_gap(r);
+        put_gap_event(r);
         return true;
     }
     if (!s->idle)
         return false;
-    /* so that it can also resume before its first event, or after a quiet period */
+    /* Send an ID without an event, so that the reader can also resume before its first event, or
+     * after a quiet period. */
     s->idle = false;
     r->number = events_of(r)->ring.last;
-    put_id(r);
+    put_event_id(r);
     stream_put(s, slice_str("\n"));
     return true;
 }
 
-/* Readers that are up to date continue with this record; others will find it. */
+/* Wakes a reader that is up to date and wants this record. A reader that is behind will reach the
+ * record by itself. */
 static void on_event(struct feed_listener *l, const struct ring_record *record, uint64_t place)
 {
     struct reader *r = CONTAINER_OF(l, struct reader, listener);
@@ -114,8 +118,9 @@ static void on_event(struct feed_listener *l, const struct ring_record *record, 
     stream_wake(&r->stream);
 }
 
-/* Adds one event for the readers of all watches to which it is new. */
-static void tell(struct events *e, struct slice topic, struct slice queue, const struct buf *text)
+/* Adds an event to the ring, and notifies the readers of all watches to which it is new. */
+static void publish_event(struct events *e, struct slice topic, struct slice queue,
+                          const struct buf *text)
 {
     struct ring_record record = {.topic = topic, .queue = queue, .text = buf_slice(text)};
     uint64_t place = e->ring.end;
@@ -125,12 +130,12 @@ static void tell(struct events *e, struct slice topic, struct slice queue, const
     feed_notify_listeners(e->feed, &record, place);
 }
 
-static void tell_item(struct events *e, struct slice topic, struct slice item, struct buf *text)
+static void publish_item(struct events *e, struct slice topic, struct slice item, struct buf *text)
 {
     buf_reset(text);
     (void)buf_append(text, "data: ", 6);
     if (!redact_to_json(item, text) && !buf_append(text, "\n\n", 2))
-        tell(e, topic, field_text(item, "queue"), text);
+        publish_event(e, topic, field_text(item, "queue"), text);
 }
 
 static void on_events(void *user, struct slice topic, const struct msg_events *events)
@@ -145,26 +150,27 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
                          "data: {\"topic\":\"%.*s\",\"count\":%" PRIu64 ",\"elided\":true}\n\n",
                          SLICE_FMT(topic), events->count);
         follows_refresh_all(e->follows);
-        tell(e, topic, topics_queue(topic), &text);
+        publish_event(e, topic, topics_queue(topic), &text);
     } else
         for (struct slice item; field_list_next(&items, &item);) {
             follows_on_event(e->follows, topic, item);
             if (readers)
-                tell_item(e, topic, item, &text);
+                publish_item(e, topic, item, &text);
         }
     buf_fini(&text);
 }
 
 /* ---- readers come and go ---- */
 
-static void begin(struct reader *r)
+static void begin_stream(struct reader *r)
 {
     list_remove(&r->link);
-    r->stream.idle = true; /* it gets an ID at once */
+    r->stream.idle = true; /* so that the reader gets an ID at once */
     stream_begin(&r->stream, &events_of(r)->streams);
 }
 
-/* Readers whose stream has already begun have missed something. */
+/* Starts a waiting reader's stream. If the stream has already begun, the feed was interrupted, so
+ * the reader gets a gap event. */
 static void on_live(struct feed_listener *l)
 {
     struct reader *r = CONTAINER_OF(l, struct reader, listener);
@@ -173,11 +179,11 @@ static void on_live(struct feed_listener *l)
         stream_wake(&r->stream);
     } else if (feed_is_live(events_of(r)->feed, l->watch)) {
         r->number = events_of(r)->ring.last;
-        begin(r);
+        begin_stream(r);
     }
 }
 
-static void on_end(struct request *request)
+static void on_request_end(struct request *request)
 {
     struct reader *r = CONTAINER_OF(request->state, struct reader, stream);
     feed_unlisten(&r->listener);
@@ -187,7 +193,7 @@ static void on_end(struct request *request)
 }
 
 /* Continues after the last event that the reader got, if nothing was missed since. */
-static void resume(struct reader *r, const char *last_id)
+static void resume_after_id(struct reader *r, const char *last_id)
 {
     struct events *e = events_of(r);
     size_t start = strlen(e->start);
@@ -206,8 +212,8 @@ static void resume(struct reader *r, const char *last_id)
     r->number = last;
 }
 
-/* ?topic= may be repeated. Returns false after answering. */
-static bool take_topics(struct request *request, struct reader *r)
+/* Parses ?topic=, which may be repeated. Returns false after answering with an error. */
+static bool parse_topics(struct request *request, struct reader *r)
 {
     char *to = r->words;
     for (size_t i = 0; i < request->param_count; i++) {
@@ -241,18 +247,18 @@ static struct reader *reader_new(struct request *request)
         answer_problem(request, MUSTER_ENOMEM, "%s", "");
         return NULL;
     }
-    stream_init(&r->stream, request, next);
+    stream_init(&r->stream, request, put_next_event);
     list_init(&r->link);
     list_init(&r->listener.link);
     r->listener.on_live = on_live;
     r->listener.on_event = on_event;
     r->place = NOWHERE;
     r->begin_ms = clock_ms() + BEGIN_MS;
-    request->on_end = on_end;
+    request->on_end = on_request_end;
     return r;
 }
 
-static void tell_refused(struct request *request)
+static void answer_feed_refused(struct request *request)
 {
     answer_problem_as(
         request, 502, err_code(MUSTER_EDENIED),
@@ -260,45 +266,46 @@ static void tell_refused(struct request *request)
         "key for all queues");
 }
 
-/* The answer starts once nothing is missed any more, so a reader that fetches the state then has
- * everything. */
+/* Streams events. The stream starts once the feed is live, so a client that then fetches the state
+ * misses nothing. */
 void web_events(struct request *request)
 {
     struct events *e = request->web->events;
     const char *last_id = http_header(request, "Last-Event-ID");
     struct reader *r = reader_new(request);
-    if (!r || !take_topics(request, r))
+    if (!r || !parse_topics(request, r))
         return;
     if (feed_listen(e->feed, &r->topics, &r->listener)) {
         answer_problem(request, MUSTER_ENOMEM, "%s", "");
         return;
     }
     if (feed_is_refused(e->feed)) { /* the listener remains for now, so the feed tries again */
-        tell_refused(request);
+        answer_feed_refused(request);
         return;
     }
     if (last_id && *last_id)
-        resume(r, last_id);
+        resume_after_id(r, last_id);
     else
         r->number = e->ring.last;
     list_push_back(&e->waiting, &r->link);
     if (feed_is_live(e->feed, r->listener.watch))
-        begin(r);
+        begin_stream(r);
 }
 
 /* ---- with the loop ---- */
 
-/* Readers whose streams have begun reconnect, and are refused then. */
+/* Refuses the waiting readers, and ends the running streams, whose clients are refused when they
+ * reconnect. */
 static void refuse_readers(struct events *e)
 {
     LIST_FOREACH_SAFE (it, &e->waiting) {
         struct reader *r = CONTAINER_OF(it, struct reader, link);
         list_remove(it);
-        tell_refused(r->stream.request);
+        answer_feed_refused(r->stream.request);
     }
     LIST_FOREACH (it, &e->streams) {
         struct stream *s = CONTAINER_OF(it, struct stream, link);
-        if (s->next != next) /* follows a job, which is polled instead */
+        if (s->next != put_next_event) /* a job's stream, which is polled instead */
             continue;
         s->ended = true;
         stream_wake(s);
@@ -316,14 +323,14 @@ void events_tick(struct web *w, uint64_t now_ms)
     LIST_FOREACH_SAFE (it, &e->waiting) {
         struct reader *r = CONTAINER_OF(it, struct reader, link);
         if (now_ms >= r->begin_ms)
-            begin(r);
+            begin_stream(r);
     }
     stream_tick(&e->streams, now_ms);
 }
 
-/* An empty record, so that IDs from before a gap differ from those after it, even if there was no
- * event in between. */
-static uint64_t mark(void *user)
+/* Adds an empty record and returns its number, so that IDs from before a gap differ from those
+ * after it, even if there was no event in between. */
+static uint64_t add_gap_marker(void *user)
 {
     struct events *e = user;
     (void)ring_add(&e->ring, &(struct ring_record){0});
@@ -342,7 +349,8 @@ int events_begin(struct web *w)
     list_init(&e->unknown);
     (void)!getrandom(&start, sizeof start, 0);
     (void)snprintf(e->start, sizeof e->start, "%" PRIx64, start);
-    struct feed_options options = {.web = w, .user = e, .on_events = on_events, .mark = mark};
+    struct feed_options options = {
+        .web = w, .user = e, .on_events = on_events, .mark = add_gap_marker};
     int error = ring_init(&e->ring, w->options.events_bytes);
     error = error ? error : follows_new(e, &e->follows);
     return error ? error : feed_new(&options, &e->feed);

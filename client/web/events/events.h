@@ -15,11 +15,11 @@ struct events {
     struct follows *follows;
     struct list streams; /* struct stream */
     struct list waiting; /* struct reader: waiting for the feed to be live */
-    struct list unknown; /* follow_auth_wait.c */
+    struct list unknown; /* streams that wait in follow_auth_wait.c */
     char start[17];      /* identifies this process: each has its own event numbers */
 };
 
-/* Call with a running loop. Returns 0, MUSTER_EIO or MUSTER_ENOMEM. */
+/* Sets up w->events; the loop must exist already. Returns 0, MUSTER_EIO or MUSTER_ENOMEM. */
 int events_begin(struct web *w) MUSTER_MUSTCHECK;
 void events_tick(struct web *w, uint64_t now_ms);
 /* Call before the loop ends. Open streams then remain silent until they are closed. */
@@ -31,12 +31,13 @@ int follows_new(struct events *e, struct follows **ret) MUSTER_MUSTCHECK;
 void follows_free(struct follows **f);
 /* Reads the parameters of a request for a job's events. Returns false after answering. */
 bool follow_parse_params(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief);
-/* Turns a stream that has begun into one that follows the job, and frees `begun`. Returns false
- * when out of memory. */
+/* Lets a new follower of the job continue the stream `begun`, whose owner must then free it.
+ * Returns false when out of memory. */
 bool follow_take_over_stream(struct stream *begun, uint64_t id, bool logs);
-/* Handles an event of the feed about the job with this ID, whether or not it is followed. */
+/* Handles an event of the feed about any job; does nothing unless that job is followed. */
 void follows_on_event(struct follows *all, struct slice topic, struct slice item);
-/* Too many events for the feed to list them: some may be about followed jobs. */
+/* Asks the brokers again for the state of every followed job. Call it when the feed has left out
+ * events, since some may have been about these jobs. */
 void follows_refresh_all(struct follows *all);
 void follows_tick(struct follows *all, uint64_t now_ms);
 

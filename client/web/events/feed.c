@@ -18,28 +18,29 @@
 #include "proto/base/os/log_line.h"
 #include "proto/conn/transport.h"
 
-#define RETRY_MS      500
-#define REFUSED_MS    30000 /* long, because the broker logs each refusal */
-#define KEPT_MS       30000
-#define FRAMES_A_TURN 100
-/* Each watch has to check every message, so further listeners share one for everything. */
+#define RETRY_MS        500
+#define REFUSED_MS      30000 /* long, because the broker logs each refusal */
+#define WATCH_KEEP_MS   30000
+#define FRAMES_PER_TURN 100
+/* Each watch has to check every message, so their number is limited. Further listeners share one
+ * watch for all topics. */
 #define WATCHES_MAX 32
 
-/* A watch at one broker. */
+/* The state of one watch at one broker. */
 struct feed_part {
     struct monitor_core core;
     char sync_topic[FEED_SYNC_BYTES];
     bool live;
 };
 
-/* One broker. */
-struct line {
+/* The connection to one broker's feed. */
+struct broker_feed {
     struct feed *feed;
     size_t index;
     char endpoint[FEED_ENDPOINT_BYTES];
     struct conn conn;
-    enum conn_trouble told;
-    uint64_t reopen_ms; /* UINT64_MAX: open, or connecting */
+    enum conn_trouble last_trouble; /* so that each is logged only once */
+    uint64_t reopen_ms;             /* UINT64_MAX: open, or connecting */
     zmq_pollitem_t items[CONN_ITEMS];
     int item_count; /* registered with the loop */
 };
@@ -51,13 +52,13 @@ struct feed {
     bool secured;
     struct list watches;
     size_t watch_count;
-    struct line *lines;
-    size_t line_count;
+    struct broker_feed *brokers;
+    size_t broker_count;
 };
 
 /* ---- watches ---- */
 
-static void begin_round(struct line *l, struct feed_watch *w, uint64_t now_ms)
+static void begin_sync_round(struct broker_feed *l, struct feed_watch *w, uint64_t now_ms)
 {
     struct feed_part *p = &w->parts[l->index];
     if (p->sync_topic[0])
@@ -68,19 +69,20 @@ static void begin_round(struct line *l, struct feed_watch *w, uint64_t now_ms)
     p->live = false;
 }
 
-/* The last subscription requests SYNC: its answer means that the previous ones are active. */
-static void subscribe(struct line *l, struct feed_watch *w, uint64_t now_ms)
+/* Subscribes to the watch's topics, and then to a sync topic. The broker's SYNC in reply confirms
+ * that the earlier subscriptions are active. */
+static void subscribe_watch(struct broker_feed *l, struct feed_watch *w, uint64_t now_ms)
 {
     for (size_t i = 0; i < w->topics.count; i++)
         feed_subscribe(&l->conn, w->topics.words[i]);
     w->parts[l->index].sync_topic[0] = '\0';
-    begin_round(l, w, now_ms);
+    begin_sync_round(l, w, now_ms);
 }
 
 static void watch_free(struct feed *f, struct feed_watch *w)
 {
-    for (size_t i = 0; w->parts && i < f->line_count; i++) {
-        struct line *l = &f->lines[i];
+    for (size_t i = 0; w->parts && i < f->broker_count; i++) {
+        struct broker_feed *l = &f->brokers[i];
         for (size_t t = 0; t < w->topics.count; t++)
             feed_unsubscribe(&l->conn, w->topics.words[t]);
         feed_unsubscribe(&l->conn, w->parts[i].sync_topic);
@@ -96,8 +98,8 @@ static void watch_free(struct feed *f, struct feed_watch *w)
     free(w);
 }
 
-/* Copies the words, each with its NUL. */
-static int copy_words(const struct topics *from, struct feed_watch *w)
+/* Gives the watch its own copy of the topics. */
+static int copy_topics(const struct topics *from, struct feed_watch *w)
 {
     size_t bytes = 1;
     for (size_t i = 0; i < from->count; i++)
@@ -122,18 +124,18 @@ static struct feed_watch *watch_new(struct feed *f, const struct topics *topics)
         return NULL;
     list_init(&w->link);
     list_init(&w->listeners);
-    w->parts = calloc(f->line_count, sizeof *w->parts);
-    for (size_t i = 0; w->parts && i < f->line_count; i++)
+    w->parts = calloc(f->broker_count, sizeof *w->parts);
+    for (size_t i = 0; w->parts && i < f->broker_count; i++)
         monitor_core_init(&w->parts[i].core, &w->topics, now_ms + i, now_ms);
-    if (!w->parts || copy_words(topics, w)) {
+    if (!w->parts || copy_topics(topics, w)) {
         watch_free(f, w);
         return NULL;
     }
     list_push_back(&f->watches, &w->link);
     f->watch_count++;
-    for (size_t i = 0; i < f->line_count; i++)
-        if (f->lines[i].conn.up)
-            subscribe(&f->lines[i], w, now_ms);
+    for (size_t i = 0; i < f->broker_count; i++)
+        if (f->brokers[i].conn.up)
+            subscribe_watch(&f->brokers[i], w, now_ms);
     return w;
 }
 
@@ -168,12 +170,12 @@ int feed_listen(struct feed *f, const struct topics *topics, struct feed_listene
     l->watch = w ? w : watch_new(f, topics);
     if (!l->watch)
         return MUSTER_ENOMEM;
-    l->watch->read = l->watch->read || l->on_event;
+    l->watch->had_readers = l->watch->had_readers || l->on_event;
     if (l->on_event)
         list_push_front(&l->watch->listeners, &l->link);
     else
         list_push_back(&l->watch->listeners, &l->link);
-    feed_tick(f, clock_ms()); /* connects, if this is the first one */
+    feed_tick(f, clock_ms()); /* connects, if this is the first listener */
     return 0;
 }
 
@@ -187,7 +189,7 @@ void feed_unlisten(struct feed_listener *l)
 
 /* ---- messages ---- */
 
-static void become_live(struct line *l, struct feed_watch *w)
+static void set_watch_live(struct broker_feed *l, struct feed_watch *w)
 {
     struct feed *f = l->feed;
     struct feed_part *p = &w->parts[l->index];
@@ -200,7 +202,7 @@ static void become_live(struct line *l, struct feed_watch *w)
     }
 }
 
-static void on_sync(struct line *l, struct slice topic, const struct msg_sync *sync)
+static void on_sync(struct broker_feed *l, struct slice topic, const struct msg_sync *sync)
 {
     LIST_FOREACH (it, &l->feed->watches) {
         struct feed_watch *w = CONTAINER_OF(it, struct feed_watch, link);
@@ -208,34 +210,35 @@ static void on_sync(struct line *l, struct slice topic, const struct msg_sync *s
         if (!slice_is(topic, p->sync_topic))
             continue;
         if (monitor_core_sync(&p->core, sync, clock_ms()) == MONITOR_LOAD)
-            become_live(l, w);
+            set_watch_live(l, w);
         return;
     }
 }
 
-static void on_events(struct line *l, struct slice topic, const struct msg_events *events)
+static void on_events(struct broker_feed *l, struct slice topic, const struct msg_events *events)
 {
     struct feed *f = l->feed;
     uint64_t now_ms = clock_ms();
-    bool told = false;
+    bool any_news = false;
     LIST_FOREACH (it, &f->watches) {
         struct feed_watch *w = CONTAINER_OF(it, struct feed_watch, link);
-        w->told = false;
+        w->has_news = false;
         if (!topics_want(&w->topics, topic))
             continue;
         enum monitor_verdict verdict =
             monitor_core_events(&w->parts[l->index].core, topic, events, now_ms);
-        w->told = verdict == MONITOR_TELL || verdict == MONITOR_MISSED;
-        told = told || w->told;
+        w->has_news = verdict == MONITOR_TELL || verdict == MONITOR_MISSED;
+        any_news = any_news || w->has_news;
     }
-    if (told)
+    if (any_news)
         f->options.on_events(f->options.user, topic, events);
 }
 
-/* Gaps are only reported after a new round has closed them: see look_at_watches(). */
+/* Dispatches a message of the feed. Listeners learn of a gap only after check_watches() has started
+ * a new sync round, and that has succeeded. */
 static bool on_message(void *user, struct slice topic, const struct msg *message)
 {
-    struct line *l = user;
+    struct broker_feed *l = user;
     if (message->type == MSG_EVENTS)
         on_events(l, topic, &message->events);
     else if (message->type == MSG_SYNC)
@@ -250,9 +253,9 @@ static bool on_message(void *user, struct slice topic, const struct msg *message
 
 /* ---- connections ---- */
 
-static void step(struct line *l, uint64_t now_ms);
+static void advance_connection(struct broker_feed *l, uint64_t now_ms);
 
-static bool has_item(const struct line *l, const zmq_pollitem_t *item)
+static bool has_poll_item(const struct broker_feed *l, const zmq_pollitem_t *item)
 {
     for (int i = 0; i < l->item_count; i++)
         if (l->items[i].socket == item->socket && l->items[i].fd == item->fd)
@@ -262,17 +265,17 @@ static bool has_item(const struct line *l, const zmq_pollitem_t *item)
 
 void feed_read(struct feed *f, const zmq_pollitem_t *item)
 {
-    for (struct line *l = f->lines; l < f->lines + f->line_count; l++) {
-        if (!has_item(l, item))
+    for (struct broker_feed *l = f->brokers; l < f->brokers + f->broker_count; l++) {
+        if (!has_poll_item(l, item))
             continue;
-        (void)feed_receive(&l->conn, FRAMES_A_TURN, on_message, l);
-        step(l, clock_ms());
+        (void)feed_receive(&l->conn, FRAMES_PER_TURN, on_message, l);
+        advance_connection(l, clock_ms());
         return;
     }
 }
 
 /* Makes the loop poll the connection's current descriptors. */
-static void poll_items(struct line *l)
+static void update_pollers(struct broker_feed *l)
 {
     struct web *w = l->feed->options.web;
     zmq_pollitem_t items[CONN_ITEMS] = {{0}};
@@ -287,7 +290,7 @@ static void poll_items(struct line *l)
         w->watch_feed(w, &l->items[i], true);
 }
 
-static void hang_up(struct line *l, uint64_t now_ms)
+static void disconnect(struct broker_feed *l, uint64_t now_ms)
 {
     conn_close(&l->conn, 0);
     l->reopen_ms = now_ms + RETRY_MS;
@@ -295,8 +298,9 @@ static void hang_up(struct line *l, uint64_t now_ms)
         CONTAINER_OF(it, struct feed_watch, link)->parts[l->index].live = false;
 }
 
-/* The broker reports the feed's address at each connection. */
-static void open_line(struct line *l, uint64_t now_ms)
+/* Connects to the feed at the address that the broker announced when the client's handle last
+ * connected to it. */
+static void connect_to_feed(struct broker_feed *l, uint64_t now_ms)
 {
     struct muster_broker_info info;
     muster_client_t *client = l->feed->options.web->client;
@@ -308,84 +312,84 @@ static void open_line(struct line *l, uint64_t now_ms)
     conn_open(&l->conn, now_ms);
 }
 
-static void on_up(struct line *l, uint64_t now_ms)
+static void on_connected(struct broker_feed *l, uint64_t now_ms)
 {
-    l->told = CONN_NO_ERROR;
+    l->last_trouble = CONN_NO_ERROR;
     feed_subscribe(&l->conn, FEED_BEAT_TOPIC);
     LIST_FOREACH (it, &l->feed->watches)
-        subscribe(l, CONTAINER_OF(it, struct feed_watch, link), now_ms);
+        subscribe_watch(l, CONTAINER_OF(it, struct feed_watch, link), now_ms);
 }
 
-static void on_down(struct line *l, uint64_t now_ms)
+static void on_disconnected(struct broker_feed *l, uint64_t now_ms)
 {
     enum conn_trouble trouble = l->conn.trouble;
-    if (trouble != l->told && trouble == CONN_DENIED)
+    if (trouble != l->last_trouble && trouble == CONN_DENIED)
         log_line("warn",
                  "no events: the feed at %s refuses this key; it needs a monitor's or admin's key "
                  "for all queues",
                  l->endpoint);
-    else if (trouble != l->told && trouble != CONN_BROKEN)
+    else if (trouble != l->last_trouble && trouble != CONN_BROKEN)
         log_line("warn", "no events yet: the feed at %s: %s", l->endpoint, l->conn.why);
-    l->told = trouble;
-    hang_up(l, now_ms);
+    l->last_trouble = trouble;
+    disconnect(l, now_ms);
     if (trouble == CONN_DENIED)
         l->reopen_ms = now_ms + REFUSED_MS;
 }
 
-static void step(struct line *l, uint64_t now_ms)
+static void advance_connection(struct broker_feed *l, uint64_t now_ms)
 {
     enum conn_event news;
     while ((news = conn_step(&l->conn, now_ms)) != CONN_NOTHING) {
         if (news == CONN_UP)
-            on_up(l, now_ms);
+            on_connected(l, now_ms);
         else
-            on_down(l, now_ms);
+            on_disconnected(l, now_ms);
     }
-    poll_items(l);
+    update_pollers(l);
 }
 
-/* Starts a round for watches that have missed something. Returns false if the broker is silent and
- * needs a new connection. */
-static bool look_at_watches(struct line *l, uint64_t now_ms)
+/* Starts a sync round for each watch that has missed messages. Returns false if the broker is
+ * silent and needs a new connection. */
+static bool check_watches(struct broker_feed *l, uint64_t now_ms)
 {
-    bool heard = true;
+    bool responsive = true;
     LIST_FOREACH (it, &l->feed->watches) {
         struct feed_watch *w = CONTAINER_OF(it, struct feed_watch, link);
         struct monitor_core *core = &w->parts[l->index].core;
-        heard = heard && !monitor_core_silent(core, now_ms);
+        responsive = responsive && !monitor_core_silent(core, now_ms);
         if (monitor_core_round_due(core, now_ms))
-            begin_round(l, w, now_ms);
+            begin_sync_round(l, w, now_ms);
     }
-    return heard;
+    return responsive;
 }
 
 void feed_tick(struct feed *f, uint64_t now_ms)
 {
     LIST_FOREACH_SAFE (it, &f->watches) {
         struct feed_watch *w = CONTAINER_OF(it, struct feed_watch, link);
-        if (list_empty(&w->listeners) && w->unused_ms && now_ms >= w->unused_ms + KEPT_MS) {
+        if (list_empty(&w->listeners) && w->unused_ms && now_ms >= w->unused_ms + WATCH_KEEP_MS) {
             watch_free(f, w);
             f->watch_count--;
         }
     }
-    for (size_t i = 0; i < f->line_count; i++) {
-        struct line *l = &f->lines[i];
+    for (size_t i = 0; i < f->broker_count; i++) {
+        struct broker_feed *l = &f->brokers[i];
         bool wanted = !list_empty(&f->watches), open = l->reopen_ms == UINT64_MAX;
         if (wanted && !open && now_ms >= l->reopen_ms)
-            open_line(l, now_ms);
-        else if (open && (!wanted || (l->conn.up && !look_at_watches(l, now_ms))))
-            hang_up(l, now_ms);
-        step(l, now_ms);
+            connect_to_feed(l, now_ms);
+        else if (open && (!wanted || (l->conn.up && !check_watches(l, now_ms))))
+            disconnect(l, now_ms);
+        advance_connection(l, now_ms);
     }
 }
 
-/* ---- for others ---- */
+/* ---- the interface ---- */
 
 bool feed_has_readers(const struct feed *f)
 {
     LIST_FOREACH (it, &f->watches) {
         struct feed_watch *w = CONTAINER_OF(it, struct feed_watch, link);
-        if (w->told && w->read)
+        if (w->has_news && w->had_readers)
             return true;
     }
     return false;
@@ -395,7 +399,7 @@ void feed_notify_listeners(struct feed *f, const struct ring_record *record, uin
 {
     LIST_FOREACH (watches, &f->watches) {
         struct feed_watch *w = CONTAINER_OF(watches, struct feed_watch, link);
-        if (!w->told)
+        if (!w->has_news)
             continue;
         LIST_FOREACH (it, &w->listeners) {
             struct feed_listener *l = CONTAINER_OF(it, struct feed_listener, link);
@@ -410,7 +414,7 @@ bool feed_is_live(const struct feed *f, const struct feed_watch *w)
 {
     struct muster_broker_info info;
     size_t live = 0;
-    for (size_t i = 0; i < f->line_count; i++) {
+    for (size_t i = 0; i < f->broker_count; i++) {
         if (!w->parts[i].live && brokers_get_info(f->options.web->client, i, &info))
             return false;
         live += w->parts[i].live;
@@ -420,24 +424,24 @@ bool feed_is_live(const struct feed *f, const struct feed_watch *w)
 
 bool feed_is_refused(const struct feed *f)
 {
-    for (size_t i = 0; i < f->line_count; i++)
-        if (f->lines[i].told != CONN_DENIED)
+    for (size_t i = 0; i < f->broker_count; i++)
+        if (f->brokers[i].last_trouble != CONN_DENIED)
             return false;
     return true;
 }
 
-static int add_lines(struct feed *f)
+static int init_broker_feeds(struct feed *f)
 {
-    while (brokers_endpoint_at(f->options.web->client, f->line_count))
-        f->line_count++;
-    f->lines = calloc(f->line_count, sizeof *f->lines);
-    for (size_t i = 0; f->lines && i < f->line_count; i++) {
-        struct line *l = &f->lines[i];
+    while (brokers_endpoint_at(f->options.web->client, f->broker_count))
+        f->broker_count++;
+    f->brokers = calloc(f->broker_count, sizeof *f->brokers);
+    for (size_t i = 0; f->brokers && i < f->broker_count; i++) {
+        struct broker_feed *l = &f->brokers[i];
         l->feed = f;
         l->index = i;
         conn_init(&l->conn, f->context, ZMQ_SUB, l->endpoint, f->secured ? &f->curve : NULL);
     }
-    return f->lines ? 0 : MUSTER_ENOMEM;
+    return f->brokers ? 0 : MUSTER_ENOMEM;
 }
 
 int feed_new(const struct feed_options *options, struct feed **ret)
@@ -453,7 +457,7 @@ int feed_new(const struct feed_options *options, struct feed **ret)
     int error = f->context ? curve_client_read(o->key, o->server_key, &f->curve, &f->secured, why,
                                                sizeof why)
                            : MUSTER_EIO;
-    error = error ? error : add_lines(f);
+    error = error ? error : init_broker_feeds(f);
     if (error)
         feed_free(ret);
     return error;
@@ -467,12 +471,12 @@ void feed_free(struct feed **feed)
     *feed = NULL;
     LIST_FOREACH_SAFE (it, &f->watches)
         watch_free(f, CONTAINER_OF(it, struct feed_watch, link));
-    for (size_t i = 0; f->lines && i < f->line_count; i++) {
-        hang_up(&f->lines[i], 0);
-        poll_items(&f->lines[i]);
-        conn_fini(&f->lines[i].conn, 0);
+    for (size_t i = 0; f->brokers && i < f->broker_count; i++) {
+        disconnect(&f->brokers[i], 0);
+        update_pollers(&f->brokers[i]);
+        conn_fini(&f->brokers[i].conn, 0);
     }
-    free(f->lines);
+    free(f->brokers);
     if (f->context)
         (void)zmq_ctx_term(f->context);
     explicit_bzero(&f->curve, sizeof f->curve);

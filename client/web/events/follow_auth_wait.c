@@ -1,5 +1,6 @@
-/* follow_auth_wait.c: the stream is silent until a broker answers. Then follow_job.c takes it over,
- * or, for a job in another queue, it behaves as if the job did not exist. */
+/* follow_auth_wait.c: keeps a job's event stream open and silent until a broker reports the job's
+ * queue. If the token covers that queue, follow_job.c takes the stream over. Otherwise, it ends as
+ * if the job did not exist. */
 #include "client/web/events/follow_auth_wait.h"
 
 #include <stdlib.h>
@@ -9,26 +10,26 @@
 #include "client/web/request/pending.h"
 #include "proto/base/os/clock.h"
 
-#define AGAIN_MS 1000
+#define RETRY_MS 1000
 
-struct unknown {
+struct auth_wait {
     struct stream stream;
     struct list link; /* in events.unknown */
     uint64_t id;
     bool logs;
     struct question *question;
     uint64_t ask_ms; /* when to ask again; while asking, the deadline */
-    bool absent;     /* for this reader */
+    bool absent;     /* the job is missing, or out of the token's scope */
 };
 
-static struct unknown *unknown_of(struct stream *s)
+static struct auth_wait *auth_wait_of(struct stream *s)
 {
-    return CONTAINER_OF(s, struct unknown, stream);
+    return CONTAINER_OF(s, struct auth_wait, stream);
 }
 
-static bool next(struct stream *s)
+static bool put_absent_events(struct stream *s)
 {
-    const struct unknown *u = unknown_of(s);
+    const struct auth_wait *u = auth_wait_of(s);
     struct buf text;
     if (!u->absent)
         return false;
@@ -41,14 +42,14 @@ static bool next(struct stream *s)
     return true;
 }
 
-static void stop_asking(struct unknown *u)
+static void stop_asking(struct auth_wait *u)
 {
     if (u->question)
         (void)client_stop_asking(u->stream.request->web->client, u->question);
     u->question = NULL;
 }
 
-static void unknown_free(struct unknown *u)
+static void auth_wait_free(struct auth_wait *u)
 {
     stop_asking(u);
     list_remove(&u->link);
@@ -56,26 +57,26 @@ static void unknown_free(struct unknown *u)
     free(u);
 }
 
-static void on_end(struct request *r)
+static void on_request_end(struct request *r)
 {
-    unknown_free(unknown_of(r->state));
+    auth_wait_free(auth_wait_of(r->state));
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_job_reply(void *user, int error, muster_reply_t *reply)
 {
-    struct unknown *u = user;
+    struct auth_wait *u = user;
     const struct grant *g = &u->stream.request->grant;
     struct slice job = field_first_entry(reply);
-    bool there = job.len && field_is_job(job, reply, &error);
-    bool known = there || (job.len && problem_status(error) < 503);
+    bool exists = job.len && field_is_job(job, reply, &error);
+    bool known = exists || (job.len && problem_status(error) < 503);
     u->question = NULL;
-    u->ask_ms = clock_ms() + AGAIN_MS;
-    if (known && !(there && grant_reaches(g, field_text(job, "queue")))) {
+    u->ask_ms = clock_ms() + RETRY_MS;
+    if (known && !(exists && grant_reaches(g, field_text(job, "queue")))) {
         u->absent = true;
         list_remove(&u->link);
         stream_wake(&u->stream);
     } else if (known && follow_take_over_stream(&u->stream, u->id, u->logs)) {
-        unknown_free(u);
+        auth_wait_free(u);
     }
     muster_reply_destroy(&reply);
 }
@@ -83,21 +84,21 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
 void follow_auth_wait_tick(struct events *e, uint64_t now_ms)
 {
     LIST_FOREACH_SAFE (it, &e->unknown) {
-        struct unknown *u = CONTAINER_OF(it, struct unknown, link);
+        struct auth_wait *u = CONTAINER_OF(it, struct auth_wait, link);
         if (now_ms < u->ask_ms)
             continue;
         stop_asking(u);
         struct ask a = ask_get(&u->id, 1);
-        if (client_ask_async(e->web->client, &a, on_answer, u, &u->question))
+        if (client_ask_async(e->web->client, &a, on_job_reply, u, &u->question))
             u->question = NULL;
-        u->ask_ms = now_ms + (u->question ? e->web->options.timeout_ms : AGAIN_MS);
+        u->ask_ms = now_ms + (u->question ? e->web->options.timeout_ms : RETRY_MS);
     }
 }
 
 void follow_auth_wait_end(struct events *e)
 {
     LIST_FOREACH_SAFE (it, &e->unknown) {
-        stop_asking(CONTAINER_OF(it, struct unknown, link));
+        stop_asking(CONTAINER_OF(it, struct auth_wait, link));
         list_remove(it);
     }
 }
@@ -108,17 +109,17 @@ void follow_auth_wait(struct request *r)
     bool logs, brief;
     if (!follow_parse_params(r, &id, &logs, &brief))
         return;
-    struct unknown *u = calloc(1, sizeof *u);
+    struct auth_wait *u = calloc(1, sizeof *u);
     if (!u) {
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    stream_init(&u->stream, r, next);
-    r->on_end = on_end;
+    stream_init(&u->stream, r, put_absent_events);
+    r->on_end = on_request_end;
     u->id = id;
     u->logs = logs;
     u->stream.brief = brief;
-    u->ask_ms = clock_ms() + AGAIN_MS;
+    u->ask_ms = clock_ms() + RETRY_MS;
     list_push_back(&r->web->events->unknown, &u->link);
     stream_begin(&u->stream, &r->web->events->streams);
 }

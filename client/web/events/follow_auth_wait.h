@@ -7,9 +7,9 @@
 
 /* Starts the stream as usual, or answers an invalid request. */
 void follow_auth_wait(struct request *r);
-/* Asks again for waiting streams. */
+/* Asks the broker again for the job of each waiting stream whose retry is due. */
 void follow_auth_wait_tick(struct events *e, uint64_t now_ms);
-/* Call before the client's handle is destroyed. */
+/* Cancels the questions of all waiting streams. Call it before the client's handle is destroyed. */
 void follow_auth_wait_end(struct events *e);
 
 #endif

@@ -21,16 +21,16 @@
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 
-#define LOOK_IDS 100
-#define POLL_MS  1000
-#define WAIT_MS  5000 /* no event says that a waiting job is due or has expired */
-#define SHARDS   256
+#define QUERY_IDS_MAX 100
+#define POLL_MS       1000
+#define WAIT_MS       5000 /* for waiting jobs: no event says that one is due or has expired */
+#define SHARDS        256
 
 struct follows {
     struct events *events;
     struct idmap jobs;   /* id to struct follow */
-    struct list unasked; /* struct follow: its state may have changed */
-    struct list looks;   /* struct look */
+    struct list stale;   /* struct follow: its state may have changed */
+    struct list queries; /* struct state_query */
     bool asked[SHARDS];  /* only one question at a time per broker */
 };
 
@@ -44,9 +44,9 @@ struct follow {
     struct job_texts state;
     struct buf progress;         /* as JSON */
     uint64_t states, progresses; /* number of changes, to notice followers with an older one */
-    uint64_t hash;               /* of `state.whole` */
-    uint64_t looked_ms;          /* when the broker was last asked */
-    char last[16];               /* the feed's latest news of it: "completed" */
+    uint64_t hash;               /* the hash of `state.whole` */
+    uint64_t refreshed_ms;       /* when the broker was last asked */
+    char last[16];               /* the type of the job's latest event, such as "completed" */
     bool waits, ended;
     bool unsure; /* the last question was not answered */
 };
@@ -55,77 +55,78 @@ struct follower {
     struct stream stream;
     struct list link;
     struct follow *of;
-    uint64_t states, progresses; /* that this follower has seen */
+    uint64_t states, progresses; /* the job's counts when they were last sent to this follower */
     bool answered, logs;
     struct job_log log;
     char last_id[64];
 };
 
-/* A question about several of them. */
-struct look {
+/* A request to one broker for the state of several followed jobs. */
+struct state_query {
     struct list link;
     struct follows *all;
     struct question *question;
     uint64_t until_ms;
     size_t count;
-    uint64_t ids[LOOK_IDS];
+    uint64_t ids[QUERY_IDS_MAX];
 };
 
-/* ---- telling ---- */
+/* ---- sending events ---- */
 
-static void wake_all(struct follow *f)
+static void wake_followers(struct follow *f)
 {
     LIST_FOREACH (it, &f->followers) {
-        struct follower *who = CONTAINER_OF(it, struct follower, link);
-        if (who->answered)
-            stream_wake(&who->stream);
+        struct follower *follower = CONTAINER_OF(it, struct follower, link);
+        if (follower->answered)
+            stream_wake(&follower->stream);
     }
 }
 
-static const struct buf *state_for(const struct follower *who)
+static const struct buf *state_json_for(const struct follower *follower)
 {
-    const struct grant *g = &who->stream.request->grant;
-    const struct job_texts *state = &who->of->state;
+    const struct grant *g = &follower->stream.request->grant;
+    const struct job_texts *state = &follower->of->state;
     return g->job ? &state->watched : grant_is_unrestricted(g) ? &state->whole : &state->limited;
 }
 
-/* The event's ID is the position in the log before the pending text. It need not include the state,
- * since a returning reader gets the latest one. */
-static void put_event(struct follower *who, const char *event, const struct buf *data)
+/* Sends an event. Its ID is the position in the job's log up to which the reader has it. The ID
+ * need not identify the state, since a reader that reconnects gets the latest one. */
+static void put_event(struct follower *follower, const char *event, const struct buf *data)
 {
-    const struct job_log *log = &who->log;
+    const struct job_log *log = &follower->log;
     bool waits = log->text.len && data != &log->text;
     if (strcmp(event, "end") == 0)
-        stream_print(&who->stream, "id: end-%" PRIx64 "\n", who->of->hash);
+        stream_print(&follower->stream, "id: end-%" PRIx64 "\n", follower->of->hash);
     else
-        stream_print(&who->stream, "id: %" PRIu32 "-%" PRIu64 "\n",
+        stream_print(&follower->stream, "id: %" PRIu32 "-%" PRIu64 "\n",
                      waits ? log->text_attempt : log->attempt,
                      waits ? log->text_offset : log->offset);
-    stream_print(&who->stream, "event: %s\ndata: ", event);
-    stream_put(&who->stream, buf_slice(data));
-    stream_put(&who->stream, slice_str("\n\n"));
+    stream_print(&follower->stream, "event: %s\ndata: ", event);
+    stream_put(&follower->stream, buf_slice(data));
+    stream_put(&follower->stream, slice_str("\n\n"));
 }
 
-static bool next(struct stream *s)
+static bool put_next_event(struct stream *s)
 {
-    struct follower *who = CONTAINER_OF(s, struct follower, stream);
-    struct follow *f = who->of;
-    if (who->states != f->states) {
-        who->states = f->states;
+    struct follower *follower = CONTAINER_OF(s, struct follower, stream);
+    struct follow *f = follower->of;
+    if (follower->states != f->states) {
+        follower->states = f->states;
         if (f->ended)
-            who->progresses = f->progresses;
-        put_event(who, "state", state_for(who));
-    } else if (who->progresses != f->progresses) {
-        who->progresses = f->progresses;
-        put_event(who, "progress", &f->progress);
-    } else if (who->log.text.len) {
-        put_event(who, "log", &who->log.text);
-        buf_fini(&who->log.text);
-    } else if (f->ended && (!who->logs || who->log.over)) {
-        put_event(who, "end", state_for(who));
+            follower->progresses = f->progresses;
+        put_event(follower, "state", state_json_for(follower));
+    } else if (follower->progresses != f->progresses) {
+        follower->progresses = f->progresses;
+        put_event(follower, "progress", &f->progress);
+    } else if (follower->log.text.len) {
+        put_event(follower, "log", &follower->log.text);
+        buf_fini(&follower->log.text);
+    } else if (f->ended && (!follower->logs || follower->log.over)) {
+        put_event(follower, "end", state_json_for(follower));
         s->ended = true;
     } else if (s->expired) { /* the log may have moved on to the next attempt without any text */
-        stream_print(s, "id: %" PRIu32 "-%" PRIu64 "\n\n", who->log.attempt, who->log.offset);
+        stream_print(s, "id: %" PRIu32 "-%" PRIu64 "\n\n", follower->log.attempt,
+                     follower->log.offset);
         s->ended = true;
     } else {
         return false;
@@ -133,15 +134,15 @@ static bool next(struct stream *s)
     return true;
 }
 
-static void on_text(void *user)
+static void on_log_text(void *user)
 {
-    struct follower *who = user;
-    stream_wake(&who->stream);
+    struct follower *follower = user;
+    stream_wake(&follower->stream);
 }
 
-/* ---- what the job is ---- */
+/* ---- the job's state ---- */
 
-/* Takes ownership of the memory of the texts. */
+/* Stores the job's state if it has changed. Takes ownership of the memory of `texts`. */
 static void set_state(struct follow *f, struct job_texts *texts, bool ended)
 {
     f->ended = ended;
@@ -157,8 +158,9 @@ static void set_state(struct follow *f, struct job_texts *texts, bool ended)
         job_log_on_state_change(&CONTAINER_OF(it, struct follower, link)->log);
 }
 
-/* Listens only to events about jobs of its queue. */
-static void listen_to(struct follow *f, struct slice queue)
+/* Subscribes to the feed's events about the jobs of this job's queue, unless that was done already
+ * or the job has ended. */
+static void subscribe_to_queue(struct follow *f, struct slice queue)
 {
     static const char *const words[] = {
         "job.started", "job.completed", "job.failed",    "job.lost",    "job.released",
@@ -173,58 +175,59 @@ static void listen_to(struct follow *f, struct slice queue)
         topics.words[i] = text[i];
     }
     if (feed_listen(f->all->events->feed, &topics, &f->listener))
-        f->listener.watch = NULL; /* it is polled instead */
+        f->listener.watch = NULL; /* the job is polled instead */
 }
 
-/* ---- followers begin ---- */
+/* ---- starting streams ---- */
 
-static void begin(struct follower *who)
+static void begin_stream(struct follower *follower)
 {
-    struct request *r = who->stream.request;
-    const struct follow *f = who->of;
-    char end[sizeof who->last_id];
-    who->answered = true;
+    struct request *r = follower->stream.request;
+    const struct follow *f = follower->of;
+    char end[sizeof follower->last_id];
+    follower->answered = true;
     (void)snprintf(end, sizeof end, "end-%" PRIx64, f->hash);
-    if (f->ended && strcmp(end, who->last_id) == 0) {
+    if (f->ended && strcmp(end, follower->last_id) == 0) {
         http_answer(r, 204, NULL, NULL); /* browsers reconnect until they get this */
         return;
     }
-    stream_begin(&who->stream, &f->all->events->streams);
-    if (who->logs)
-        job_log_tick(&who->log, clock_ms());
+    stream_begin(&follower->stream, &f->all->events->streams);
+    if (follower->logs)
+        job_log_tick(&follower->log, clock_ms());
 }
 
-static void begin_all(struct follow *f)
+static void begin_waiting_streams(struct follow *f)
 {
     LIST_FOREACH (it, &f->followers) {
-        struct follower *who = CONTAINER_OF(it, struct follower, link);
-        if (!who->answered)
-            begin(who);
+        struct follower *follower = CONTAINER_OF(it, struct follower, link);
+        if (!follower->answered)
+            begin_stream(follower);
     }
 }
 
-/* Browsers do not reconnect after a refusal, so followers wait while the broker is unavailable.
- * Returning ones are only refused if the job does not exist. */
-static void refuse_all(struct follow *f, int error)
+/* Answers the followers whose stream has not begun with the error. Browsers do not reconnect after
+ * a refusal, so the stream begins anyway if the broker is only unavailable. A follower that
+ * reconnects is refused only if the job does not exist. */
+static void refuse_waiting_followers(struct follow *f, int error)
 {
     bool missing = error == MUSTER_ENOTFOUND || error == MUSTER_EGONE;
-    bool passes = problem_status(error) >= 503;
+    bool temporary = problem_status(error) >= 503;
     LIST_FOREACH (it, &f->followers) {
-        struct follower *who = CONTAINER_OF(it, struct follower, link);
-        if (who->answered)
+        struct follower *follower = CONTAINER_OF(it, struct follower, link);
+        if (follower->answered)
             continue;
-        if (passes || (!missing && *who->last_id)) {
-            begin(who);
+        if (temporary || (!missing && *follower->last_id)) {
+            begin_stream(follower);
             continue;
         }
-        who->answered = true;
-        answer_no_job(who->stream.request, error);
+        follower->answered = true;
+        answer_no_job(follower->stream.request, error);
     }
 }
 
-/* ---- looking ---- */
+/* ---- asking the brokers ---- */
 
-static void take_job(struct follow *f, struct slice job)
+static void on_job_found(struct follow *f, struct slice job)
 {
     struct job_texts texts;
     enum job_state state = field_job_state(job);
@@ -233,20 +236,21 @@ static void take_job(struct follow *f, struct slice job)
     job_texts_init(&texts);
     if (job_texts_format(job, &texts)) {
         job_texts_fini(&texts);
-        refuse_all(f, MUSTER_EPROTO);
+        refuse_waiting_followers(f, MUSTER_EPROTO);
         return;
     }
     set_state(f, &texts, state >= JOB_COMPLETED && state < JOB_STATE_COUNT);
-    listen_to(f, field_text(job, "queue"));
-    begin_all(f);
-    wake_all(f);
+    subscribe_to_queue(f, field_text(job, "queue"));
+    begin_waiting_streams(f);
+    wake_followers(f);
 }
 
-/* The job no longer exists, but the feed may have reported how it ended. */
-static void take_absence(struct follow *f, int error)
+/* Handles a job that the broker did not return. If the job no longer exists, its streams end, with
+ * the final state if the feed has reported one. */
+static void on_job_unavailable(struct follow *f, int error)
 {
     struct job_texts texts;
-    refuse_all(f, error);
+    refuse_waiting_followers(f, error);
     f->unsure = true;
     if ((error != MUSTER_ENOTFOUND && error != MUSTER_EGONE) || f->ended)
         return;
@@ -255,12 +259,12 @@ static void take_absence(struct follow *f, int error)
     job_json_absent(f->id, f->last, &texts.limited);
     job_json_absent(f->id, f->last, &texts.watched);
     set_state(f, &texts, true);
-    wake_all(f);
+    wake_followers(f);
 }
 
-static void look(struct follows *all);
+static void send_state_queries(struct follows *all);
 
-static void end_look(struct look *l, int error, const muster_reply_t *reply)
+static void finish_state_query(struct state_query *l, int error, const muster_reply_t *reply)
 {
     struct follows *all = l->all;
     struct field_list jobs = field_list_of(reply);
@@ -274,76 +278,76 @@ static void end_look(struct look *l, int error, const muster_reply_t *reply)
         if (!f)
             continue;
         if (there && field_is_job(job, reply, &why))
-            take_job(f, job);
+            on_job_found(f, job);
         else
-            take_absence(f, why);
+            on_job_unavailable(f, why);
     }
     free(l);
-    look(all);
+    send_state_queries(all);
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_state_reply(void *user, int error, muster_reply_t *reply)
 {
-    end_look(user, error, reply);
+    finish_state_query(user, error, reply);
     muster_reply_destroy(&reply);
 }
 
-/* Moves the jobs of one broker from the list to the look. */
-static void gather(struct follows *all, struct look *l)
+/* Moves stale jobs into the query: those of one broker that has no query in progress. */
+static void collect_stale_jobs(struct follows *all, struct state_query *l)
 {
-    LIST_FOREACH_SAFE (it, &all->unasked) {
+    LIST_FOREACH_SAFE (it, &all->stale) {
         struct follow *f = CONTAINER_OF(it, struct follow, link);
         bool fits = l->count ? (f->id & 0xff) == (l->ids[0] & 0xff) : !all->asked[f->id & 0xff];
-        if (!fits || l->count == LOOK_IDS)
+        if (!fits || l->count == QUERY_IDS_MAX)
             continue;
         list_remove(it);
         l->ids[l->count++] = f->id;
     }
 }
 
-static void look(struct follows *all)
+static void send_state_queries(struct follows *all)
 {
-    while (!list_empty(&all->unasked)) {
-        struct look *l = calloc(1, sizeof *l);
+    while (!list_empty(&all->stale)) {
+        struct state_query *l = calloc(1, sizeof *l);
         if (!l)
             return;
-        gather(all, l);
+        collect_stale_jobs(all, l);
         struct ask a = ask_get(l->ids, l->count);
         if (!l->count ||
-            client_ask_async(all->events->web->client, &a, on_answer, l, &l->question)) {
-            free(l); /* they will be polled later */
+            client_ask_async(all->events->web->client, &a, on_state_reply, l, &l->question)) {
+            free(l); /* these jobs will be polled later */
             return;
         }
         l->all = all;
         l->until_ms = clock_ms() + all->events->web->options.timeout_ms;
         all->asked[l->ids[0] & 0xff] = true;
-        list_push_back(&all->looks, &l->link);
+        list_push_back(&all->queries, &l->link);
     }
 }
 
-static void look_at(struct follow *f)
+static void refresh_job(struct follow *f)
 {
-    f->looked_ms = clock_ms();
+    f->refreshed_ms = clock_ms();
     if (list_empty(&f->link))
-        list_push_back(&f->all->unasked, &f->link);
-    if (!f->all->asked[f->id & 0xff]) /* otherwise, its answer starts the next question */
-        look(f->all);
+        list_push_back(&f->all->stale, &f->link);
+    if (!f->all->asked[f->id & 0xff]) /* otherwise, the broker's reply starts the next query */
+        send_state_queries(f->all);
 }
 
 /* ---- the feed ---- */
 
 static void on_live(struct feed_listener *l)
 {
-    look_at(CONTAINER_OF(l, struct follow, listener));
+    refresh_job(CONTAINER_OF(l, struct follow, listener));
 }
 
-static void take_progress(struct follow *f, struct slice item)
+static void on_progress(struct follow *f, struct slice item)
 {
     buf_reset(&f->progress);
     if (msgpack_to_json(field_value(item, "progress"), &f->progress))
         return;
     f->progresses++;
-    wake_all(f);
+    wake_followers(f);
 }
 
 void follows_on_event(struct follows *all, struct slice topic, struct slice item)
@@ -353,7 +357,7 @@ void follows_on_event(struct follows *all, struct slice topic, struct slice item
     if (!f)
         return;
     if (topic.len > 9 && memcmp(topic.data, "progress.", 9) == 0) {
-        take_progress(f, item);
+        on_progress(f, item);
         return;
     }
     if (topic.len > 4 && memcmp(topic.data, "job.", 4) == 0) {
@@ -361,7 +365,7 @@ void follows_on_event(struct follows *all, struct slice topic, struct slice item
         (void)snprintf(f->last, sizeof f->last, "%.*s",
                        (int)(dot ? (size_t)(dot - word) : topic.len - 4), (const char *)word);
     }
-    look_at(f);
+    refresh_job(f);
 }
 
 void follows_refresh_all(struct follows *all)
@@ -370,7 +374,7 @@ void follows_refresh_all(struct follows *all)
     uint64_t id;
     struct follow *f;
     while ((f = idmap_next(&all->jobs, &cursor, &id)))
-        look_at(f);
+        refresh_job(f);
 }
 
 /* ---- followers come and go ---- */
@@ -385,11 +389,14 @@ static void follow_free(struct follow *f)
     free(f);
 }
 
-static struct follow *follow_of(struct follows *all, uint64_t id)
+static struct follow *find_or_create_follow(struct follows *all, uint64_t id)
 {
     struct follow *f = idmap_get(&all->jobs, id);
-    if (f || !(f = calloc(1, sizeof *f)))
+    if (f)
         return f;
+    f = calloc(1, sizeof *f);
+    if (!f)
+        return NULL;
     f->all = all;
     f->id = id;
     f->listener.on_live = on_live;
@@ -404,49 +411,50 @@ static struct follow *follow_of(struct follows *all, uint64_t id)
     return NULL;
 }
 
-static void on_end(struct request *r)
+static void on_request_end(struct request *r)
 {
-    struct follower *who = CONTAINER_OF(r->state, struct follower, stream);
-    list_remove(&who->link);
-    job_log_fini(&who->log);
-    stream_fini(&who->stream);
-    if (who->of && list_empty(&who->of->followers))
-        follow_free(who->of);
-    free(who);
+    struct follower *follower = CONTAINER_OF(r->state, struct follower, stream);
+    list_remove(&follower->link);
+    job_log_fini(&follower->log);
+    stream_fini(&follower->stream);
+    if (follower->of && list_empty(&follower->of->followers))
+        follow_free(follower->of);
+    free(follower);
 }
 
-/* Last-Event-ID is ATTEMPT-OFFSET in the log, or how the job ended. */
-static void resume(struct follower *who, const char *last_id)
+/* Sets the position in the log from Last-Event-ID, which is ATTEMPT-OFFSET, or "end-HASH" after the
+ * job's end. */
+static void parse_last_event_id(struct follower *follower, const char *last_id)
 {
     unsigned attempt;
     unsigned long long offset;
-    (void)snprintf(who->last_id, sizeof who->last_id, "%s", last_id);
+    (void)snprintf(follower->last_id, sizeof follower->last_id, "%s", last_id);
     if (sscanf(last_id, "%9u-%19llu", &attempt, &offset) != 2)
         return;
-    who->log.attempt = attempt;
-    who->log.offset = offset;
+    follower->log.attempt = attempt;
+    follower->log.offset = offset;
 }
 
-/* Returns NULL when out of memory. */
+/* Adds the request as a follower of the job. Returns NULL when out of memory. */
 static struct follower *follower_new(struct request *r, uint64_t id, bool logs)
 {
     const char *last_id = http_header(r, "Last-Event-ID");
-    struct follower *who = calloc(1, sizeof *who);
-    struct follow *f = who ? follow_of(r->web->events->follows, id) : NULL;
+    struct follower *follower = calloc(1, sizeof *follower);
+    struct follow *f = follower ? find_or_create_follow(r->web->events->follows, id) : NULL;
     if (!f) {
-        free(who);
+        free(follower);
         return NULL;
     }
-    stream_init(&who->stream, r, next);
-    r->on_end = on_end;
-    who->of = f;
-    who->logs = logs;
-    job_log_init(&who->log, r->web, id);
-    who->log.on_text = on_text;
-    who->log.user = who;
-    resume(who, last_id ? last_id : "");
-    list_push_back(&f->followers, &who->link);
-    return who;
+    stream_init(&follower->stream, r, put_next_event);
+    r->on_end = on_request_end;
+    follower->of = f;
+    follower->logs = logs;
+    job_log_init(&follower->log, r->web, id);
+    follower->log.on_text = on_log_text;
+    follower->log.user = follower;
+    parse_last_event_id(follower, last_id ? last_id : "");
+    list_push_back(&f->followers, &follower->link);
+    return follower;
 }
 
 bool follow_parse_params(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief)
@@ -468,34 +476,34 @@ void web_job_events(struct request *r)
     bool logs, brief;
     if (!follow_parse_params(r, &id, &logs, &brief))
         return;
-    struct follower *who = follower_new(r, id, logs);
-    if (!who) {
+    struct follower *follower = follower_new(r, id, logs);
+    if (!follower) {
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    who->stream.brief = brief;
-    look_at(who->of);
+    follower->stream.brief = brief;
+    refresh_job(follower->of);
 }
 
 bool follow_take_over_stream(struct stream *begun, uint64_t id, bool logs)
 {
-    struct follower *who = follower_new(begun->request, id, logs);
-    if (!who)
+    struct follower *follower = follower_new(begun->request, id, logs);
+    if (!follower)
         return false;
-    stream_take_over(&who->stream, begun);
-    who->answered = true;
-    look_at(who->of);
+    stream_take_over(&follower->stream, begun);
+    follower->answered = true;
+    refresh_job(follower->of);
     return true;
 }
 
 /* ---- with the loop ---- */
 
-static bool is_late(const struct follow *f, uint64_t now_ms)
+static bool is_poll_due(const struct follow *f, uint64_t now_ms)
 {
     const struct feed_watch *w = f->listener.watch;
-    bool told = w && !f->unsure && feed_is_live(f->all->events->feed, w);
-    uint64_t pause_ms = !told ? POLL_MS : f->waits ? WAIT_MS : UINT64_MAX;
-    return !f->ended && now_ms >= f->looked_ms && now_ms - f->looked_ms >= pause_ms;
+    bool feed_works = w && !f->unsure && feed_is_live(f->all->events->feed, w);
+    uint64_t pause_ms = !feed_works ? POLL_MS : f->waits ? WAIT_MS : UINT64_MAX;
+    return !f->ended && now_ms >= f->refreshed_ms && now_ms - f->refreshed_ms >= pause_ms;
 }
 
 void follows_tick(struct follows *all, uint64_t now_ms)
@@ -503,18 +511,18 @@ void follows_tick(struct follows *all, uint64_t now_ms)
     size_t cursor = 0;
     uint64_t id;
     struct follow *f;
-    LIST_FOREACH_SAFE (it, &all->looks) {
-        struct look *l = CONTAINER_OF(it, struct look, link);
+    LIST_FOREACH_SAFE (it, &all->queries) {
+        struct state_query *l = CONTAINER_OF(it, struct state_query, link);
         if (now_ms >= l->until_ms)
-            end_look(l, client_stop_asking(all->events->web->client, l->question), NULL);
+            finish_state_query(l, client_stop_asking(all->events->web->client, l->question), NULL);
     }
     while ((f = idmap_next(&all->jobs, &cursor, &id))) {
-        if (is_late(f, now_ms))
-            look_at(f);
+        if (is_poll_due(f, now_ms))
+            refresh_job(f);
         LIST_FOREACH (it, &f->followers) {
-            struct follower *who = CONTAINER_OF(it, struct follower, link);
-            if (who->logs && who->answered && !who->stream.ended)
-                job_log_tick(&who->log, now_ms);
+            struct follower *follower = CONTAINER_OF(it, struct follower, link);
+            if (follower->logs && follower->answered && !follower->stream.ended)
+                job_log_tick(&follower->log, now_ms);
         }
     }
 }
@@ -526,12 +534,13 @@ int follows_new(struct events *e, struct follows **ret)
         return MUSTER_ENOMEM;
     all->events = e;
     idmap_init(&all->jobs);
-    list_init(&all->unasked);
-    list_init(&all->looks);
+    list_init(&all->stale);
+    list_init(&all->queries);
     return 0;
 }
 
-/* Followers are freed when their connections are closed. */
+/* Frees the followed jobs. Their followers are only detached here, and freed when their connections
+ * are closed. */
 void follows_free(struct follows **follows)
 {
     struct follows *all = *follows;
@@ -541,16 +550,16 @@ void follows_free(struct follows **follows)
     if (!all)
         return;
     *follows = NULL;
-    LIST_FOREACH_SAFE (it, &all->looks) {
-        struct look *l = CONTAINER_OF(it, struct look, link);
+    LIST_FOREACH_SAFE (it, &all->queries) {
+        struct state_query *l = CONTAINER_OF(it, struct state_query, link);
         (void)client_stop_asking(all->events->web->client, l->question);
         free(l);
     }
     while ((f = idmap_next(&all->jobs, &cursor, &id))) {
         LIST_FOREACH_SAFE (it, &f->followers) {
-            struct follower *who = CONTAINER_OF(it, struct follower, link);
-            job_log_fini(&who->log);
-            who->of = NULL;
+            struct follower *follower = CONTAINER_OF(it, struct follower, link);
+            job_log_fini(&follower->log);
+            follower->of = NULL;
             list_remove(it);
         }
     }

@@ -1,4 +1,4 @@
-/* job_json.c: the job's map without long or constant values. */
+/* job_json.c: formats a job for event streams, without the values that are long or never change. */
 #include "client/web/events/job_json.h"
 
 #include "client/lib/reply_fields.h"
@@ -8,10 +8,11 @@
 #include "proto/model/job_state.h"
 #include "proto/wire/map_writer.h"
 
-#define RESULT_MAX 65536u /* larger ones are omitted */
+#define RESULT_MAX 65536u /* larger values are omitted */
 
-/* Omits what was submitted, the attempts and the steps. */
-static bool is_told(struct slice key, struct slice value)
+/* Whether streams include this field of a job. They omit what was submitted, the attempts, the
+ * checkpoint, the steps, and large values. */
+static bool is_streamed_field(struct slice key, struct slice value)
 {
     static const char *const others[] = {"args",     "meta",       "set_by",
                                          "attempts", "checkpoint", "steps"};
@@ -21,28 +22,29 @@ static bool is_told(struct slice key, struct slice value)
     return value.len <= RESULT_MAX;
 }
 
-static int job_json(struct slice job, bool some_queues, struct buf *out)
+static int format_job(struct slice job, bool some_queues, struct buf *out)
 {
     struct field_list pairs = field_pairs_of(job);
     struct slice key, value;
-    struct buf told;
-    buf_init(&told, JOB_JSON_MAX);
-    struct map_writer map = wire_map_begin(&told);
+    struct buf fields;
+    buf_init(&fields, JOB_JSON_MAX);
+    struct map_writer map = wire_map_begin(&fields);
     while (field_pair_next(&pairs, &key, &value))
-        if (is_told(key, value))
+        if (is_streamed_field(key, value))
             put_pair(&map, key, value);
     wire_map_end(&map);
-    int error = told.error ? told.error : redact_for_reader(buf_slice(&told), some_queues, out);
-    buf_fini(&told);
+    int error =
+        fields.error ? fields.error : redact_for_reader(buf_slice(&fields), some_queues, out);
+    buf_fini(&fields);
     return error;
 }
 
-static int job_json_watched(struct slice job, struct buf *out)
+static int format_watched_job(struct slice job, struct buf *out)
 {
     struct buf part;
     buf_init(&part, job.len + 256);
     token_scope_write_watched_job(job, &part);
-    int error = job_json(buf_slice(&part), false, out);
+    int error = format_job(buf_slice(&part), false, out);
     buf_fini(&part);
     return error;
 }
@@ -63,18 +65,18 @@ void job_texts_fini(struct job_texts *texts)
 
 int job_texts_format(struct slice job, struct job_texts *texts)
 {
-    int error = job_json(job, false, &texts->whole);
-    error = error ? error : job_json(job, true, &texts->limited);
-    return error ? error : job_json_watched(job, &texts->watched);
+    int error = format_job(job, false, &texts->whole);
+    error = error ? error : format_job(job, true, &texts->limited);
+    return error ? error : format_watched_job(job, &texts->watched);
 }
 
-void job_json_absent(uint64_t id, const char *told, struct buf *out)
+void job_json_absent(uint64_t id, const char *last_event, struct buf *out)
 {
     char text[MUSTER_ID_TEXT_BYTES];
     enum job_state last;
-    bool ended = !job_state_parse(slice_str(told), &last) && last >= JOB_COMPLETED;
+    bool ended = !job_state_parse(slice_str(last_event), &last) && last >= JOB_COMPLETED;
     const char *quote = ended ? "\"" : "";
     muster_id_format(id, text);
-    (void)buf_printf(out, "{\"id\":\"%s\",\"state\":%s%s%s}", text, quote, ended ? told : "null",
-                     quote);
+    (void)buf_printf(out, "{\"id\":\"%s\",\"state\":%s%s%s}", text, quote,
+                     ended ? last_event : "null", quote);
 }

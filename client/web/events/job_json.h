@@ -7,7 +7,8 @@
 
 #define JOB_JSON_MAX (4u << 20)
 
-/* A job as tokens see it: those for all queues, those for some, and its watch token. */
+/* A job's JSON in three versions: for tokens that cover all queues, for those that cover some, and
+ * for its watch token. */
 struct job_texts {
     struct buf whole, limited, watched;
 };
@@ -16,8 +17,8 @@ void job_texts_init(struct job_texts *texts);
 void job_texts_fini(struct job_texts *texts);
 /* Formats a job's map. Returns 0, MUSTER_EPROTO or MUSTER_ENOMEM. */
 int job_texts_format(struct slice job, struct job_texts *texts) MUSTER_MUSTCHECK;
-/* Formats a job that no longer exists. `told` is the feed's latest news of it, or "". It becomes
- * the state if it is a final one. */
-void job_json_absent(uint64_t id, const char *told, struct buf *out);
+/* Formats a job that no longer exists. `last_event` is the type of its latest event, or "". If that
+ * names a final state, it becomes the job's state; otherwise the state is null. */
+void job_json_absent(uint64_t id, const char *last_event, struct buf *out);
 
 #endif

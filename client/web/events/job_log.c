@@ -1,4 +1,5 @@
-/* job_log.c: uses LOG requests, which the broker holds until there is more. */
+/* job_log.c: reads a job's log with LOG requests, whose replies the broker delays until there is
+ * more text. */
 #include "client/web/events/job_log.h"
 
 #include "client/lib/log_part.h"
@@ -10,7 +11,7 @@
 
 #define HOLD_MS  20000
 #define PAUSE_MS 100  /* for jobs that log continuously, to get larger parts */
-#define AWAY_MS  1000 /* after an error */
+#define RETRY_MS 1000 /* after an error */
 #define TEXT_MAX (1u << 20)
 
 void job_log_init(struct job_log *l, struct web *w, uint64_t job)
@@ -34,16 +35,17 @@ void job_log_on_state_change(struct job_log *l)
 
 /* Leaves out the rest of a character whose beginning is no longer kept, and leaves an incomplete
  * one at the end for the next part. */
-static void keep_whole_characters(const struct job_log *l, struct log_part *p)
+static void trim_partial_characters(const struct job_log *l, struct log_part *p)
 {
     size_t rest = !l->offset || p->offset > l->offset ? utf8_cut_at_start(p->log) : 0;
     if (rest)
         slice_skip(&p->log, rest);
     p->offset += rest;
-    p->log.len -= p->outcome.len ? 0 : utf8_cut_at_end(p->log);
+    if (!p->outcome.len)
+        p->log.len -= utf8_cut_at_end(p->log);
 }
 
-static void keep(struct job_log *l, const struct log_part *p)
+static void format_log_event(struct job_log *l, const struct log_part *p)
 {
     struct buf clean, out;
     buf_init(&clean, TEXT_MAX);
@@ -64,37 +66,37 @@ static void keep(struct job_log *l, const struct log_part *p)
     buf_fini(&out);
 }
 
-static void take(struct job_log *l, struct log_part *p)
+static void on_log_part(struct job_log *l, struct log_part *p)
 {
     bool ended = p->state >= JOB_COMPLETED && p->state < JOB_STATE_COUNT;
-    if (!p->attempt) { /* no attempt, or not yet */
+    if (!p->attempt) { /* the attempt has not started, or never will */
         l->attempt = l->attempt ? l->attempt : 1;
         l->over = ended;
         l->waits = !ended;
         return;
     }
     l->attempt = p->attempt;
-    keep_whole_characters(l, p);
+    trim_partial_characters(l, p);
     if (p->log.len) {
-        keep(l, p);
+        format_log_event(l, p);
         l->offset = p->offset + p->log.len;
     }
-    if (p->outcome.len) { /* that was everything */
+    if (p->outcome.len) { /* the attempt has ended, so its log is complete */
         l->attempt++;
         l->offset = 0;
     }
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_log_reply(void *user, int error, muster_reply_t *reply)
 {
     struct job_log *l = user;
     l->question = NULL;
-    l->after_ms = clock_ms() + (error ? AWAY_MS : PAUSE_MS);
+    l->after_ms = clock_ms() + (error ? RETRY_MS : PAUSE_MS);
     if (error == MUSTER_ENOTFOUND || error == MUSTER_EGONE || error == MUSTER_EUNKNOWN_TYPE)
         l->over = true;
     if (!error) {
         struct log_part p = log_part_parse(reply_body(reply));
-        take(l, &p);
+        on_log_part(l, &p);
     }
     muster_reply_destroy(&reply);
     if (l->text.len || l->over)
@@ -108,6 +110,6 @@ void job_log_tick(struct job_log *l, uint64_t now_ms)
     const struct log_place place = {
         .id = l->job, .attempt = l->attempt, .offset = l->offset, .hold_ms = HOLD_MS};
     struct ask a = ask_log(&place);
-    if (client_ask_async(l->web->client, &a, on_answer, l, &l->question))
+    if (client_ask_async(l->web->client, &a, on_log_reply, l, &l->question))
         l->question = NULL;
 }

@@ -9,7 +9,7 @@
 struct job_log {
     struct web *web;
     uint64_t job;
-    uint32_t attempt; /* the one being read; 0: the newest */
+    uint32_t attempt; /* the attempt being read; 0: the newest */
     uint64_t offset;  /* number of bytes already read */
     struct buf text;  /* the next event for the reader, as JSON: {attempt, offset, missed, text} */
     uint32_t text_attempt; /* the position at the start of that text */
@@ -24,7 +24,7 @@ struct job_log {
 
 void job_log_init(struct job_log *l, struct web *w, uint64_t job);
 void job_log_fini(struct job_log *l);
-/* Asks for more if it is time. */
+/* Asks the broker for more of the log, unless a question, an unsent text or a pause is pending. */
 void job_log_tick(struct job_log *l, uint64_t now_ms);
 /* Call when the job's state has changed, since there may be a new attempt. */
 void job_log_on_state_change(struct job_log *l);

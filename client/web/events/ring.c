@@ -6,11 +6,11 @@
 #define ALIGN  8u
 #define FILLER UINT32_MAX
 
-/* If the space before the end of the memory is too small for the next record, it is a filler, which
- * only has `bytes` and `text`. */
-struct head {
+/* The header of a record. If the next record does not fit before the end of the memory, that space
+ * becomes a filler, whose header has only `bytes` and `text`. */
+struct record_header {
     uint32_t bytes; /* total, including all data after it */
-    uint32_t text;  /* or FILLER */
+    uint32_t text;  /* the text's length, or FILLER */
     uint64_t number;
     uint32_t topic, queue;
 };
@@ -28,19 +28,19 @@ void ring_fini(struct ring *r)
     r->bytes = NULL;
 }
 
-static struct head *head_at(const struct ring *r, uint64_t place)
+static struct record_header *header_at(const struct ring *r, uint64_t place)
 {
-    return (struct head *)(void *)(r->bytes + place % r->size);
+    return (struct record_header *)(void *)(r->bytes + place % r->size);
 }
 
 /* Drops a filler together with the record after it, since a reader that waits for that record may
  * be positioned before the filler. */
 static void drop_oldest(struct ring *r)
 {
-    const struct head *h = head_at(r, r->begin);
+    const struct record_header *h = header_at(r, r->begin);
     if (h->text == FILLER) {
         r->begin += h->bytes;
-        h = head_at(r, r->begin);
+        h = header_at(r, r->begin);
     }
     r->first++;
     r->begin += h->bytes;
@@ -54,18 +54,18 @@ static void make_room(struct ring *r, size_t bytes)
 }
 
 /* Starts the next record at the beginning of the memory if it does not fit before the end. */
-static void go_round(struct ring *r, size_t bytes)
+static void wrap_if_needed(struct ring *r, size_t bytes)
 {
     size_t left = r->size - r->end % r->size;
     if (left >= bytes)
         return;
     make_room(r, left);
-    head_at(r, r->end)->bytes = (uint32_t)left;
-    head_at(r, r->end)->text = FILLER;
+    header_at(r, r->end)->bytes = (uint32_t)left;
+    header_at(r, r->end)->text = FILLER;
     r->end += left;
 }
 
-static uint8_t *put(uint8_t *to, struct slice from)
+static uint8_t *copy_slice(uint8_t *to, struct slice from)
 {
     if (from.len)
         memcpy(to, from.data, from.len);
@@ -74,7 +74,8 @@ static uint8_t *put(uint8_t *to, struct slice from)
 
 int ring_add(struct ring *r, struct ring_record *record)
 {
-    size_t bytes = sizeof(struct head) + record->topic.len + record->queue.len + record->text.len;
+    size_t bytes =
+        sizeof(struct record_header) + record->topic.len + record->queue.len + record->text.len;
     bytes += (ALIGN - bytes % ALIGN) % ALIGN;
     record->number = ++r->last;
     if (bytes > r->size / 4) {
@@ -85,15 +86,17 @@ int ring_add(struct ring *r, struct ring_record *record)
         r->first = r->last + 1;
         return MUSTER_ETOOBIG;
     }
-    go_round(r, bytes);
+    wrap_if_needed(r, bytes);
     make_room(r, bytes);
-    struct head *h = head_at(r, r->end);
-    *h = (struct head){.bytes = (uint32_t)bytes,
-                       .text = (uint32_t)record->text.len,
-                       .number = record->number,
-                       .topic = (uint32_t)record->topic.len,
-                       .queue = (uint32_t)record->queue.len};
-    (void)put(put(put((uint8_t *)(h + 1), record->topic), record->queue), record->text);
+    struct record_header *h = header_at(r, r->end);
+    *h = (struct record_header){.bytes = (uint32_t)bytes,
+                                .text = (uint32_t)record->text.len,
+                                .number = record->number,
+                                .topic = (uint32_t)record->topic.len,
+                                .queue = (uint32_t)record->queue.len};
+    uint8_t *to = copy_slice((uint8_t *)(h + 1), record->topic);
+    to = copy_slice(to, record->queue);
+    (void)copy_slice(to, record->text);
     r->end += bytes;
     return 0;
 }
@@ -102,11 +105,11 @@ enum ring_found ring_read(const struct ring *r, uint64_t *place, struct ring_rec
 {
     if (*place < r->begin)
         return RING_BEHIND;
-    if (*place < r->end && head_at(r, *place)->text == FILLER)
-        *place += head_at(r, *place)->bytes;
+    if (*place < r->end && header_at(r, *place)->text == FILLER)
+        *place += header_at(r, *place)->bytes;
     if (*place >= r->end)
         return RING_END;
-    const struct head *h = head_at(r, *place);
+    const struct record_header *h = header_at(r, *place);
     const uint8_t *at = (const uint8_t *)(h + 1);
     *ret = (struct ring_record){.number = h->number,
                                 .topic = slice_of(at, h->topic),
@@ -116,7 +119,8 @@ enum ring_found ring_read(const struct ring *r, uint64_t *place, struct ring_rec
     return RING_RECORD;
 }
 
-/* Searches record by record, since clients can send any number. */
+/* The search goes record by record, since the number comes from a client and says nothing about the
+ * place. */
 bool ring_find(const struct ring *r, uint64_t number, uint64_t *ret_place)
 {
     struct ring_record record;

@@ -13,7 +13,7 @@ struct ring {
     uint8_t *bytes;
     size_t size;
     uint64_t begin, end;  /* places of the oldest and of the next record */
-    uint64_t first, last; /* their numbers; first > last: none */
+    uint64_t first, last; /* numbers of the oldest and newest record; first > last: empty */
 };
 
 struct ring_record {
@@ -28,7 +28,7 @@ enum ring_found {
     RING_BEHIND /* the record at this place was dropped */
 };
 
-/* 0 or MUSTER_ENOMEM. */
+/* Allocates a ring of `size` bytes. Returns 0 or MUSTER_ENOMEM. */
 int ring_init(struct ring *r, size_t size) MUSTER_MUSTCHECK;
 void ring_fini(struct ring *r);
 /* Copies the record and assigns its number. MUSTER_ETOOBIG: it would take more than a quarter of

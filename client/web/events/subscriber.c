@@ -1,4 +1,5 @@
-/* subscriber.c: a listener of the feed without an HTTP client. */
+/* subscriber.c: passes events of the feed, as JSON, to parts of this server instead of to an HTTP
+ * client. */
 #include "client/web/events/subscriber.h"
 
 #include "client/web/events/events.h"
@@ -14,15 +15,15 @@ static void on_event(struct feed_listener *l, const struct ring_record *record, 
     size_t bytes = record->text.len - (size_t)(text - record->text.data);
     json_t *event;
     if (json_load(slice_of(text, bytes), JSON_DISABLE_EOF_CHECK, &event, NULL) == 0)
-        s->told(s, event);
+        s->on_event_json(s, event);
     json_decref(event);
 }
 
 static void on_live(struct feed_listener *l)
 {
     struct subscriber *s = CONTAINER_OF(l, struct subscriber, listener);
-    if (s->missed)
-        s->missed(s);
+    if (s->on_missed)
+        s->on_missed(s);
 }
 
 void subscriber_init(struct subscriber *s, const char *word)
@@ -39,7 +40,7 @@ void subscriber_tick(struct subscriber *s, struct web *w)
         return;
     if (!s->listens)
         s->listens = feed_listen(feed, &topics, &s->listener) == 0;
-    if (s->listens && feed_is_refused(feed)) { /* otherwise, it would keep trying */
+    if (s->listens && feed_is_refused(feed)) { /* or the feed would keep reconnecting */
         subscriber_end(s);
         s->refused = true;
     }

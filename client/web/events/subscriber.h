@@ -11,9 +11,9 @@ struct subscriber {
     const char *word; /* prefix of the topics */
     bool listens, refused;
     /* Gets an event in the form of /v1/events. */
-    void (*told)(struct subscriber *s, const json_t *event);
-    /* Events were missed, or may have been. */
-    void (*missed)(struct subscriber *s);
+    void (*on_event_json)(struct subscriber *s, const json_t *event);
+    /* Called when events were missed, or may have been. May be NULL. */
+    void (*on_missed)(struct subscriber *s);
 };
 
 void subscriber_init(struct subscriber *s, const char *word);

@@ -1,4 +1,5 @@
-/* calendar.c: sorted cells, so that infrequent schedules need few. */
+/* calendar.c: counts a schedule's verdicts in time slots. Only slots with a count have a cell, so
+ * infrequent schedules need little memory. */
 #include "client/web/history/calendar.h"
 
 #include <stdio.h>
@@ -53,8 +54,8 @@ struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, boo
 
 /* ---- counting ---- */
 
-/* The first cell at or after the slot. */
-static uint32_t place_of(const struct calendar_entry *e, uint64_t slot)
+/* Returns the index of the first cell at or after the slot. */
+static uint32_t find_cell_index(const struct calendar_entry *e, uint64_t slot)
 {
     uint32_t low = 0, high = e->count;
     while (low < high) {
@@ -69,7 +70,7 @@ static uint32_t place_of(const struct calendar_entry *e, uint64_t slot)
 
 void calendar_clear_from(struct calendar_entry *e, uint64_t from_ms)
 {
-    uint32_t kept = place_of(e, from_ms / SLOT_MS);
+    uint32_t kept = find_cell_index(e, from_ms / SLOT_MS);
     for (uint32_t at = kept; from_ms && at < e->count; at++)
         if (e->cells[at].completed)
             e->cells[kept++] = (struct calendar_cell){.slot = e->cells[at].slot,
@@ -82,7 +83,7 @@ void calendar_trim(struct calendar_entry *e, uint64_t now_ms)
 {
     const uint64_t kept_ms = CALENDAR_DAYS * CIVIL_DAY_SECONDS * 1000ull;
     uint64_t begin_ms = now_ms > kept_ms ? now_ms - kept_ms : 0;
-    uint32_t old = place_of(e, begin_ms / SLOT_MS);
+    uint32_t old = find_cell_index(e, begin_ms / SLOT_MS);
     if (old)
         memmove(e->cells, e->cells + old, (e->count - old) * sizeof *e->cells);
     e->count -= old;
@@ -90,7 +91,7 @@ void calendar_trim(struct calendar_entry *e, uint64_t now_ms)
         e->since_ms = begin_ms;
 }
 
-static int grow(struct calendar_entry *e)
+static int grow_cells(struct calendar_entry *e)
 {
     uint32_t room = e->room ? 2 * e->room : 16;
     struct calendar_cell *cells = realloc(e->cells, room * sizeof *cells);
@@ -104,7 +105,7 @@ static int grow(struct calendar_entry *e)
 int calendar_load_cells(struct calendar_entry *e, const void *cells, uint32_t count)
 {
     while (e->room < count)
-        if (grow(e))
+        if (grow_cells(e))
             return MUSTER_ENOMEM;
     if (count)
         memcpy(e->cells, cells, count * sizeof *e->cells);
@@ -113,12 +114,12 @@ int calendar_load_cells(struct calendar_entry *e, const void *cells, uint32_t co
 }
 
 /* Returns the cell of this time, after creating it if necessary. NULL: out of memory. */
-static struct calendar_cell *cell_at(struct calendar_entry *e, uint64_t time_ms)
+static struct calendar_cell *find_or_add_cell(struct calendar_entry *e, uint64_t time_ms)
 {
     uint64_t slot = time_ms / SLOT_MS;
-    uint32_t at = place_of(e, slot);
+    uint32_t at = find_cell_index(e, slot);
     if (at == e->count || e->cells[at].slot != slot) {
-        if (e->count == e->room && grow(e))
+        if (e->count == e->room && grow_cells(e))
             return NULL;
         memmove(e->cells + at + 1, e->cells + at, (e->count - at) * sizeof *e->cells);
         e->cells[at] = (struct calendar_cell){.slot = (uint32_t)slot};
@@ -127,12 +128,12 @@ static struct calendar_cell *cell_at(struct calendar_entry *e, uint64_t time_ms)
     return &e->cells[at];
 }
 
-static void add(uint16_t *count, uint64_t many)
+static void add_saturating(uint16_t *count, uint64_t amount)
 {
-    *count = *count + many < UINT16_MAX ? (uint16_t)(*count + many) : UINT16_MAX;
+    *count = *count + amount < UINT16_MAX ? (uint16_t)(*count + amount) : UINT16_MAX;
 }
 
-static bool verdict_of(struct slice row, enum fire_verdict *ret)
+static bool parse_verdict(struct slice row, enum fire_verdict *ret)
 {
     struct slice name = field_text(row, "verdict");
     for (int i = 0; i < VERDICT_STORED_COUNT; i++)
@@ -143,26 +144,28 @@ static bool verdict_of(struct slice row, enum fire_verdict *ret)
     return false;
 }
 
-static int add_single(struct calendar_entry *e, struct slice row, enum fire_verdict verdict)
+static int count_in_one_slot(struct calendar_entry *e, struct slice row, enum fire_verdict verdict)
 {
-    struct calendar_cell *cell = cell_at(e, field_number(row, "nominal"));
-    uint64_t many = field_number(row, "count");
+    struct calendar_cell *cell = find_or_add_cell(e, field_number(row, "nominal"));
+    uint64_t amount = field_number(row, "count");
     if (!cell)
         return MUSTER_ENOMEM;
-    add(&cell->counts[verdict], many ? many : 1);
+    add_saturating(&cell->counts[verdict], amount ? amount : 1);
     if (cell->together && slice_is(field_text(row, "reason"), fire_reason_name(REASON_BACKFILL)))
         cell->together--;
     if (!slice_is(field_text(row, "job_state"), "completed"))
         return 0;
     e->completed = e->slot == cell->slot ? e->completed + 1 : 1;
     e->slot = cell->slot;
-    add(&cell->completed, e->completed > cell->completed);
+    if (e->completed > cell->completed)
+        add_saturating(&cell->completed, 1);
     return 0;
 }
 
-/* Counts a row that stands for several times. Rows come newest first, so this one comes before the
- * rows of runs that made up for its times. */
-static int add_together(struct calendar_entry *e, struct slice row)
+/* Counts a row that stands for several missed times, each in the slot in which it was due. Rows
+ * come newest first, so this one is counted before the rows of backfill runs that made up for its
+ * times. */
+static int spread_missed_times(struct calendar_entry *e, struct slice row)
 {
     uint64_t from_ms = field_number(row, "judged") > e->read_ms ? 0 : e->begin_ms;
     int64_t at = (int64_t)(field_number(row, "first") / 1000) - 1;
@@ -174,23 +177,23 @@ static int add_together(struct calendar_entry *e, struct slice row)
             break;
         if ((uint64_t)at * 1000 < from_ms)
             continue;
-        struct calendar_cell *cell = cell_at(e, (uint64_t)at * 1000);
+        struct calendar_cell *cell = find_or_add_cell(e, (uint64_t)at * 1000);
         if (!cell)
             return MUSTER_ENOMEM;
-        add(&cell->together, 1);
+        add_saturating(&cell->together, 1);
     }
     return 0;
 }
 
 int calendar_count_row(struct calendar_entry *e, struct slice row)
 {
-    uint64_t many = field_number(row, "count");
+    uint64_t amount = field_number(row, "count");
     enum fire_verdict verdict;
-    if (!verdict_of(row, &verdict))
+    if (!parse_verdict(row, &verdict))
         return 0;
-    bool spread = verdict == VERDICT_MISSED && many && many <= MANY_MAX && e->planned &&
+    bool spread = verdict == VERDICT_MISSED && amount && amount <= MANY_MAX && e->planned &&
                   field_number(row, "first");
-    return spread ? add_together(e, row) : add_single(e, row, verdict);
+    return spread ? spread_missed_times(e, row) : count_in_one_slot(e, row, verdict);
 }
 
 /* ---- output ---- */
@@ -204,14 +207,14 @@ static json_t *date_json(int64_t day)
 static json_t *day_json(int64_t day, const uint64_t counts[VERDICT_STORED_COUNT],
                         json_int_t completed)
 {
-    json_t *told = json_pack("{s:o, s:I}", "date", date_json(day), "completed", completed);
+    json_t *object = json_pack("{s:o, s:I}", "date", date_json(day), "completed", completed);
     for (int i = 0; i < VERDICT_STORED_COUNT; i++)
-        (void)json_object_set_new(told, fire_verdict_name((enum fire_verdict)i),
+        (void)json_object_set_new(object, fire_verdict_name((enum fire_verdict)i),
                                   json_integer((json_int_t)counts[i]));
-    return told;
+    return object;
 }
 
-static int32_t offset_at(const struct zone *zone, int64_t utc)
+static int32_t utc_offset_at(const struct zone *zone, int64_t utc)
 {
     struct zone_period period = {0};
     if (zone)
@@ -219,26 +222,26 @@ static int32_t offset_at(const struct zone *zone, int64_t utc)
     return period.offset;
 }
 
-static int64_t day_of(int64_t utc, const struct zone *zone)
+static int64_t local_day_of(int64_t utc, const struct zone *zone)
 {
-    return civil_floor_div(utc + offset_at(zone, utc), CIVIL_DAY_SECONDS);
+    return civil_floor_div(utc + utc_offset_at(zone, utc), CIVIL_DAY_SECONDS);
 }
 
-/* The last second of a day, which may have a clock change. */
-static int64_t end_of(int64_t day, const struct zone *zone)
+/* Returns the Unix time of a local day's last second, even if the clock changes on that day. */
+static int64_t last_second_of_day(int64_t day, const struct zone *zone)
 {
     int64_t local = (day + 1) * CIVIL_DAY_SECONDS - 1;
-    int64_t utc = local - offset_at(zone, local);
-    return local - offset_at(zone, utc);
+    int64_t utc = local - utc_offset_at(zone, local);
+    return local - utc_offset_at(zone, utc);
 }
 
-static json_t *due_json(const struct calendar_entry *e, const struct zone *zone, int64_t now)
+static json_t *due_dates_json(const struct calendar_entry *e, const struct zone *zone, int64_t now)
 {
     json_t *dates = json_array();
-    int64_t last = day_of(now, zone) + CALENDAR_AHEAD;
+    int64_t last = local_day_of(now, zone) + CALENDAR_AHEAD;
     struct occurrence o = {.utc = now};
     while (e->planned && !e->paused && plan_next(&e->plan, o.utc, &o)) {
-        int64_t day = day_of(o.utc, zone), end = end_of(day, zone);
+        int64_t day = local_day_of(o.utc, zone), end = last_second_of_day(day, zone);
         if (day > last)
             break;
         (void)json_array_append_new(dates, date_json(day));
@@ -255,10 +258,10 @@ json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, u
     for (uint32_t at = 0; at < e->count;) {
         uint64_t counts[VERDICT_STORED_COUNT] = {0};
         json_int_t completed = 0;
-        int64_t day = day_of((int64_t)e->cells[at].slot * CALENDAR_SLOT_S, zone);
+        int64_t day = local_day_of((int64_t)e->cells[at].slot * CALENDAR_SLOT_S, zone);
         for (; at < e->count; at++) {
             const struct calendar_cell *cell = &e->cells[at];
-            if (day_of((int64_t)cell->slot * CALENDAR_SLOT_S, zone) != day)
+            if (local_day_of((int64_t)cell->slot * CALENDAR_SLOT_S, zone) != day)
                 break;
             for (int i = 0; i < VERDICT_STORED_COUNT; i++)
                 counts[i] += cell->counts[i];
@@ -268,5 +271,5 @@ json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, u
         (void)json_array_append_new(days, day_json(day, counts, completed));
     }
     return json_pack("{s:s, s:s, s:o, s:o}", "name", e->name, "known_since", since, "days", days,
-                     "due", due_json(e, zone, (int64_t)(now_ms / 1000)));
+                     "due", due_dates_json(e, zone, (int64_t)(now_ms / 1000)));
 }

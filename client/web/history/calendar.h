@@ -21,26 +21,26 @@
 struct calendar_cell {
     uint32_t slot; /* counted from 1970 */
     uint16_t counts[VERDICT_STORED_COUNT];
-    uint16_t together;  /* missed ones that share a row, even if runs made up for them */
-    uint16_t completed; /* of the fired ones; never falls, since the broker forgets jobs */
+    uint16_t together;  /* missed times from rows that stand for several */
+    uint16_t completed; /* completed runs; never falls, though the broker forgets jobs */
 };
 
 struct calendar_entry {
     char name[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
     struct plan plan;
     bool planned, paused;
-    uint64_t since_ms;           /* complete from this time on; 0: it was never read */
+    uint64_t since_ms;           /* the counts are complete from this time on; 0: never read */
     struct calendar_cell *cells; /* in ascending order; cells without any count are left out */
     uint32_t count, room;
     uint32_t slot, completed; /* the cell whose completed runs are being counted, and how many */
 
     /* For the code that reads ledgers: */
-    uint64_t told;       /* a hash of the broker's latest information about it */
-    uint64_t listed;     /* the latest listing that contained it */
-    uint64_t read_ms;    /* up to this time, on the broker's clock */
-    uint64_t whole_ms;   /* when the whole ledger was last read */
-    uint64_t changed_ms; /* the earliest time that was judged since then; UINT64_MAX: none */
-    uint64_t begin_ms;   /* where to start reading; UINT64_MAX: nothing to read */
+    uint64_t status_hash; /* a hash of the broker's latest information about it */
+    uint64_t listed;      /* the latest listing that contained it */
+    uint64_t read_ms;     /* the ledger was read up to this time of the broker's clock */
+    uint64_t whole_ms;    /* when the whole ledger was last read */
+    uint64_t changed_ms;  /* the earliest time that was judged since then; UINT64_MAX: none */
+    uint64_t begin_ms;    /* where to start reading; UINT64_MAX: nothing to read */
 };
 
 struct calendar {
@@ -49,11 +49,12 @@ struct calendar {
 
 void calendar_init(struct calendar *c);
 void calendar_fini(struct calendar *c);
-/* Returns NULL if it does not exist or, with `make`, if there is no room. */
+/* Finds the entry of a schedule; with `make`, creates a missing one. Returns NULL if there is none,
+ * or no room for it. */
 struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, bool make);
 void calendar_forget(struct calendar *c, struct calendar_entry *e);
 
-/* Adds cells that were saved. Returns 0 or MUSTER_ENOMEM. */
+/* Replaces the entry's cells with a copy of saved ones. Returns 0 or MUSTER_ENOMEM. */
 int calendar_load_cells(struct calendar_entry *e, const void *cells,
                         uint32_t count) MUSTER_MUSTCHECK;
 /* Clears the counts from this time on, which must be the start of a slot, to count them again.

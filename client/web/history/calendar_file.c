@@ -24,7 +24,7 @@ struct record {
 
 /* ---- writing ---- */
 
-static void put(const struct calendar *c, struct buf *out)
+static void serialize_calendar(const struct calendar *c, struct buf *out)
 {
     size_t cursor = 0;
     (void)buf_append(out, MAGIC, MAGIC_LEN);
@@ -45,7 +45,7 @@ void calendar_save(const struct calendar *c, const char *path)
 {
     struct buf out;
     buf_init(&out, FILE_MAX);
-    put(c, &out);
+    serialize_calendar(c, &out);
     if (!file_replace(path, &out, false))
         log_line("warn", "%s cannot be written: %s", path, strerror(errno));
     buf_fini(&out);
@@ -53,7 +53,7 @@ void calendar_save(const struct calendar *c, const char *path)
 
 /* ---- reading ---- */
 
-static bool read_all(const char *path, struct buf *ret)
+static bool read_file(const char *path, struct buf *ret)
 {
     char part[65536];
     size_t bytes;
@@ -62,12 +62,12 @@ static bool read_all(const char *path, struct buf *ret)
         return false;
     while ((bytes = fread(part, 1, sizeof part, file)) > 0 && !buf_append(ret, part, bytes))
         ;
-    bool whole = feof(file) && !ret->error;
+    bool valid = feof(file) && !ret->error;
     (void)fclose(file);
-    return whole;
+    return valid;
 }
 
-static bool take(struct calendar *c, struct slice *left, bool first_format)
+static bool parse_record(struct calendar *c, struct slice *left, bool first_format)
 {
     struct record record;
     if (left->len < sizeof record)
@@ -94,16 +94,16 @@ void calendar_load(struct calendar *c, const char *path)
     struct buf text;
     uint32_t check = 0;
     buf_init(&text, FILE_MAX);
-    if (read_all(path, &text)) {
+    if (read_file(path, &text)) {
         struct slice all = buf_slice(&text);
-        bool whole = all.len >= MAGIC_LEN + sizeof check;
-        bool first_format = whole && !memcmp(all.data, MAGIC_1, MAGIC_LEN);
-        whole = first_format || (whole && !memcmp(all.data, MAGIC, MAGIC_LEN));
-        if (whole)
+        bool valid = all.len >= MAGIC_LEN + sizeof check;
+        bool first_format = valid && !memcmp(all.data, MAGIC_1, MAGIC_LEN);
+        valid = first_format || (valid && !memcmp(all.data, MAGIC, MAGIC_LEN));
+        if (valid)
             memcpy(&check, all.data + all.len - sizeof check, sizeof check);
-        if (whole && check == crc32c(0, all.data, all.len - sizeof check)) {
+        if (valid && check == crc32c(0, all.data, all.len - sizeof check)) {
             all = slice_of(all.data + MAGIC_LEN, all.len - MAGIC_LEN - sizeof check);
-            while (all.len && take(c, &all, first_format))
+            while (all.len && parse_record(c, &all, first_format))
                 ;
         } else {
             log_line("warn", "%s is damaged, or of another version: a new one begins", path);

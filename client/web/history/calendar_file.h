@@ -5,7 +5,8 @@
 
 #include "client/web/history/calendar.h"
 
-/* Ignores a file that it cannot read, and logs why. */
+/* Adds the file's schedules to the calendar. A file that cannot be read is ignored, with a warning
+ * in the log. */
 void calendar_load(struct calendar *c, const char *path);
 void calendar_save(const struct calendar *c, const char *path);
 

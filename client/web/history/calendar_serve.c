@@ -1,5 +1,6 @@
-/* calendar_serve.c: reads the list of schedules, then the ledgers of those with news. Does so from
- * time to time and on request; only one reading runs at a time. */
+/* calendar_serve.c: keeps the calendar up to date, and answers GET /v1/calendar. A reading lists
+ * the schedules, and then reads the ledgers that have changed. Readings run periodically and on
+ * request, one at a time. */
 #include "client/web/history/calendar_serve.h"
 
 #include <stdio.h>
@@ -15,32 +16,32 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 
-#define AGAIN_MS  1000    /* after a failure */
-#define REST_MS   600000  /* between readings without a request */
-#define WHOLE_MS  3600000 /* between complete readings of a ledger */
-#define SAVE_MS   3600000 /* anything lost is still in the ledgers */
-#define BACK_MS   3600000 /* how far back to read again, for new verdicts on waiting runs */
-#define LATE_MS   60000   /* a scheduler that restarts is back sooner */
-#define PAGES_MAX 200     /* of a ledger, per reading */
-#define SLOT_MS   (CALENDAR_SLOT_S * 1000ull)
+#define RETRY_MS     1000    /* after a failure */
+#define INTERVAL_MS  600000  /* between readings without a request */
+#define FULL_READ_MS 3600000 /* between complete readings of a ledger */
+#define SAVE_MS      3600000 /* between saves; what a crash loses is still in the ledgers */
+#define BACK_MS      3600000 /* how far back to read again, for new verdicts on waiting runs */
+#define OVERDUE_MS   60000   /* before a warning; a restart of a scheduler takes less */
+#define PAGES_MAX    200     /* of a ledger, per reading */
+#define SLOT_MS      (CALENDAR_SLOT_S * 1000ull)
 
 struct calendar_sampler {
     struct sampler sampler;
     struct calendar calendar;
-    char *path; /* of its file, or NULL */
+    char *path; /* the calendar's file, or NULL */
     uint64_t saved_ms;
     uint64_t reading; /* number of the latest reading */
     uint64_t warned;  /* the latest reading that has logged an overdue schedule */
-    uint64_t done_ms; /* when it succeeded; 0: never */
+    uint64_t done_ms; /* when a reading last succeeded; 0: never */
     uint64_t next_ms;
     struct schedules_cursor cursor;
-    struct calendar_entry *entry; /* whose ledger is read; NULL: the schedules are */
-    uint64_t before_ms, now_ms;   /* where to continue; on the broker's clock */
+    struct calendar_entry *entry; /* whose ledger is being read; NULL: schedules are being listed */
+    uint64_t before_ms, now_ms;   /* the ledger's cursor, and the broker's current time */
     unsigned pages;
     struct list waiting; /* struct waiter */
 };
 
-/* Waits for a reading that starts after the request. */
+/* A request that waits for a reading that starts after its arrival. */
 struct waiter {
     struct list link;
     struct request *request;
@@ -49,7 +50,7 @@ struct waiter {
 
 /* ---- GET /v1/calendar ---- */
 
-static void tell(struct request *r)
+static void answer_calendar(struct request *r)
 {
     const struct calendar_sampler *s = r->web->samplers[SAMPLER_CALENDAR];
     const char *place = http_param(r, "timezone");
@@ -68,15 +69,16 @@ static void tell(struct request *r)
     answer_json(r, json_pack("{s:s, s:o}", "timezone", place ? place : "UTC", "schedules", list));
 }
 
-static void waiter_end(struct request *r)
+static void waiter_free(struct request *r)
 {
     struct waiter *w = r->state;
     list_remove(&w->link);
     free(w);
 }
 
-/* Answers with the stored counts even if no broker is available. */
-static void answer_all(struct calendar_sampler *s, int error)
+/* Answers the requests that this reading was for, or all after an error. They get the stored counts
+ * even if no broker is available, unless no reading has ever succeeded. */
+static void answer_waiters(struct calendar_sampler *s, int error)
 {
     LIST_FOREACH_SAFE (it, &s->waiting) {
         const struct waiter *w = CONTAINER_OF(it, struct waiter, link);
@@ -85,7 +87,7 @@ static void answer_all(struct calendar_sampler *s, int error)
             continue;
         list_remove(it);
         if (s->done_ms)
-            tell(r);
+            answer_calendar(r);
         else
             answer_broker_error(r, error, NULL, "");
     }
@@ -93,20 +95,21 @@ static void answer_all(struct calendar_sampler *s, int error)
 
 /* ---- reading ---- */
 
-static void failed(struct calendar_sampler *s, int error)
+static void on_reading_failed(struct calendar_sampler *s, int error)
 {
-    s->next_ms = clock_ms() + AGAIN_MS;
-    answer_all(s, error);
+    s->next_ms = clock_ms() + RETRY_MS;
+    answer_waiters(s, error);
 }
 
-static void save(struct calendar_sampler *s)
+static void save_calendar(struct calendar_sampler *s)
 {
     calendar_save(&s->calendar, s->path);
     s->saved_ms = clock_ms();
 }
 
-/* Drops schedules that are no longer listed. */
-static void finish(struct calendar_sampler *s)
+/* Ends a successful reading: drops old counts and schedules that are no longer listed, saves if
+ * that is due, and answers the waiting requests. */
+static void finish_reading(struct calendar_sampler *s)
 {
     struct calendar_entry *gone;
     do {
@@ -117,30 +120,30 @@ static void finish(struct calendar_sampler *s)
             calendar_forget(&s->calendar, gone);
     } while (gone);
     s->done_ms = clock_ms();
-    s->next_ms = s->done_ms + REST_MS;
+    s->next_ms = s->done_ms + INTERVAL_MS;
     if (s->path && s->done_ms >= s->saved_ms + SAVE_MS)
-        save(s);
-    answer_all(s, 0);
+        save_calendar(s);
+    answer_waiters(s, 0);
     if (!list_empty(&s->waiting))
         s->next_ms = 0;
 }
 
-static void on_ledger(void *state, int error, muster_reply_t *reply);
+static void on_ledger_reply(void *state, int error, muster_reply_t *reply);
 
 static void ask_ledger(struct calendar_sampler *s)
 {
     struct msg m = ledger_request(s->entry->name, s->entry->begin_ms, s->before_ms, LEDGER_PAGE);
-    sampler_ask(&s->sampler, ask_first(&m), on_ledger);
+    sampler_ask(&s->sampler, ask_first(&m), on_ledger_reply);
 }
 
-static void next_ledger(struct calendar_sampler *s)
+static void read_next_ledger(struct calendar_sampler *s)
 {
     size_t cursor = 0;
     while ((s->entry = strmap_next(&s->calendar.entries, &cursor)) &&
            (s->entry->listed != s->reading || s->entry->begin_ms == UINT64_MAX))
         ;
     if (!s->entry) {
-        finish(s);
+        finish_reading(s);
         return;
     }
     calendar_clear_from(s->entry, s->entry->begin_ms);
@@ -149,19 +152,19 @@ static void next_ledger(struct calendar_sampler *s)
     ask_ledger(s);
 }
 
-static void ledger_read(struct calendar_sampler *s)
+static void finish_ledger(struct calendar_sampler *s)
 {
     struct calendar_entry *e = s->entry;
     if (!s->pages && e->since_ms < s->before_ms)
         e->since_ms = s->before_ms; /* older rows were not read */
     e->read_ms = s->now_ms;
     e->begin_ms = UINT64_MAX;
-    next_ledger(s);
+    read_next_ledger(s);
 }
 
 /* A run that may yet complete is read again next time if it is on the first page, and otherwise
  * with the whole ledger. */
-static void note_unfinished(struct calendar_sampler *s, struct slice row)
+static void track_unfinished_run(struct calendar_sampler *s, struct slice row)
 {
     struct slice state = field_text(row, "job_state");
     uint64_t nominal_ms = field_number(row, "nominal");
@@ -171,114 +174,116 @@ static void note_unfinished(struct calendar_sampler *s, struct slice row)
         s->entry->changed_ms = nominal_ms;
 }
 
-static void on_ledger(void *state, int error, muster_reply_t *reply)
+static void on_ledger_reply(void *state, int error, muster_reply_t *reply)
 {
     struct calendar_sampler *s = state;
     struct field_list rows = {0};
     error = error ? error : ledger_page_read(reply_body(reply), &s->before_ms, &rows);
     bool more = rows.count && muster_reply_more(reply, NULL);
     for (struct slice row; !error && field_list_next(&rows, &row);) {
-        note_unfinished(s, row);
+        track_unfinished_run(s, row);
         error = calendar_count_row(s->entry, row);
     }
-    if (error && error != MUSTER_ENOTFOUND) { /* deleted in the meantime */
+    if (error && error != MUSTER_ENOTFOUND) { /* ENOTFOUND: the schedule was deleted */
         s->entry->whole_ms = 0;
-        failed(s, error);
+        on_reading_failed(s, error);
     } else if (more && --s->pages) {
         ask_ledger(s);
     } else {
-        ledger_read(s);
+        finish_ledger(s);
     }
 }
 
-/* The time from which its ledger may have changes; UINT64_MAX: none. Without the feed, only changes
- * to times that were due can be detected. */
-static uint64_t changed_since(const struct calendar_sampler *s, const struct calendar_entry *e,
-                              uint64_t told)
+/* Returns the earliest time for which the schedule's ledger may have changed, or UINT64_MAX.
+ * Without the feed, only changes to times that were due can be detected. */
+static uint64_t earliest_change_ms(const struct calendar_sampler *s, const struct calendar_entry *e,
+                                   uint64_t status_hash)
 {
     if (s->sampler.subscriber.listens)
         return e->changed_ms;
     uint64_t back_ms = e->read_ms > BACK_MS ? e->read_ms - BACK_MS : 0;
-    return told != e->told && back_ms < e->changed_ms ? back_ms : e->changed_ms;
+    return status_hash != e->status_hash && back_ms < e->changed_ms ? back_ms : e->changed_ms;
 }
 
-/* Determines where to start reading its ledger. */
-static void look_at(struct calendar_sampler *s, const struct schedule_status *seen)
+/* Updates the schedule's entry, and decides from which time on its ledger must be read, if at
+ * all. */
+static void plan_ledger_read(struct calendar_sampler *s, const struct schedule_status *status)
 {
-    struct calendar_entry *e = calendar_entry(&s->calendar, seen->stored.name, true);
+    struct calendar_entry *e = calendar_entry(&s->calendar, status->stored.name, true);
     if (!e)
         return;
-    uint64_t told = hash_bytes(seen->raw), kept_ms = backfill_ledger_start_ms(seen);
+    uint64_t status_hash = hash_bytes(status->raw), kept_ms = backfill_ledger_start_ms(status);
     bool known = e->since_ms && e->read_ms >= kept_ms;
-    bool whole = !known || seen->now_ms >= e->whole_ms + WHOLE_MS;
-    uint64_t begin_ms = whole ? kept_ms : changed_since(s, e, told);
+    bool whole = !known || status->now_ms >= e->whole_ms + FULL_READ_MS;
+    uint64_t begin_ms = whole ? kept_ms : earliest_change_ms(s, e, status_hash);
     e->listed = s->reading;
-    e->planned = seen->planned;
-    e->paused = seen->stored.paused;
-    e->plan = seen->plan;
+    e->planned = status->planned;
+    e->paused = status->stored.paused;
+    e->plan = status->plan;
     (void)snprintf(e->queue, sizeof e->queue, "%.*s",
-                   SLICE_FMT(seen->readable ? seen->definition.queue : SLICE_EMPTY));
+                   SLICE_FMT(status->readable ? status->definition.queue : SLICE_EMPTY));
     if (begin_ms == UINT64_MAX)
         return;
-    if (known) { /* the start of a slot, which the ledger covers completely */
+    if (known) { /* start at a slot that the ledger covers completely */
         begin_ms = begin_ms / SLOT_MS * SLOT_MS;
         if (begin_ms < kept_ms)
             begin_ms = (kept_ms + SLOT_MS - 1) / SLOT_MS * SLOT_MS;
-    } else { /* there may be a gap in between */
+    } else { /* the ledger may not reach back to the old counts, so drop them */
         calendar_clear_from(e, 0);
         e->read_ms = 0;
         e->since_ms = begin_ms ? begin_ms : 1;
     }
-    e->whole_ms = whole ? seen->now_ms : e->whole_ms;
+    e->whole_ms = whole ? status->now_ms : e->whole_ms;
     e->begin_ms = begin_ms;
     e->changed_ms = UINT64_MAX;
-    e->told = told;
+    e->status_hash = status_hash;
 }
 
-/* An application can put schedules where nobody has started a scheduler. */
-static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_status *seen)
+/* Logs at most one overdue schedule per reading. An application can put schedules although nobody
+ * has started a scheduler. */
+static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_status *status)
 {
-    uint64_t due_ms = schedule_first_due(seen);
-    if (!due_ms || seen->now_ms - due_ms < LATE_MS || s->warned == s->reading)
+    uint64_t due_ms = schedule_first_due(status);
+    if (!due_ms || status->now_ms - due_ms < OVERDUE_MS || s->warned == s->reading)
         return;
     s->warned = s->reading;
     log_line("warn", "schedule %.*s is overdue: no scheduler runs it; start `muster scheduler`",
-             SLICE_FMT(seen->stored.name));
+             SLICE_FMT(status->stored.name));
 }
 
-static int take_schedule(void *state, const struct schedule_status *seen)
+static int on_schedule(void *state, const struct schedule_status *status)
 {
-    warn_if_overdue(state, seen);
-    if (!seen->stored.deleted)
-        look_at(state, seen);
+    warn_if_overdue(state, status);
+    if (!status->stored.deleted)
+        plan_ledger_read(state, status);
     return 0;
 }
 
-static void on_schedules(void *state, int error, muster_reply_t *reply);
+static void on_schedules_reply(void *state, int error, muster_reply_t *reply);
 
 static void ask_schedules(struct calendar_sampler *s)
 {
     struct msg m = {.type = MSG_SCHEDULES, .schedules = s->cursor.at};
-    sampler_ask(&s->sampler, ask_first(&m), on_schedules);
+    sampler_ask(&s->sampler, ask_first(&m), on_schedules_reply);
 }
 
-static void on_schedules(void *state, int error, muster_reply_t *reply)
+static void on_schedules_reply(void *state, int error, muster_reply_t *reply)
 {
     struct calendar_sampler *s = state;
-    const struct schedules_reader reader = {.take = take_schedule, .user = s};
+    const struct schedules_reader reader = {.take = on_schedule, .user = s};
     error = error ? error : schedules_page_read(reply, s->sampler.web->zones, &reader, &s->cursor);
     if (error) {
-        failed(s, error);
+        on_reading_failed(s, error);
         return;
     }
     s->now_ms = s->cursor.now_ms;
     if (muster_reply_more(reply, NULL))
         ask_schedules(s);
     else
-        next_ledger(s);
+        read_next_ledger(s);
 }
 
-static void begin(struct calendar_sampler *s)
+static void begin_reading(struct calendar_sampler *s)
 {
     s->cursor = (struct schedules_cursor){0};
     s->entry = NULL;
@@ -326,10 +331,10 @@ void web_calendar(struct request *r)
     w->request = r;
     w->asked = s->reading;
     r->state = w;
-    r->on_end = waiter_end;
+    r->on_end = waiter_free;
     list_push_back(&s->waiting, &w->link);
     if (!s->sampler.question)
-        begin(s);
+        begin_reading(s);
 }
 
 /* ---- with the loop ---- */
@@ -338,10 +343,10 @@ static void poll_calendar(void *state)
 {
     struct calendar_sampler *s = state;
     if (clock_ms() >= s->next_ms)
-        begin(s);
+        begin_reading(s);
 }
 
-static int init(void *state)
+static int init_sampler(void *state)
 {
     struct calendar_sampler *s = state;
     char *dir = options_data_dir(&s->sampler.web->options);
@@ -356,12 +361,12 @@ static int init(void *state)
     return 0;
 }
 
-static void fini(void *state)
+static void fini_sampler(void *state)
 {
     struct calendar_sampler *s = state;
-    answer_all(s, MUSTER_ESHUTDOWN);
+    answer_waiters(s, MUSTER_ESHUTDOWN);
     if (s->path && s->done_ms)
-        save(s);
+        save_calendar(s);
     free(s->path);
     calendar_fini(&s->calendar);
 }
@@ -372,7 +377,7 @@ const struct sampler_type calendar_sampler_type = {
     .topics = "schedule.",
     .on_event = on_event,
     .on_missed = on_missed,
-    .init = init,
+    .init = init_sampler,
     .poll = poll_calendar,
-    .fini = fini,
+    .fini = fini_sampler,
 };

@@ -4,7 +4,8 @@
 
 #include "client/web/web.h"
 
-/* Reads the whole ledger again, since verdicts on old times may have changed. */
+/* Makes the next reading cover this schedule's whole ledger. Call it when verdicts on old times may
+ * have changed. */
 void calendar_mark_stale(struct web *w, const char *schedule);
 
 #endif

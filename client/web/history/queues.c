@@ -1,5 +1,5 @@
-/* queues.c: ring buffers of rows. Each row contains the number of its step, so nothing has to be
- * cleared when the clock advances, stops or jumps. */
+/* queues.c: keeps the history of queues in ring buffers of rows. Each row contains the number of
+ * its step, so nothing has to be cleared when the clock advances, stops or jumps. */
 #include "client/web/history/queues.h"
 
 #include <math.h>
@@ -41,7 +41,7 @@ void queue_history_fini(struct queue_history *h)
 /* ---- columns ---- */
 
 /* Whether a figure counts jobs; the others are durations. */
-static bool is_amount(int figure)
+static bool is_job_count(int figure)
 {
     return figure <= QUEUE_HISTORY_failed || figure == QUEUE_HISTORY_blocked;
 }
@@ -49,17 +49,17 @@ static bool is_amount(int figure)
 static bool is_busy(const struct queue_history_cell *cell)
 {
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
-        if (is_amount(i) && cell->figures[i] > 0)
+        if (is_job_count(i) && cell->figures[i] > 0)
             return true;
     return false;
 }
 
-static struct slice name_of(const struct queue_history_column *column)
+static struct slice column_name(const struct queue_history_column *column)
 {
     return slice_of(column->name, column->length);
 }
 
-static uint32_t find_free(const struct queue_history *h)
+static uint32_t find_free_column(const struct queue_history *h)
 {
     if (h->used < QUEUE_HISTORY_COLUMNS)
         return h->used;
@@ -69,17 +69,18 @@ static uint32_t find_free(const struct queue_history *h)
     return QUEUE_HISTORY_OTHERS;
 }
 
-static uint32_t take_column(struct queue_history *h, struct slice queue)
+static uint32_t assign_column(struct queue_history *h, struct slice queue)
 {
-    uint32_t at = queue.len && queue.len <= NAME_MAX_BYTES ? find_free(h) : QUEUE_HISTORY_OTHERS;
+    uint32_t at =
+        queue.len && queue.len <= NAME_MAX_BYTES ? find_free_column(h) : QUEUE_HISTORY_OTHERS;
     struct queue_history_column *column = &h->columns[at];
     if (at == QUEUE_HISTORY_OTHERS)
         return at;
     if (column->length)
-        (void)strmap_remove(&h->names, name_of(column));
+        (void)strmap_remove(&h->names, column_name(column));
     *column = (struct queue_history_column){.since_s = h->now_s, .length = (uint32_t)queue.len};
     memcpy(column->name, queue.data, queue.len);
-    if (strmap_put(&h->names, name_of(column), column)) {
+    if (strmap_put(&h->names, column_name(column), column)) {
         column->length = 0;
         return QUEUE_HISTORY_OTHERS;
     }
@@ -95,9 +96,9 @@ int queue_history_rebuild_index(struct queue_history *h)
         if (!column->length)
             continue;
         h->used = i + 1;
-        if (strmap_get(&h->names, name_of(column)))
+        if (strmap_get(&h->names, column_name(column)))
             column->length = 0; /* duplicate name: only the first one counts */
-        else if (strmap_put(&h->names, name_of(column), column))
+        else if (strmap_put(&h->names, column_name(column), column))
             return MUSTER_ENOMEM;
     }
     for (int s = 0; s < QUEUE_HISTORY_SPANS; s++) {
@@ -119,13 +120,13 @@ uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t un
     return span->first + (uint32_t)(unix_s / span->step_s % span->steps);
 }
 
-static struct queue_history_row *row_of(const struct queue_history *h,
-                                        const struct queue_history_span *span)
+static struct queue_history_row *current_row(const struct queue_history *h,
+                                             const struct queue_history_span *span)
 {
     return &h->rows[queue_history_row_at(span, h->now_s)];
 }
 
-static void forget(struct queue_history_row *row, uint32_t from, uint32_t to)
+static void clear_cells(struct queue_history_row *row, uint32_t from, uint32_t to)
 {
     for (uint32_t c = from; c < to; c++)
         for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
@@ -136,14 +137,14 @@ static void forget(struct queue_history_row *row, uint32_t from, uint32_t to)
 void queue_history_begin_sample(struct queue_history *h, uint64_t unix_s)
 {
     h->now_s = unix_s;
-    struct queue_history_row *row = row_of(h, FINE);
-    forget(row, 0, h->used);
+    struct queue_history_row *row = current_row(h, FINE);
+    clear_cells(row, 0, h->used);
     row->step = unix_s / FINE->step_s;
 }
 
-/* Combines the medians of several brokers or queues: a value in between, closer to that of the
- * busier one. */
-static float between(float a, float a_weight, float b, float b_weight)
+/* Estimates the median of several brokers or queues from their own medians, as a value in between
+ * that is closer to that of the busier one. */
+static float weighted_mean(float a, float a_weight, float b, float b_weight)
 {
     float weights = a_weight + b_weight;
     return weights > 0 ? (a * a_weight + b * b_weight) / weights : (a + b) / 2;
@@ -154,7 +155,7 @@ static float larger(float a, float b)
     return a > b ? a : b;
 }
 
-static void join(struct queue_history_cell *to, const struct queue_history_cell *from)
+static void merge_cell(struct queue_history_cell *to, const struct queue_history_cell *from)
 {
     float weight = to->figures[QUEUE_HISTORY_completed],
           more = from->figures[QUEUE_HISTORY_completed];
@@ -162,10 +163,10 @@ static void join(struct queue_history_cell *to, const struct queue_history_cell 
         float *a = &to->figures[i], b = from->figures[i];
         if (isnan(*a) || isnan(b))
             *a = isnan(*a) ? b : *a;
-        else if (is_amount(i))
+        else if (is_job_count(i))
             *a += b;
         else
-            *a = folds[i] == MIDDLE ? between(*a, weight, b, more) : larger(*a, b);
+            *a = folds[i] == MIDDLE ? weighted_mean(*a, weight, b, more) : larger(*a, b);
     }
 }
 
@@ -173,23 +174,23 @@ void queue_history_add(struct queue_history *h, struct slice queue,
                        const struct queue_history_cell *cell)
 {
     const struct queue_history_column *column = strmap_get(&h->names, queue);
-    struct queue_history_row *row = row_of(h, FINE);
+    struct queue_history_row *row = current_row(h, FINE);
     bool busy = is_busy(cell);
     if (!column && !busy)
         return;
-    uint32_t at = column ? (uint32_t)(column - h->columns) : take_column(h, queue);
+    uint32_t at = column ? (uint32_t)(column - h->columns) : assign_column(h, queue);
     if (at >= row->used)
-        forget(row, row->used, at + 1);
+        clear_cells(row, row->used, at + 1);
     if (busy)
         h->busy_s[at] = h->now_s;
-    join(&row->cells[at], cell);
+    merge_cell(&row->cells[at], cell);
 }
 
 /* Recalculates the current coarse step from its fine ones, so it is also correct after a
  * restart. */
 void queue_history_end_sample(struct queue_history *h)
 {
-    struct queue_history_row *row = row_of(h, COARSE);
+    struct queue_history_row *row = current_row(h, COARSE);
     struct queue_history_view view = {FINE, h->now_s - h->now_s % COARSE->step_s, 1,
                                       COARSE->step_s / FINE->step_s};
     row->step = h->now_s / COARSE->step_s;
@@ -208,26 +209,26 @@ struct queue_history_view queue_history_view_of(const struct queue_history *h,
 {
     /* the current step may not have a sample yet */
     bool sampled = h->rows[queue_history_row_at(span, unix_s)].step == unix_s / span->step_s;
-    uint64_t end = unix_s / span->step_s + sampled;
+    uint64_t end = unix_s / span->step_s + (sampled ? 1 : 0);
     uint32_t merged = points < span->steps ? (span->steps + points - 1) / points : 1;
     uint64_t last = (end + merged - 1) / merged; /* points are also counted from 1970 */
     uint32_t count = span->steps / merged;
     return (struct queue_history_view){span, (last - count) * merged * span->step_s, count, merged};
 }
 
-static int by_size(const void *a, const void *b)
+static int compare_floats(const void *a, const void *b)
 {
     float x = *(const float *)a, y = *(const float *)b;
     return (x > y) - (x < y);
 }
 
-static float fold(float *values, uint32_t count, enum fold how)
+static float fold_values(float *values, uint32_t count, enum fold how)
 {
     float sum = 0, most = 0;
     if (count == 0)
         return NAN;
     if (how == MIDDLE) {
-        qsort(values, count, sizeof *values, by_size);
+        qsort(values, count, sizeof *values, compare_floats);
         return values[count / 2];
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -253,5 +254,5 @@ float queue_history_value_at(const struct queue_history *h, const struct queue_h
         if (!isnan(value))
             values[count++] = value;
     }
-    return fold(values, count, folds[figure]);
+    return fold_values(values, count, folds[figure]);
 }

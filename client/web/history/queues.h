@@ -24,7 +24,7 @@ enum queue_history_figure {
     QUEUE_HISTORY_FIGURES
 };
 
-/* A queue in one step. NAN: unknown or none. */
+/* The figures of one queue in one step. NAN stands for an unknown or missing figure. */
 struct queue_history_cell {
     float figures[QUEUE_HISTORY_FIGURES];
 };
@@ -46,22 +46,24 @@ struct queue_history_span {
     const char *name;
     uint32_t step_s, steps, first; /* first: index of its first row */
 };
-/* The fine and the coarse one. */
+/* The two spans: an hour in fine steps, and three days in coarse ones. */
 extern const struct queue_history_span queue_history_spans[QUEUE_HISTORY_SPANS];
 
 struct queue_history {
     struct queue_history_row *rows;
     struct queue_history_column *columns;
     uint64_t busy_s[QUEUE_HISTORY_COLUMNS]; /* when something last happened there */
-    bool renamed[QUEUE_HISTORY_COLUMNS];    /* and not yet written to the file */
-    uint32_t used;                          /* columns that have, or had, a name */
-    struct strmap names;                    /* name to column */
-    uint64_t now_s;                         /* of the last sample; 0: none */
+    /* The column has a new name that is not in the file yet. */
+    bool renamed[QUEUE_HISTORY_COLUMNS];
+    uint32_t used;       /* columns that have, or had, a name */
+    struct strmap names; /* name to column */
+    uint64_t now_s;      /* of the last sample; 0: none */
 };
 
 int queue_history_init(struct queue_history *h) MUSTER_MUSTCHECK;
 void queue_history_fini(struct queue_history *h);
-/* Call after filling in rows and columns directly. */
+/* Rebuilds `names`, `used` and `busy_s`. Call it after rows and columns were loaded from the file.
+ * Returns 0 or MUSTER_ENOMEM. */
 int queue_history_rebuild_index(struct queue_history *h) MUSTER_MUSTCHECK;
 
 /* For each sample, call this with its time, then add each queue, then end it. A queue may be added
@@ -70,7 +72,7 @@ void queue_history_begin_sample(struct queue_history *h, uint64_t unix_s);
 void queue_history_add(struct queue_history *h, struct slice queue,
                        const struct queue_history_cell *cell);
 void queue_history_end_sample(struct queue_history *h);
-/* The row for this time in a span. */
+/* Returns the index of the span's row for this time. */
 uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t unix_s);
 
 /* A part of a span for a chart, with points of `merged` steps each. Points start at round times, so
@@ -84,7 +86,7 @@ struct queue_history_view {
 struct queue_history_view queue_history_view_of(const struct queue_history *h,
                                                 const struct queue_history_span *span,
                                                 uint64_t unix_s, uint32_t points);
-/* NAN: unknown. */
+/* Returns a figure of a queue's column at one point of the view, or NAN if it is unknown. */
 float queue_history_value_at(const struct queue_history *h, const struct queue_history_view *view,
                              uint32_t point, uint32_t column, enum queue_history_figure figure);
 

@@ -68,13 +68,13 @@ static struct header make_header(void)
     return header;
 }
 
-static uint32_t check_column(const struct queue_history_column *column)
+static uint32_t column_checksum(const struct queue_history_column *column)
 {
     uint32_t crc = crc32c(0, column, offsetof(struct queue_history_column, check));
     return crc32c(crc, column->name, sizeof column->name);
 }
 
-static uint32_t check_row(const struct stored_row *row, const struct section *s)
+static uint32_t row_checksum(const struct stored_row *row, const struct section *s)
 {
     uint32_t crc = crc32c(0, row, offsetof(struct stored_row, check));
     return crc32c(crc, row->figures, row->used * cell_bytes(s));
@@ -90,8 +90,8 @@ void queue_history_file_fini(struct queue_history_file *f)
     *f = (struct queue_history_file){.fd = -1};
 }
 
-/* From here on, the history is only in memory. */
-static void give_up(struct queue_history_file *f, const char *why)
+/* Logs why the file cannot be used, and closes it. From then on, the history is only in memory. */
+static void continue_without_file(struct queue_history_file *f, const char *why)
 {
     log_line("warn", "the history is lost when this program ends: %s: %s", f->path, why);
     queue_history_file_fini(f);
@@ -103,10 +103,10 @@ void queue_history_file_init(struct queue_history_file *f, const char *dir)
     if (!dir || asprintf(&f->path, "%s/history", dir) < 0)
         f->path = NULL;
     else if (mkdir(dir, 0700) && errno != EEXIST)
-        give_up(f, strerror(errno));
+        continue_without_file(f, strerror(errno));
 }
 
-static bool put(struct queue_history_file *f, const void *data, size_t bytes, size_t at)
+static bool write_at(struct queue_history_file *f, const void *data, size_t bytes, size_t at)
 {
     ssize_t written = pwrite(f->fd, data, bytes, (off_t)at);
     if (written == (ssize_t)bytes) {
@@ -120,55 +120,59 @@ static bool put(struct queue_history_file *f, const void *data, size_t bytes, si
     return false;
 }
 
-static bool get(const struct queue_history_file *f, void *data, size_t bytes, size_t at)
+static bool read_at(const struct queue_history_file *f, void *data, size_t bytes, size_t at)
 {
     return pread(f->fd, data, bytes, (off_t)at) == (ssize_t)bytes;
 }
 
 /* ---- reading ---- */
 
-/* A hole is not damage: it was never written. */
+/* Reads a column, and clears it unless it is valid. Returns false if it is damaged; a part of the
+ * file that was never written is not damage. */
 static bool read_column(const struct queue_history_file *f, struct queue_history_column *column,
                         size_t at)
 {
-    bool there = get(f, column, sizeof *column, at);
-    bool whole = there && column->check == check_column(column) &&
+    bool there = read_at(f, column, sizeof *column, at);
+    bool valid = there && column->check == column_checksum(column) &&
                  column->length <= sizeof column->name &&
                  name_valid(slice_of(column->name, column->length));
     bool hole = !there || (!column->length && !column->check);
-    if (!whole)
+    if (!valid)
         *column = (struct queue_history_column){0};
-    return whole || hole;
+    return valid || hole;
 }
 
-/* The first section says which step the row has. What the others lack of it is unknown. */
+/* Reads one section of a row, and returns false if it is damaged. The first section determines the
+ * row's step; figures that a later section lacks for that step become NAN. */
 static bool read_row(const struct queue_history_file *f, struct queue_history_row *row,
                      const struct section *s, size_t at)
 {
     struct stored_row stored;
-    bool hole = !get(f, &stored, ROW_HEAD, at) || (!stored.step && !stored.check);
-    bool whole = !hole && stored.used <= QUEUE_HISTORY_COLUMNS &&
-                 get(f, stored.figures, stored.used * cell_bytes(s), at + ROW_HEAD) &&
-                 stored.check == check_row(&stored, s);
+    bool hole = !read_at(f, &stored, ROW_HEAD, at) || (!stored.step && !stored.check);
+    bool valid = !hole && stored.used <= QUEUE_HISTORY_COLUMNS &&
+                 read_at(f, stored.figures, stored.used * cell_bytes(s), at + ROW_HEAD) &&
+                 stored.check == row_checksum(&stored, s);
     if (s == sections) {
-        row->step = whole ? stored.step : 0;
-        row->used = whole ? stored.used : 0;
+        row->step = valid ? stored.step : 0;
+        row->used = valid ? stored.used : 0;
     }
-    size_t known = whole && stored.step == row->step ? stored.used * s->count : 0;
+    size_t known = valid && stored.step == row->step ? stored.used * s->count : 0;
     for (size_t i = 0; i < row->used * s->count; i++)
         row->cells[i / s->count].figures[s->first + i % s->count] =
             i < known ? stored.figures[i] : NAN;
-    return whole || hole;
+    return valid || hole;
 }
 
-static void read_all(const struct queue_history_file *f, struct queue_history *h)
+static void read_columns_and_rows(const struct queue_history_file *f, struct queue_history *h)
 {
     size_t damaged = 0;
     for (size_t i = 0; i < QUEUE_HISTORY_COLUMNS; i++)
-        damaged += !read_column(f, &h->columns[i], COLUMNS_AT + i * sizeof h->columns[0]);
+        if (!read_column(f, &h->columns[i], COLUMNS_AT + i * sizeof h->columns[0]))
+            damaged++;
     for (size_t i = 0; i < QUEUE_HISTORY_STEPS; i++)
         for (const struct section *s = sections; s < sections + SECTIONS; s++)
-            damaged += !read_row(f, &h->rows[i], s, row_offset(s, i));
+            if (!read_row(f, &h->rows[i], s, row_offset(s, i)))
+                damaged++;
     if (damaged)
         log_line("warn", "%s: %zu parts are damaged and left out", f->path, damaged);
 }
@@ -176,7 +180,7 @@ static void read_all(const struct queue_history_file *f, struct queue_history *h
 /* ---- opening ---- */
 
 /* Keeps the old file next to the new one, in case someone needs it. */
-static bool put_aside(struct queue_history_file *f, const char *why)
+static bool move_file_aside(struct queue_history_file *f, const char *why)
 {
     char *aside;
     if (asprintf(&aside, "%s.old", f->path) < 0)
@@ -191,12 +195,12 @@ static bool put_aside(struct queue_history_file *f, const char *why)
 }
 
 /* Returns why the file's content cannot be used; NULL: it is valid or empty. */
-static const char *find_fault(const struct queue_history_file *f, const struct stat *about)
+static const char *check_header(const struct queue_history_file *f, const struct stat *info)
 {
     struct header header = {0}, ours = make_header();
-    if (about->st_size == 0)
+    if (info->st_size == 0)
         return NULL;
-    if (!get(f, &header, sizeof header, 0) || memcmp(header.magic, MAGIC, sizeof MAGIC) != 0)
+    if (!read_at(f, &header, sizeof header, 0) || memcmp(header.magic, MAGIC, sizeof MAGIC) != 0)
         return "is no history of muster web";
     if (header.check != crc32c(0, &header, offsetof(struct header, check)))
         return "is damaged";
@@ -204,7 +208,7 @@ static const char *find_fault(const struct queue_history_file *f, const struct s
 }
 
 /* Returns 0, EWOULDBLOCK (another process uses it), or an errno. */
-static int open_path(struct queue_history_file *f, struct stat *ret)
+static int open_and_lock(struct queue_history_file *f, struct stat *ret)
 {
     /* O_NONBLOCK, because opening a pipe would wait for a reader */
     f->fd = open(f->path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
@@ -216,32 +220,32 @@ static int open_path(struct queue_history_file *f, struct stat *ret)
 bool queue_history_file_open(struct queue_history_file *f, struct queue_history *h)
 {
     struct header header = make_header();
-    struct stat about = {0};
+    struct stat info = {0};
     const char *fault = NULL;
     if (!f->path || f->fd >= 0)
         return true;
-    int error = open_path(f, &about);
+    int error = open_and_lock(f, &info);
     if (error == EWOULDBLOCK) {
-        if (!f->told)
+        if (!f->warned_locked)
             log_line("warn", "another muster web has %s: no history until that ends", f->path);
-        f->told = true;
+        f->warned_locked = true;
         (void)close(f->fd);
         f->fd = -1;
         return false;
     }
     if (!error)
-        fault = find_fault(f, &about);
+        fault = check_header(f, &info);
     if (fault)
-        error = put_aside(f, fault) ? open_path(f, &about) : errno;
+        error = move_file_aside(f, fault) ? open_and_lock(f, &info) : errno;
     if (error) {
-        give_up(f, error == EINVAL ? "not a file" : strerror(error));
+        continue_without_file(f, error == EINVAL ? "not a file" : strerror(error));
         return true;
     }
-    read_all(f, h);
+    read_columns_and_rows(f, h);
     off_t end = (off_t)row_offset(&sections[SECTIONS - 1], QUEUE_HISTORY_STEPS);
-    if (about.st_size > end)
+    if (info.st_size > end)
         (void)!ftruncate(f->fd, end);
-    (void)put(f, &header, sizeof header, 0);
+    (void)write_at(f, &header, sizeof header, 0);
     return true;
 }
 
@@ -254,13 +258,13 @@ static void write_row(struct queue_history_file *f, struct queue_history *h, uin
     for (const struct section *s = sections; s < sections + SECTIONS; s++) {
         for (size_t c = 0; c < row->used; c++)
             memcpy(&stored.figures[c * s->count], &row->cells[c].figures[s->first], cell_bytes(s));
-        stored.check = check_row(&stored, s);
-        (void)put(f, &stored, ROW_HEAD + row->used * cell_bytes(s), row_offset(s, at));
+        stored.check = row_checksum(&stored, s);
+        (void)write_at(f, &stored, ROW_HEAD + row->used * cell_bytes(s), row_offset(s, at));
     }
 }
 
-/* Writes columns first: a row may then have unknown cells, but none that seem to belong to another
- * queue. */
+/* Columns are written before rows. After a crash in between, a row may have unknown cells, but none
+ * that seem to belong to another queue. */
 void queue_history_file_write(struct queue_history_file *f, struct queue_history *h)
 {
     if (f->fd < 0)
@@ -269,8 +273,8 @@ void queue_history_file_write(struct queue_history_file *f, struct queue_history
         struct queue_history_column *column = &h->columns[i];
         if (!h->renamed[i])
             continue;
-        column->check = check_column(column);
-        h->renamed[i] = !put(f, column, sizeof *column, COLUMNS_AT + i * sizeof *column);
+        column->check = column_checksum(column);
+        h->renamed[i] = !write_at(f, column, sizeof *column, COLUMNS_AT + i * sizeof *column);
     }
     for (int i = 0; i < QUEUE_HISTORY_SPANS; i++)
         write_row(f, h, queue_history_row_at(&queue_history_spans[i], h->now_s));

@@ -7,10 +7,10 @@
 #include "client/web/history/queues.h"
 
 struct queue_history_file {
-    char *path;   /* NULL: there is no file, or it failed */
-    int fd;       /* -1: another process still uses it */
-    bool told;    /* this was logged */
-    bool failing; /* it cannot be written, which was logged */
+    char *path;         /* NULL: there is no file, or it failed */
+    int fd;             /* -1: another process still uses it */
+    bool warned_locked; /* the log says that another process uses it */
+    bool failing;       /* it cannot be written, which was logged */
 };
 
 /* Uses DIR/history, and creates a missing directory. Errors are logged, and the history is then

@@ -19,12 +19,12 @@ struct queue_sampler {
     struct sampler sampler;
     struct queue_history history;
     struct queue_history_file file;
-    uint64_t step; /* the latest one with a sample */
+    uint64_t step; /* the latest step with a sample */
 };
 
 static const struct {
     const char *key, *part;
-} kept[QUEUE_HISTORY_FIGURES] = {
+} figure_keys[QUEUE_HISTORY_FIGURES] = {
 #define QUEUE_HISTORY_FIGURE(symbol, key, part, fold) {key, part},
 #include "client/web/history/queues.def"
 };
@@ -33,12 +33,12 @@ static const struct {
 
 static float read_figure(struct slice queue, enum queue_history_figure figure)
 {
-    const char *key = kept[figure].key, *part = kept[figure].part;
+    const char *key = figure_keys[figure].key, *part = figure_keys[figure].part;
     return (float)(*part ? field_real(field_value(queue, key), part, NAN)
                          : field_real(queue, key, NAN));
 }
 
-static void on_queues(void *state, int error, muster_reply_t *reply)
+static void on_queues_reply(void *state, int error, muster_reply_t *reply)
 {
     struct queue_sampler *s = state;
     if (error)
@@ -60,8 +60,9 @@ static void on_queues(void *state, int error, muster_reply_t *reply)
     queue_history_file_write(&s->file, &s->history);
 }
 
-/* Returns false if there is no file yet for the next sample. */
-static bool is_open(struct queue_sampler *s)
+/* Opens and loads the history file if that has not happened yet. Returns false if no sample may be
+ * taken yet, as while another process has the file. */
+static bool ensure_file_open(struct queue_sampler *s)
 {
     if (s->file.fd >= 0 || !s->file.path)
         return true;
@@ -72,11 +73,11 @@ static bool is_open(struct queue_sampler *s)
 static void poll_queues(void *state)
 {
     struct queue_sampler *s = state;
-    if (clock_wall_ms() / 1000 / queue_history_spans[0].step_s != s->step && is_open(s))
-        sampler_ask(&s->sampler, ask_queues(), on_queues);
+    if (clock_wall_ms() / 1000 / queue_history_spans[0].step_s != s->step && ensure_file_open(s))
+        sampler_ask(&s->sampler, ask_queues(), on_queues_reply);
 }
 
-static int init(void *state)
+static int init_sampler(void *state)
 {
     struct queue_sampler *s = state;
     s->file.fd = -1;
@@ -86,11 +87,11 @@ static int init(void *state)
     char *dir = options_data_dir(&s->sampler.web->options);
     queue_history_file_init(&s->file, dir);
     free(dir);
-    (void)is_open(s);
+    (void)ensure_file_open(s);
     return 0;
 }
 
-static void fini(void *state)
+static void fini_sampler(void *state)
 {
     struct queue_sampler *s = state;
     queue_history_file_fini(&s->file);
@@ -100,9 +101,9 @@ static void fini(void *state)
 const struct sampler_type queue_sampler_type = {
     .size = sizeof(struct queue_sampler),
     .every_ms = 500,
-    .init = init,
+    .init = init_sampler,
     .poll = poll_queues,
-    .fini = fini,
+    .fini = fini_sampler,
 };
 
 /* ---- GET /v1/history ---- */
@@ -114,8 +115,9 @@ struct answer {
     struct buf text;
 };
 
-/* Writes three decimals. An answer may have 400,000 numbers, and printf() would take too long. */
-static void put_number(struct buf *out, float value)
+/* Writes a number with up to three decimals, or null for NAN. An answer may have 400,000 numbers,
+ * and printf() would take too long. */
+static void put_decimal(struct buf *out, float value)
 {
     char text[32];
     size_t at = sizeof text;
@@ -144,7 +146,7 @@ static void put_points(struct answer *a, uint32_t column, enum queue_history_fig
 {
     for (uint32_t i = 0; i < a->view.points; i++) {
         (void)buf_append(&a->text, i ? "," : "[", 1);
-        put_number(&a->text, queue_history_value_at(a->history, &a->view, i, column, figure));
+        put_decimal(&a->text, queue_history_value_at(a->history, &a->view, i, column, figure));
     }
     (void)buf_append(&a->text, "]", 1);
 }
@@ -154,9 +156,9 @@ static void put_points(struct answer *a, uint32_t column, enum queue_history_fig
 static void put_figures(struct answer *a, uint32_t column, bool comma)
 {
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++) {
-        const char *key = kept[i].key, *part = kept[i].part;
-        bool first = i == 0 || strcmp(kept[i - 1].key, key) != 0;
-        bool last = i + 1 == QUEUE_HISTORY_FIGURES || strcmp(kept[i + 1].key, key) != 0;
+        const char *key = figure_keys[i].key, *part = figure_keys[i].part;
+        bool first = i == 0 || strcmp(figure_keys[i - 1].key, key) != 0;
+        bool last = i + 1 == QUEUE_HISTORY_FIGURES || strcmp(figure_keys[i + 1].key, key) != 0;
         if (a->figure && strcmp(a->figure, key) != 0)
             continue;
         if (first)
@@ -186,7 +188,7 @@ static void put_queues(struct answer *a, const struct request *r)
 }
 
 /* Whether some queues had no column during this span. */
-static bool has_others(const struct answer *a)
+static bool has_unlisted_queues(const struct answer *a)
 {
     for (uint32_t i = 0; i < a->view.points; i++)
         if (!isnan(queue_history_value_at(a->history, &a->view, i, QUEUE_HISTORY_OTHERS,
@@ -206,7 +208,7 @@ static void write_answer(struct answer *a, const struct request *r)
                      a->view.points, QUEUE_HISTORY_QUEUES);
     put_queues(a, r);
     (void)buf_printf(&a->text, "],\"others\":");
-    if (!http_param(r, "queue") && grant_is_unrestricted(&r->grant) && has_others(a)) {
+    if (!http_param(r, "queue") && grant_is_unrestricted(&r->grant) && has_unlisted_queues(a)) {
         (void)buf_append(&a->text, "{", 1);
         put_figures(a, QUEUE_HISTORY_OTHERS, false);
         (void)buf_append(&a->text, "}", 1);
@@ -216,7 +218,7 @@ static void write_answer(struct answer *a, const struct request *r)
     (void)buf_printf(&a->text, "}\n");
 }
 
-static const struct queue_history_span *find_span(struct request *r)
+static const struct queue_history_span *parse_span(struct request *r)
 {
     const char *name = http_param(r, "span");
     for (int i = 0; i < QUEUE_HISTORY_SPANS; i++)
@@ -226,10 +228,10 @@ static const struct queue_history_span *find_span(struct request *r)
     return NULL;
 }
 
-static bool is_figure(struct request *r, const char *name)
+static bool check_figure_name(struct request *r, const char *name)
 {
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
-        if (!name || strcmp(name, kept[i].key) == 0)
+        if (!name || strcmp(name, figure_keys[i].key) == 0)
             return true;
     answer_problem(
         r, MUSTER_EINVAL,
@@ -241,9 +243,9 @@ static bool is_figure(struct request *r, const char *name)
 
 void web_history(struct request *r)
 {
-    const struct queue_history_span *span = find_span(r);
+    const struct queue_history_span *span = parse_span(r);
     uint64_t points = UINT32_MAX;
-    if (!span || !is_figure(r, http_param(r, "figure")) ||
+    if (!span || !check_figure_name(r, http_param(r, "figure")) ||
         !param_number(r, "points", 2, 1000, &points))
         return;
     const struct queue_sampler *s = r->web->samplers[SAMPLER_QUEUES];
@@ -252,7 +254,7 @@ void web_history(struct request *r)
     struct answer a = {.history = h,
                        .view =
                            queue_history_view_of(h, span, clock_wall_ms() / 1000, (uint32_t)points),
-                       .figure = figure || http_param(r, "queue") ? figure : kept[0].key};
+                       .figure = figure || http_param(r, "queue") ? figure : figure_keys[0].key};
     buf_init(&a.text, TEXT_MAX);
     write_answer(&a, r);
     if (a.text.error)

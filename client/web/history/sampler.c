@@ -1,4 +1,5 @@
-/* sampler.c: each sampler has at most one question in progress. */
+/* sampler.c: runs the samplers of the histories. Each has at most one question to a broker in
+ * progress. */
 #include "client/web/history/sampler.h"
 
 #include <stdlib.h>
@@ -11,7 +12,7 @@ static const struct sampler_type *const types[SAMPLERS] = {
     [SAMPLER_QUEUES] = &queue_sampler_type,
 };
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_reply(void *user, int error, muster_reply_t *reply)
 {
     struct sampler *s = user;
     s->question = NULL;
@@ -23,9 +24,9 @@ void sampler_ask(struct sampler *s, struct ask question, sampler_reply_fn *then)
 {
     s->then = then;
     s->until_ms = clock_ms() + s->web->options.timeout_ms;
-    int error = client_ask_async(s->web->client, &question, on_answer, s, &s->question);
+    int error = client_ask_async(s->web->client, &question, on_reply, s, &s->question);
     if (error)
-        on_answer(s, error, NULL);
+        on_reply(s, error, NULL);
 }
 
 int samplers_begin(struct web *w)
@@ -37,8 +38,8 @@ int samplers_begin(struct web *w)
             return MUSTER_ENOMEM;
         s->web = w;
         subscriber_init(&s->subscriber, types[i]->topics);
-        s->subscriber.told = types[i]->on_event;
-        s->subscriber.missed = types[i]->on_missed;
+        s->subscriber.on_event_json = types[i]->on_event;
+        s->subscriber.on_missed = types[i]->on_missed;
         error = types[i]->init(s);
     }
     return error;
@@ -53,7 +54,7 @@ void samplers_tick(struct web *w, uint64_t now_ms)
         if (types[i]->topics)
             subscriber_tick(&s->subscriber, w);
         if (s->question && now_ms >= s->until_ms)
-            on_answer(s, client_stop_asking(w->client, s->question), NULL);
+            on_reply(s, client_stop_asking(w->client, s->question), NULL);
         if (!s->question)
             types[i]->poll(s);
     }

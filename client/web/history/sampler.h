@@ -7,7 +7,8 @@
 #include "client/web/events/subscriber.h"
 #include "client/web/web.h"
 
-/* `state` is the type's struct. The reply may be NULL after an error, and is destroyed later. */
+/* Receives the reply to a sampler's question; `state` is the sampler's own struct. The reply may be
+ * NULL after an error, and is destroyed when this function returns. */
 typedef void sampler_reply_fn(void *state, int error, muster_reply_t *reply);
 
 struct sampler_type {
@@ -33,7 +34,7 @@ struct sampler {
 /* Calls `then` with the answer, or with an error after --timeout at the latest. */
 void sampler_ask(struct sampler *s, struct ask question, sampler_reply_fn *then);
 
-/* Create, run and free w->samplers. */
+/* These three functions create, run and free w->samplers. */
 int samplers_begin(struct web *w) MUSTER_MUSTCHECK;
 void samplers_tick(struct web *w, uint64_t now_ms);
 void samplers_end(struct web *w);

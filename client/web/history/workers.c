@@ -1,4 +1,4 @@
-/* workers.c: a ring buffer of steps for each worker. */
+/* workers.c: keeps each worker's number of running jobs in a ring buffer of time steps. */
 #include "client/web/history/workers.h"
 
 #include <stdio.h>
@@ -33,14 +33,16 @@ uint32_t worker_history_running(const struct worker_history *r,
     return kept ? w->running[step % WORKER_HISTORY_STEPS] : WORKER_HISTORY_ABSENT;
 }
 
-static void forget(struct worker_history *r, struct worker_history_entry *w)
+static void remove_worker(struct worker_history *r, struct worker_history_entry *w)
 {
     (void)strmap_remove(&r->workers, slice_str(w->session));
     free(w);
 }
 
-/* Returns the worker that has been absent for longest, and since before this step; NULL: none. */
-static struct worker_history_entry *longest_gone(const struct worker_history *r, uint64_t before)
+/* Returns the worker that has been absent for longest, among those last seen before the step
+ * `before`; NULL if there is none. */
+static struct worker_history_entry *find_longest_absent(const struct worker_history *r,
+                                                        uint64_t before)
 {
     struct worker_history_entry *found = NULL;
     size_t cursor = 0;
@@ -55,16 +57,16 @@ void worker_history_begin_sample(struct worker_history *r, uint64_t step)
     struct worker_history_entry *gone;
     r->first = r->first && step > r->now ? r->first : step; /* the clock may have been set back */
     r->now = step;
-    while ((gone = longest_gone(r, worker_history_oldest_step(r))))
-        forget(r, gone);
+    while ((gone = find_longest_absent(r, worker_history_oldest_step(r))))
+        remove_worker(r, gone);
 }
 
-static struct worker_history_entry *make_worker(struct worker_history *r, struct slice session)
+static struct worker_history_entry *add_worker(struct worker_history *r, struct slice session)
 {
     struct worker_history_entry *gone =
-        r->workers.count >= WORKER_HISTORY_WORKERS ? longest_gone(r, r->now) : NULL;
+        r->workers.count >= WORKER_HISTORY_WORKERS ? find_longest_absent(r, r->now) : NULL;
     if (gone)
-        forget(r, gone);
+        remove_worker(r, gone);
     struct worker_history_entry *w =
         r->workers.count < WORKER_HISTORY_WORKERS ? calloc(1, sizeof *w) : NULL;
     if (!w)
@@ -78,14 +80,16 @@ static struct worker_history_entry *make_worker(struct worker_history *r, struct
     return w;
 }
 
-/* How many of the jobs were there before. Those without a known ID are taken to be alike. */
-static uint16_t lasting(const struct worker_history_jobs *jobs,
-                        const struct worker_history_jobs *before)
+/* Estimates how many of a worker's jobs were already running in the previous sample. Only some IDs
+ * are known, so their share is applied to all running jobs. */
+static uint16_t count_lasting_jobs(const struct worker_history_jobs *jobs,
+                                   const struct worker_history_jobs *before)
 {
     uint64_t same = 0;
     for (uint32_t i = 0; i < jobs->count; i++)
         for (uint32_t k = 0; k < before->count; k++)
-            same += jobs->ids[i] == before->ids[k];
+            if (jobs->ids[i] == before->ids[k])
+                same++;
     same = same ? same * jobs->running / jobs->count : 0;
     return same < UINT16_MAX ? (uint16_t)same : UINT16_MAX;
 }
@@ -96,7 +100,7 @@ void worker_history_add(struct worker_history *r, struct slice session, struct s
     struct worker_history_entry *w =
         session.len <= SESSION_ID_BYTES ? strmap_get(&r->workers, session) : NULL;
     if (!w && session.len && session.len <= SESSION_ID_BYTES)
-        w = make_worker(r, session);
+        w = add_worker(r, session);
     if (!w)
         return;
     if (w->last > r->now)
@@ -113,7 +117,7 @@ void worker_history_add(struct worker_history *r, struct slice session, struct s
     w->jobs.running += jobs->running;
     for (uint32_t i = 0; i < jobs->count && w->jobs.count < WORKER_HISTORY_IDS; i++)
         w->jobs.ids[w->jobs.count++] = jobs->ids[i];
-    uint16_t same = lasting(&w->jobs, &w->before);
+    uint16_t same = count_lasting_jobs(&w->jobs, &w->before);
     uint16_t *before = &w->lasting[(r->now - 1) % WORKER_HISTORY_STEPS];
     *before = same > *before ? same : *before;
     w->lasting[r->now % WORKER_HISTORY_STEPS] = same;

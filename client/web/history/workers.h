@@ -16,8 +16,8 @@
 #define WORKER_HISTORY_ABSENT  UINT32_MAX
 
 struct worker_history_jobs {
-    uint32_t running; /* all of them */
-    uint32_t count;   /* the first ones */
+    uint32_t running; /* the number of running jobs */
+    uint32_t count;   /* how many of their IDs are in `ids` */
     uint64_t ids[WORKER_HISTORY_IDS];
 };
 
@@ -54,10 +54,10 @@ void worker_history_add(struct worker_history *r, struct slice session, struct s
                         struct slice host, uint32_t slots, const struct worker_history_jobs *jobs);
 void worker_history_add_event(struct worker_history *r, const struct worker_history_event *event);
 
-/* Also returns WORKER_HISTORY_ABSENT for steps without a sample. */
+/* Returns how many jobs the worker ran in this step, or WORKER_HISTORY_ABSENT if it was absent or
+ * there is no sample. */
 uint32_t worker_history_running(const struct worker_history *r,
                                 const struct worker_history_entry *w, uint64_t step);
-/* The oldest step that is stored. */
 uint64_t worker_history_oldest_step(const struct worker_history *r);
 
 #endif

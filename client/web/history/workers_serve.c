@@ -14,27 +14,27 @@
 struct worker_sampler {
     struct sampler sampler;
     struct worker_history history;
-    uint64_t step; /* the latest one with a question */
+    uint64_t step; /* the latest step in which the brokers were asked */
 };
 
 /* ---- how busy workers are ---- */
 
-static uint32_t number_in(struct slice map, const char *key)
+static uint32_t read_count(struct slice map, const char *key)
 {
     uint64_t number = field_number(map, key);
     return number < WORKER_HISTORY_ABSENT ? (uint32_t)number : 0;
 }
 
-static struct worker_history_jobs jobs_of(struct slice worker)
+static struct worker_history_jobs read_running_jobs(struct slice worker)
 {
-    struct worker_history_jobs jobs = {.running = number_in(worker, "running")};
+    struct worker_history_jobs jobs = {.running = read_count(worker, "running")};
     struct field_list ids = field_entries_of(field_value(worker, "jobs"));
     for (struct slice id; jobs.count < WORKER_HISTORY_IDS && field_list_next(&ids, &id);)
         jobs.ids[jobs.count++] = hash_bytes(id);
     return jobs;
 }
 
-static void on_workers(void *state, int error, muster_reply_t *reply)
+static void on_workers_reply(void *state, int error, muster_reply_t *reply)
 {
     struct worker_sampler *s = state;
     if (error)
@@ -42,9 +42,9 @@ static void on_workers(void *state, int error, muster_reply_t *reply)
     struct field_list workers = field_list_of(reply);
     worker_history_begin_sample(&s->history, s->step);
     for (struct slice worker; field_list_next(&workers, &worker);) {
-        const struct worker_history_jobs jobs = jobs_of(worker);
+        const struct worker_history_jobs jobs = read_running_jobs(worker);
         worker_history_add(&s->history, field_text(worker, "session"), field_text(worker, "name"),
-                           field_text(worker, "host"), number_in(worker, "slots"), &jobs);
+                           field_text(worker, "host"), read_count(worker, "slots"), &jobs);
     }
 }
 
@@ -54,13 +54,13 @@ static void poll_workers(void *state)
     uint64_t step = clock_wall_ms() / 1000 / WORKER_HISTORY_STEP_S;
     if (step != s->step) {
         s->step = step;
-        sampler_ask(&s->sampler, ask_workers(), on_workers);
+        sampler_ask(&s->sampler, ask_workers(), on_workers_reply);
     }
 }
 
 /* ---- which workers come and go ---- */
 
-static void copy(char *to, size_t size, const json_t *event, const char *key)
+static void copy_event_field(char *to, size_t size, const json_t *event, const char *key)
 {
     (void)snprintf(to, size, "%s", json_text(event, key));
 }
@@ -69,22 +69,22 @@ static void on_event(struct subscriber *e, const json_t *event)
 {
     struct worker_sampler *s = CONTAINER_OF(e, struct worker_sampler, sampler.subscriber);
     const char *time = json_string_value(json_object_get(event, "time"));
-    struct worker_history_event told = {0};
-    copy(told.topic, sizeof told.topic, event, "topic");
-    copy(told.worker, sizeof told.worker, event, "worker");
-    copy(told.code, sizeof told.code, event, "code");
-    copy(told.text, sizeof told.text, event, "text");
-    if (time && *told.worker && !time_parse(time, &told.time_ms))
-        worker_history_add_event(&s->history, &told);
+    struct worker_history_event record = {0};
+    copy_event_field(record.topic, sizeof record.topic, event, "topic");
+    copy_event_field(record.worker, sizeof record.worker, event, "worker");
+    copy_event_field(record.code, sizeof record.code, event, "code");
+    copy_event_field(record.text, sizeof record.text, event, "text");
+    if (time && *record.worker && !time_parse(time, &record.time_ms))
+        worker_history_add_event(&s->history, &record);
 }
 
-static int init(void *state)
+static int init_sampler(void *state)
 {
     struct worker_sampler *s = state;
     return worker_history_init(&s->history);
 }
 
-static void fini(void *state)
+static void fini_sampler(void *state)
 {
     struct worker_sampler *s = state;
     worker_history_fini(&s->history);
@@ -95,9 +95,9 @@ const struct sampler_type worker_sampler_type = {
     .every_ms = 1000,
     .topics = "worker.",
     .on_event = on_event, /* no on_missed: the samples cover gaps */
-    .init = init,
+    .init = init_sampler,
     .poll = poll_workers,
-    .fini = fini,
+    .fini = fini_sampler,
 };
 
 /* ---- GET /v1/workers/history ---- */

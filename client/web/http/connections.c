@@ -1,4 +1,5 @@
-/* connections.c: finds clients that are too slow. */
+/* connections.c: tracks the phase of each HTTP connection, and closes those of clients that are too
+ * slow or gone. */
 #include "client/web/http/connections.h"
 
 #include <netinet/in.h>
@@ -7,9 +8,9 @@
 
 #include "proto/base/os/clock.h"
 
-#define LEAST_PER_MS 1      /* minimum speed for sending a body; slower clients are disconnected */
-#define SEND_MS      120000 /* for reading an answer, except streams */
-#define STALE_MS     1000   /* some clients close their direction at once, and still wait */
+#define MIN_BYTES_PER_MS 1 /* minimum speed for sending a body; slower clients are disconnected */
+#define SEND_MS          120000 /* for reading an answer, except streams */
+#define STALE_MS         1000 /* grace for clients that close their sending side, and still wait */
 
 void connection_set_phase(struct list *peers, struct connection *p, enum connection_phase phase)
 {
@@ -46,14 +47,14 @@ void connections_make_room(struct list *peers)
     }
 }
 
-static bool too_slow(const struct connection *p, uint64_t idle_ms, uint64_t now_ms)
+static bool is_too_slow(const struct connection *p, uint64_t idle_ms, uint64_t now_ms)
 {
     uint64_t passed_ms = now_ms > p->since_ms ? now_ms - p->since_ms : 0;
     switch (p->phase) {
     case CONNECTION_WAITS:
         return passed_ms > idle_ms;
     case CONNECTION_SENDS:
-        return passed_ms > idle_ms + p->received / LEAST_PER_MS;
+        return passed_ms > idle_ms + p->received / MIN_BYTES_PER_MS;
     case CONNECTION_SERVED:
         return passed_ms > SEND_MS + idle_ms;
     default:
@@ -62,7 +63,7 @@ static bool too_slow(const struct connection *p, uint64_t idle_ms, uint64_t now_
 }
 
 /* The library may not notice that a client disconnects right after sending data. */
-static bool has_left(const struct connection *p)
+static bool has_client_closed(const struct connection *p)
 {
     char byte;
     return (p->phase == CONNECTION_WAITS || p->phase == CONNECTION_SENDS) &&
@@ -73,7 +74,7 @@ void connections_tick(struct list *peers, uint64_t idle_ms, uint64_t now_ms)
 {
     LIST_FOREACH (it, peers) {
         const struct connection *p = CONTAINER_OF(it, struct connection, link);
-        if (too_slow(p, idle_ms, now_ms) || has_left(p))
+        if (is_too_slow(p, idle_ms, now_ms) || has_client_closed(p))
             connection_hang_up(p);
     }
 }

@@ -19,7 +19,7 @@ struct connection {
     int fd;
     enum connection_phase phase;
     uint64_t since_ms, received; /* received: bytes of a body in this phase */
-    bool unread;                 /* it was answered before it had sent everything */
+    bool unread;                 /* the client was answered before it had sent its whole body */
 };
 
 void connection_set_phase(struct list *peers, struct connection *p, enum connection_phase phase);
@@ -27,7 +27,7 @@ void connection_set_phase(struct list *peers, struct connection *p, enum connect
 void connection_hang_up(const struct connection *p);
 /* Whether the client has hung up while its request was waiting to be read. */
 bool connection_is_abandoned(const struct connection *p);
-/* If there are too many connections, closes the one that has waited longest. */
+/* Closes the connection that has been idle for longest, if there is one. */
 void connections_make_room(struct list *peers);
 /* Closes connections that are slow, gone, or silent for more than `idle_ms`. */
 void connections_tick(struct list *peers, uint64_t idle_ms, uint64_t now_ms);

@@ -20,10 +20,10 @@
 #define READ_BYTES     8192
 #define POOL_BYTES     32768        /* per connection: headers, cookies twice, part of a body */
 #define DROP_MAX_BYTES (64u << 20)  /* refused bodies up to this size are still read */
-#define DROP_CHUNKS    (1u << 30)   /* and this much of one with an unknown length */
-#define DROP_BYTES     65536        /* and this much if the client asks before sending */
-#define BODIES_BYTES   (256u << 20) /* total of all requests */
-#define ANSWERS_BYTES  (128u << 20) /* total of those that clients have not read yet */
+#define DROP_CHUNKS    (1u << 30)   /* bytes of a refused body without a length that are read */
+#define DROP_BYTES     65536        /* replaces DROP_MAX_BYTES if the client sends Expect */
+#define BODIES_BYTES   (256u << 20) /* for the bodies of all requests */
+#define ANSWERS_BYTES  (128u << 20) /* for all answers that clients have not read yet */
 #define ANSWER_SMALL   65536        /* answers up to this size are always possible */
 #define STREAM_BLOCK   16384
 #define TURNS_MAX      8
@@ -38,12 +38,12 @@ struct exchange {
     struct MHD_Response *response;
     http_fill_fn *fill;
     unsigned status;
-    bool begun, whole, suspended, cut;
+    bool begun, body_complete, suspended, revoked;
     uint64_t dropped;
     struct buf body;
-    size_t answer;    /* in bytes */
-    const char *host; /* named in that address; or NULL */
-    char *text;       /* the address of the first line, split and decoded */
+    size_t answer;    /* the answer's size in bytes */
+    const char *host; /* the host, if the request line has an absolute URL; or NULL */
+    char *text;       /* the URL of the request line, split and decoded */
 };
 
 struct http {
@@ -76,8 +76,9 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
             return; /* its requests are refused */
         list_init(&p->link);
         p->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        /* checked before it is in the list of those that could make room */
-        if (++h->connection_count + SPARE > h->options.max_connections)
+        /* Make room before the new connection joins the list, so that it is not closed itself. */
+        h->connection_count++;
+        if (h->connection_count + SPARE > h->options.max_connections)
             connections_make_room(&h->peers);
         connection_set_phase(&h->peers, p, CONNECTION_WAITS);
     } else if (p) {
@@ -98,7 +99,7 @@ void http_tick(struct http *h, uint64_t now_ms)
 
 /* ---- a request comes and goes ---- */
 
-static void *on_line(void *user, const char *uri, struct MHD_Connection *connection)
+static void *on_request_line(void *user, const char *uri, struct MHD_Connection *connection)
 {
     struct http *h = user;
     const union MHD_ConnectionInfo *info =
@@ -120,8 +121,8 @@ static void *on_line(void *user, const char *uri, struct MHD_Connection *connect
     return e;
 }
 
-static void on_over(void *user, struct MHD_Connection *connection, void **context,
-                    enum MHD_RequestTerminationCode why)
+static void on_request_completed(void *user, struct MHD_Connection *connection, void **context,
+                                 enum MHD_RequestTerminationCode why)
 {
     struct http *h = user;
     struct exchange *e = *context;
@@ -135,7 +136,8 @@ static void on_over(void *user, struct MHD_Connection *connection, void **contex
     if (e->response)
         MHD_destroy_response(e->response);
     list_remove(&e->link);
-    h->open -= e->begun && !(e->fill && e->request.endless);
+    if (e->begun && !(e->fill && e->request.endless))
+        h->open--;
     h->bodies -= e->body.cap;
     h->answers -= e->answer;
     connection_set_phase(&h->peers, e->peer, CONNECTION_WAITS);
@@ -145,7 +147,7 @@ static void on_over(void *user, struct MHD_Connection *connection, void **contex
     *context = NULL;
 }
 
-static uint64_t announced(const struct exchange *e)
+static uint64_t announced_body_size(const struct exchange *e)
 {
     const char *length = http_header(&e->request, "Content-Length");
     if (http_header(&e->request, "Transfer-Encoding"))
@@ -160,8 +162,8 @@ unsigned http_status(const struct request *r)
     return exchange_of(r)->status;
 }
 
-static void answer(struct request *r, unsigned status, const char *type,
-                   struct MHD_Response *response)
+static void set_response(struct request *r, unsigned status, const char *type,
+                         struct MHD_Response *response)
 {
     struct exchange *e = exchange_of(r);
     if (e->response && response) { /* only the first answer counts */
@@ -181,14 +183,15 @@ static void answer(struct request *r, unsigned status, const char *type,
     http_wake(r);
 }
 
-static void refuse(struct exchange *e, int error)
+static void refuse_request(struct exchange *e, int error)
 {
     if (!e->status)
         e->http->options.refuse(&e->request, error);
 }
 
-/* Limits the total size, so that clients that request much but read nothing do not block others. */
-static bool hold_answer(struct exchange *e, size_t bytes)
+/* Counts an answer against the memory for all unread answers; returns false if it does not fit. The
+ * limit keeps clients that request much but read nothing from blocking others. */
+static bool reserve_answer_memory(struct exchange *e, size_t bytes)
 {
     struct http *h = e->http;
     if (e->status)
@@ -202,9 +205,9 @@ static bool hold_answer(struct exchange *e, size_t bytes)
 
 void http_answer(struct request *r, unsigned status, const char *type, struct buf *body)
 {
-    if (body && !hold_answer(exchange_of(r), body->cap)) {
+    if (body && !reserve_answer_memory(exchange_of(r), body->cap)) {
         buf_fini(body);
-        refuse(exchange_of(r), MUSTER_EBUSY);
+        refuse_request(exchange_of(r), MUSTER_EBUSY);
         return;
     }
     struct MHD_Response *response = MHD_create_response_from_buffer(
@@ -213,14 +216,14 @@ void http_answer(struct request *r, unsigned status, const char *type, struct bu
         buf_init(body, body->max); /* the answer owns the memory now */
     else if (body)
         buf_fini(body);
-    answer(r, status, type, response);
+    set_response(r, status, type, response);
 }
 
 void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text)
 {
-    answer(r, status, type,
-           MHD_create_response_from_buffer(text.len, (void *)(uintptr_t)text.data,
-                                           MHD_RESPMEM_PERSISTENT));
+    set_response(r, status, type,
+                 MHD_create_response_from_buffer(text.len, (void *)(uintptr_t)text.data,
+                                                 MHD_RESPMEM_PERSISTENT));
 }
 
 void http_add_header(struct request *r, const char *name, const char *value)
@@ -238,7 +241,7 @@ void http_cache_forever(struct request *r)
     http_add_header(r, "Cache-Control", "public, max-age=31536000, immutable");
 }
 
-static void suspend(struct exchange *e)
+static void suspend_connection(struct exchange *e)
 {
     e->suspended = true;
     MHD_suspend_connection(e->connection);
@@ -250,7 +253,7 @@ void http_wake(struct request *r)
     if (!e->suspended)
         return;
     e->suspended = false;
-    if (!e->whole) /* the delay was caused by us */
+    if (!e->body_complete) /* our delay must not count against the client */
         connection_set_phase(&e->http->peers, e->peer, CONNECTION_SENDS);
     MHD_resume_connection(e->connection);
 }
@@ -259,9 +262,9 @@ static ssize_t on_fill(void *user, uint64_t at, char *to, size_t max)
 {
     struct exchange *e = user;
     (void)at;
-    long count = e->cut ? HTTP_STREAM_END : e->fill(&e->request, to, max);
+    long count = e->revoked ? HTTP_STREAM_END : e->fill(&e->request, to, max);
     if (count == 0)
-        suspend(e);
+        suspend_connection(e);
     return count == HTTP_STREAM_END ? (ssize_t)MHD_CONTENT_READER_END_OF_STREAM : count;
 }
 
@@ -271,26 +274,29 @@ void http_stream(struct request *r, const char *type, http_fill_fn *fill)
     if (e->response)
         return;
     e->fill = fill;
-    e->http->open -= r->endless;
-    answer(r, MHD_HTTP_OK, type,
-           MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK, on_fill, e, NULL));
+    if (r->endless)
+        e->http->open--;
+    set_response(
+        r, MHD_HTTP_OK, type,
+        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK, on_fill, e, NULL));
     /* Some versions of the library send the last chunk even after HEAD. This turns chunks off. */
     if (e->response && strcmp(r->method, "HEAD") == 0)
         (void)MHD_set_response_options(e->response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
 }
 
-void http_end_revoked_streams(struct http *h, bool (*holds)(const struct request *r))
+void http_end_revoked_streams(struct http *h, bool (*is_valid)(const struct request *r))
 {
     LIST_FOREACH (it, &h->exchanges) {
         struct exchange *e = CONTAINER_OF(it, struct exchange, link);
-        if (!e->fill || !e->request.endless || e->cut || holds(&e->request))
+        if (!e->fill || !e->request.endless || e->revoked || is_valid(&e->request))
             continue;
-        e->cut = true;
+        e->revoked = true;
         http_wake(&e->request);
     }
 }
 
-/* Returning MHD_NO closes the connection, which happens if there is no memory for the answer. */
+/* Hands the answer to the library. If there was no memory for an answer, returns MHD_NO, which
+ * closes the connection. */
 static enum MHD_Result send_answer(struct exchange *e)
 {
     if (!e->response)
@@ -299,19 +305,19 @@ static enum MHD_Result send_answer(struct exchange *e)
     return MHD_queue_response(e->connection, e->status, e->response);
 }
 
-/* ---- the way in ---- */
+/* ---- receiving ---- */
 
-/* Answering before the body is read closes the connection afterwards, so reads the body first
- * unless it is too long. Clients that send "Expect: 100-continue" wait for the answer before they
- * send. */
-static bool answers_early(const struct exchange *e)
+/* Whether to send a refusal without reading the body. That closes the connection, so it is done
+ * only for long bodies. The threshold is lower for clients that send "Expect: 100-continue", since
+ * they wait before they send. */
+static bool must_answer_before_body(const struct exchange *e)
 {
     const struct request *r = &e->request;
     return e->status && r->body_size > (http_header(r, "Expect") ? DROP_BYTES : DROP_MAX_BYTES);
 }
 
-/* Older versions of the library leave the blanks after a value. It is in the connection's
- * buffer, so it can be shortened. */
+/* Removes the blanks after a header's value, which older versions of the library leave. The value
+ * is in the connection's buffer, so it can be shortened in place. */
 static enum MHD_Result trim_header(void *user, enum MHD_ValueKind kind, const char *name,
                                    const char *value)
 {
@@ -323,27 +329,27 @@ static enum MHD_Result trim_header(void *user, enum MHD_ValueKind kind, const ch
     return MHD_YES;
 }
 
-static enum MHD_Result begin(struct exchange *e, const char *method)
+static enum MHD_Result on_headers(struct exchange *e, const char *method)
 {
     struct request *r = &e->request;
     e->begun = true;
     e->http->open++;
     r->method = method;
     (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header, NULL);
-    r->body_size = announced(e);
+    r->body_size = announced_body_size(e);
     if (query_parse(query_split_host(e->text, &e->host), r))
-        refuse(e, MUSTER_EINVAL);
+        refuse_request(e, MUSTER_EINVAL);
     else
         e->http->options.begin(r);
     if (!e->status && !r->on_body && r->body_size != HTTP_UNKNOWN_SIZE &&
         r->body_size > e->http->options.max_body)
-        refuse(e, MUSTER_ETOOBIG);
+        refuse_request(e, MUSTER_ETOOBIG);
     connection_set_phase(&e->http->peers, e->peer, CONNECTION_SENDS);
-    e->peer->unread = answers_early(e);
+    e->peer->unread = must_answer_before_body(e);
     return e->peer->unread ? send_answer(e) : MHD_YES;
 }
 
-static int keep_part(struct exchange *e, struct slice part)
+static int buffer_body_part(struct exchange *e, struct slice part)
 {
     struct http *h = e->http;
     size_t before = e->body.cap;
@@ -354,7 +360,7 @@ static int keep_part(struct exchange *e, struct slice part)
     return error == MUSTER_EFULL ? MUSTER_ETOOBIG : error;
 }
 
-static enum MHD_Result take_part(struct exchange *e, const char *data, size_t *size)
+static enum MHD_Result on_body_part(struct exchange *e, const char *data, size_t *size)
 {
     struct request *r = &e->request;
     struct slice part = slice_of(data, *size);
@@ -364,25 +370,25 @@ static enum MHD_Result take_part(struct exchange *e, const char *data, size_t *s
     } else if (r->on_body) {
         taken = r->on_body(r, part);
     } else {
-        int error = keep_part(e, part);
+        int error = buffer_body_part(e, part);
         if (error)
-            refuse(e, error);
+            refuse_request(e, error);
     }
     e->peer->received += taken;
     *size -= taken;
     if (taken < part.len && !e->status) {
         connection_set_phase(&e->http->peers, e->peer, CONNECTION_OURS);
-        suspend(e);
+        suspend_connection(e);
     }
     /* uploads may have any length, and are answered afterwards */
     return e->dropped > DROP_CHUNKS && !r->on_body ? MHD_NO : MHD_YES;
 }
 
 /* The body is complete; from now on, the client waits for us. */
-static void handle(struct exchange *e)
+static void on_body_complete(struct exchange *e)
 {
     struct request *r = &e->request;
-    e->whole = true;
+    e->body_complete = true;
     connection_set_phase(&e->http->peers, e->peer, CONNECTION_OURS);
     if (e->status)
         return;
@@ -404,18 +410,19 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *connection,
     (void)version;
     if (!e || h->ending)
         return MHD_NO;
-    /* Its sender may have gone on through another server, and this would come out of order. */
+    /* Drop a change whose client has hung up. It may have gone on through another server, and this
+     * request would then come out of order. */
     if (!e->begun && strcmp(method, "GET") != 0 && connection_is_abandoned(e->peer))
         return MHD_NO;
     if (!e->begun)
-        return begin(e, method);
+        return on_headers(e, method);
     if (*size)
-        return take_part(e, data, size);
-    if (!e->whole)
-        handle(e);
+        return on_body_part(e, data, size);
+    if (!e->body_complete)
+        on_body_complete(e);
     if (e->status)
         return send_answer(e);
-    suspend(e);
+    suspend_connection(e);
     return MHD_YES;
 }
 
@@ -429,7 +436,7 @@ const char *http_header(const struct request *r, const char *name)
 
 /* ---- the server ---- */
 
-static int start(struct http *h)
+static int start_daemon(struct http *h)
 {
     unsigned idle_s = (unsigned)(h->options.idle_ms / 1000) + 1;
     if (linger_init(&h->linger))
@@ -439,9 +446,10 @@ static int start(struct http *h)
         MHD_OPTION_LISTEN_SOCKET, h->listener, MHD_OPTION_CONNECTION_LIMIT,
         (unsigned)h->options.max_connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
         (size_t)POOL_BYTES, MHD_OPTION_CONNECTION_MEMORY_INCREMENT, (size_t)READ_BYTES,
-        MHD_OPTION_CONNECTION_TIMEOUT, idle_s, MHD_OPTION_NOTIFY_COMPLETED, on_over, h,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, h, MHD_OPTION_URI_LOG_CALLBACK, on_line, h,
-        MHD_OPTION_STRICT_FOR_CLIENT, 1, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1, MHD_OPTION_END);
+        MHD_OPTION_CONNECTION_TIMEOUT, idle_s, MHD_OPTION_NOTIFY_COMPLETED, on_request_completed, h,
+        MHD_OPTION_NOTIFY_CONNECTION, on_connection, h, MHD_OPTION_URI_LOG_CALLBACK,
+        on_request_line, h, MHD_OPTION_STRICT_FOR_CLIENT, 1, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
+        MHD_OPTION_END);
     if (!h->daemon)
         return MUSTER_EIO;
     h->fd = MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
@@ -461,9 +469,12 @@ int http_new(const struct http_options *options, struct http **ret, char *why, s
     struct listen_options where = {options->listen, "--listen", "http", options->may_listen,
                                    options->web};
     int error = listen_at(&where, &h->listener, h->url, sizeof h->url, why, why_size);
-    if (!error && (error = start(h))) {
-        (void)snprintf(why, why_size, "the HTTP server cannot be started: %s", strerror(errno));
-        (void)close(h->listener);
+    if (!error) {
+        error = start_daemon(h);
+        if (error) {
+            (void)snprintf(why, why_size, "the HTTP server cannot be started: %s", strerror(errno));
+            (void)close(h->listener);
+        }
     }
     if (error) {
         free(h);
@@ -480,7 +491,7 @@ void http_quiesce(struct http *h)
     h->listener = -1;
 }
 
-/* The library requires that no connection is suspended. */
+/* Wakes all connections first, since the library cannot stop while one is suspended. */
 void http_free(struct http **http)
 {
     struct http *h = *http;

@@ -34,8 +34,8 @@ struct request {
     char user[HTTP_USER_BYTES];    /* for whom a proxy uses that token (Muster-User); or "" */
     bool any_origin;               /* pages of other sites may read the answer */
     bool in_doubt;                 /* a broker was sent its order, and has not answered */
-    int skipped;                   /* why a broker has no part in its order, or 0 */
-    struct buf missing_shards;     /* a header's value, with its NUL; or empty */
+    int skipped;                   /* the error of a broker that its order has skipped, or 0 */
+    struct buf missing_shards;     /* the header Muster-Missing-Shards, with its NUL; or empty */
     struct http_param params[HTTP_PARAMS_MAX];
     size_t param_count;
     uint64_t body_size; /* as announced by the client, or HTTP_UNKNOWN_SIZE */
@@ -60,9 +60,10 @@ struct http_options {
     void (*handle)(struct request *r);
     /* Must answer that the body is too large, or that there is no memory for it or the answer. */
     void (*refuse)(struct request *r, int error);
-    /* The request is over. */
+    /* Called last for each request, whether or not it was answered. */
     void (*end)(struct request *r);
-    /* Whether it may listen at this address; if not, returns MUSTER_EINVAL with `why`. */
+    /* Checks that the server may listen at this address; if not, returns MUSTER_EINVAL with
+     * `why`. */
     listen_check_fn *may_listen;
 };
 
@@ -70,10 +71,10 @@ struct http_options {
  * MUSTER_ENOMEM with `why`. */
 int http_new(const struct http_options *options, struct http **ret, char *why,
              size_t why_size) MUSTER_MUSTCHECK;
-/* Drops unanswered requests. */
+/* Stops and frees the server, and drops unanswered requests. */
 void http_free(struct http **h);
 const char *http_url(const struct http *h);
-/* Readable when http_run() has something to do. */
+/* These two descriptors are readable when http_run() has something to do. */
 int http_fd(const struct http *h);
 int http_linger_fd(const struct http *h);
 /* Does what is possible without waiting. Returns true if it has to be called again immediately,
@@ -81,9 +82,9 @@ int http_linger_fd(const struct http *h);
 bool http_run(struct http *h);
 /* Call regularly: closes silent and slow connections. */
 void http_tick(struct http *h, uint64_t now_ms);
-/* Ends the endless streams for which `holds` returns false. */
-void http_end_revoked_streams(struct http *h, bool (*holds)(const struct request *r));
-/* Accepts no more connections. http_open_request_count() then returns what is left. */
+/* Ends the endless streams for which `is_valid` returns false. */
+void http_end_revoked_streams(struct http *h, bool (*is_valid)(const struct request *r));
+/* Stops accepting connections. Requests in progress are still served. */
 void http_quiesce(struct http *h);
 /* Number of requests without a complete answer, not counting endless streams. */
 size_t http_open_request_count(const struct http *h);
@@ -92,15 +93,15 @@ size_t http_open_request_count(const struct http *h);
 
 /* Returns a header of the request, or NULL. */
 const char *http_header(const struct request *r, const char *name);
-/* Returns NULL if the request does not have it. */
+/* Returns the decoded value of a query parameter, or NULL if the request does not have it. */
 const char *http_param(const struct request *r, const char *name);
-/* The status of its answer; 0: not answered yet. */
+/* Returns the HTTP status of the request's answer, or 0 if it has not been answered yet. */
 unsigned http_status(const struct request *r);
 
 /* Answers the request; call only once. Takes the memory of `body`, which is empty afterwards; NULL:
  * no body. `type` is its Content-Type. */
 void http_answer(struct request *r, unsigned status, const char *type, struct buf *body);
-/* The same for a text that remains valid. */
+/* Like http_answer(), but borrows the text, which must stay valid until it is sent. */
 void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text);
 /* Adds a header to the answer. Call right after answering. */
 void http_add_header(struct request *r, const char *name, const char *value);

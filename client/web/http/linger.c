@@ -1,4 +1,5 @@
-/* linger.c: keeps the connection open with a second descriptor. */
+/* linger.c: drains connections after their answer. Each is kept open with a duplicate of its
+ * descriptor, since the HTTP library closes its own. */
 #include "client/web/http/linger.h"
 
 #include <fcntl.h>
@@ -20,7 +21,7 @@ struct client {
     uint64_t until_ms;
 };
 
-static void end(struct lingering *l, struct client *c)
+static void close_client(struct lingering *l, struct client *c)
 {
     (void)close(c->fd);
     list_remove(&c->link);
@@ -49,7 +50,7 @@ void linger_add(struct lingering *l, int fd)
     if (!c)
         return;
     if (l->count == CLIENTS_MAX)
-        end(l, CONTAINER_OF(l->clients.next, struct client, link));
+        close_client(l, CONTAINER_OF(l->clients.next, struct client, link));
     struct epoll_event wanted = {.events = EPOLLIN, .data.ptr = c};
     c->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     c->until_ms = clock_ms() + TIME_MS;
@@ -72,7 +73,7 @@ void linger_run(struct lingering *l)
         struct client *c = events[i].data.ptr;
         /* on TCP, this drops received data without copying it */
         if (recv(c->fd, NULL, DROP_BYTES, MSG_TRUNC | MSG_DONTWAIT) <= 0)
-            end(l, c);
+            close_client(l, c);
     }
 }
 
@@ -81,6 +82,6 @@ void linger_tick(struct lingering *l, uint64_t now_ms)
     LIST_FOREACH_SAFE (it, &l->clients) {
         struct client *c = CONTAINER_OF(it, struct client, link);
         if (now_ms >= c->until_ms)
-            end(l, c);
+            close_client(l, c);
     }
 }

@@ -16,13 +16,15 @@ struct lingering {
     int fd; /* readable when linger_run() has something to do */
 };
 
-/* MUSTER_EIO: too many open files. */
+/* Returns 0, or MUSTER_EIO if there are too many open files. */
 int linger_init(struct lingering *l) MUSTER_MUSTCHECK;
 void linger_fini(struct lingering *l);
-/* The answer was written to `fd`. Its owner must close it now. */
+/* Starts to drain a connection whose answer has been written. The caller must then close its own
+ * `fd`. */
 void linger_add(struct lingering *l, int fd);
+/* Reads and drops what clients have sent, and closes the connections that have ended. */
 void linger_run(struct lingering *l);
-/* Closes those whose time is up. */
+/* Closes the connections that have been drained for long enough. */
 void linger_tick(struct lingering *l, uint64_t now_ms);
 
 #endif

@@ -60,7 +60,7 @@ const char *problem_text(int error)
     return error == MUSTER_EPROTO ? "the broker's answer cannot be read" : err_text(error);
 }
 
-static const char *title_of(unsigned status)
+static const char *status_title(unsigned status)
 {
     for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++)
         if (titles[i].status == status)
@@ -68,7 +68,7 @@ static const char *title_of(unsigned status)
     return "Error";
 }
 
-static void answer(struct request *r, unsigned status, const char *code, const char *detail)
+static void send_problem(struct request *r, unsigned status, const char *code, const char *detail)
 {
     struct buf map, text;
     buf_init(&map, 4 * DETAIL_BYTES);
@@ -76,7 +76,7 @@ static void answer(struct request *r, unsigned status, const char *code, const c
     struct map_writer m = wire_map_begin(&map);
     put_number(&m, "status", status);
     wire_cstr(put_key(&m, "code"), code);
-    wire_cstr(put_key(&m, "title"), title_of(status));
+    wire_cstr(put_key(&m, "title"), status_title(status));
     wire_cstr(put_key(&m, "detail"), detail);
     wire_map_end(&m);
     if (msgpack_to_json(buf_slice(&map), &text))
@@ -96,7 +96,7 @@ void answer_problem(struct request *r, int error, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(detail, sizeof detail, format, args);
     va_end(args);
-    answer(r, problem_status(error), err_code(error), *detail ? detail : problem_text(error));
+    send_problem(r, problem_status(error), err_code(error), *detail ? detail : problem_text(error));
 }
 
 void answer_problem_as(struct request *r, unsigned status, const char *code, const char *format,
@@ -107,5 +107,5 @@ void answer_problem_as(struct request *r, unsigned status, const char *code, con
     va_start(args, format);
     (void)vsnprintf(detail, sizeof detail, format, args);
     va_end(args);
-    answer(r, status, code, detail);
+    send_problem(r, status, code, detail);
 }

@@ -8,13 +8,14 @@
 /* Answers with an error of err.def. `format` adds details, or is "". */
 void answer_problem(struct request *r, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The same for errors that only exist in HTTP, or with another code. */
+/* Like answer_problem(), but with any status and code, for errors that exist only in HTTP or need
+ * another status. */
 void answer_problem_as(struct request *r, unsigned status, const char *code, const char *format,
                        ...) __attribute__((format(printf, 4, 5)));
 /* The HTTP status of an error. */
 unsigned problem_status(int error);
-/* Returns the text of an error as err_text() does, but for errors that say little here: it is this
- * server that is stopping, and a broker that is too old or not understood. */
+/* Like err_text(), but with clearer texts for HTTP clients where needed, as when this server is
+ * stopping or the broker is too old. */
 const char *problem_text(int error);
 
 #endif

@@ -1,4 +1,4 @@
-/* query.c: decodes percent encoding. */
+/* query.c: splits a request's URL into its path and parameters, and decodes percent encoding. */
 #include "client/web/http/query.h"
 
 #include <strings.h>

@@ -9,8 +9,8 @@
 int query_parse(char *text, struct request *r) MUSTER_MUSTCHECK;
 /* Decodes %XX in place, and + as a space if `plus` is set. MUSTER_EINVAL as above. */
 int query_decode(char *text, bool plus) MUSTER_MUSTCHECK;
-/* Of an absolute address, returns the path with its parameters, and sets *ret_host; changes `text`.
- * Returns any other address as it is. */
+/* If `text` is an absolute URL, splits it in place: sets *ret_host, and returns the path with its
+ * parameters. Returns any other text as it is. */
 char *query_split_host(char *text, const char **ret_host);
 
 #endif

@@ -1,4 +1,5 @@
-/* stream.c: buffers at most one event per reader, if it cannot be sent at once. */
+/* stream.c: writes Server-Sent Events. It buffers at most one event per reader, if that cannot be
+ * sent at once. */
 #include "client/web/http/stream.h"
 
 #include <stdarg.h>
@@ -7,7 +8,7 @@
 #include "proto/base/os/clock.h"
 
 #define BEAT_MS    15000
-#define BRIEF_MS   100 /* and up to the next tick */
+#define BRIEF_MS   100 /* a brief stream ends at the first tick after this time */
 #define REST_MAX   (64u << 20)
 #define LINE_BYTES 512
 
@@ -48,7 +49,7 @@ void stream_print(struct stream *s, const char *format, ...)
         stream_put(s, slice_of(line, (size_t)len));
 }
 
-static void put_rest(struct stream *s)
+static void flush_unsent(struct stream *s)
 {
     size_t left = s->rest.len - s->sent, now = left < s->room ? left : s->room;
     if (!now)
@@ -63,12 +64,12 @@ static void put_rest(struct stream *s)
     s->sent = 0;
 }
 
-static long fill(struct request *r, char *to, size_t max)
+static long fill_stream(struct request *r, char *to, size_t max)
 {
     struct stream *s = r->state;
     s->to = to;
     s->room = max;
-    put_rest(s);
+    flush_unsent(s);
     while (s->room && !s->rest.len && !s->ended && s->next(s))
         ;
     s->ended = s->ended || (s->expired && s->room && !s->rest.len);
@@ -88,8 +89,9 @@ void stream_begin(struct stream *s, struct list *streams)
     s->begun_ms = s->wrote_ms = clock_ms();
     (void)buf_printf(&s->rest, "retry: 2000\n\n");
     list_push_back(streams, &s->link);
-    http_stream(s->request, "text/event-stream", fill);
-    /* Against proxies that delay events: nginx, and those that compress, such as Next.js. */
+    http_stream(s->request, "text/event-stream", fill_stream);
+    /* These headers keep proxies from delaying events: nginx, and those that compress, such as
+     * Next.js. */
     http_add_header(s->request, "X-Accel-Buffering", "no");
     http_add_header(s->request, "Cache-Control", "no-transform");
 }

@@ -15,17 +15,18 @@ struct stream {
     size_t room;
     uint64_t begun_ms, wrote_ms;
     bool brief;   /* it ends soon, so that it holds no thread of a proxy; set before it begins */
-    bool expired; /* a brief one has had its time: it sends what there is, and ends */
+    bool expired; /* a brief stream's time is up: it sends what it has, and ends */
     bool ended;   /* there will be no more events; set by the stream's owner */
     bool idle;    /* nothing was sent for a while */
 };
 
-/* Call first. From then on, `r->state` is the stream. */
+/* Sets up the stream, and makes it the request's `state`. Call it before the other functions. */
 void stream_init(struct stream *s, struct request *r, bool (*next)(struct stream *s));
 void stream_fini(struct stream *s);
 /* Answers the request with the stream. */
 void stream_begin(struct stream *s, struct list *streams);
-/* Continues another stream of the same request, which is as good as new afterwards. */
+/* Lets `s` continue `begun`, a running stream of the same request, and moves its unsent text over.
+ * `begun` can then be freed. */
 void stream_take_over(struct stream *s, struct stream *begun);
 /* Only call from next(). Adds lines of the format, such as "event: end\n"; an empty line ends an
  * event. */

@@ -1,4 +1,4 @@
-/* admission.c: converts headers to verdicts, and logs them. */
+/* admission.c: checks each request's credentials and rights, and logs orders and refusals. */
 #include "client/web/request/admission.h"
 
 #include <stdio.h>
@@ -76,15 +76,15 @@ int admission_may_listen(void *web, const struct sockaddr *address, char *why, s
 #define ORDER_BYTES 400
 #define USER_BYTES  (HTTP_USER_BYTES + 10)
 
-/* Prevents a quoted text from seeming to end early. */
-static void unquote(char *text)
+/* Replaces " with ', so that a quoted value in the log does not seem to end early. */
+static void replace_double_quotes(char *text)
 {
     while ((text = strchr(text, '"')))
         *text = '\'';
 }
 
 /* Describes an order: the path with its name, and the parameters except for tokens. */
-static void write_order(const struct request *r, char out[ORDER_BYTES])
+static void format_order(const struct request *r, char out[ORDER_BYTES])
 {
     const char *path = r->route->path, *brace = strchr(path, '{');
     struct buf text;
@@ -92,25 +92,25 @@ static void write_order(const struct request *r, char out[ORDER_BYTES])
     (void)buf_printf(&text, "%s %.*s%.200s%s", r->method,
                      (int)(brace ? (size_t)(brace - path) : strlen(path)), path, r->name,
                      brace ? strchr(brace, '}') + 1 : "");
-    for (size_t i = 0, told = 0; i < r->param_count; i++)
+    for (size_t i = 0, printed = 0; i < r->param_count; i++)
         if (strcmp(r->params[i].name, "token") != 0)
-            (void)buf_printf(&text, "%c%s=%s", told++ ? '&' : '?', r->params[i].name,
+            (void)buf_printf(&text, "%c%s=%s", printed++ ? '&' : '?', r->params[i].name,
                              r->params[i].value);
     (void)snprintf(out, ORDER_BYTES, "%.*s", SLICE_FMT(buf_slice(&text)));
     buf_fini(&text);
-    unquote(out);
+    replace_double_quotes(out);
 }
 
 /* Returns the log's field for the user, with a space before it; "" without a user. */
-static const char *user_field(const struct request *r, char out[USER_BYTES])
+static const char *format_user_field(const struct request *r, char out[USER_BYTES])
 {
     char user[HTTP_USER_BYTES];
-    unquote(memcpy(user, r->user, sizeof user));
+    replace_double_quotes(memcpy(user, r->user, sizeof user));
     (void)snprintf(out, USER_BYTES, " user=\"%s\"", user);
     return *user ? out : "";
 }
 
-static bool may_log(struct quota *quota, const char *who)
+static bool consume_log_quota(struct quota *quota, const char *who)
 {
     if (quota_take(quota, LINES_PER_S, clock_ms()))
         return true;
@@ -122,37 +122,41 @@ static bool may_log(struct quota *quota, const char *who)
 void admission_log_refusal(const struct request *r, const char *why)
 {
     char order[ORDER_BYTES], text[ACCESS_WHY_BYTES], user[USER_BYTES];
-    if (!may_log(&r->web->refusals, "any"))
+    if (!consume_log_quota(&r->web->refusals, "any"))
         return;
-    write_order(r, order);
+    format_order(r, order);
     (void)snprintf(text, sizeof text, "%s", why);
-    unquote(text);
-    log_line("warn", "audit: refused%s order=\"%s\" text=\"%s\"", user_field(r, user), order, text);
+    replace_double_quotes(text);
+    log_line("warn", "audit: refused%s order=\"%s\" text=\"%s\"", format_user_field(r, user), order,
+             text);
 }
 
-/* Submits are not logged as orders, since there are too many. */
+/* Logs a request that changes something, and records it for the audit. Submits are left out, since
+ * there are too many. */
 static void log_order(struct request *r)
 {
     struct token *token = r->grant.token;
     char order[ORDER_BYTES], user[USER_BYTES];
     bool one = *r->name != '\0';
     if (!token || r->route->right < RIGHT_ORDER || strcmp(r->method, "GET") == 0 ||
-        strcmp(r->method, "HEAD") == 0 || (one && !may_log(&token->orders, grant_name(&r->grant))))
+        strcmp(r->method, "HEAD") == 0 ||
+        (one && !consume_log_quota(&token->orders, grant_name(&r->grant))))
         return;
-    write_order(r, order);
+    format_order(r, order);
     audit_add(r);
     log_line("info", "audit: order token=%s%s order=\"%s\"", grant_name(&r->grant),
-             user_field(r, user), order);
+             format_user_field(r, user), order);
 }
 
 /* ---- requests ---- */
 
-static struct slice header(const struct request *r, const char *name)
+static struct slice header_slice(const struct request *r, const char *name)
 {
     return slice_str(http_header(r, name));
 }
 
-/* Finds the names in the route's path and the parameters. */
+/* Sets the queue, schedule, batch or job that the request is about, from its path and
+ * parameters. */
 static void find_subject(const struct request *r, struct access_request *ret)
 {
     ret->queue = slice_str(http_param(r, "queue"));
@@ -170,9 +174,10 @@ static void find_subject(const struct request *r, struct access_request *ret)
     }
 }
 
-/* The name gives no rights, and is as reliable as the holder of the token. Returns false after
- * answering. */
-static bool read_user(struct request *r)
+/* Parses the header Muster-User, in which a proxy names the person it acts for. The name gives no
+ * rights, and is only as reliable as the holder of the token. Returns false after answering with an
+ * error. */
+static bool parse_user_header(struct request *r)
 {
     char text[3 * HTTP_USER_BYTES];
     const char *encoded = http_header(r, "Muster-User");
@@ -194,11 +199,11 @@ static bool read_user(struct request *r)
 bool admission_check(struct request *r)
 {
     struct access_request request = {
-        .host = header(r, "Host"),
-        .origin = header(r, "Origin"),
-        .fetch_site = header(r, "Sec-Fetch-Site"),
-        .authorization = header(r, "Authorization"),
-        .cookie = header(r, "Cookie"),
+        .host = header_slice(r, "Host"),
+        .origin = header_slice(r, "Origin"),
+        .fetch_site = header_slice(r, "Sec-Fetch-Site"),
+        .authorization = header_slice(r, "Authorization"),
+        .cookie = header_slice(r, "Cookie"),
         .token = slice_str(http_param(r, "token")),
         .changes = strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0,
         .right = r->route->right,
@@ -208,13 +213,14 @@ bool admission_check(struct request *r)
     access_decide(&r->web->rules, &request, now_unix(), &verdict);
     r->grant = verdict.grant;
     r->any_origin = verdict.any_origin;
-    if (verdict.status != 401 && !read_user(r))
+    if (verdict.status != 401 && !parse_user_header(r))
         return false;
     if (!verdict.status) {
         log_order(r);
         return true;
     }
-    /* The page finds out this way that it has to show its form, which is no incident. */
+    /* The page asks for its session without a token to learn whether to show the sign-in form. That
+     * refusal is not logged. */
     bool anonymous = !request.authorization.len && !request.token.len;
     if (!anonymous || verdict.status != 401 || r->route->handle != web_session)
         admission_log_refusal(r, verdict.why);

@@ -7,11 +7,11 @@
 /* Reads the tokens file, if there is one. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM with
  * `why`. */
 int admission_begin(struct web *w, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* Reads the file again. Errors are logged, and the old tokens remain in use. */
+/* Reads the tokens file again. After an error, which is logged, the old tokens remain in use. */
 void admission_reload(struct web *w);
 /* Whether the request is still allowed. Check this repeatedly for long-lasting requests. */
 bool admission_is_still_valid(const struct request *r);
-/* Ends the endless streams whose tokens are no longer valid. */
+/* Ends the streams and waiting requests whose tokens have expired or were revoked. */
 void admission_end_revoked(struct web *w);
 listen_check_fn admission_may_listen;
 

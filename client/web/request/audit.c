@@ -15,30 +15,30 @@
 #include "proto/base/text/text.h"
 #include "proto/wire/map_writer.h"
 
-#define KEPT        500
-#define FIRST       100 /* default limit of the answer */
-#define PARAM_BYTES 512 /* a limit fits, with its queue and group */
+#define ORDERS_MAX    500
+#define LIMIT_DEFAULT 100 /* default limit of the answer */
+#define PARAM_BYTES   512 /* enough for a limit with its queue and group */
 
 struct order {
     uint64_t at_ms;
-    const struct request *open; /* NULL: it has ended, with `status` */
+    const struct request *open; /* the request while it is open; then NULL, and `status` is set */
     unsigned status;
     const struct api_route *route;
     char who[NAME_MAX_BYTES + 1], user[HTTP_USER_BYTES];
-    char name[NAME_MAX_BYTES +
-              1]; /* the job, queue, schedule or worker; "": everything that matches `params` */
+    /* The job, queue, schedule or worker; "" for everything that matches `params`. */
+    char name[NAME_MAX_BYTES + 1];
     char params[PARAM_BYTES];
 };
 
 static struct {
-    struct order orders[KEPT];
+    struct order orders[ORDERS_MAX];
     uint64_t count; /* total since the start */
     size_t open;
 } audit; /* only used by one thread */
 
 void audit_add(const struct request *r)
 {
-    struct order *o = &audit.orders[audit.count++ % KEPT];
+    struct order *o = &audit.orders[audit.count++ % ORDERS_MAX];
     size_t used = 0;
     audit.open += o->open ? 0 : 1;
     *o = (struct order){.at_ms = clock_wall_ms(), .open = r, .route = r->route};
@@ -52,9 +52,9 @@ void audit_add(const struct request *r)
 }
 
 /* Returns the record of this request; NULL if it is not an order. */
-static struct order *find(const struct request *r)
+static struct order *find_open_order(const struct request *r)
 {
-    for (size_t i = 0; audit.open && i < KEPT; i++)
+    for (size_t i = 0; audit.open && i < ORDERS_MAX; i++)
         if (audit.orders[i].open == r)
             return &audit.orders[i];
     return NULL;
@@ -62,7 +62,7 @@ static struct order *find(const struct request *r)
 
 void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count)
 {
-    struct order *o = find(r);
+    struct order *o = find_open_order(r);
     if (!o)
         return;
     muster_id_format(ids[0], o->name);
@@ -75,7 +75,7 @@ void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count)
 
 void audit_set_body(const struct request *r, const json_t *body)
 {
-    struct order *o = find(r);
+    struct order *o = find_open_order(r);
     struct buf text;
     buf_init(&text, r->body.len * JSON_GROWTH);
     if (o && !json_print(body, &text)) {
@@ -87,7 +87,7 @@ void audit_set_body(const struct request *r, const json_t *body)
 
 void audit_end(const struct request *r)
 {
-    struct order *o = find(r);
+    struct order *o = find_open_order(r);
     if (!o)
         return;
     o->status = http_status(r);
@@ -95,8 +95,8 @@ void audit_end(const struct request *r)
     audit.open--;
 }
 
-/* For "/v1/queues/{NAME}/pause", the order is "pause" and the subject "queues". For
- * "/v1/limits", the order is the method. */
+/* Writes an order as a map. For "/v1/queues/{NAME}/pause", "what" is "pause" and "about" is
+ * "queues". For a path without a verb, such as "/v1/limits", "what" is the method. */
 static void write_order(const struct order *o, struct buf *out)
 {
     char time[TIME_TEXT_BYTES];
@@ -116,20 +116,21 @@ static void write_order(const struct order *o, struct buf *out)
     wire_map_end(&m);
 }
 
-/* Newest first; `name` selects the subject. */
+/* Lists the latest orders, newest first. ?name= selects those for one job, queue, schedule or
+ * worker. */
 void web_orders(struct request *r)
 {
     const char *name = http_param(r, "name");
-    uint64_t limit = FIRST, kept = audit.count < KEPT ? audit.count : KEPT;
+    uint64_t limit = LIMIT_DEFAULT, kept = audit.count < ORDERS_MAX ? audit.count : ORDERS_MAX;
     uint32_t count = 0;
     struct buf list, array;
-    if (!param_number(r, "limit", 1, KEPT, &limit) ||
+    if (!param_number(r, "limit", 1, ORDERS_MAX, &limit) ||
         !token_scope_require_all_queues(r, "orders are"))
         return;
-    buf_init(&list, KEPT * (sizeof(struct order) + 128));
-    buf_init(&array, KEPT * (sizeof(struct order) + 128) + 16);
+    buf_init(&list, ORDERS_MAX * (sizeof(struct order) + 128));
+    buf_init(&array, ORDERS_MAX * (sizeof(struct order) + 128) + 16);
     for (uint64_t i = 1; i <= kept && count < limit; i++) {
-        const struct order *o = &audit.orders[(audit.count - i) % KEPT];
+        const struct order *o = &audit.orders[(audit.count - i) % ORDERS_MAX];
         if (name && strcmp(name, o->name) != 0)
             continue;
         write_order(o, &list);

@@ -8,11 +8,11 @@
 
 /* Records an order that is about to be carried out. */
 void audit_add(const struct request *r);
-/* The order is for these jobs, which its body names. */
+/* Adds the jobs that an order's body lists to its record, and logs them. `count` must not be 0. */
 void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count);
-/* The order has its parameters in this body. */
+/* Stores an order's body as the parameters in its record, and logs it. */
 void audit_set_body(const struct request *r, const json_t *body);
-/* The request is over; if it was an order, records how it was answered. */
+/* Records the HTTP status if the request was an order. Call it when any request ends. */
 void audit_end(const struct request *r);
 
 #endif

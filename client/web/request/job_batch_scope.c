@@ -20,7 +20,7 @@ void job_batch_scope_fini(struct job_batch_scope *s)
     *s = (struct job_batch_scope){0};
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_batch_reply(void *user, int error, muster_reply_t *reply)
 {
     struct job_batch_scope *s = user;
     s->question = NULL;
@@ -50,7 +50,7 @@ int job_batch_scope_check(struct job_batch_scope *s, const struct request *r, st
     for (struct slice name; !s->question && !s->error && item_take(&s->unseen, &name);) {
         struct ask a = ask_batches(&(struct msg_batches){.name = name});
         if (name.len)
-            s->error = client_ask_async(r->web->client, &a, on_answer, s, &s->question);
+            s->error = client_ask_async(r->web->client, &a, on_batch_reply, s, &s->question);
     }
     if (s->error == MUSTER_EDENIED) {
         (void)snprintf(why, why_size,
@@ -59,7 +59,7 @@ int job_batch_scope_check(struct job_batch_scope *s, const struct request *r, st
         admission_log_refusal(r, why);
     }
     int error = s->question ? MUSTER_EFULL : s->error;
-    if (!error && s->missing) /* anybody may begin that batch before the next job */
+    if (!error && s->missing) /* not cached: anybody may create that batch meanwhile */
         job_batch_scope_fini(s);
     return error;
 }

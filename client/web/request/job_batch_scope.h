@@ -8,18 +8,20 @@
 #include "client/lib/question.h"
 #include "client/web/http/http.h"
 
-/* Starts as zeros. It remembers the last job's batches, so that their members need one question. */
+/* The state of the check, which starts zeroed. It remembers the last job's batches, so that further
+ * jobs with the same ones need no question to the broker. */
 struct job_batch_scope {
     const struct request *request;
     struct question *question;
-    char *names;        /* with commas */
-    const char *unseen; /* the rest of them; NULL: none */
+    char *names;        /* the batches that the last job names, separated by commas */
+    const char *unseen; /* those not looked up yet; NULL: none */
     bool missing;       /* one of them does not exist */
     int error;          /* of the last answer */
 };
 
-/* Sets job->within. Returns 0 if the job may be submitted. MUSTER_EFULL: the broker is being asked,
- * so wait as for room (submit_queue.h). MUSTER_EDENIED comes with `why`. */
+/* Checks the batches that a job names, and sets job->within for the broker's own check. Returns 0
+ * if the job may be submitted, MUSTER_EDENIED with `why`, or MUSTER_EFULL while the broker is being
+ * asked: then wait in submit_queue.h, and call again. */
 int job_batch_scope_check(struct job_batch_scope *s, const struct request *r, struct new_job *job,
                           char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Call before the request ends. */

@@ -1,4 +1,5 @@
-/* pending.c: questions to brokers that are in progress, by request. */
+/* pending.c: sends questions to the brokers on behalf of HTTP requests, enforces their deadlines,
+ * and turns replies and errors into answers. */
 #include "client/web/request/pending.h"
 #include "client/web/auth/origin.h"
 
@@ -10,6 +11,7 @@
 #include "client/web/request/redact.h"
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
+#include "proto/wire/map_writer.h"
 
 #define MISSING_MAX_BYTES 2048 /* proxies refuse long headers */
 #define TREE_MAX_BYTES    ((size_t)256 << 20)
@@ -68,7 +70,7 @@ void pending_end_revoked(struct web *w)
  * requested at once, while others wait for their turn. */
 static const unsigned most_at_once[] = {[TURNS_PAGES] = 4, [TURNS_JOBS] = 64};
 
-struct asked {
+struct pending_question {
     struct pending pending;
     struct question *question; /* NULL: waiting for its turn */
     pending_reply_fn *then;
@@ -80,7 +82,7 @@ struct asked {
     bool is_order;
 };
 
-/* Whether it changes something at the broker. */
+/* Whether a message of this type changes something at the broker. */
 static bool is_order(unsigned type)
 {
     return type == MSG_CANCEL || type == MSG_PARKED || type == MSG_DELETE || type == MSG_PAUSE ||
@@ -97,7 +99,7 @@ static struct turns *turns_for(struct web *w, const struct ask *a)
     return one_job ? &w->turns[TURNS_JOBS] : NULL;
 }
 
-static bool is_turn(const struct web *w, const struct turns *t)
+static bool has_free_turn(const struct web *w, const struct turns *t)
 {
     return !t || t->busy < most_at_once[t - w->turns];
 }
@@ -121,31 +123,32 @@ void pending_note_missing_shards(struct request *r)
         list->data[list->len - 1] = '\0';
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply);
+static void on_reply(void *user, int error, muster_reply_t *reply);
 
-static int ask_now(struct asked *a, const struct ask *question)
+static int send_question(struct pending_question *a, const struct ask *question)
 {
     if (question->whom == ASK_CONNECTED || question->whom == ASK_EVERYBODY)
         pending_note_missing_shards(a->pending.request);
     int error =
-        client_ask_async(a->pending.request->web->client, question, on_answer, a, &a->question);
+        client_ask_async(a->pending.request->web->client, question, on_reply, a, &a->question);
     if (!error && a->turns)
         a->turns->busy++;
     return error;
 }
 
-/* Starts the next question. If that fails, pending_tick() reports the error. */
-static void next_turn(struct web *w, struct turns *t)
+/* Sends waiting questions while there are free turns. If one cannot be sent, pending_tick() reports
+ * the error. */
+static void start_waiting_questions(struct web *w, struct turns *t)
 {
-    while (t && !list_empty(&t->waiting) && is_turn(w, t)) {
-        struct asked *a = CONTAINER_OF(t->waiting.next, struct asked, link);
+    while (t && !list_empty(&t->waiting) && has_free_turn(w, t)) {
+        struct pending_question *a = CONTAINER_OF(t->waiting.next, struct pending_question, link);
         list_remove(&a->link);
-        a->error = ask_now(a, &a->ask);
+        a->error = send_question(a, &a->ask);
         a->pending.until_ms = a->error ? 0 : clock_ms() + w->options.timeout_ms;
     }
 }
 
-static void end(struct asked *a, int error, muster_reply_t *reply)
+static void finish_question(struct pending_question *a, int error, muster_reply_t *reply)
 {
     struct request *r = a->pending.request;
     struct web *w = r->web;
@@ -155,45 +158,47 @@ static void end(struct asked *a, int error, muster_reply_t *reply)
         t->busy--;
     list_remove(&a->link);
     free(a);
-    next_turn(w, t); /* before `then`, which may ask again: others have waited for longer */
+    start_waiting_questions(
+        w, t); /* before `then`, which may ask again: others have waited for longer */
     then(r, error, reply);
     muster_reply_destroy(&reply);
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_reply(void *user, int error, muster_reply_t *reply)
 {
-    struct asked *a = user;
+    struct pending_question *a = user;
     pending_remove(&a->pending);
-    end(a, error, reply);
+    finish_question(a, error, reply);
 }
 
-static void late(struct pending *p, int error)
+static void on_timeout(struct pending *p, int error)
 {
-    struct asked *a = CONTAINER_OF(p, struct asked, pending);
+    struct pending_question *a = CONTAINER_OF(p, struct pending_question, pending);
     muster_reply_t *part = NULL;
     muster_reply_t **wanted = a->is_order && !error ? &part : NULL;
-    p->request->in_doubt |= a->is_order && a->question && question_is_in_doubt(a->question);
+    if (a->is_order && a->question && question_is_in_doubt(a->question))
+        p->request->in_doubt = true;
     int why = a->question ? client_stop_asking_partial(p->request->web->client, a->question, wanted)
               : a->error  ? a->error
                           : MUSTER_EBUSY;
-    end(a, error ? error : why, part);
+    finish_question(a, error ? error : why, part);
 }
 
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then)
 {
-    /* an order for many jobs asks repeatedly, and its token may have been revoked in the
-     * meantime */
+    /* An order for many jobs asks repeatedly, and its token may have been revoked in the
+     * meantime. */
     bool allowed = admission_is_still_valid(r);
-    struct asked *a = allowed ? calloc(1, sizeof *a) : NULL;
+    struct pending_question *a = allowed ? calloc(1, sizeof *a) : NULL;
     int error = allowed ? MUSTER_ENOMEM : MUSTER_EDENIED;
     if (a) {
         a->then = then;
         a->is_order = is_order(question->request.type);
-        a->pending.late = late;
+        a->pending.late = on_timeout;
         a->pending.request = r;
         a->turns = turns_for(r->web, question);
         list_init(&a->link);
-        error = is_turn(r->web, a->turns) ? ask_now(a, question) : 0;
+        error = has_free_turn(r->web, a->turns) ? send_question(a, question) : 0;
     }
     if (error) {
         free(a);
@@ -288,6 +293,18 @@ void answer_body(struct request *r, int error, muster_reply_t *reply)
         answer_broker_error(r, error, reply, "");
     else
         answer_msgpack(r, 200, reply_body(reply));
+}
+
+void answer_list_page(struct request *r, const char *key, struct slice entries, const char *next)
+{
+    struct buf out;
+    buf_init(&out, entries.len + KEY_MAX_BYTES + 64);
+    struct map_writer map = wire_map_begin(&out);
+    wire_raw(put_key(&map, key), entries);
+    put_cstr(&map, "next", next);
+    wire_map_end(&map);
+    answer_msgpack(r, 200, buf_slice(&out));
+    buf_fini(&out);
 }
 
 void add_location_header(struct request *r, const char *path)

@@ -16,29 +16,35 @@ struct pending {
     struct request *request;
     uint64_t until_ms;
     bool held; /* the broker delays the answer on purpose, so shutting down does not wait for it */
-    /* The time is up, or the program ends (then `error` is MUSTER_ESHUTDOWN, otherwise 0). Must
-     * answer the request. The pending was removed from the list, and belongs to its owner. */
+    /* Called when the time is up (`error` is 0), the program ends (MUSTER_ESHUTDOWN) or the token
+     * is revoked (MUSTER_EDENIED). The pending has left the list; the callback must answer the
+     * request, or wait again. */
     void (*late)(struct pending *p, int error);
 };
 
-/* Waits for up to --timeout and `more_ms`. */
+/* Starts a wait whose deadline is --timeout plus `more_ms` from now. With `more_ms`, the wait
+ * counts as held. */
 void pending_add(struct pending *p, struct request *r, uint64_t more_ms);
 void pending_remove(struct pending *p);
-/* Calls `late` for those whose time is up. */
+/* Calls `late` for each wait whose deadline has passed. */
 void pending_tick(struct web *w, uint64_t now_ms);
-/* On SIGTERM, ends those that are held; at the end, all. */
+/* Ends waits with MUSTER_ESHUTDOWN: the held ones, as after SIGTERM, or `all` before the program
+ * exits. */
 void pending_end(struct web *w, bool all);
-/* Ends those that are held for requesters whose access was revoked. */
+/* Ends the held waits of requests whose token has expired or was revoked. */
 void pending_end_revoked(struct web *w);
 
-/* Asks, and calls `then` with the answer; that function answers the request or asks again. The
- * reply is destroyed afterwards. An error may come with or without a reply; pass both to
- * answer_broker_error(). That of an order is `partial` if some brokers have carried it out. A
- * request can only ask one question at a time. What a LIST, BATCH_RESULTS or STEPS borrows must
- * stay valid until the answer, since the question may have to wait. */
+/* Sends a question to the brokers, and calls `then` with the reply; that function answers the
+ * request or asks again. The reply is destroyed afterwards. An error may come with or without a
+ * reply; pass both to answer_broker_error(). The reply to an order is `partial` if only some
+ * brokers have carried it out.
+ *
+ * A request can ask only one question at a time. What a LIST, BATCH_RESULTS or STEPS borrows must
+ * stay valid until the reply, since the question may have to wait. */
 typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *reply);
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
-/* Makes the answer name the shards that are away now, unless it names some already. */
+/* Records the shards that are unreachable now for the header Muster-Missing-Shards, unless some are
+ * recorded already. */
 void pending_note_missing_shards(struct request *r);
 /* Like problem_text(), but names the missing shards if others answer. Valid until the next call. */
 const char *pending_error_text(struct request *r, int error);
@@ -51,8 +57,12 @@ void answer_no_job(struct request *r, int error);
 void answer_msgpack(struct request *r, unsigned status, struct slice value);
 /* Answers with JSON, and takes the reference to it; NULL: out of memory. */
 void answer_json(struct request *r, json_t *tree);
-/* For `then`: answers with the unchanged body, or the error. */
+/* A pending_reply_fn that answers with the reply's body as JSON, or with the error. */
 void answer_body(struct request *r, int error, muster_reply_t *reply);
+/* Answers with a page of a list: {KEY: entries, "next": NEXT}. `entries` is a msgpack array. The
+ * client passes `next` as `after` to continue; it is NULL on the last page. */
+void answer_list_page(struct request *r, const char *key, struct slice entries, const char *next);
+
 /* Adds a Location header to the answer; `path` is relative to the base path. */
 void add_location_header(struct request *r, const char *path);
 

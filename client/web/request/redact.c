@@ -1,4 +1,4 @@
-/* redact.c: copies msgpack and replaces values. */
+/* redact.c: copies msgpack values, and replaces those that a reader must not see. */
 #include "client/web/request/redact.h"
 
 #include <stdio.h>
@@ -8,11 +8,11 @@
 #include "proto/base/text/words.h"
 #include "proto/wire/map_writer.h"
 
-static const char *all_keys; /* global, like the setting */
+static const char *hidden_keys; /* global, like the setting */
 
 void redact_set_keys(const char *keys)
 {
-    all_keys = keys;
+    hidden_keys = keys;
 }
 
 struct copy {
@@ -24,22 +24,24 @@ struct copy {
 static bool is_hidden(struct slice key)
 {
     struct slice one;
-    for (const char *keys = all_keys; item_take(&keys, &one);)
+    for (const char *keys = hidden_keys; item_take(&keys, &one);)
         if (one.len && one.len == key.len &&
             strncasecmp((const char *)one.data, (const char *)key.data, one.len) == 0)
             return true;
     return false;
 }
 
-/* Other keys are muster's own. */
-static bool is_of_users(struct slice key)
+/* Whether the value of this key is data of users. All other keys are muster's own, and nothing in
+ * them is hidden. */
+static bool is_user_data_key(struct slice key)
 {
     return slice_is(key, "args") || slice_is(key, "result") || slice_is(key, "checkpoint");
 }
 
-/* A job of any queue can hold a kind. `waits` names it in `job`, and in its text:
- * "kind K is held until T by job ID; ...". */
-static int copy_waits(struct copy *c)
+/* Copies a job's `waits` without the ID of the job that holds its kind, which may be in a queue
+ * that the reader cannot see. The ID is in `job`, and in the text "kind K is held until T by job
+ * ID; ...". */
+static int copy_waits_without_job(struct copy *c)
 {
     struct slice waits;
     char text[1024];
@@ -64,9 +66,9 @@ static int copy_waits(struct copy *c)
     return 0;
 }
 
-static int copy_value(struct copy *c, bool of_users);
+static int copy_value(struct copy *c, bool in_user_data);
 
-static int copy_pair(struct copy *c, bool of_users)
+static int copy_pair(struct copy *c, bool in_user_data)
 {
     struct wire_reader ahead = c->from;
     struct wire_token key;
@@ -75,16 +77,16 @@ static int copy_pair(struct copy *c, bool of_users)
         return MUSTER_EPROTO;
     wire_raw(c->to, bytes);
     if (key.kind != WIRE_STR)
-        return copy_value(c, of_users);
-    if (c->some_queues && !of_users && slice_is(key.bytes, "waits"))
-        return copy_waits(c);
-    if (!of_users || !is_hidden(key.bytes))
-        return copy_value(c, of_users || is_of_users(key.bytes));
+        return copy_value(c, in_user_data);
+    if (c->some_queues && !in_user_data && slice_is(key.bytes, "waits"))
+        return copy_waits_without_job(c);
+    if (!in_user_data || !is_hidden(key.bytes))
+        return copy_value(c, in_user_data || is_user_data_key(key.bytes));
     wire_cstr(c->to, REDACT_TEXT);
     return wire_skip(&c->from, NULL);
 }
 
-static int copy_value(struct copy *c, bool of_users)
+static int copy_value(struct copy *c, bool in_user_data)
 {
     struct wire_reader ahead = c->from;
     struct wire_token token;
@@ -104,14 +106,14 @@ static int copy_value(struct copy *c, bool of_users)
     else
         wire_map(c->to, token.count);
     for (uint32_t i = 0; i < token.count && !error; i++)
-        error = token.kind == WIRE_ARRAY ? copy_value(c, of_users) : copy_pair(c, of_users);
+        error = token.kind == WIRE_ARRAY ? copy_value(c, in_user_data) : copy_pair(c, in_user_data);
     return error;
 }
 
 int redact_for_reader(struct slice value, bool some_queues, struct buf *out)
 {
     struct buf shown;
-    if (!all_keys && !some_queues)
+    if (!hidden_keys && !some_queues)
         return msgpack_to_json(value, out);
     int error = wire_answer_check(value); /* also limits its depth */
     if (error)
@@ -136,7 +138,7 @@ int redact_in_args(json_t *args)
     json_t *value;
     size_t index;
     int error = 0;
-    if (!all_keys)
+    if (!hidden_keys)
         return 0;
     json_object_foreach(args, key, value)
     {

@@ -7,7 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/json/json.h"
 
-/* Replaces such a value. */
+/* The text that is shown in place of a hidden value. */
 #define REDACT_TEXT "[hidden]"
 
 /* Sets the keys from the setting `hide` at the start: "password,token", or NULL. The caller keeps
@@ -15,9 +15,10 @@
 void redact_set_keys(const char *keys);
 /* Like msgpack_to_json(), for jobs, events and anything that contains users' data. */
 int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
-/* The same; for a reader of `some_queues`, also without the job that holds a kind. */
+/* Like redact_to_json(). If the reader's token covers only `some_queues`, it also leaves out which
+ * job holds a kind. */
 int redact_for_reader(struct slice value, bool some_queues, struct buf *out) MUSTER_MUSTCHECK;
-/* Replaces the values of these keys in args. MUSTER_ENOMEM. */
+/* Replaces the values of the hidden keys in `args`, in place. Returns 0 or MUSTER_ENOMEM. */
 int redact_in_args(json_t *args) MUSTER_MUSTCHECK;
 
 #endif

@@ -1,4 +1,5 @@
-/* retry_delay.c: a pause is a pending with a short deadline. */
+/* retry_delay.c: pauses a request before a retry, with exponential backoff. A pause is a struct
+ * pending with a short deadline. */
 #include "client/web/request/retry_delay.h"
 
 #include "client/web/web.h"
@@ -7,7 +8,7 @@
 #define MIN_MS 10
 #define MAX_MS 200
 
-static void late(struct pending *pending, int error)
+static void on_pause_end(struct pending *pending, int error)
 {
     struct retry_delay *p = CONTAINER_OF(pending, struct retry_delay, pending);
     if (error)
@@ -33,7 +34,7 @@ void retry_delay_wait(struct retry_delay *p, struct request *r)
         p->over(r, MUSTER_EBUSY);
         return;
     }
-    p->pending.late = late;
+    p->pending.late = on_pause_end;
     pending_add(&p->pending, r, 0);
     p->pending.until_ms = now_ms + p->ms;
     r->web->hurry(r->web, p->pending.until_ms);

@@ -6,15 +6,17 @@
 
 struct retry_delay {
     struct pending pending;
-    uint64_t ms, until_ms; /* the last pause; the limit for all of them, 0: there was none */
+    /* The length of the last pause, and the deadline for all retries; 0: no pause yet. */
+    uint64_t ms, until_ms;
     void (*again)(struct request *r); /* set by the caller, like `over` */
-    /* --timeout has passed, or this server is shutting down (MUSTER_ESHUTDOWN). */
+    /* Called instead of `again` when --timeout has passed (MUSTER_EBUSY), or this server is
+     * shutting down (MUSTER_ESHUTDOWN). */
     void (*over)(struct request *r, int error);
 };
 
 /* Calls `again` after a pause, which is longer each time, until --timeout has passed. */
 void retry_delay_wait(struct retry_delay *p, struct request *r);
-/* After progress: the next pause is short, and the timeout starts again. */
+/* Call after progress: the next pause is short again, and the timeout starts anew. */
 void retry_delay_reset(struct retry_delay *p);
 
 #endif

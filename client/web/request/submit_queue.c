@@ -4,7 +4,8 @@
 #include "client/lib/brokers_status.h"
 #include "client/web/web.h"
 
-/* Lets other jobs pass one that belongs to a slow broker. */
+/* With several brokers, a round of retries goes on past this many jobs without room, so that one
+ * slow broker does not hold up the jobs for the others. */
 #define FAILURES_MAX 100
 
 void submit_queue_wait(struct web *w, struct queued_submit *r)

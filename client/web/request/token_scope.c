@@ -35,7 +35,8 @@ bool token_scope_require_job(struct request *r, struct slice job, const muster_r
     return false;
 }
 
-/* A watch token reaches no further than its signer: the name may be another queue's by now. */
+/* For a watch token, this checks the queues of the token that signed it, since a batch of another
+ * queue may have this name by now. */
 bool token_scope_require_batch(struct request *r, int error, const muster_reply_t *reply)
 {
     char why[ACCESS_WHY_BYTES];
@@ -117,13 +118,14 @@ struct slice token_scope_last_entry(const struct request *r, struct slice array)
     return last;
 }
 
-/* The cursor goes back to the last possible ID of a second, or to the last job that was shown. No
- * job of the token's lies between that and the examined one, so none is shown twice. */
+/* For a limited token, the cursor is moved back to the last possible ID of a second, or to the last
+ * job that was shown. None of the token's jobs lies between that and the examined one, so none is
+ * shown twice. */
 uint64_t token_scope_next_cursor(const struct request *r, const struct id_page *page)
 {
     if (grant_is_unrestricted(&r->grant))
         return page->examined;
-    uint64_t second = job_id_time(page->examined) / SECOND_MS + page->falling;
+    uint64_t second = job_id_time(page->examined) / SECOND_MS + (page->falling ? 1 : 0);
     uint64_t rounded = second ? job_id_at(second * SECOND_MS) - 1 : 0;
     uint64_t known = page->shown ? page->shown : page->from;
     bool further = page->falling ? rounded > known : rounded < known;
@@ -146,7 +148,7 @@ void token_scope_answer_list(struct request *r, int error, muster_reply_t *reply
 
 /* ---- watch tokens ---- */
 
-static void put_only(struct slice from, const char *const *keys, size_t count, struct buf *to)
+static void copy_only_keys(struct slice from, const char *const *keys, size_t count, struct buf *to)
 {
     struct map_writer map = wire_map_begin(to);
     for (size_t i = 0; i < count; i++) {
@@ -164,7 +166,7 @@ void token_scope_write_watched_job(struct slice job, struct buf *to)
     static const char *const keys[] = {"id",         "kind",        "state",
                                        "progress",   "created_at",  "run_at",
                                        "started_at", "finished_at", "result"};
-    put_only(job, keys, sizeof keys / sizeof *keys, to);
+    copy_only_keys(job, keys, sizeof keys / sizeof *keys, to);
 }
 
 void token_scope_write_batch(const struct request *r, struct slice batch, struct buf *to)
@@ -173,7 +175,7 @@ void token_scope_write_batch(const struct request *r, struct slice batch, struct
                                        "parked", "completed", "lost"};
     struct field_list pairs = field_pairs_of(batch);
     if (r->grant.job) {
-        put_only(batch, keys, sizeof keys / sizeof *keys, to);
+        copy_only_keys(batch, keys, sizeof keys / sizeof *keys, to);
         return;
     }
     wire_map(to, pairs.count);

@@ -1,5 +1,5 @@
-/* token_scope.h: applies the limits of tokens to what a route deals with. If a function returns
- * false, it has answered with a problem. */
+/* token_scope.h: keeps tokens that are limited to some queues from seeing or changing the others.
+ * If a token_scope_require_ function returns false, it has answered the request with an error. */
 #ifndef CLIENT_WEB_REQUEST_TOKEN_SCOPE_H
 #define CLIENT_WEB_REQUEST_TOKEN_SCOPE_H
 
@@ -7,19 +7,19 @@
 #include "client/web/http/http.h"
 #include "muster/client.h"
 
-/* Whether a job from a reply exists and is in one of the token's queues. */
+/* Requires that a job from a reply exists and is in one of the token's queues. */
 bool token_scope_require_job(struct request *r, struct slice job, const muster_reply_t *reply);
-/* The same for the answer to a question about one batch. */
+/* Requires that the reply has a batch, and that this is in one of the token's queues. */
 bool token_scope_require_batch(struct request *r, int error, const muster_reply_t *reply);
-/* For a queue that the body names. */
+/* Requires that the token covers a queue that the request's body names. */
 bool token_scope_require_queue(struct request *r, const char *queue);
-/* For statistics and orders that belong to no queue, or to all; `what` is, for example, "workers
- * are". */
+/* Requires an unrestricted token, for statistics and orders that belong to no queue, or to all.
+ * `what` begins the error message, for example "workers are". */
 bool token_scope_require_all_queues(struct request *r, const char *what);
 /* Whether the token is for a queue. If not, logs that and sets `why`, but does not answer. */
 bool token_scope_allows_queue(const struct request *r, struct slice queue, char *why,
                               size_t why_size);
-/* The same for the queue of a new job. */
+/* Like token_scope_allows_queue(), for the queue of a new job. */
 bool token_scope_allows_submit(const struct request *r, const struct new_job *job, char *why,
                                size_t why_size);
 /* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */
@@ -34,11 +34,13 @@ struct id_page {
     uint64_t examined; /* the broker's cursor, which may be a job of any queue */
     bool falling;
 };
-/* Returns a cursor for the next page that is no ID of another queue's job. If that is `from`, the
- * list would not advance: ask the broker for more instead of answering. */
+/* Returns a cursor for the next page that does not reveal the ID of another queue's job. If the
+ * result equals `from`, the list would not advance: ask the broker for more instead of
+ * answering. */
 uint64_t token_scope_next_cursor(const struct request *r, const struct id_page *page);
 
-/* For pending_ask(): answers with such an array, or the error. */
+/* A pending_reply_fn that answers with those entries of the reply's array that are in scope, or
+ * with the error. */
 void token_scope_answer_list(struct request *r, int error, muster_reply_t *reply);
 /* Appends what a watch token shows of its job: a map without details such as args and workers. */
 void token_scope_write_watched_job(struct slice job, struct buf *to);
