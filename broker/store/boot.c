@@ -231,7 +231,7 @@ int boot_read(struct store *s, struct boot *ret)
     if (!error)
         error = read_all_doubt(&x);
     if (!error)
-        error = turns_boot(s, x.page, ret);
+        error = flow_index_boot(s, x.page, ret);
     if (!error)
         error = boot_schedules(s, x.page, ret);
     return error ? error : page_error(x.page);

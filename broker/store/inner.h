@@ -61,13 +61,13 @@ struct mixed_groups {
 
 /* What the current transaction has done to groups and batches. */
 struct flow {
-    struct strmap edited;         /* key -> struct group, not written yet */
-    struct group *first, *last;   /* the same as a list */
-    struct idmap bands;           /* lane << 8 | priority, if their rows in TURN have changed */
-    struct strmap batches;        /* name -> struct job_batch_edit, not written yet */
-    struct job_batch_edit *edits; /* the same as a list */
-    bool miscounted;              /* it has found a wrong count, */
-    char miscount[512];           /* this one; kept until another is found */
+    struct strmap edited;            /* key -> struct group_edit, not written yet */
+    struct group_edit *first, *last; /* the same as a list */
+    struct idmap bands;              /* lane << 8 | priority, if their rows in TURN have changed */
+    struct strmap batches;           /* name -> struct job_batch_edit, not written yet */
+    struct job_batch_edit *edits;    /* the same as a list */
+    bool miscounted;                 /* it has found a wrong count, */
+    char miscount[512];              /* this one; kept until another is found */
 };
 
 /* Where jobs with an expiry or total_timeout are: see ops_overdue.c. */

@@ -44,7 +44,7 @@ static int trim_job(struct store *s, uint64_t at_ms, uint64_t id)
         return error;
     struct job_head head = r.head;
     error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &lane);
-    if (!error && is_gated(&r.spec))
+    if (!error && job_is_gated(&r.spec))
         error = gate_end(s, lane, &r, NULL);
     if (!error)
         error = place_leave(s, lane, &head);

@@ -71,7 +71,7 @@ static int tx_commit(struct store *s, struct batch *last)
     if (!error)
         error = flow_flush(s);
     if (!error && last)
-        error = turns_report(s, last);
+        error = flow_index_report(s, last);
     if (!error && last)
         error = miscount_report(s, last);
     if (!error)
@@ -250,7 +250,7 @@ bool store_log_begin(struct store *s, char *why, size_t why_size)
 static int flush_log(struct store *s, void *arg)
 {
     (void)arg;
-    int error = wal_checkpoint(s->engine);
+    int error = wal_write_back(s->engine);
     return error ? store_failed(s, error) : 0;
 }
 

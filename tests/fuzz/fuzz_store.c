@@ -49,7 +49,7 @@
     X(schedule, schedule_record, schedule_bound(&r))                                               \
     X(schedule_state, schedule_state, schedule_state_bound(&r))                                    \
     X(group, group_record, GROUP_BOUND)                                                            \
-    X(turn, turn_record, TURN_BOUND)                                                               \
+    X(turn, flow_index_record, FLOW_INDEX_BOUND)                                                   \
     X(stopping, stopping_record, STOPPING_BOUND)
 RECORDS(RECODE)
 

@@ -21,7 +21,7 @@
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/tables/meta.h"
-#include "broker/store/wal/mark.h"
+#include "broker/store/wal/stamp.h"
 #include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 
@@ -160,7 +160,7 @@ static int copy_record(struct copying *c, const struct cursor *at)
         return MUSTER_EDAMAGED;
     }
     note(&c->b->manifest, at->table, at->key, d);
-    struct slice value = wal_unmarked(at->table, at->key, at->value);
+    struct slice value = wal_strip_stamp(at->table, at->key, at->value);
     int error = target_failed(c, engine_put(c->to, at->table, at->key, value, PUT_NEW));
     if (error)
         return error;

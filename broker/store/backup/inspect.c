@@ -18,7 +18,7 @@
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/tables/meta.h"
-#include "broker/store/wal/mark.h"
+#include "broker/store/wal/stamp.h"
 
 static void found(struct verify *v, const char *text)
 {
@@ -94,7 +94,7 @@ static int read_format(struct engine *e, uint64_t *ret)
     struct dec d;
     struct slice key = slice_str(META_FORMAT), value;
     int error = engine_get(e, TABLE_META, key, &value);
-    bool good = !error && frame_open(TABLE_META, key, wal_unmarked(TABLE_META, key, value), &d);
+    bool good = !error && frame_open(TABLE_META, key, wal_strip_stamp(TABLE_META, key, value), &d);
     *ret = good ? dec_u64(&d) : 0;
     return error && error != MUSTER_ENOTFOUND ? error : 0;
 }
@@ -112,7 +112,7 @@ static int begin(struct inspection *x, const char *directory, const char *path, 
     why[0] = '\0';
     error = engine_begin(*e);
     if (!error)
-        error = wal_missing(*e, directory, &missing, &x->torn_log, why, why_size);
+        error = wal_read_pending(*e, directory, &missing, &x->torn_log, why, why_size);
     x->without_log = missing.len && access(path, W_OK) != 0;
     if (!error && missing.len && !x->without_log) {
         engine_destroy(*e);

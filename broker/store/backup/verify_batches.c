@@ -63,7 +63,7 @@ int verify_waiter_in_line(struct verify *v, struct slice key)
 int verify_batch_on_agenda(struct verify *v, struct slice key)
 {
     struct job_batch b;
-    int error = job_batch_read(v->reader, agenda_batch(key), &b);
+    int error = job_batch_read(v->reader, agenda_job_batch(key), &b);
     return verify_demand(v, TABLE_TURN, key, error, !error && b.agenda_ms == agenda_ms(key),
                          "no batch has this time");
 }

@@ -63,18 +63,19 @@ static int check_filing(struct verify *v, struct slice key, struct slice queue,
     int error = line_first(v->reader, g, &first);
     if (error && error != MUSTER_ENOTFOUND && error != MUSTER_EDAMAGED)
         return error;
-    if (g->filed_len == KEY_TURN_BYTES &&
-        (error || memcmp(key_turn(&k, &first, g->state.active).data, g->filed, g->filed_len) != 0))
+    if (g->index_key_len == KEY_BAND_INDEX_BYTES &&
+        (error || memcmp(key_band_index(&k, &first, g->state.active).data, g->index_key,
+                         g->index_key_len) != 0))
         return verify_demand(v, TABLE_GROUP, key, error, false,
                              "its turn is not that of its first job");
-    if (!g->filed_len) {
-        error = error ? error : group_limit_of(v->reader, queue, &g->state, &limit);
+    if (!g->index_key_len) {
+        error = error ? error : group_effective_limit(v->reader, queue, &g->state, &limit);
         if (error ||
             group_judge(&g->state, &limit, first.id, first.ordered, 0).until_ms == UINT64_MAX)
             return verify_demand(v, TABLE_GROUP, key, error, true, "");
     }
     /* After a change of the limit for each group, one row stands for those not yet filed again. */
-    struct slice turn = g->filed_len ? key_filed(&k, g, key) : key_sweep(&k, queue);
+    struct slice turn = g->index_key_len ? key_group_index(&k, g, key) : key_sweep(&k, queue);
     error = row_get(v->reader, TABLE_TURN, turn, &d);
     return verify_demand(v, TABLE_GROUP, key, error, !error, "its turn is not there");
 }
@@ -118,7 +119,7 @@ int verify_line(struct verify *v, struct slice key, struct slice value)
     struct record job;
     struct group_record g;
     bool opens = frame_open(TABLE_LINE, key, value, &d);
-    if (opens && key.len == KEY_LINE_BYTES && key.data[sizeof(uint64_t)] == LINE_OF_BATCH)
+    if (opens && key.len == KEY_LINE_BYTES && key.data[sizeof(uint64_t)] == LINE_OF_JOB_BATCH)
         return verify_waiter_in_line(v, key);
     if (!opens || !line_decode(&d, key, &r))
         return verify_damaged(v, TABLE_LINE, key);
@@ -144,19 +145,19 @@ int verify_turn(struct verify *v, struct slice key, struct slice value)
 {
     struct key k;
     struct dec d;
-    struct turn_record r;
+    struct flow_index_record r;
     struct group_record g;
     bool good = key.len > KEY_AGENDA_BYTES && frame_open(TABLE_TURN, key, value, &d);
-    if (good && key_u32_at(key, 0) == 0 && agenda_batch(key).len)
+    if (good && key_u32_at(key, 0) == 0 && agenda_job_batch(key).len)
         return verify_batch_on_agenda(v, key);
     if (good && key_u32_at(key, 0) == 0 && agenda_ms(key) != AGENDA_SWEEP_MS)
         r.group = agenda_group(key);
-    else if (!good || !turn_decode(&d, &r))
+    else if (!good || !flow_index_decode(&d, &r))
         return verify_damaged(v, TABLE_TURN, key);
     else if (key_u32_at(key, 0) == 0)
         return verify_sweep(v, key, r.group);
     int error = group_read(v->reader, r.group, &g);
-    good = !error && slice_eq(key_filed(&k, &g, r.group), key);
+    good = !error && slice_eq(key_group_index(&k, &g, r.group), key);
     return verify_demand(v, TABLE_TURN, key, error, good, "no group has this turn");
 }
 

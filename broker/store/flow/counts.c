@@ -32,14 +32,15 @@ void queue_miscounted(struct store *s, const struct queue *queue, const char *wh
     note(s, "%s of queue %.*s", what, SLICE_FMT(queue->name));
 }
 
-void group_miscounted(struct store *s, const struct group *g, const char *what)
+void group_miscounted(struct store *s, const struct group_edit *g, const char *what)
 {
     struct slice queue, name;
     if (key_group_split(g->key, &queue, &name))
         note(s, "%s of group %.*s in queue %.*s", what, SLICE_FMT(name), SLICE_FMT(queue));
 }
 
-void group_count_down(struct store *s, const struct group *g, uint64_t *count, const char *what)
+void group_count_down(struct store *s, const struct group_edit *g, uint64_t *count,
+                      const char *what)
 {
     if (*count > 0)
         --*count;

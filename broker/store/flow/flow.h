@@ -15,9 +15,9 @@
 #include "broker/store/flow/flow_rows.h"
 #include "broker/store/inner.h"
 
-/* ---- gate.c: call these for every change of a job that is_gated(). They may write. ---- */
+/* ---- gate.c: call these for every change of a job that job_is_gated(). They may write. ---- */
 
-static inline bool is_gated(const struct job_spec *spec)
+static inline bool job_is_gated(const struct job_spec *spec)
 {
     return spec->group_key.len || job_has_batches(spec);
 }
@@ -45,8 +45,8 @@ void flow_forget(struct store *s);
 /* Also returns MUSTER_ENOTFOUND. */
 int group_read(struct store *s, struct slice key, struct group_record *ret) MUSTER_MUSTCHECK;
 /* The limit in force for a group of this queue. */
-int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
-                   struct limit *ret) MUSTER_MUSTCHECK;
+int group_effective_limit(struct store *s, struct slice queue, const struct group_state *state,
+                          struct limit *ret) MUSTER_MUSTCHECK;
 
 /* ---- mixed.c ---- */
 
@@ -55,18 +55,19 @@ void mixed_forget(struct store *s);
 
 /* ---- job_batch_submit.c: the steps of an OP_SUBMIT whose jobs have batches ---- */
 
-struct admission {
+struct job_batch_outcome {
     uint32_t known;  /* so many of the first jobs are duplicates, by their source and position */
     uint8_t outcome; /* of the others, unless their keys say otherwise */
 };
 /* Changes nothing. *ret starts as all 0. */
-int job_batches_admit(struct store *s, const struct op *op, struct admission *ret) MUSTER_MUSTCHECK;
+int job_batches_check_submit(struct store *s, const struct op *op,
+                             struct job_batch_outcome *ret) MUSTER_MUSTCHECK;
 /* Before its first new job passes the gate: seals the batches that they wait for. */
-int job_batches_seal(struct store *s, const struct op *op,
-                     const struct lane *lane) MUSTER_MUSTCHECK;
+int job_batches_seal_awaited(struct store *s, const struct op *op,
+                             const struct lane *lane) MUSTER_MUSTCHECK;
 /* After its jobs, of which `fresh` were new. */
-int job_batches_join(struct store *s, const struct op *op, const struct lane *lane,
-                     const struct admission *a, uint64_t fresh) MUSTER_MUSTCHECK;
+int job_batches_record_submit(struct store *s, const struct op *op, const struct lane *lane,
+                              const struct job_batch_outcome *a, uint64_t fresh) MUSTER_MUSTCHECK;
 
 /* ---- job_batch_rows.c: reading batches. Call flow_flush() first. These functions also return
  * MUSTER_ENOTFOUND, and their slices are valid until the next write. ---- */
@@ -76,21 +77,22 @@ int job_batch_read(struct store *s, struct slice name, struct job_batch *ret) MU
 int job_batch_first(struct store *s, struct slice from, size_t same, struct key *ret_name,
                     struct job_batch *ret) MUSTER_MUSTCHECK;
 /* The batch's first kept result with an ID above `after`. */
-int job_batch_result(struct store *s, const struct job_batch *batch, uint64_t after,
-                     struct kept_result *ret) MUSTER_MUSTCHECK;
+int job_batch_next_result(struct store *s, const struct job_batch *job_batch, uint64_t after,
+                          struct kept_result *ret) MUSTER_MUSTCHECK;
 /* Reads two rows, however many batches there are. Never MUSTER_ENOTFOUND. */
 int job_batch_totals(struct store *s, struct job_batch_totals *ret) MUSTER_MUSTCHECK;
 
 /* ---- rejoin.c: for --salvage, which builds groups and batches again, in an empty store ---- */
 
 /* Keeps a group's own limit, hold, rate and owner. Its counts start at 0. */
-int group_rejoin(struct store *s, struct slice key, const struct group_state *old) MUSTER_MUSTCHECK;
+int group_rebuild(struct store *s, struct slice key,
+                  const struct group_state *old) MUSTER_MUSTCHECK;
 /* Writes a batch whose counts are right. It must come before its members and waiters. */
-int job_batch_rejoin(struct store *s, struct slice name,
-                     const struct job_batch *batch) MUSTER_MUSTCHECK;
+int job_batch_rebuild(struct store *s, struct slice name,
+                      const struct job_batch *job_batch) MUSTER_MUSTCHECK;
 /* Like gate_submit(), for a job that has passed the gate before. It keeps its place if it can. */
-int gate_rejoin(struct store *s, const struct lane *lane, struct job_head *head,
-                const struct job_spec *spec) MUSTER_MUSTCHECK;
+int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *head,
+                     const struct job_spec *spec) MUSTER_MUSTCHECK;
 
 /* ---- counts.c ---- */
 
@@ -110,18 +112,18 @@ static inline void queue_count_down(struct store *s, const struct queue *queue, 
 /* Sets b->miscount at the end of a transaction. */
 int miscount_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
 
-/* ---- turns.c: table TURN ---- */
+/* ---- flow_index.c: table TURN ---- */
 
 /* The job that goes next: the group's owner, if it has one. MUSTER_ENOTFOUND: the line is empty, or
  * the owner is not in it. */
 int line_first(struct store *s, const struct group_record *group,
                struct line_record *ret) MUSTER_MUSTCHECK;
 /* Unix ms: since when the band's oldest blocked job has waited only for a worker; 0: none does. */
-int turns_since(struct store *s, uint32_t lane, uint8_t priority,
-                uint64_t *ret_ms) MUSTER_MUSTCHECK;
+int flow_index_waiting_since(struct store *s, uint32_t lane, uint8_t priority,
+                             uint64_t *ret_ms) MUSTER_MUSTCHECK;
 /* Sets b->flow at the end of a transaction, after flow_flush(). */
-int turns_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
+int flow_index_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
 /* Sets boot->flow and boot->stopping. */
-int turns_boot(struct store *s, struct page *page, struct boot *boot) MUSTER_MUSTCHECK;
+int flow_index_boot(struct store *s, struct page *page, struct boot *boot) MUSTER_MUSTCHECK;
 
 #endif

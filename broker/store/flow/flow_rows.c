@@ -13,7 +13,7 @@
     FIELD(state.paid_ns, UINT64_MAX)                                                               \
     FIELD(line, UINT64_MAX)                                                                        \
     FIELD(free_ms, UINT64_MAX)                                                                     \
-    FIELD(filed_len, KEY_TURN_BYTES)
+    FIELD(index_key_len, KEY_BAND_INDEX_BYTES)
 
 bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *ret_name)
 {
@@ -25,11 +25,11 @@ bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *re
     return ret_queue->len <= NAME_MAX_BYTES && ret_name->len <= KEY_MAX_BYTES;
 }
 
-struct slice key_filed(struct key *k, const struct group_record *r, struct slice group)
+struct slice key_group_index(struct key *k, const struct group_record *r, struct slice group)
 {
     k->len = 0;
-    key_add_bytes(k, slice_of(r->filed, r->filed_len));
-    if (r->filed_len == KEY_AGENDA_BYTES)
+    key_add_bytes(k, slice_of(r->index_key, r->index_key_len));
+    if (r->index_key_len == KEY_AGENDA_BYTES)
         key_add_bytes(k, group);
     return key_slice(k);
 }
@@ -39,7 +39,7 @@ void group_encode(struct enc *e, const struct group_record *r)
 #define FIELD(member, most) enc_var(e, r->member);
     GROUP_FIELDS(FIELD)
 #undef FIELD
-    enc_raw(e, slice_of(r->filed, r->filed_len));
+    enc_raw(e, slice_of(r->index_key, r->index_key_len));
     limit_encode(e, &r->state.own, &r->state.hold);
     enc_var(e, r->lane);
 }
@@ -47,7 +47,7 @@ void group_encode(struct enc *e, const struct group_record *r)
 /* The core is told the band of this key. */
 static bool is_filing(struct slice key)
 {
-    if (key.len == KEY_TURN_BYTES)
+    if (key.len == KEY_BAND_INDEX_BYTES)
         return key_u32_at(key, 0) != 0 && key.data[4] < PRIORITY_COUNT;
     return !key.len || (key.len == KEY_AGENDA_BYTES && key_u32_at(key, 0) == 0);
 }
@@ -57,14 +57,14 @@ bool group_decode(struct dec *d, struct group_record *ret)
 #define FIELD(member, most) ret->member = (__typeof__(ret->member))dec_upto(d, most);
     GROUP_FIELDS(FIELD)
 #undef FIELD
-    struct slice filed = dec_raw(d, ret->filed_len);
-    if (filed.len)
-        memcpy(ret->filed, filed.data, filed.len);
+    struct slice index_key = dec_raw(d, ret->index_key_len);
+    if (index_key.len)
+        memcpy(ret->index_key, index_key.data, index_key.len);
     limit_decode(d, &ret->state.own, &ret->state.hold);
     /* Older brokers ignore the lane, and drop it whenever they change the group. */
     ret->lane = d->at < d->end ? (uint32_t)dec_upto(d, UINT32_MAX) : 0;
     ret->state.idle = 0;
-    return !d->bad && is_filing(filed);
+    return !d->bad && is_filing(index_key);
 }
 
 void line_encode(struct enc *e, const struct line_record *r)
@@ -93,13 +93,13 @@ static bool group_key_decode(struct dec *d, struct slice *ret)
     return !d->bad && key_group_split(*ret, &queue, &name);
 }
 
-void turn_encode(struct enc *e, const struct turn_record *r)
+void flow_index_encode(struct enc *e, const struct flow_index_record *r)
 {
     enc_var(e, r->since_ms);
     enc_raw(e, r->group);
 }
 
-bool turn_decode(struct dec *d, struct turn_record *ret)
+bool flow_index_decode(struct dec *d, struct flow_index_record *ret)
 {
     ret->since_ms = dec_var(d);
     return group_key_decode(d, &ret->group);

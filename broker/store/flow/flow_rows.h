@@ -14,12 +14,12 @@
 #include "broker/store/tables/codec.h"
 #include "broker/store/tables/keys.h"
 
-#define KEY_LINE_BYTES    17
-#define KEY_TURN_BYTES    17
-#define KEY_AGENDA_BYTES  12   /* before the group's key */
-#define AGENDA_SWEEP_MS   0    /* the time of the rows that stand for all groups of a queue */
-#define AGENDA_WAITERS_MS 1    /* and of those of batches whose waiters have to be judged */
-#define LINE_OF_BATCH     0xff /* in place of a priority */
+#define KEY_LINE_BYTES       17
+#define KEY_BAND_INDEX_BYTES 17
+#define KEY_AGENDA_BYTES     12   /* before the group's key */
+#define AGENDA_SWEEP_MS      0    /* the time of the rows that stand for all groups of a queue */
+#define AGENDA_WAITERS_MS    1    /* and of those of batches whose waiters have to be judged */
+#define LINE_OF_JOB_BATCH    0xff /* in place of a priority */
 
 struct group_record {
     struct group_state state;
@@ -27,7 +27,7 @@ struct group_record {
     uint64_t free_ms; /* since when no limit keeps its first job back; 0: one does */
     uint32_t lane;    /* of all its active and blocked jobs; 0: they have several, or may have */
     /* the key of its row in TURN, on the agenda without the group's key; length 0: no row */
-    uint8_t filed[KEY_TURN_BYTES], filed_len;
+    uint8_t index_key[KEY_BAND_INDEX_BYTES], index_key_len;
 };
 
 /* A blocked job. */
@@ -41,7 +41,7 @@ struct line_record {
 
 /* A group that waits for a free worker. Rows on the agenda are empty, except the one whose group
  * has no name: it stands for all groups of its queue from `group` on. */
-struct turn_record {
+struct flow_index_record {
     uint64_t since_ms;
     struct slice group; /* its key */
 };
@@ -82,7 +82,7 @@ static inline struct slice key_line(struct key *k, uint64_t line, const struct l
 /* LINE: a waiter in the line of a batch */
 static inline struct slice key_waiter(struct key *k, uint64_t batch, uint64_t id)
 {
-    return key_line(k, batch, &(struct line_record){.id = id, .priority = LINE_OF_BATCH});
+    return key_line(k, batch, &(struct line_record){.id = id, .priority = LINE_OF_JOB_BATCH});
 }
 
 static inline uint64_t line_id(struct slice key)
@@ -91,7 +91,8 @@ static inline uint64_t line_id(struct slice key)
 }
 
 /* TURN: in each band, the group with the fewest active jobs comes first. */
-static inline struct slice key_turn(struct key *k, const struct line_record *first, uint64_t active)
+static inline struct slice key_band_index(struct key *k, const struct line_record *first,
+                                          uint64_t active)
 {
     key_mark(k, first->lane, first->priority);
     key_add_u32(k, active < UINT32_MAX ? (uint32_t)active : UINT32_MAX);
@@ -127,7 +128,7 @@ static inline struct slice agenda_group(struct slice key)
 }
 
 /* The name of the batch; empty if the row is a group's. */
-static inline struct slice agenda_batch(struct slice key)
+static inline struct slice agenda_job_batch(struct slice key)
 {
     struct slice name = agenda_group(key);
     return memchr(name.data, 0, name.len) ? SLICE_EMPTY : name;
@@ -136,7 +137,7 @@ static inline struct slice agenda_batch(struct slice key)
 /* Splits a group's key; false if it is not one. */
 bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *ret_name);
 /* The key of the group's row in TURN; empty if it has none. */
-struct slice key_filed(struct key *k, const struct group_record *r, struct slice group);
+struct slice key_group_index(struct key *k, const struct group_record *r, struct slice group);
 
 /* Decoders return false for damaged records; slices borrow from the record. */
 #define GROUP_BOUND 168
@@ -145,9 +146,9 @@ bool group_decode(struct dec *d, struct group_record *ret);
 #define LINE_BOUND 24
 void line_encode(struct enc *e, const struct line_record *r);
 bool line_decode(struct dec *d, struct slice key, struct line_record *ret);
-#define TURN_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
-void turn_encode(struct enc *e, const struct turn_record *r);
-bool turn_decode(struct dec *d, struct turn_record *ret);
+#define FLOW_INDEX_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
+void flow_index_encode(struct enc *e, const struct flow_index_record *r);
+bool flow_index_decode(struct dec *d, struct flow_index_record *ret);
 #define STOPPING_BOUND (2 * VAR_BYTES_MAX + NAME_MAX_BYTES + KEY_BYTES_MAX)
 void stopping_encode(struct enc *e, const struct stopping_record *r);
 bool stopping_decode(struct dec *d, struct stopping_record *ret);

@@ -5,7 +5,7 @@
 #define PLACE_FLAGS (JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
 
 static int group_of(struct store *s, const struct lane *lane, const struct job_spec *spec,
-                    struct group **ret)
+                    struct group_edit **ret)
 {
     struct key k;
     if (spec->group_key.len > KEY_MAX_BYTES) {
@@ -31,7 +31,7 @@ static bool is_in_group(const struct job_head *head)
 
 /* ---- counts ---- */
 
-static int enter(struct store *s, struct group *g, const struct job_head *head, bool ordered)
+static int enter(struct store *s, struct group_edit *g, const struct job_head *head, bool ordered)
 {
     struct key k;
     struct enc e;
@@ -52,7 +52,7 @@ static int enter(struct store *s, struct group *g, const struct job_head *head, 
     return row_put(s, &e, TABLE_LINE, key_line(&k, r->line, &job), PUT_NEW);
 }
 
-static int leave(struct store *s, struct group *g, const struct job_head *head, bool ordered)
+static int leave(struct store *s, struct group_edit *g, const struct job_head *head, bool ordered)
 {
     struct key k;
     struct group_record *r = &g->record;
@@ -70,7 +70,7 @@ static int leave(struct store *s, struct group *g, const struct job_head *head, 
     return row_drop(s, TABLE_LINE, key_slice(&k));
 }
 
-int gate_move(struct store *s, struct group *g, const struct job_head *old,
+int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
               const struct job_head *head, bool ordered)
 {
     int error = leave(s, g, old, ordered);
@@ -79,7 +79,7 @@ int gate_move(struct store *s, struct group *g, const struct job_head *old,
 
 /* ---- the gate ---- */
 
-void gate_admit(struct group *g, struct job_head *head, bool ordered)
+void gate_admit(struct group_edit *g, struct job_head *head, bool ordered)
 {
     head->state = JOB_READY;
     head->flags &= ~(uint32_t)PLACE_FLAGS;
@@ -89,7 +89,7 @@ void gate_admit(struct group *g, struct job_head *head, bool ordered)
         g->record.state.owner = head->id;
 }
 
-static void disown(struct group *g, uint64_t id)
+static void disown(struct group_edit *g, uint64_t id)
 {
     if (g->record.state.owner == id)
         g->record.state.owner = 0;
@@ -103,7 +103,7 @@ void gate_block(struct job_head *head)
 
 /* Only the first job of an idle group goes straight through. The others wait for OP_UNBLOCK, which
  * knows whose turn it is. */
-static void pass(const struct store *s, struct group *g, struct job_head *head, bool ordered)
+static void pass(const struct store *s, struct group_edit *g, struct job_head *head, bool ordered)
 {
     const struct group_state *state = &g->record.state;
     if (!state->active && !state->blocked &&
@@ -116,7 +116,7 @@ static void pass(const struct store *s, struct group *g, struct job_head *head, 
 /* A job can be ready for any length of time. So the rate counts from its start, and if the limits
  * no longer allow that, it goes back to the line. One without a reserved start may be prefetched.
  */
-static void start(const struct store *s, struct group *g, struct job_head *head,
+static void start(const struct store *s, struct group_edit *g, struct job_head *head,
                   const struct job_spec *spec)
 {
     struct group_state *state = &g->record.state;
@@ -136,10 +136,10 @@ static void start(const struct store *s, struct group *g, struct job_head *head,
 static int go_through(struct store *s, const struct lane *lane, const struct job_spec *spec,
                       struct job_head *head)
 {
-    struct group *g;
-    int error = head->flags & JOB_AWAITS ? waiter_judge(s, spec, head) : 0;
+    struct group_edit *g;
+    int error = head->flags & JOB_AWAITS ? job_batch_waiter_check(s, spec, head) : 0;
     if (!error && job_waits_for_batches(head))
-        return waiter_enter(s, spec->after, head->id);
+        return job_batch_waiter_link(s, spec->after, head->id);
     if (error || !is_in_group(head))
         return error;
     error = group_of(s, lane, spec, &g);
@@ -156,13 +156,13 @@ int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
     return head->state == JOB_READY ? go_through(s, lane, spec, head) : 0;
 }
 
-int gate_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
-                struct job_head *head)
+int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
+                        struct job_head *head)
 {
-    int error = waiter_judge(s, spec, head);
+    int error = job_batch_waiter_check(s, spec, head);
     if (error || job_waits_for_batches(head))
         return error;
-    error = waiter_leave(s, spec->after, head->id);
+    error = job_batch_waiter_unlink(s, spec->after, head->id);
     if (error || head->state != JOB_READY)
         return error;
     head->due_ms = s->now_ms;
@@ -178,7 +178,7 @@ static bool is_postponed(const struct job_head *head, const struct job_spec *spe
 static int update_in_group(struct store *s, const struct lane *lane, const struct op *op,
                            const struct record *old, struct job_head *head)
 {
-    struct group *g;
+    struct group_edit *g;
     bool ordered = old->spec.ordered;
     int error = group_of(s, lane, &old->spec, &g);
     if (!error)
@@ -212,11 +212,11 @@ int gate_update(struct store *s, const struct lane *lane, const struct op *op,
     int error = 0;
     head->flags = (head->flags & ~(uint32_t)JOB_STORE_FLAGS) | (old->head.flags & JOB_STORE_FLAGS);
     if (spec->batch.len)
-        error =
-            job_batch_count(s, spec->batch, head->id, member_state(&old->head), member_state(head));
+        error = job_batch_move_member(s, spec->batch, head->id, member_state(&old->head),
+                                      member_state(head));
     if (error || !(head->flags & JOB_AWAITS))
         return error || !is_in_group(head) ? error : update_in_group(s, lane, op, old, head);
-    error = job_waits_for_batches(head) ? waiter_leave(s, spec->after, head->id) : 0;
+    error = job_waits_for_batches(head) ? job_batch_waiter_unlink(s, spec->after, head->id) : 0;
     head->flags &= ~(uint32_t)JOB_BLOCKED;
     return error || head->state != JOB_READY ? error : go_through(s, lane, spec, head);
 }
@@ -244,7 +244,7 @@ static bool may_go_on(const struct end_row *end)
 static int end_in_group(struct store *s, const struct lane *lane, const struct record *job,
                         const struct end_row *end, struct stopping_record *stopping)
 {
-    struct group *g;
+    struct group_edit *g;
     int error = group_of(s, lane, &job->spec, &g);
     if (!error)
         error = leave(s, g, &job->head, job->spec.ordered);
@@ -267,11 +267,12 @@ static int end_in_batch(struct store *s, const struct lane *lane, const struct r
     enum member_state to = completed || not_needed ? MEMBER_COMPLETED
                            : may_go_on(end)        ? MEMBER_STOPPING
                                                    : MEMBER_LOST;
-    int error = job_batch_count(s, job->spec.batch, job->head.id, member_state(&job->head), to);
+    int error =
+        job_batch_move_member(s, job->spec.batch, job->head.id, member_state(&job->head), to);
     if (error || !completed || !job->spec.keep_result)
         return error;
-    return job_batch_keep(s, job->spec.batch,
-                          &(struct kept_result){job->head.id, lane->queue_name, end->result});
+    return job_batch_keep_result(
+        s, job->spec.batch, &(struct kept_result){job->head.id, lane->queue_name, end->result});
 }
 
 /* Lets a slice outlast writes; false if it is too long. */
@@ -294,9 +295,9 @@ int gate_end(struct store *s, const struct lane *lane, struct record *job,
     struct stopping_record stopping = {.epoch = s->epoch + (end && end->ran), .batch = spec->batch};
     int error = is_in_group(&job->head) ? end_in_group(s, lane, job, end, &stopping) : 0;
     if (!error && job_waits_for_batches(&job->head))
-        error = waiter_leave(s, spec->after, job->head.id);
+        error = job_batch_waiter_unlink(s, spec->after, job->head.id);
     if (!error)
-        error = waiter_gone(s, spec->after);
+        error = job_batch_waiter_count_down(s, spec->after);
     if (!error && spec->batch.len)
         error = end_in_batch(s, lane, job, end);
     if (!error && may_go_on(end) && (stopping.group.len || stopping.batch.len))
@@ -307,8 +308,9 @@ int gate_end(struct store *s, const struct lane *lane, struct record *job,
 
 static int stopped(struct store *s, struct slice key, const struct stopping_record *r)
 {
-    struct group *g = NULL;
-    int error = r->batch.len ? job_batch_count(s, r->batch, 0, MEMBER_STOPPING, MEMBER_LOST) : 0;
+    struct group_edit *g = NULL;
+    int error =
+        r->batch.len ? job_batch_move_member(s, r->batch, 0, MEMBER_STOPPING, MEMBER_LOST) : 0;
     if (!error && r->group.len)
         error = group_edit(s, r->group, &g);
     if (error)

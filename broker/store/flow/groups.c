@@ -19,8 +19,8 @@ int group_read(struct store *s, struct slice key, struct group_record *ret)
     return 0;
 }
 
-int group_limit_of(struct store *s, struct slice queue, const struct group_state *state,
-                   struct limit *ret)
+int group_effective_limit(struct store *s, struct slice queue, const struct group_state *state,
+                          struct limit *ret)
 {
     struct limit each_group;
     int error = limit_of_each_group(s, queue, &each_group);
@@ -28,7 +28,7 @@ int group_limit_of(struct store *s, struct slice queue, const struct group_state
     return error;
 }
 
-struct group_verdict group_verdict(const struct store *s, const struct group *g, uint64_t id,
+struct group_verdict group_verdict(const struct store *s, const struct group_edit *g, uint64_t id,
                                    bool ordered)
 {
     struct limit limit = group_limit(&g->record.state, &g->each_group);
@@ -36,7 +36,7 @@ struct group_verdict group_verdict(const struct store *s, const struct group *g,
 }
 
 /* Forgets a hold that is over, and starts that the present rate no longer counts. */
-static void update_times(const struct store *s, struct group *g)
+static void update_times(const struct store *s, struct group_edit *g)
 {
     struct group_state *state = &g->record.state;
     struct limit limit = group_limit(state, &g->each_group);
@@ -47,7 +47,7 @@ static void update_times(const struct store *s, struct group *g)
         state->hold = (struct hold){0};
 }
 
-static int load(struct store *s, struct group *g)
+static int load(struct store *s, struct group_edit *g)
 {
     struct slice queue, name;
     if (!key_group_split(g->key, &queue, &name))
@@ -62,11 +62,11 @@ static int load(struct store *s, struct group *g)
 }
 
 /* A group exists only while something would be lost without it. */
-static int write_group(struct store *s, const struct group *g)
+static int write_group(struct store *s, const struct group_edit *g)
 {
     struct enc e;
     const struct group_state *state = &g->record.state;
-    if (!state->active && !state->blocked && !state->owner && !g->record.filed_len &&
+    if (!state->active && !state->blocked && !state->owner && !g->record.index_key_len &&
         !limit_any(&state->own))
         return g->stored ? row_drop(s, TABLE_GROUP, g->key) : 0;
     int error = format_need(s, STORE_FORMAT_FLOW);
@@ -80,7 +80,7 @@ static int write_group(struct store *s, const struct group *g)
 
 static void free_first(struct flow *flow)
 {
-    struct group *g = flow->first;
+    struct group_edit *g = flow->first;
     flow->first = g->next;
     strmap_remove(&flow->edited, g->key);
     free(g);
@@ -90,7 +90,7 @@ static int groups_flush(struct store *s)
 {
     int error = 0;
     while (s->flow.first && !error) {
-        error = group_file(s, s->flow.first);
+        error = group_reindex(s, s->flow.first);
         if (!error)
             error = write_group(s, s->flow.first);
         free_first(&s->flow);
@@ -98,13 +98,13 @@ static int groups_flush(struct store *s)
     return error;
 }
 
-int group_edit(struct store *s, struct slice key, struct group **ret)
+int group_edit(struct store *s, struct slice key, struct group_edit **ret)
 {
     struct flow *flow = &s->flow;
     *ret = strmap_get(&flow->edited, key);
     if (*ret)
         return 0;
-    struct group *g = calloc(1, sizeof(*g) + key.len);
+    struct group_edit *g = calloc(1, sizeof(*g) + key.len);
     if (!g)
         return store_nomem(s);
     g->key = slice_of(memcpy(g + 1, key.data, key.len), key.len);
@@ -153,7 +153,7 @@ int op_group_limit(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
     struct key k;
-    struct group *g;
+    struct group_edit *g;
     const struct limit_change *change = &op->group_limit.change;
     struct limit_view *view = &op->group_limit.view;
     int error = group_edit(s, key_group(&k, change->to.name, change->to.group), &g);

@@ -5,8 +5,8 @@
 #include "broker/store/flow/flow.h"
 
 /* A group that this transaction changes. */
-struct group {
-    struct group *next;
+struct group_edit {
+    struct group_edit *next;
     struct slice key; /* owned */
     struct group_record record;
     struct limit each_group; /* of its queue */
@@ -16,29 +16,29 @@ struct group {
 
 /* Finds or creates a group, to be written by flow_flush(). The pointer is valid until that is
  * called, or this function for another group. */
-int group_edit(struct store *s, struct slice key, struct group **ret) MUSTER_MUSTCHECK;
+int group_edit(struct store *s, struct slice key, struct group_edit **ret) MUSTER_MUSTCHECK;
 /* What keeps this job of the group back now, if it is the first. */
-struct group_verdict group_verdict(const struct store *s, const struct group *g, uint64_t id,
+struct group_verdict group_verdict(const struct store *s, const struct group_edit *g, uint64_t id,
                                    bool ordered);
 /* Moves the group's row in TURN to where it belongs now. */
-int group_file(struct store *s, struct group *g) MUSTER_MUSTCHECK;
+int group_reindex(struct store *s, struct group_edit *g) MUSTER_MUSTCHECK;
 
 /* Unix ms: since when nothing but the lack of a worker keeps the group's first job back. */
-static inline uint64_t waits_since(const struct group *g, const struct line_record *first)
+static inline uint64_t waits_since(const struct group_edit *g, const struct line_record *first)
 {
     return first->due_ms > g->record.free_ms ? first->due_ms : g->record.free_ms;
 }
 
 /* Change the head of a job that may go, or that joins the line. */
-void gate_admit(struct group *g, struct job_head *head, bool ordered);
+void gate_admit(struct group_edit *g, struct job_head *head, bool ordered);
 void gate_block(struct job_head *head);
 /* Updates the group's counts and line for the new head of a job. */
-int gate_move(struct store *s, struct group *g, const struct job_head *old,
+int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
               const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;
 /* Puts a blocked waiter through the gate again. If it stays blocked by its batches, nothing has
  * changed. `spec` must outlast writes. */
-int gate_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
-                struct job_head *head) MUSTER_MUSTCHECK;
+int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
+                        struct job_head *head) MUSTER_MUSTCHECK;
 /* Ends up to `most` cancelled runs that no worker has reported since the broker started. */
 int gate_settle(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
 
@@ -51,13 +51,14 @@ static inline uint64_t band_number(uint32_t lane, uint8_t priority)
 int line_from(struct store *s, const struct group_record *group, const struct line_record *from,
               struct line_record *ret) MUSTER_MUSTCHECK;
 /* Makes sure that the commit reports on this band; 0: only on the agenda. */
-int turns_note(struct store *s, uint64_t band) MUSTER_MUSTCHECK;
+int flow_index_note_band(struct store *s, uint64_t band) MUSTER_MUSTCHECK;
 /* Reads the first group that waits for the band. MUSTER_ENOTFOUND: none. */
-int turn_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
-               struct turn_record *ret) MUSTER_MUSTCHECK;
+int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
+                     struct flow_index_record *ret) MUSTER_MUSTCHECK;
 /* `record` is NULL for a group or batch on the agenda. */
-int turn_put(struct store *s, struct slice key, const struct turn_record *record) MUSTER_MUSTCHECK;
-int turn_drop(struct store *s, struct slice key) MUSTER_MUSTCHECK;
+int flow_index_put(struct store *s, struct slice key,
+                   const struct flow_index_record *record) MUSTER_MUSTCHECK;
+int flow_index_drop(struct store *s, struct slice key) MUSTER_MUSTCHECK;
 /* Reads the agenda's first row from `from_ms` on. MUSTER_ENOTFOUND: none. */
 int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key,
                  struct dec *ret) MUSTER_MUSTCHECK;
@@ -68,16 +69,16 @@ int agenda_put_sweep(struct store *s, struct slice queue, struct slice after) MU
 
 struct subline;
 /* Call before a job is counted as ready or blocked. */
-int mixed_enter(struct store *s, struct group *g, const struct line_record *job,
+int mixed_enter(struct store *s, struct group_edit *g, const struct line_record *job,
                 bool blocked) MUSTER_MUSTCHECK;
 /* A blocked job has become ready. */
-void mixed_admit(const struct store *s, const struct group *g);
+void mixed_admit(const struct store *s, const struct group_edit *g);
 /* Call when a job changes or ends. `ran`: a worker had it. */
-void mixed_leave(const struct store *s, struct group *g, const struct job_head *old, bool ran);
+void mixed_leave(const struct store *s, struct group_edit *g, const struct job_head *old, bool ran);
 uint64_t mixed_idle(const struct store *s, struct slice key);
-/* For group_file(). `obstacle` keeps its jobs without an order back. */
-int mixed_file(struct store *s, const struct group *g,
-               enum group_obstacle obstacle) MUSTER_MUSTCHECK;
+/* For group_reindex(). `obstacle` keeps its jobs without an order back. */
+int mixed_reindex(struct store *s, const struct group_edit *g,
+                  enum group_obstacle obstacle) MUSTER_MUSTCHECK;
 /* At the end of a transaction, lets the sublines of free groups wait for their bands. */
 int mixed_open(struct store *s) MUSTER_MUSTCHECK;
 /* Parts of OP_UNBLOCK, between two calls of flow_flush(). */
@@ -87,8 +88,8 @@ int mixed_survey(struct store *s) MUSTER_MUSTCHECK;
 struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t priority,
                               struct key *ret_key, struct slice *ret_group);
 /* Finds its first job. MUSTER_ENOTFOUND: it has none and is freed, or no looks are left. */
-int subline_seek(struct store *s, const struct group *g, struct subline *sub, uint32_t *looks_left,
-                 struct line_record *ret) MUSTER_MUSTCHECK;
+int subline_seek(struct store *s, const struct group_edit *g, struct subline *sub,
+                 uint32_t *looks_left, struct line_record *ret) MUSTER_MUSTCHECK;
 
 /* ---- job_batches.c ---- */
 
@@ -114,38 +115,40 @@ int job_batch_edit(struct store *s, struct slice name, const struct job_batch *f
 int job_batches_flush(struct store *s) MUSTER_MUSTCHECK;
 void job_batches_forget(struct store *s);
 /* The only place where the counts change after a submit. */
-int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member_state from,
-                    enum member_state to) MUSTER_MUSTCHECK;
+int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum member_state from,
+                          enum member_state to) MUSTER_MUSTCHECK;
 /* Keeps a member's result, unless the disk is nearly full. */
-int job_batch_keep(struct store *s, struct slice name,
-                   const struct kept_result *r) MUSTER_MUSTCHECK;
+int job_batch_keep_result(struct store *s, struct slice name,
+                          const struct kept_result *r) MUSTER_MUSTCHECK;
 /* For its `row` on the agenda: deletes results, one per step, and after them the batch. */
 int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left) MUSTER_MUSTCHECK;
 
-static inline void job_batch_seal(const struct store *s, struct job_batch *b)
+static inline void job_batch_seal(const struct store *s, struct job_batch *job_batch)
 {
-    if (!b->sealed_ms)
-        b->sealed_ms = s->now_ms ? s->now_ms : 1;
+    if (!job_batch->sealed_ms)
+        job_batch->sealed_ms = s->now_ms ? s->now_ms : 1;
 }
 
-/* ---- waiters.c. `names` are the waiter's batches, and must outlast writes. ---- */
+/* ---- job_batch_waiters.c. `names` are the waiter's batches, and must outlast writes. ---- */
 
 /* Changes the head of a waiter that is due: it is ready, blocked, or unwanted. */
-int waiter_judge(struct store *s, const struct job_spec *spec,
-                 struct job_head *head) MUSTER_MUSTCHECK;
-int waiter_enter(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
-int waiter_leave(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
+int job_batch_waiter_check(struct store *s, const struct job_spec *spec,
+                           struct job_head *head) MUSTER_MUSTCHECK;
+int job_batch_waiter_link(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
+int job_batch_waiter_unlink(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
 /* It leaves the store. */
-int waiter_gone(struct store *s, struct slice names) MUSTER_MUSTCHECK;
+int job_batch_waiter_count_down(struct store *s, struct slice names) MUSTER_MUSTCHECK;
 /* The first in the batch's line from `sweep_from` on. MUSTER_ENOTFOUND: none. */
-int waiter_first(struct store *s, const struct job_batch *b, uint64_t *ret_id) MUSTER_MUSTCHECK;
+int job_batch_waiter_next(struct store *s, const struct job_batch *job_batch,
+                          uint64_t *ret_id) MUSTER_MUSTCHECK;
 
 /* ---- counts.c: checks of the counts. A wrong one is reported with the commit, and never passes 0.
  * It does not stop the broker: it may have been stored long ago, and would stop every restart.
  * `what` names it. ---- */
 
-void group_miscounted(struct store *s, const struct group *g, const char *what);
-void group_count_down(struct store *s, const struct group *g, uint64_t *count, const char *what);
+void group_miscounted(struct store *s, const struct group_edit *g, const char *what);
+void group_count_down(struct store *s, const struct group_edit *g, uint64_t *count,
+                      const char *what);
 void job_batch_miscounted(struct store *s, const struct job_batch_edit *e, const char *what);
 void job_batch_count_down(struct store *s, const struct job_batch_edit *e, uint64_t *count,
                           const char *what);

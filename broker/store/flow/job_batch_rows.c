@@ -70,14 +70,14 @@ int job_batch_first(struct store *s, struct slice from, size_t same, struct key 
     return error;
 }
 
-int job_batch_result(struct store *s, const struct job_batch *batch, uint64_t after,
-                     struct kept_result *ret)
+int job_batch_next_result(struct store *s, const struct job_batch *job_batch, uint64_t after,
+                          struct kept_result *ret)
 {
     struct key from, k;
     struct dec d;
-    if (!batch->results || after == UINT64_MAX)
+    if (!job_batch->results || after == UINT64_MAX)
         return MUSTER_ENOTFOUND;
-    key_pair(&from, batch->number, after + 1);
+    key_pair(&from, job_batch->number, after + 1);
     int error = row_first(s, TABLE_RESULT, key_slice(&from), sizeof(uint64_t), &k, &d);
     if (!error && !result_decode(&d, key_slice(&k), ret))
         return store_damaged(s, TABLE_RESULT, key_slice(&k));

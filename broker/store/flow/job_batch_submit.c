@@ -14,9 +14,9 @@ static int find(struct store *s, struct slice name, struct job_batch *ret)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static bool is_denied(const struct op *op, const struct job_batch *b)
+static bool is_denied(const struct op *op, const struct job_batch *job_batch)
 {
-    return b->number && !access_covers(op->access, b->queue);
+    return job_batch->number && !access_covers(op->access, job_batch->queue);
 }
 
 /* The batch that records the jobs' source. */
@@ -26,28 +26,29 @@ static struct slice recorder(const struct op *op)
 }
 
 /* The first reason stays, but `denied` hides all others. */
-static void refuse_if(bool wrong, enum submit_outcome why, struct admission *a)
+static void refuse_if(bool wrong, enum submit_outcome why, struct job_batch_outcome *a)
 {
     if (wrong && (a->outcome == SUBMIT_NEW || why == SUBMIT_DENIED))
         a->outcome = (uint8_t)why;
 }
 
-static int check_source(struct store *s, const struct op *op, struct admission *a)
+static int check_source(struct store *s, const struct op *op, struct job_batch_outcome *a)
 {
-    struct job_batch b;
+    struct job_batch job_batch;
     const struct job_batch_terms *terms = &op->submit.terms;
-    int error = find(s, recorder(op), &b);
-    bool fits = (!b.number || b.source == terms->source) && terms->position <= b.position;
+    int error = find(s, recorder(op), &job_batch);
+    bool fits = (!job_batch.number || job_batch.source == terms->source) &&
+                terms->position <= job_batch.position;
     refuse_if(!fits, SUBMIT_BATCH_CONFLICT, a);
-    uint64_t ahead = fits ? b.position - terms->position : 0;
+    uint64_t ahead = fits ? job_batch.position - terms->position : 0;
     a->known = ahead < op->submit.count ? (uint32_t)ahead : op->submit.count;
     return error;
 }
 
-int job_batches_admit(struct store *s, const struct op *op, struct admission *ret)
+int job_batches_check_submit(struct store *s, const struct op *op, struct job_batch_outcome *ret)
 {
     const struct job_spec *spec = op->submit.spec;
-    struct job_batch own, b;
+    struct job_batch own, job_batch;
     int error = op->submit.terms.source ? check_source(s, op, ret) : 0;
     if (!error)
         error = find(s, spec->batch, &own);
@@ -57,10 +58,11 @@ int job_batches_admit(struct store *s, const struct op *op, struct admission *re
     refuse_if(own.cancelled || (own.sealed_ms && !own.pending), SUBMIT_BATCH_ENDED, ret);
     for (struct slice names = spec->after; names.len && !error;) {
         struct slice name = job_batch_names_shift(&names);
-        error = find(s, name, &b);
-        refuse_if(is_denied(op, &b), SUBMIT_DENIED, ret);
-        refuse_if(b.members < op->submit.terms.expect, SUBMIT_TOO_FEW_MEMBERS, ret);
-        bool leads_back = own.sealed_ms && b.low <= own.number && !job_batch_is_complete(&b);
+        error = find(s, name, &job_batch);
+        refuse_if(is_denied(op, &job_batch), SUBMIT_DENIED, ret);
+        refuse_if(job_batch.members < op->submit.terms.expect, SUBMIT_TOO_FEW_MEMBERS, ret);
+        bool leads_back =
+            own.sealed_ms && job_batch.low <= own.number && !job_batch_is_complete(&job_batch);
         refuse_if(leads_back || slice_eq(name, spec->batch), SUBMIT_BATCH_CYCLE, ret);
     }
     if (ret->outcome == SUBMIT_DENIED)
@@ -81,20 +83,20 @@ static int need(struct store *s, const struct lane *lane, struct slice name, uin
 static int note_awaited(struct store *s, struct job_batch_edit *own,
                         const struct job_batch_edit *awaited)
 {
-    struct job_batch *b = &own->record;
-    uint32_t count = job_batch_names_count(b->after);
-    if (!job_batch_is_complete(&awaited->record) && awaited->record.low < b->low)
-        b->low = awaited->record.low;
-    if (count == AFTER_NAMES_MAX || job_batch_names_have(b->after, awaited->name))
+    struct job_batch *job_batch = &own->record;
+    uint32_t count = job_batch_names_count(job_batch->after);
+    if (!job_batch_is_complete(&awaited->record) && awaited->record.low < job_batch->low)
+        job_batch->low = awaited->record.low;
+    if (count == AFTER_NAMES_MAX || job_batch_names_have(job_batch->after, awaited->name))
         return 0;
     if (buf_append(&own->after, ",", count > 0) ||
         buf_append(&own->after, awaited->name.data, awaited->name.len))
         return store_nomem(s);
-    b->after = buf_slice(&own->after);
+    job_batch->after = buf_slice(&own->after);
     return 0;
 }
 
-int job_batches_seal(struct store *s, const struct op *op, const struct lane *lane)
+int job_batches_seal_awaited(struct store *s, const struct op *op, const struct lane *lane)
 {
     const struct job_spec *spec = op->submit.spec;
     struct job_batch_edit *own = NULL, *e;
@@ -129,8 +131,8 @@ static int count_jobs(struct store *s, const struct op *op, const struct lane *l
     return error;
 }
 
-int job_batches_join(struct store *s, const struct op *op, const struct lane *lane,
-                     const struct admission *a, uint64_t fresh)
+int job_batches_record_submit(struct store *s, const struct op *op, const struct lane *lane,
+                              const struct job_batch_outcome *a, uint64_t fresh)
 {
     const struct job_batch_terms *terms = &op->submit.terms;
     struct job_batch_edit *e;

@@ -15,21 +15,21 @@ static void edit_free(struct job_batch_edit *e)
 }
 
 /* Keeps it, with copies of the record's slices. */
-static int edit_add(struct store *s, struct slice name, const struct job_batch *b, bool stored,
-                    struct job_batch_edit **ret)
+static int edit_add(struct store *s, struct slice name, const struct job_batch *job_batch,
+                    bool stored, struct job_batch_edit **ret)
 {
-    struct job_batch_edit *e = calloc(1, sizeof(*e) + name.len + b->queue.len);
+    struct job_batch_edit *e = calloc(1, sizeof(*e) + name.len + job_batch->queue.len);
     if (!e)
         return store_nomem(s);
     struct enc text = {(uint8_t *)(e + 1)};
-    e->record = *b;
-    e->stored_state = stored ? job_batch_state(b) : JOB_BATCH_STATE_COUNT;
+    e->record = *job_batch;
+    e->stored_state = stored ? job_batch_state(job_batch) : JOB_BATCH_STATE_COUNT;
     e->name = slice_of(text.at, name.len);
     enc_raw(&text, name);
     e->record.queue.data = text.at;
-    enc_raw(&text, b->queue);
+    enc_raw(&text, job_batch->queue);
     buf_init(&e->after, AFTER_MAX_BYTES);
-    if (buf_append(&e->after, b->after.data, b->after.len) ||
+    if (buf_append(&e->after, job_batch->after.data, job_batch->after.len) ||
         strmap_put(&s->flow.batches, e->name, e)) {
         edit_free(e);
         return store_nomem(s);
@@ -51,14 +51,14 @@ int job_batch_find(struct store *s, struct slice name, struct job_batch *ret)
 int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
                    struct job_batch_edit **ret)
 {
-    struct job_batch b;
+    struct job_batch job_batch;
     *ret = strmap_get(&s->flow.batches, name);
     if (*ret)
         return 0;
-    int error = job_batch_read(s, name, &b);
+    int error = job_batch_read(s, name, &job_batch);
     if (error == MUSTER_ENOTFOUND)
         return fresh ? edit_add(s, name, fresh, false, ret) : store_damaged(s, TABLE_BATCH, name);
-    return error ? error : edit_add(s, name, &b, true, ret);
+    return error ? error : edit_add(s, name, &job_batch, true, ret);
 }
 
 static void free_first(struct flow *flow)
@@ -80,17 +80,18 @@ void job_batches_forget(struct store *s)
 static int file_on_agenda(struct store *s, struct job_batch_edit *e)
 {
     struct key k;
-    struct job_batch *b = &e->record;
-    uint64_t was_ms = b->agenda_ms;
-    if (e->deleted || (!b->sweep_from && !job_batch_is_idle(b)))
-        b->agenda_ms = 0;
+    struct job_batch *job_batch = &e->record;
+    uint64_t was_ms = job_batch->agenda_ms;
+    if (e->deleted || (!job_batch->sweep_from && !job_batch_is_idle(job_batch)))
+        job_batch->agenda_ms = 0;
     else if (!e->expires)
-        b->agenda_ms = b->sweep_from ? AGENDA_WAITERS_MS : s->smooth_ms + KEPT_MS;
-    if (b->agenda_ms == was_ms)
+        job_batch->agenda_ms = job_batch->sweep_from ? AGENDA_WAITERS_MS : s->smooth_ms + KEPT_MS;
+    if (job_batch->agenda_ms == was_ms)
         return 0;
-    int error = was_ms ? turn_drop(s, key_agenda(&k, was_ms, e->name)) : 0;
-    return error || !b->agenda_ms ? error
-                                  : turn_put(s, key_agenda(&k, b->agenda_ms, e->name), NULL);
+    int error = was_ms ? flow_index_drop(s, key_agenda(&k, was_ms, e->name)) : 0;
+    return error || !job_batch->agenda_ms
+               ? error
+               : flow_index_put(s, key_agenda(&k, job_batch->agenda_ms, e->name), NULL);
 }
 
 static int put_totals(struct store *s, const struct job_batch_totals *totals)
@@ -145,17 +146,17 @@ static int change_state(struct store *s, struct job_batch_edit *e, enum job_batc
 static int write_batch(struct store *s, struct job_batch_edit *edit)
 {
     struct enc e;
-    struct job_batch *b = &edit->record;
-    enum job_batch_state state = edit->deleted ? JOB_BATCH_STATE_COUNT : job_batch_state(b);
+    struct job_batch *job_batch = &edit->record;
+    enum job_batch_state state = edit->deleted ? JOB_BATCH_STATE_COUNT : job_batch_state(job_batch);
     int error = state != edit->stored_state ? change_state(s, edit, edit->stored_state, state) : 0;
     if (!error)
         error = file_on_agenda(s, edit);
     if (error || edit->deleted)
         return error ? error : row_drop(s, TABLE_BATCH, edit->name);
-    error = row_begin(s, JOB_BATCH_BOUND + b->queue.len + b->after.len, &e);
+    error = row_begin(s, JOB_BATCH_BOUND + job_batch->queue.len + job_batch->after.len, &e);
     if (error)
         return error;
-    job_batch_encode(&e, b);
+    job_batch_encode(&e, job_batch);
     return row_put(s, &e, TABLE_BATCH, edit->name, PUT_SET);
 }
 
@@ -170,53 +171,54 @@ int job_batches_flush(struct store *s)
 /* ---- counts ---- */
 
 /* The bits of those conditions that the batch no longer keeps waiting. */
-static unsigned decided(const struct job_batch *b)
+static unsigned decided(const struct job_batch *job_batch)
 {
     unsigned bits = 0;
-    for (enum run_if run_if = 0; b->waiters && run_if <= RUN_IF_FAILED; run_if++)
-        bits |= (unsigned)(job_batch_judge(b, run_if) != WAITER_WAITS) << run_if;
+    for (enum run_if run_if = 0; job_batch->waiters && run_if <= RUN_IF_FAILED; run_if++)
+        bits |= (unsigned)(job_batch_judge(job_batch, run_if) != WAITER_WAITS) << run_if;
     return bits;
 }
 
 /* Each change counts, not only their sum: a waiter may have been blocked between two. */
-static void sweep_if_decided(struct job_batch *b, unsigned before)
+static void sweep_if_decided(struct job_batch *job_batch, unsigned before)
 {
-    if (decided(b) & ~before)
-        b->sweep_from = 1;
+    if (decided(job_batch) & ~before)
+        job_batch->sweep_from = 1;
 }
 
 /* A member that is stopping is both pending and lost. */
-static bool job_batch_adds_up(const struct job_batch *b)
+static bool job_batch_adds_up(const struct job_batch *job_batch)
 {
-    uint64_t rest = b->parked + b->completed;
-    return rest + b->pending <= b->members && rest + b->lost <= b->members &&
-           rest + b->pending + b->lost >= b->members;
+    uint64_t rest = job_batch->parked + job_batch->completed;
+    return rest + job_batch->pending <= job_batch->members &&
+           rest + job_batch->lost <= job_batch->members &&
+           rest + job_batch->pending + job_batch->lost >= job_batch->members;
 }
 
-int job_batch_count(struct store *s, struct slice name, uint64_t id, enum member_state from,
-                    enum member_state to)
+int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum member_state from,
+                          enum member_state to)
 {
     struct job_batch_edit *e;
     int error = from != to ? job_batch_edit(s, name, NULL, &e) : 0;
     if (error || from == to)
         return error;
-    struct job_batch *b = &e->record;
-    unsigned before = decided(b);
+    struct job_batch *job_batch = &e->record;
+    unsigned before = decided(job_batch);
     if (from == MEMBER_PARKED)
-        job_batch_count_down(s, e, &b->parked, "parked members");
+        job_batch_count_down(s, e, &job_batch->parked, "parked members");
     else
-        job_batch_count_down(s, e, &b->pending, "pending members");
-    b->pending += to <= MEMBER_STOPPING;
-    b->parked += to == MEMBER_PARKED;
-    b->completed += to == MEMBER_COMPLETED;
-    b->lost += to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING);
-    if (!job_batch_adds_up(b))
+        job_batch_count_down(s, e, &job_batch->pending, "pending members");
+    job_batch->pending += to <= MEMBER_STOPPING;
+    job_batch->parked += to == MEMBER_PARKED;
+    job_batch->completed += to == MEMBER_COMPLETED;
+    job_batch->lost += to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING);
+    if (!job_batch_adds_up(job_batch))
         job_batch_miscounted(s, e, "members");
-    if (!b->failed_job && to != MEMBER_PENDING && to != MEMBER_COMPLETED) {
-        b->failed_job = id;
-        b->failed_ms = s->now_ms;
+    if (!job_batch->failed_job && to != MEMBER_PENDING && to != MEMBER_COMPLETED) {
+        job_batch->failed_job = id;
+        job_batch->failed_ms = s->now_ms;
     }
-    sweep_if_decided(b, before);
+    sweep_if_decided(job_batch, before);
     return 0;
 }
 
@@ -268,7 +270,7 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
 
 /* ---- results, and the end of a batch ---- */
 
-int job_batch_keep(struct store *s, struct slice name, const struct kept_result *r)
+int job_batch_keep_result(struct store *s, struct slice name, const struct kept_result *r)
 {
     struct key k;
     struct enc e;
@@ -293,20 +295,20 @@ int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
     struct key k;
     struct job_batch_edit *e;
     struct kept_result r = {0};
-    int error = job_batch_edit(s, agenda_batch(row), NULL, &e);
+    int error = job_batch_edit(s, agenda_job_batch(row), NULL, &e);
     if (error)
         return error;
-    struct job_batch *b = &e->record;
-    if (b->agenda_ms != agenda_ms(row) || !job_batch_is_idle(b))
+    struct job_batch *job_batch = &e->record;
+    if (job_batch->agenda_ms != agenda_ms(row) || !job_batch_is_idle(job_batch))
         return store_damaged(s, TABLE_TURN, row);
     for (--*steps_left; !error; --*steps_left) {
-        error = job_batch_result(s, b, r.id, &r);
+        error = job_batch_next_result(s, job_batch, r.id, &r);
         if (!error)
-            error = row_drop(s, TABLE_RESULT, key_pair(&k, b->number, r.id));
+            error = row_drop(s, TABLE_RESULT, key_pair(&k, job_batch->number, r.id));
         if (error)
             break;
-        job_batch_count_down(s, e, &b->results, "results");
-        b->results_dropped++;
+        job_batch_count_down(s, e, &job_batch->results, "results");
+        job_batch->results_dropped++;
         if (*steps_left == 0)
             break;
     }

@@ -65,7 +65,7 @@ static int enqueue(struct store *s, struct subline *sub)
         }
         heap_init(heap, goes_before);
     }
-    return heap_push(heap, &sub->node) != 0 ? store_nomem(s) : turns_note(s, band);
+    return heap_push(heap, &sub->node) != 0 ? store_nomem(s) : flow_index_note_band(s, band);
 }
 
 static int dequeue(struct store *s, struct subline *sub)
@@ -73,7 +73,7 @@ static int dequeue(struct store *s, struct subline *sub)
     if (!heap_has(&sub->node))
         return 0;
     heap_remove(heap_of(s, sub->first.lane, sub->first.priority), &sub->node);
-    return turns_note(s, band_number(sub->first.lane, sub->first.priority));
+    return flow_index_note_band(s, band_number(sub->first.lane, sub->first.priority));
 }
 
 static void reorder(const struct store *s, struct subline *sub)
@@ -106,7 +106,7 @@ static struct mixed_group *find_or_add(struct store *s, struct slice key)
 }
 
 /* Makes the subline of the band of `first` reach from that job to `last_id`. */
-static int cover(struct store *s, const struct group *g, const struct line_record *first,
+static int cover(struct store *s, const struct group_edit *g, const struct line_record *first,
                  uint64_t last_id)
 {
     struct mixed_group *m = find_or_add(s, g->key);
@@ -130,7 +130,7 @@ static int cover(struct store *s, const struct group *g, const struct line_recor
 }
 
 /* The jobs in the line are all of one lane, so the first of each priority stands for the others. */
-static int cover_line(struct store *s, const struct group *g)
+static int cover_line(struct store *s, const struct group_edit *g)
 {
     int error = 0;
     for (struct line_record at = {0}; g->record.state.blocked && !error; at.priority++) {
@@ -143,7 +143,7 @@ static int cover_line(struct store *s, const struct group *g)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-int mixed_enter(struct store *s, struct group *g, const struct line_record *job, bool blocked)
+int mixed_enter(struct store *s, struct group_edit *g, const struct line_record *job, bool blocked)
 {
     struct group_record *r = &g->record;
     int error = 0;
@@ -169,7 +169,8 @@ static void free_group(struct mixed_group *m)
 }
 
 /* Two counts: the first leaves out fresh jobs, and starts that the store has just refused. */
-static void plan_count(struct store *s, const struct group *g, struct mixed_group *m, bool wanted)
+static void plan_count(struct store *s, const struct group_edit *g, struct mixed_group *m,
+                       bool wanted)
 {
     if (!wanted)
         m->counts_due = 0;
@@ -183,13 +184,13 @@ static void plan_count(struct store *s, const struct group *g, struct mixed_grou
 
 /* Its sublines join their heaps only at the end of the transaction. Then the core asks for all of
  * their bands at once, and the band that has freed a slot of the group does not always get it. */
-int mixed_file(struct store *s, const struct group *g, enum group_obstacle obstacle)
+int mixed_reindex(struct store *s, const struct group_edit *g, enum group_obstacle obstacle)
 {
     const struct group_state *state = &g->record.state;
     struct mixed_group *m = find(s, g->key);
     if (!m)
         return 0;
-    int error = turns_note(s, 0);
+    int error = flow_index_note_band(s, 0);
     m->active = state->active - state->idle;
     m->idle = state->idle;
     LIST_FOREACH_SAFE (it, &m->sublines) {
@@ -237,13 +238,13 @@ struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t prio
     if (!heap || !heap_top(heap))
         return NULL;
     struct subline *sub = CONTAINER_OF(heap_top(heap), struct subline, node);
-    key_turn(ret_key, &sub->first, sub->group->active);
+    key_band_index(ret_key, &sub->first, sub->group->active);
     *ret_group = sub->group->key;
     return sub;
 }
 
-int subline_seek(struct store *s, const struct group *g, struct subline *sub, uint32_t *looks_left,
-                 struct line_record *ret)
+int subline_seek(struct store *s, const struct group_edit *g, struct subline *sub,
+                 uint32_t *looks_left, struct line_record *ret)
 {
     int error = 0;
     for (; *looks_left > 0; sub->first.id = ret->id + 1) {
@@ -273,7 +274,7 @@ uint64_t mixed_idle(const struct store *s, struct slice key)
     return m ? m->idle : 0;
 }
 
-void mixed_admit(const struct store *s, const struct group *g)
+void mixed_admit(const struct store *s, const struct group_edit *g)
 {
     struct mixed_group *m = find(s, g->key);
     if (m)
@@ -281,7 +282,7 @@ void mixed_admit(const struct store *s, const struct group *g)
 }
 
 /* Too few idle jobs are safe, and the next count corrects that. */
-void mixed_leave(const struct store *s, struct group *g, const struct job_head *old, bool ran)
+void mixed_leave(const struct store *s, struct group_edit *g, const struct job_head *old, bool ran)
 {
     struct mixed_group *m = old->state == JOB_READY ? find(s, g->key) : NULL;
     if (m && old->seq >= m->idle_below)
@@ -310,11 +311,11 @@ static uint64_t runs_of(const struct op *op, struct slice key)
 int mixed_count(struct store *s, struct op *op)
 {
     struct list *due = &s->mixed.counting;
-    int error = turns_note(s, 0);
+    int error = flow_index_note_band(s, 0);
     qsort(op->unblock.runs, op->unblock.run_count, sizeof *op->unblock.runs, order_u64);
     for (uint32_t n = 0; n < SLICE / 2 && !error && !list_empty(due); n++) {
         struct mixed_group *m = CONTAINER_OF(due->next, struct mixed_group, counting);
-        struct group *g;
+        struct group_edit *g;
         error = group_edit(s, m->key, &g);
         if (error)
             break;
@@ -336,7 +337,7 @@ static int survey_line(struct store *s, const struct group_record *r, uint32_t *
 {
     struct mixed_groups *all = &s->mixed;
     struct line_record job;
-    struct group *g;
+    struct group_edit *g;
     int error = 0;
     for (; *rows_left > 0 && !error; --*rows_left) {
         const struct line_record from = {.id = all->survey_id, .priority = all->survey_priority};
@@ -357,7 +358,7 @@ int mixed_survey(struct store *s)
     struct key k;
     struct dec d;
     struct group_record r;
-    int error = turns_note(s, 0);
+    int error = flow_index_note_band(s, 0);
     for (uint32_t rows_left = SLICE; rows_left-- > 0 && !error;) {
         error = row_first(s, TABLE_GROUP, key_slice(&all->survey_group), 0, &k, &d);
         all->surveying = error != MUSTER_ENOTFOUND;

@@ -46,7 +46,7 @@ static uint64_t next_seq(const struct unblocking *u)
 /* ---- batches ---- */
 
 /* Takes a step for each of the waiter's batches. */
-static int judge_again(struct unblocking *u, const struct job_batch *b, uint64_t id)
+static int judge_again(struct unblocking *u, const struct job_batch *job_batch, uint64_t id)
 {
     struct store *s = u->s;
     struct key k;
@@ -56,12 +56,12 @@ static int judge_again(struct unblocking *u, const struct job_batch *b, uint64_t
         return error;
     struct lane *lane = error ? NULL : lane_row_find(s, job.head.lane);
     if (!lane || !job_waits_for_batches(&job.head) || !job.spec.after.len)
-        return store_damaged(s, TABLE_LINE, key_waiter(&k, b->number, id));
+        return store_damaged(s, TABLE_LINE, key_waiter(&k, job_batch->number, id));
     u->steps_left -= (uint32_t)min_u64(job_batch_names_count(job.spec.after), u->steps_left);
     struct job_head blocked = job.head;
     error = job_hold(s, &job);
     if (!error)
-        error = gate_waiter(s, lane, &job.spec, &job.head);
+        error = gate_recheck_waiter(s, lane, &job.spec, &job.head);
     if (error || job_waits_for_batches(&job.head))
         return error;
     if (job.head.state == JOB_READY)
@@ -83,7 +83,7 @@ static int sweep_line(struct unblocking *u, struct slice name)
     int error = job_batch_edit(u->s, name, NULL, &e);
     if (!error && e->record.agenda_ms != AGENDA_WAITERS_MS)
         return store_damaged(u->s, TABLE_BATCH, name);
-    while (!error && (error = waiter_first(u->s, &e->record, &id)) == 0) {
+    while (!error && (error = job_batch_waiter_next(u->s, &e->record, &id)) == 0) {
         e->record.sweep_from = id;
         if (u->steps_left <= leave) {
             u->op->unblock.more = true;
@@ -124,7 +124,7 @@ static bool stands_for(const struct line_record *row, const struct job_head *hea
     return head->flags & JOB_BLOCKED && head->lane == row->lane && head->priority == row->priority;
 }
 
-static int take(struct unblocking *u, struct group *g, const struct line_record *first)
+static int take(struct unblocking *u, struct group_edit *g, const struct line_record *first)
 {
     struct store *s = u->s;
     struct key k;
@@ -154,7 +154,7 @@ static int take(struct unblocking *u, struct group *g, const struct line_record 
 
 /* Whether the job may be taken for this row of TURN. On the agenda, only a group without an active
  * job may go. The limit for each group may have changed since the row was written. */
-static bool may_take(const struct store *s, const struct key *row, const struct group *g,
+static bool may_take(const struct store *s, const struct key *row, const struct group_edit *g,
                      const struct line_record *first)
 {
     uint32_t lane = key_u32_at(key_slice(row), 0);
@@ -167,10 +167,10 @@ static bool may_take(const struct store *s, const struct key *row, const struct 
 static int serve(struct unblocking *u, const struct key *row, struct slice key, uint32_t share)
 {
     struct key k;
-    struct group *g;
+    struct group_edit *g;
     struct line_record first;
     int error = group_edit(u->s, key, &g);
-    if (!error && !slice_eq(key_filed(&k, &g->record, g->key), key_slice(row)))
+    if (!error && !slice_eq(key_group_index(&k, &g->record, g->key), key_slice(row)))
         return store_damaged(u->s, TABLE_TURN, key_slice(row));
     for (; !error && share > 0 && u->steps_left > 0; share--) {
         u->steps_left--;
@@ -179,14 +179,14 @@ static int serve(struct unblocking *u, const struct key *row, struct slice key, 
             break;
         error = take(u, g, &first);
     }
-    return error && error != MUSTER_ENOTFOUND ? error : group_file(u->s, g);
+    return error && error != MUSTER_ENOTFOUND ? error : group_reindex(u->s, g);
 }
 
 /* The same for a subline. It ends with a seek, because its place depends on its next job. */
 static int serve_subline(struct unblocking *u, struct subline *sub, struct slice key,
                          uint32_t share)
 {
-    struct group *g;
+    struct group_edit *g;
     struct line_record next;
     int error = group_edit(u->s, key, &g);
     while (!error && (error = subline_seek(u->s, g, sub, &u->looks_left, &next)) == 0) {
@@ -196,7 +196,7 @@ static int serve_subline(struct unblocking *u, struct subline *sub, struct slice
         u->steps_left--;
         error = take(u, g, &next);
     }
-    return error && error != MUSTER_ENOTFOUND ? error : group_file(u->s, g);
+    return error && error != MUSTER_ENOTFOUND ? error : group_reindex(u->s, g);
 }
 
 static int work_off_agenda(struct unblocking *u)
@@ -213,8 +213,8 @@ static int work_off_agenda(struct unblocking *u)
             break;
         }
         struct slice row = key_slice(&k);
-        error = agenda_batch(row).len ? job_batch_expire(u->s, row, &u->steps_left)
-                                      : serve(u, &k, agenda_group(row), 1);
+        error = agenda_job_batch(row).len ? job_batch_expire(u->s, row, &u->steps_left)
+                                          : serve(u, &k, agenda_group(row), 1);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -231,14 +231,14 @@ static int find_turn(const struct unblocking *u, const struct hungry_band *band,
                      struct next_turn *ret)
 {
     struct key k;
-    struct turn_record turn = {0};
+    struct flow_index_record turn = {0};
     ret->sub = NULL;
-    int error = turn_first(u->s, band->lane, band->priority, &k, &turn);
+    int error = flow_index_first(u->s, band->lane, band->priority, &k, &turn);
     if (error && error != MUSTER_ENOTFOUND)
         return error;
     if (u->looks_left > 0)
         ret->sub = subline_first(u->s, band->lane, band->priority, &ret->key, &ret->group);
-    if (ret->sub && (error || memcmp(ret->key.bytes, k.bytes, KEY_TURN_BYTES) < 0))
+    if (ret->sub && (error || memcmp(ret->key.bytes, k.bytes, KEY_BAND_INDEX_BYTES) < 0))
         return 0;
     if (!error)
         *ret = (struct next_turn){.key = k, .group = turn.group};
@@ -265,8 +265,9 @@ static int feed_band(struct unblocking *u, const struct hungry_band *band, uint3
         got += op->unblock.count - before;
     }
     /* The core may think of sublines that an aborted transaction has taken with it. */
-    return error == MUSTER_ENOTFOUND ? turns_note(u->s, band_number(band->lane, band->priority))
-                                     : error;
+    return error == MUSTER_ENOTFOUND
+               ? flow_index_note_band(u->s, band_number(band->lane, band->priority))
+               : error;
 }
 
 struct ranked_band {
@@ -297,7 +298,8 @@ static int feed_bands(struct unblocking *u)
         all[i] = (struct ranked_band){&op->unblock.bands[i], 0};
         error = compete ? find_turn(u, all[i].band, &turn) : MUSTER_ENOTFOUND;
         if (!error)
-            all[i].first_id = key_u64_at(key_slice(&turn.key), KEY_TURN_BYTES - sizeof(uint64_t));
+            all[i].first_id =
+                key_u64_at(key_slice(&turn.key), KEY_BAND_INDEX_BYTES - sizeof(uint64_t));
         error = error == MUSTER_ENOTFOUND ? 0 : error;
     }
     if (!error && compete)
@@ -313,13 +315,13 @@ static int sweep(struct unblocking *u)
     struct store *s = u->s;
     struct key row, from, last;
     struct dec d;
-    struct turn_record position;
-    struct group *g;
+    struct flow_index_record position;
+    struct group_edit *g;
     int error = agenda_first(s, AGENDA_SWEEP_MS, &row, &d);
     if (error || agenda_ms(key_slice(&row)) != AGENDA_SWEEP_MS)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     struct slice all = agenda_group(key_slice(&row)); /* what the keys of its groups begin with */
-    if (!turn_decode(&d, &position) || !key_starts(position.group, all.data, all.len))
+    if (!flow_index_decode(&d, &position) || !key_starts(position.group, all.data, all.len))
         return store_damaged(s, TABLE_TURN, key_slice(&row));
     key_copy(&last, position.group);
     for (uint32_t n = 0; n < u->op->unblock.most && !error; n++) {
@@ -328,7 +330,7 @@ static int sweep(struct unblocking *u)
             error = group_edit(s, key_slice(&last), &g);
     }
     if (error)
-        return error == MUSTER_ENOTFOUND ? turn_drop(s, key_slice(&row)) : error;
+        return error == MUSTER_ENOTFOUND ? flow_index_drop(s, key_slice(&row)) : error;
     u->op->unblock.more = true;
     return agenda_put_sweep(s, slice_of(all.data, all.len - 1), key_slice(&last));
 }

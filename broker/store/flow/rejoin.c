@@ -2,9 +2,9 @@
  * may be from different commits, so the gate's rules are applied to them again. */
 #include "broker/store/flow/inner.h"
 
-int group_rejoin(struct store *s, struct slice key, const struct group_state *old)
+int group_rebuild(struct store *s, struct slice key, const struct group_state *old)
 {
-    struct group *g;
+    struct group_edit *g;
     int error = group_edit(s, key, &g);
     if (!error)
         g->record.state = (struct group_state){
@@ -13,15 +13,15 @@ int group_rejoin(struct store *s, struct slice key, const struct group_state *ol
 }
 
 /* A batch ends at the time of the commit that writes it, and alerts go by that time. */
-int job_batch_rejoin(struct store *s, struct slice name, const struct job_batch *batch)
+int job_batch_rebuild(struct store *s, struct slice name, const struct job_batch *job_batch)
 {
     struct job_batch_edit *e;
     uint64_t now_ms = s->now_ms;
-    int error = job_batch_edit(s, name, batch, &e);
+    int error = job_batch_edit(s, name, job_batch, &e);
     if (error)
         return error;
     e->record.agenda_ms = e->record.sweep_from = 0;
-    s->now_ms = batch->ended_ms ? batch->ended_ms : now_ms;
+    s->now_ms = job_batch->ended_ms ? job_batch->ended_ms : now_ms;
     error = job_batches_flush(s);
     s->now_ms = now_ms;
     return error;
@@ -38,7 +38,7 @@ static int rejoin_group(struct store *s, const struct lane *lane, struct job_hea
 {
     static const struct job_head outside = {.state = JOB_PARKED};
     struct key k;
-    struct group *g;
+    struct group_edit *g;
     int error = group_edit(s, key_group(&k, lane->queue_name, spec->group_key), &g);
     if (error)
         return error;
@@ -52,8 +52,8 @@ static int rejoin_group(struct store *s, const struct lane *lane, struct job_hea
     return gate_move(s, g, &outside, head, spec->ordered);
 }
 
-int gate_rejoin(struct store *s, const struct lane *lane, struct job_head *head,
-                const struct job_spec *spec)
+int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *head,
+                     const struct job_spec *spec)
 {
     if (job_waits_for_batches(head)) {
         head->state = JOB_READY;

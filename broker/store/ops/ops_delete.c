@@ -35,17 +35,18 @@ static int clear_results(struct store *s, const struct op *op, struct member *me
 {
     struct key from, k;
     struct dec d;
-    uint64_t batch = 0;
+    uint64_t job_batch = 0;
     qsort(members, count, sizeof *members, order_u64);
     for (uint32_t at = 0;;) {
-        int error = row_first(s, TABLE_RESULT, key_pair(&from, batch, members[at].id), 0, &k, &d);
+        int error =
+            row_first(s, TABLE_RESULT, key_pair(&from, job_batch, members[at].id), 0, &k, &d);
         if (error)
             return error == MUSTER_ENOTFOUND ? 0 : error;
         if (k.len != from.len || key_u64_at(key_slice(&k), 0) == UINT64_MAX)
             return store_damaged(s, TABLE_RESULT, key_slice(&k));
-        uint64_t id = key_u64_at(key_slice(&k), sizeof batch);
-        at = key_u64_at(key_slice(&k), 0) == batch ? at : 0;
-        batch = key_u64_at(key_slice(&k), 0);
+        uint64_t id = key_u64_at(key_slice(&k), sizeof job_batch);
+        at = key_u64_at(key_slice(&k), 0) == job_batch ? at : 0;
+        job_batch = key_u64_at(key_slice(&k), 0);
         while (at < count && members[at].id < id)
             at++;
         if (at < count && members[at].id == id)
@@ -53,7 +54,7 @@ static int clear_results(struct store *s, const struct op *op, struct member *me
         if (error)
             return error;
         if (at == count) {
-            batch++;
+            job_batch++;
             at = 0;
         }
     }

@@ -153,7 +153,7 @@ static int end_row_by_id(struct store *s, struct ending *x)
         error = keep_args(s, x, job.args);
     if (!error)
         error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &x->lane);
-    if (!error && is_gated(&job.spec))
+    if (!error && job_is_gated(&job.spec))
         error = gate_end(s, x->lane, &job, x->row);
     if (error)
         return error;

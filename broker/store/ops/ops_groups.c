@@ -14,7 +14,7 @@ static int fill_view(struct store *s, struct slice queue, const struct group_sta
     uint64_t until_ms = wall_time(s, g->hold.until_ms);
     ret->state = *g;
     ret->state.hold = (struct hold){until_ms, until_ms ? g->hold.by : 0};
-    return group_limit_of(s, queue, g, &ret->limit);
+    return group_effective_limit(s, queue, g, &ret->limit);
 }
 
 /* Without an order, a job does not wait for those of other kinds. */

@@ -217,7 +217,7 @@ static int walk_results(struct store *s, struct op *op, struct page *page,
     struct kept_result r;
     uint64_t after = op->batch_results.after;
     for (uint32_t looks = 0;; looks++, after = r.id) {
-        int error = job_batch_result(s, batch, after, &r);
+        int error = job_batch_next_result(s, batch, after, &r);
         if (error)
             return error == MUSTER_ENOTFOUND ? 0 : error;
         if (looks == LOOK_MAX || op->batch_results.count == op->batch_results.limit ||

@@ -163,7 +163,7 @@ static int read_turns(struct store *s, struct oldest_lane *lane)
     for (uint8_t p = 0; p < PRIORITY_COUNT && !error; p++) {
         uint64_t since_ms = 0;
         if (lane->turns & 1u << p)
-            error = turns_since(s, lane->lane, p, &since_ms);
+            error = flow_index_waiting_since(s, lane->lane, p, &since_ms);
         if (since_ms && (!lane->turn_ms || since_ms < lane->turn_ms))
             lane->turn_ms = since_ms;
     }

@@ -6,10 +6,10 @@
 struct columns {
     struct slice arg_lengths, args, key_lengths, keys;
     struct job_keys job_keys;
-    struct admission admission; /* by their batches */
-    uint64_t fresh;             /* jobs stored so far */
-    uint64_t room;              /* how many the queue's max_waiting allows */
-    uint32_t admitted;          /* jobs before the first one that found the queue full */
+    struct job_batch_outcome admission; /* by their batches */
+    uint64_t fresh;                     /* jobs stored so far */
+    uint64_t room;                      /* how many the queue's max_waiting allows */
+    uint32_t admitted;                  /* jobs before the first one that found the queue full */
 };
 
 static bool column_fits(struct slice lengths, struct slice bytes, uint32_t count)
@@ -252,7 +252,7 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
     if (error || outcome != SUBMIT_NEW)
         return error;
     if (col->fresh++ == 0 && spec.after.len)
-        error = job_batches_seal(s, op, lane);
+        error = job_batches_seal_awaited(s, op, lane);
     if (!error && spec.unique_key.len)
         error = unique_claim(s, lane->number, spec.unique_key, id);
     return error ? error : put_one(s, op, lane, id, key.len || spec.unique_key.len, &spec, args);
@@ -340,7 +340,7 @@ static int end_cut_short(struct store *s, struct op *op, struct lane *lane,
     if (op->submit.whole)
         op->result = MUSTER_EQUEUE_FULL;
     return job_has_batches(op->submit.spec)
-               ? job_batches_join(s, &part, lane, &col->admission, col->fresh)
+               ? job_batches_record_submit(s, &part, lane, &col->admission, col->fresh)
                : 0;
 }
 
@@ -354,7 +354,7 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
                           .room = queue_room(op, lane),
                           .admitted = op->submit.count};
     bool batched = job_has_batches(op->submit.spec);
-    int error = batched ? job_batches_admit(s, op, &col.admission) : 0;
+    int error = batched ? job_batches_check_submit(s, op, &col.admission) : 0;
     bool plain = op->submit.state == JOB_READY && !col.key_lengths.len &&
                  !job_keys_any(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE) &&
                  !op->submit.spec->after.len && admits_all(op, &col);
@@ -371,7 +371,8 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
     lane->queue->record.counters.submitted += col.fresh;
     if (!error && !plain && col.admitted < op->submit.count)
         return end_cut_short(s, op, lane, &col);
-    return error || !batched ? error : job_batches_join(s, op, lane, &col.admission, col.fresh);
+    return error || !batched ? error
+                             : job_batches_record_submit(s, op, lane, &col.admission, col.fresh);
 }
 
 /* The core no longer has the args of a job that has run. */

@@ -140,7 +140,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     error = queue_touch(s, lane->queue);
     if (!error)
         error = steps_update_head(s, op, &present.head, &head);
-    if (!error && is_gated(&present.spec))
+    if (!error && job_is_gated(&present.spec))
         error = update_gated(s, lane, op, &present, &head);
     if (!error)
         error = place_leave_any(s, lane, &present.head, had_row);

@@ -125,7 +125,7 @@ static int write_batch(struct rebuild *r, struct slice name, struct job_batch *b
         error = claim_number(r, b);
     if (!error)
         error = copy_results(r, old_number, b);
-    return error ? error : job_batch_rejoin(r->to, name, b);
+    return error ? error : job_batch_rebuild(r->to, name, b);
 }
 
 /* A batch that has not ended can take members, even if it is sealed. */

@@ -54,7 +54,7 @@ static int copy_group(struct rebuild *r, enum table table, struct slice key, str
     }
     if (!can_own(r, group.state.owner, key))
         group.state.owner = 0;
-    return group_rejoin(r->to, key, &group.state);
+    return group_rebuild(r->to, key, &group.state);
 }
 
 /* ---- parking ---- */
@@ -90,7 +90,7 @@ static int park(struct rebuild *r, struct found_job *job, const char *reason)
     rebuild_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
     return error || !batch.len
                ? error
-               : job_batch_count(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
+               : job_batch_move_member(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
 }
 
 static int hold_back_queue(struct rebuild *r, const struct lane *lane)
@@ -248,7 +248,7 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     if (!error)
         error = replace_lost_attempt(r, head);
     if (!error)
-        error = gate_rejoin(r->to, lane, head, &job.record.spec);
+        error = gate_rebuild_job(r->to, lane, head, &job.record.spec);
     if (error)
         return error;
     return job.has_row ? put_with_row(r, lane, &job, was_parked)

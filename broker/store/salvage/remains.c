@@ -8,7 +8,7 @@
 #include "broker/store/engine/files.h"
 #include "broker/store/engine/write_set.h"
 #include "broker/store/tables/meta.h"
-#include "broker/store/wal/mark.h"
+#include "broker/store/wal/stamp.h"
 
 #define COMMIT_BYTES (4ull << 20)
 
@@ -176,12 +176,12 @@ static int read_log(struct remains *r, const char *directory, struct log *ret)
     struct wal_round round;
     struct slice key = slice_str(META_FORMAT), value, plain;
     bool has_format = engine_get(r->rows, TABLE_META, key, &value) == 0;
-    bool marked = has_format && wal_mark_decode(value, &round, &plain);
+    bool marked = has_format && wal_stamp_decode(value, &round, &plain);
     r->commits_lost = !has_format || lmdb_salvage_is_outdated(r->file);
     if (!marked)
         return r->commits_lost ? wal_file_salvage(directory, NULL, &ret->changes, &ret->gapless)
                                : 0;
-    int error = wal_missing(r->rows, directory, &ret->changes, &torn, why, sizeof why);
+    int error = wal_read_pending(r->rows, directory, &ret->changes, &torn, why, sizeof why);
     ret->gapless = ret->changes.len;
     if (!error || error == MUSTER_ENOMEM)
         return error;

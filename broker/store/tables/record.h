@@ -22,7 +22,7 @@
 #define STORE_FORMAT_DEFAULTS    3 /* default job options, and jobs that use them */
 #define STORE_FORMAT_LONG_WORK   4 /* progress, checkpoints; stall, total_timeout, traceparent */
 #define STORE_FORMAT_FLOW        5 /* limits, holds, groups, unique keys, batches */
-#define STORE_FORMAT_WAL         6 /* only until a log is applied (wal/mark.h) */
+#define STORE_FORMAT_WAL         6 /* only until a log is applied (wal/stamp.h) */
 #define STORE_FORMAT_MAX_WAITING 7 /* that limit, and runs that were missed because of it */
 #define STORE_FORMAT_FAILURES    8 /* on_failure and discard_failed */
 #define STORE_FORMAT_STEPS       9 /* durable steps */

@@ -1,2 +1,2 @@
 # The write-ahead log in front of LMDB.
-target_sources(muster_store PRIVATE mark.c wal.c wal_file.c)
+target_sources(muster_store PRIVATE stamp.c wal.c wal_file.c)

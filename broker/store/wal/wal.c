@@ -11,7 +11,7 @@
 #include "broker/store/engine/recorder.h"
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_engine.h"
-#include "broker/store/wal/mark.h"
+#include "broker/store/wal/stamp.h"
 
 /* Puts and deletes in one round. Each may change other pages, so this limits the memory of LMDB's
  * transaction and the duration of a checkpoint. */
@@ -64,13 +64,13 @@ static void discard(struct engine *e)
 }
 
 /* Commits LMDB's transaction. The log then starts over, or rests. */
-static int checkpoint(struct engine *e, bool start_over)
+static int write_back(struct engine *e, bool start_over)
 {
     struct wal *w = wal_of(e);
     struct wal_round next = {w->file.round.file, w->file.round.number + 1};
     struct buf undo;
     buf_init(&undo, WAL_BYTES);
-    int error = start_over ? wal_mark(e->copy, next, &undo) : 0;
+    int error = start_over ? wal_stamp_write(e->copy, next, &undo) : 0;
     if (!error)
         error = engine_commit(e->copy);
     discard(e);
@@ -91,10 +91,10 @@ static int rest(struct engine *e)
     if (!wal_of(e)->logged.len)
         return wal_of(e)->failed;
     int error = begin(e);
-    return error ? error : checkpoint(e, false);
+    return error ? error : write_back(e, false);
 }
 
-int wal_checkpoint(struct engine *e)
+int wal_write_back(struct engine *e)
 {
     int error = rest(e);
     while (error == MUSTER_ENOSPACE && engine_release(e))
@@ -131,7 +131,7 @@ static int commit(struct engine *e)
     struct wal *w = wal_of(e);
     int error = append(w);
     if (error == MUSTER_ENOSPACE)
-        return checkpoint(e, w->roomy);
+        return write_back(e, w->roomy);
     if (error) {
         snprintf(e->error, sizeof e->error, "writing " WAL_FILE ": %s", strerror(errno));
         w->failed = error;
@@ -244,7 +244,7 @@ static int recover(struct engine *lmdb, const struct store_options *options, cha
     why[0] = '\0';
     int error = engine_begin(lmdb);
     if (!error)
-        error = wal_missing(lmdb, directory, &missing, &torn, why, why_size);
+        error = wal_read_pending(lmdb, directory, &missing, &torn, why, why_size);
     engine_abort(lmdb);
     if (!error && torn && options->warn)
         options->warn(WAL_TORN_WARNING);

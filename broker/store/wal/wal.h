@@ -17,7 +17,7 @@ int wal_recover(const char *directory, char *why, size_t why_size) MUSTER_MUSTCH
 struct engine *wal_begin(struct engine *lmdb, const struct store_options *options, char *why,
                          size_t why_size);
 /* Makes the data file complete without the log. Call outside of a transaction. */
-int wal_checkpoint(struct engine *e) MUSTER_MUSTCHECK;
+int wal_write_back(struct engine *e) MUSTER_MUSTCHECK;
 /* Frees the engine and returns LMDB's. Deletes the log if the data file does not need it. */
 struct engine *wal_end(struct engine *e);
 

@@ -140,9 +140,9 @@ static void put_group(struct fixture *fx, const char *name, const struct group_r
 static void drop_turn(struct fixture *fx, struct group_record *g, const char *name)
 {
     struct key group, k;
-    struct slice key = key_filed(&k, g, key_group(&group, slice_str("q"), slice_str(name)));
+    struct slice key = key_group_index(&k, g, key_group(&group, slice_str("q"), slice_str(name)));
     assert_int_equal(row_del(fx->store, TABLE_TURN, key), 0);
-    g->filed_len = 0;
+    g->index_key_len = 0;
 }
 
 /* The sum of the queue stays right. */
@@ -166,9 +166,9 @@ static void groups_that_are_wrong(void **state)
     GROUP_WITH("s", g.state.owner = ids.ordered, "its owner is not one of its ordered jobs");
     GROUP_WITH("t", g.state.owner = ids.shared, "its owner is not one of its ordered jobs");
     GROUP_WITH("o", g.line = get_group(fx, "t").line, "no such job is blocked in this line");
-    GROUP_WITH("t", g.filed[KEY_TURN_BYTES - 2]++, "not that of its first job");
-    GROUP_WITH("t", g.filed_len = 0, "no group has this turn");
-    GROUP_WITH("a", g.filed_len = 0, "no group has this turn");
+    GROUP_WITH("t", g.index_key[KEY_BAND_INDEX_BYTES - 2]++, "not that of its first job");
+    GROUP_WITH("t", g.index_key_len = 0, "no group has this turn");
+    GROUP_WITH("a", g.index_key_len = 0, "no group has this turn");
     GROUP_WITH("t", drop_turn(fx, &g, "t"), "its turn is not there");
     GROUP_WITH("a", drop_turn(fx, &g, "a"), "its turn is not there");
 }

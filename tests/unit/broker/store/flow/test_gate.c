@@ -266,10 +266,10 @@ static void test_a_group_that_cannot_be_is_damage(void **state)
 {
     static const struct group_record wrong[] = {
         {.state.own.rate_count = 5}, /* without a period */
-        {.filed_len = 3},
-        {.filed_len = KEY_AGENDA_BYTES, .filed = {0, 0, 0, 1, 200}},
-        {.filed_len = KEY_TURN_BYTES, .filed = {0, 0, 0, 1, PRIORITY_COUNT}},
-        {.filed_len = KEY_TURN_BYTES}, /* in no lane */
+        {.index_key_len = 3},
+        {.index_key_len = KEY_AGENDA_BYTES, .index_key = {0, 0, 0, 1, 200}},
+        {.index_key_len = KEY_BAND_INDEX_BYTES, .index_key = {0, 0, 0, 1, PRIORITY_COUNT}},
+        {.index_key_len = KEY_BAND_INDEX_BYTES}, /* in no lane */
     };
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");

@@ -95,7 +95,7 @@ static void only_small_commits_are_logged(void **state)
     submit(fx, 1100, 1); /* more than the file holds */
     assert_int_equal(syncs, 10 + 1100 - 1);
     syncs = 0;
-    submit(fx, 40, 300); /* more changes than a checkpoint may have */
+    submit(fx, 40, 300); /* more changes than a write-back may have */
     assert_int_equal(syncs, 40 - 1);
     expect_after_crash(fx, 10 + 3000 + 1100 + 40 * 300);
 }
@@ -351,7 +351,7 @@ static void transact(struct engine *e, struct engine *model, unsigned *seed)
     compare(e, model);
     for (int n = rand_r(seed) % 4 * (rand_r(seed) % 12); n > 0; n--)
         change_both(e, model, seed);
-    if (rand_r(seed) % 8 == 0) /* in case it is a checkpoint */
+    if (rand_r(seed) % 8 == 0) /* in case it is a write-back */
         engine_fault(e->copy, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
     write_error = rand_r(seed) % 20 ? 0 : ENOSPC;
     if (rand_r(seed) % 4 && engine_commit(e) == 0) {
@@ -378,7 +378,7 @@ static void only_commits_remain(void **state)
         for (int n = 0; n < 100; n++) {
             transact(e, model, &seed);
             if (rand_r(&seed) % 50 == 0)
-                assert_int_equal(wal_checkpoint(e), 0);
+                assert_int_equal(wal_write_back(e), 0);
         }
         engine_destroy(e);
     }

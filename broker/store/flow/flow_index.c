@@ -1,9 +1,10 @@
-/* turns.c: table TURN, where each group is filed under what its first job waits for, and what the
- * core is told about it. */
+/* flow_index.c: table TURN, where each group is filed under what its first job waits for, and what
+ * the core is told about it. */
 #include "broker/store/flow/inner.h"
 
 #define BAND_KEY_BYTES 5
-#define LEVELS_SEEN    16 /* different numbers of active jobs that turns_since() looks at */
+#define LEVELS_SEEN                                                                                \
+    16 /* different numbers of active jobs that flow_index_waiting_since() looks at */
 
 int line_from(struct store *s, const struct group_record *group, const struct line_record *from,
               struct line_record *ret)
@@ -13,7 +14,7 @@ int line_from(struct store *s, const struct group_record *group, const struct li
     if (!group->state.blocked)
         return MUSTER_ENOTFOUND;
     int error = row_first(s, TABLE_LINE, key_line(&start, group->line, from), 8, &k, &d);
-    if (error || (k.len == KEY_LINE_BYTES && k.bytes[8] == LINE_OF_BATCH))
+    if (error || (k.len == KEY_LINE_BYTES && k.bytes[8] == LINE_OF_JOB_BATCH))
         return error ? error : MUSTER_ENOTFOUND; /* a batch may have the same number */
     bool good = line_decode(&d, key_slice(&k), ret) && k.bytes[8] == line_priority(ret);
     return good ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
@@ -28,7 +29,7 @@ int line_first(struct store *s, const struct group_record *group, struct line_re
 
 /* ---- filing ---- */
 
-int turns_note(struct store *s, uint64_t band)
+int flow_index_note_band(struct store *s, uint64_t band)
 {
     return idmap_put(&s->flow.bands, band, s) != 0 ? store_nomem(s) : 0;
 }
@@ -37,46 +38,46 @@ int turns_note(struct store *s, uint64_t band)
 static int note_band(struct store *s, struct slice key)
 {
     uint32_t lane = key_u32_at(key, 0);
-    return turns_note(s, lane ? band_number(lane, key.data[4]) : 0);
+    return flow_index_note_band(s, lane ? band_number(lane, key.data[4]) : 0);
 }
 
-int turn_put(struct store *s, struct slice key, const struct turn_record *record)
+int flow_index_put(struct store *s, struct slice key, const struct flow_index_record *record)
 {
     struct enc e;
     int error = note_band(s, key);
     if (!error)
-        error = row_begin(s, TURN_BOUND, &e);
+        error = row_begin(s, FLOW_INDEX_BOUND, &e);
     if (error)
         return error;
     if (record)
-        turn_encode(&e, record);
+        flow_index_encode(&e, record);
     return row_put(s, &e, TABLE_TURN, key, PUT_SET);
 }
 
-int turn_drop(struct store *s, struct slice key)
+int flow_index_drop(struct store *s, struct slice key)
 {
     int error = note_band(s, key);
     return error ? error : row_drop(s, TABLE_TURN, key);
 }
 
 /* An empty `key` removes the group from TURN. */
-static int move_to(struct store *s, struct group *g, struct slice key,
-                   const struct turn_record *record)
+static int move_to(struct store *s, struct group_edit *g, struct slice key,
+                   const struct flow_index_record *record)
 {
     struct key k;
-    struct slice old = key_filed(&k, &g->record, g->key);
+    struct slice old = key_group_index(&k, &g->record, g->key);
     if (slice_eq(old, key))
         return 0;
-    int error = old.len ? turn_drop(s, old) : 0;
-    g->record.filed_len = !key.len ? 0 : record ? KEY_TURN_BYTES : KEY_AGENDA_BYTES;
+    int error = old.len ? flow_index_drop(s, old) : 0;
+    g->record.index_key_len = !key.len ? 0 : record ? KEY_BAND_INDEX_BYTES : KEY_AGENDA_BYTES;
     if (error || !key.len)
         return error;
-    memcpy(g->record.filed, key.data, g->record.filed_len);
-    return turn_put(s, key, record);
+    memcpy(g->record.index_key, key.data, g->record.index_key_len);
+    return flow_index_put(s, key, record);
 }
 
 /* A group without jobs stays until its hold and its rate are over. */
-static int file_without_line(struct store *s, struct group *g)
+static int file_without_line(struct store *s, struct group_edit *g)
 {
     struct key k;
     const struct group_state *state = &g->record.state;
@@ -89,7 +90,7 @@ static int file_without_line(struct store *s, struct group *g)
 
 /* A group without an active job does not wait for a free worker. So a newcomer is never behind
  * those with backlogs, and a kind that nobody handles shows up as ready. */
-int group_file(struct store *s, struct group *g)
+int group_reindex(struct store *s, struct group_edit *g)
 {
     struct key k;
     struct line_record first;
@@ -100,11 +101,11 @@ int group_file(struct store *s, struct group *g)
     if (r->state.reserved > r->state.active)
         group_miscounted(s, g, "reserved starts");
     if (error == MUSTER_ENOTFOUND)
-        return (error = mixed_file(s, g, GROUP_OWNED)) ? error : file_without_line(s, g);
+        return (error = mixed_reindex(s, g, GROUP_OWNED)) ? error : file_without_line(s, g);
     if (error)
         return error;
     struct group_verdict v = group_verdict(s, g, first.id, first.ordered);
-    error = mixed_file(s, g, first.ordered ? GROUP_OWNED : v.obstacle);
+    error = mixed_reindex(s, g, first.ordered ? GROUP_OWNED : v.obstacle);
     if (error)
         return error;
     if (v.obstacle != GROUP_FREE) {
@@ -116,31 +117,31 @@ int group_file(struct store *s, struct group *g)
         r->free_ms = s->now_ms;
     if (!r->state.active)
         return move_to(s, g, key_agenda(&k, s->smooth_ms, g->key), NULL);
-    struct turn_record turn = {.since_ms = waits_since(g, &first), .group = g->key};
-    return move_to(s, g, key_turn(&k, &first, r->state.active), &turn);
+    struct flow_index_record turn = {.since_ms = waits_since(g, &first), .group = g->key};
+    return move_to(s, g, key_band_index(&k, &first, r->state.active), &turn);
 }
 
 int agenda_put_sweep(struct store *s, struct slice queue, struct slice after)
 {
     struct key k;
-    return turn_put(s, key_sweep(&k, queue), &(struct turn_record){.group = after});
+    return flow_index_put(s, key_sweep(&k, queue), &(struct flow_index_record){.group = after});
 }
 
 /* ---- reading ---- */
 
 /* The first row of a band from the key `from` on. */
 static int turn_from(struct store *s, struct slice from, struct key *ret_key,
-                     struct turn_record *ret)
+                     struct flow_index_record *ret)
 {
     struct dec d;
     int error = row_first(s, TABLE_TURN, from, BAND_KEY_BYTES, ret_key, &d);
-    if (!error && (ret_key->len != KEY_TURN_BYTES || !turn_decode(&d, ret)))
+    if (!error && (ret_key->len != KEY_BAND_INDEX_BYTES || !flow_index_decode(&d, ret)))
         return store_damaged(s, TABLE_TURN, key_slice(ret_key));
     return error;
 }
 
-int turn_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
-               struct turn_record *ret)
+int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
+                     struct flow_index_record *ret)
 {
     struct key from;
     return turn_from(s, key_mark(&from, lane, priority), ret_key, ret);
@@ -156,16 +157,16 @@ int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key, struct 
 }
 
 /* Among groups with equally many active jobs, the first has the oldest job. */
-int turns_since(struct store *s, uint32_t lane, uint8_t priority, uint64_t *ret_ms)
+int flow_index_waiting_since(struct store *s, uint32_t lane, uint8_t priority, uint64_t *ret_ms)
 {
     struct key from, k;
-    struct turn_record turn = {0};
+    struct flow_index_record turn = {0};
     const struct line_record band = {.lane = lane, .priority = priority};
     uint64_t active = 0;
     int error = flow_flush(s);
     *ret_ms = 0;
     for (int n = 0; n < LEVELS_SEEN && !error; n++) {
-        error = turn_from(s, key_turn(&from, &band, active), &k, &turn);
+        error = turn_from(s, key_band_index(&from, &band, active), &k, &turn);
         if (error)
             break;
         if (!*ret_ms || turn.since_ms < *ret_ms)
@@ -182,7 +183,7 @@ static int report(struct store *s, struct flow_report *ret)
 {
     struct key k;
     struct dec d;
-    struct turn_record turn;
+    struct flow_index_record turn;
     int error = agenda_first(s, 0, &k, &d);
     ret->agenda_ms = error ? UINT64_MAX : agenda_ms(key_slice(&k));
     if (s->mixed.surveying)
@@ -194,17 +195,17 @@ static int report(struct store *s, struct flow_report *ret)
         struct band_turns band = {.lane = (uint32_t)(noted >> 8), .priority = (uint8_t)noted};
         if (!band.lane)
             continue;
-        error = turn_first(s, band.lane, band.priority, &k, &turn);
+        error = flow_index_first(s, band.lane, band.priority, &k, &turn);
         band.waiting = !error || subline_first(s, band.lane, band.priority, &k, &turn.group);
         ret->bands[ret->band_count++] = band;
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-int turns_report(struct store *s, struct batch *b)
+int flow_index_report(struct store *s, struct batch *b)
 {
     b->flow = NULL;
-    int error = s->mixed.surveying ? turns_note(s, 0) : 0;
+    int error = s->mixed.surveying ? flow_index_note_band(s, 0) : 0;
     if (error || !s->flow.bands.count)
         return error;
     error = mixed_open(s);
@@ -229,7 +230,7 @@ static int note_all_bands(struct store *s)
         int error = row_first(s, TABLE_TURN, key_slice(&from), 0, &k, &d);
         if (error)
             return error == MUSTER_ENOTFOUND ? 0 : error;
-        if (k.len != KEY_TURN_BYTES || k.bytes[4] >= PRIORITY_COUNT)
+        if (k.len != KEY_BAND_INDEX_BYTES || k.bytes[4] >= PRIORITY_COUNT)
             return store_damaged(s, TABLE_TURN, key_slice(&k));
         error = note_band(s, key_slice(&k));
         if (error)
@@ -238,7 +239,7 @@ static int note_all_bands(struct store *s)
     }
 }
 
-int turns_boot(struct store *s, struct page *page, struct boot *boot)
+int flow_index_boot(struct store *s, struct page *page, struct boot *boot)
 {
     struct key k;
     struct dec d;

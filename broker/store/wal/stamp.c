@@ -1,5 +1,5 @@
-/* mark.c: see mark.h. */
-#include "broker/store/wal/mark.h"
+/* stamp.c: see stamp.h. */
+#include "broker/store/wal/stamp.h"
 
 #include <stdio.h>
 
@@ -7,7 +7,7 @@
 #include "broker/store/engine/write_set.h"
 #include "broker/store/tables/meta.h"
 
-int wal_mark(struct engine *e, struct wal_round round, struct buf *ret_undo)
+int wal_stamp_write(struct engine *e, struct wal_round round, struct buf *ret_undo)
 {
     struct slice key = slice_str(META_FORMAT), plain;
     int error = engine_get(e, TABLE_META, key, &plain);
@@ -31,7 +31,7 @@ int wal_mark(struct engine *e, struct wal_round round, struct buf *ret_undo)
     return error;
 }
 
-bool wal_mark_decode(struct slice value, struct wal_round *ret_round, struct slice *ret_plain)
+bool wal_stamp_decode(struct slice value, struct wal_round *ret_round, struct slice *ret_plain)
 {
     struct dec d;
     if (!frame_open(TABLE_META, slice_str(META_FORMAT), value, &d) ||
@@ -43,12 +43,12 @@ bool wal_mark_decode(struct slice value, struct wal_round *ret_round, struct sli
     return !d.bad;
 }
 
-struct slice wal_unmarked(enum table table, struct slice key, struct slice value)
+struct slice wal_strip_stamp(enum table table, struct slice key, struct slice value)
 {
     struct wal_round round;
     struct slice plain;
     bool is_format = table == TABLE_META && slice_is(key, META_FORMAT);
-    return is_format && wal_mark_decode(value, &round, &plain) ? plain : value;
+    return is_format && wal_stamp_decode(value, &round, &plain) ? plain : value;
 }
 
 /* A log is only created when the data file has a store. */
@@ -62,8 +62,8 @@ static int refuse_stray_log(const char *directory, char *why, size_t why_size)
     return MUSTER_EDAMAGED;
 }
 
-int wal_missing(struct engine *e, const char *directory, struct buf *ret, bool *ret_torn, char *why,
-                size_t why_size)
+int wal_read_pending(struct engine *e, const char *directory, struct buf *ret, bool *ret_torn,
+                     char *why, size_t why_size)
 {
     struct wal_round round;
     struct slice key = slice_str(META_FORMAT), value, plain;
@@ -76,7 +76,7 @@ int wal_missing(struct engine *e, const char *directory, struct buf *ret, bool *
         snprintf(why, why_size, "%s", e->error);
         return error;
     }
-    if (!wal_mark_decode(value, &round, &plain))
+    if (!wal_stamp_decode(value, &round, &plain))
         return 0;
     (void)write_set_put(ret, TABLE_META, key, plain);
     return wal_file_read(directory, round, ret, ret_torn, why, why_size);

@@ -1,5 +1,5 @@
-/* waiters.c: jobs that wait for batches. A waiter has no counter: it is judged by reading all of
- * its batches, and while it is blocked, it is in the line of each. */
+/* job_batch_waiters.c: jobs that wait for batches. A waiter has no counter: it is judged by reading
+ * all of its batches, and while it is blocked, it is in the line of each. */
 #include "broker/store/flow/inner.h"
 
 /* A batch is kept as long as a waiter names it. */
@@ -10,15 +10,15 @@ static int next_batch(struct store *s, struct slice *names, struct job_batch *re
     return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
 }
 
-int waiter_judge(struct store *s, const struct job_spec *spec, struct job_head *head)
+int job_batch_waiter_check(struct store *s, const struct job_spec *spec, struct job_head *head)
 {
-    struct job_batch b;
+    struct job_batch job_batch;
     enum waiter_verdict all = WAITER_MAY_GO;
     for (struct slice names = spec->after; names.len;) {
-        int error = next_batch(s, &names, &b);
+        int error = next_batch(s, &names, &job_batch);
         if (error)
             return error;
-        enum waiter_verdict one = job_batch_judge(&b, spec->run_if);
+        enum waiter_verdict one = job_batch_judge(&job_batch, spec->run_if);
         all = one > all ? one : all;
     }
     head->flags &= ~(uint32_t)JOB_BLOCKED;
@@ -35,33 +35,33 @@ int waiter_judge(struct store *s, const struct job_spec *spec, struct job_head *
 }
 
 /* A completed batch will never have news. */
-int waiter_enter(struct store *s, struct slice names, uint64_t id)
+int job_batch_waiter_link(struct store *s, struct slice names, uint64_t id)
 {
     struct key k;
-    struct job_batch b;
+    struct job_batch job_batch;
     int error = 0;
     while (names.len && !error) {
-        error = next_batch(s, &names, &b);
-        if (!error && !job_batch_is_complete(&b))
-            error = row_put_empty(s, TABLE_LINE, key_waiter(&k, b.number, id));
+        error = next_batch(s, &names, &job_batch);
+        if (!error && !job_batch_is_complete(&job_batch))
+            error = row_put_empty(s, TABLE_LINE, key_waiter(&k, job_batch.number, id));
     }
     return error;
 }
 
-int waiter_leave(struct store *s, struct slice names, uint64_t id)
+int job_batch_waiter_unlink(struct store *s, struct slice names, uint64_t id)
 {
     struct key k;
-    struct job_batch b;
+    struct job_batch job_batch;
     int error = 0;
     while (names.len && !error) {
-        error = next_batch(s, &names, &b);
+        error = next_batch(s, &names, &job_batch);
         if (!error)
-            error = row_drop(s, TABLE_LINE, key_waiter(&k, b.number, id));
+            error = row_drop(s, TABLE_LINE, key_waiter(&k, job_batch.number, id));
     }
     return error;
 }
 
-int waiter_gone(struct store *s, struct slice names)
+int job_batch_waiter_count_down(struct store *s, struct slice names)
 {
     struct job_batch_edit *e;
     int error = 0;
@@ -76,11 +76,11 @@ int waiter_gone(struct store *s, struct slice names)
     return error;
 }
 
-int waiter_first(struct store *s, const struct job_batch *b, uint64_t *ret_id)
+int job_batch_waiter_next(struct store *s, const struct job_batch *job_batch, uint64_t *ret_id)
 {
     struct key from, k;
     struct dec d;
-    key_waiter(&from, b->number, b->sweep_from);
+    key_waiter(&from, job_batch->number, job_batch->sweep_from);
     int error = row_first(s, TABLE_LINE, key_slice(&from), from.len - sizeof(uint64_t), &k, &d);
     if (error)
         return error;
