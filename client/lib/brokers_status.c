@@ -1,4 +1,5 @@
-/* brokers_status.c: information about the brokers of a handle. */
+/* brokers_status.c: reports which brokers of a client handle are connected, and what their shards
+ * are. */
 #include "client/lib/brokers_status.h"
 
 #include <stdio.h>
@@ -6,7 +7,9 @@
 #include "client/lib/client.h"
 #include "proto/base/os/clock.h"
 
-#define UNREADY_MS 10000 /* enough to try its other addresses and come back */
+/* How long a broker counts as unready after it has said so: enough to try its other addresses and
+ * come back. */
+#define UNREADY_MS 10000
 
 const char *brokers_endpoint_at(muster_client_t *handle, size_t index)
 {
@@ -34,11 +37,11 @@ bool brokers_get_info(muster_client_t *handle, size_t index, struct muster_broke
     struct client *c;
     if (client_enter(handle, &c))
         return false;
-    bool there = index < c->route_count && c->routes[index].connected;
-    if (there)
+    bool connected = index < c->route_count && c->routes[index].connected;
+    if (connected)
         *ret_info = c->routes[index].broker;
     client_unlock(c);
-    return there;
+    return connected;
 }
 
 bool brokers_is_unready(muster_client_t *handle, size_t index)
@@ -46,9 +49,9 @@ bool brokers_is_unready(muster_client_t *handle, size_t index)
     struct client *c;
     if (client_enter(handle, &c))
         return false;
-    uint64_t said_ms = index < c->route_count ? c->routes[index].unready_ms : 0;
+    uint64_t unready_since_ms = index < c->route_count ? c->routes[index].unready_ms : 0;
     client_unlock(c);
-    return said_ms && clock_ms() < said_ms + UNREADY_MS;
+    return unready_since_ms && clock_ms() < unready_since_ms + UNREADY_MS;
 }
 
 int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
@@ -131,7 +134,7 @@ bool brokers_find_same_shard(muster_client_t *handle, const char *ret_endpoints[
         const char **seen = &first[r->broker.shard & 0xff];
         if (!r->welcomed)
             continue;
-        found = *seen;
+        found = *seen != NULL;
         if (found) {
             ret_endpoints[0] = *seen;
             ret_endpoints[1] = r->endpoint;
@@ -143,8 +146,9 @@ bool brokers_find_same_shard(muster_client_t *handle, const char *ret_endpoints[
     return found;
 }
 
-/* Returns "" if the list is right, and NULL if that is not known yet. */
-static const char *judge_list(const struct client *c)
+/* Returns a warning if the list of brokers does not begin with shard 0, "" if the list is right,
+ * and NULL if too few brokers have answered to know. */
+static const char *check_shard_order(const struct client *c)
 {
     const struct route *first = c->routes, *lowest = client_lowest_route(c);
     if (c->route_count == 1 || (first->welcomed && first->broker.shard == 0))
@@ -165,9 +169,9 @@ const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms)
     uint64_t until_ms = client_until(wait_ms);
     if (client_enter_to_wait(handle, &c))
         return NULL;
-    while (wait_ms && !judge_list(c) && !*c->routes[0].why && client_wait_until(c, until_ms))
+    while (wait_ms && !check_shard_order(c) && !*c->routes[0].why && client_wait_until(c, until_ms))
         ;
-    const char *verdict = c->list_judged ? "" : judge_list(c);
+    const char *verdict = c->list_judged ? "" : check_shard_order(c);
     c->list_judged = verdict != NULL;
     client_leave(c);
     return verdict && *verdict ? verdict : NULL;

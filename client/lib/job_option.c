@@ -1,4 +1,4 @@
-/* job_option.c: reads, stores and compares each kind of option. */
+/* job_option.c: parses, checks, compares, copies and encodes the options of a job. */
 #include "client/lib/job_option.h"
 
 #include <inttypes.h>
@@ -13,33 +13,35 @@
 #include "proto/model/backoff.h"
 #include "proto/model/traceparent.h"
 
-#define HASH_FACTOR 0x9E3779B97F4A7C15u /* odd, so that no bit of a value is lost */
+/* The factor is odd, so that multiplying loses no bit of the hash. */
+#define HASH_FACTOR 0x9E3779B97F4A7C15u
 
-#define UNSAID_NAME(unsaid)                                                                        \
+/* The value of an option that is not set, for each kind of option. */
+#define UNSET_NAME(unsaid)                                                                         \
     {                                                                                              \
         "default", sizeof "default" - 1                                                            \
     }
-#define UNSAID_VALUE(unsaid)                                                                       \
+#define UNSET_VALUE(unsaid)                                                                        \
     {                                                                                              \
         NULL, unsaid                                                                               \
     }
-#define UNSAID_NUMBER   UNSAID_VALUE
-#define UNSAID_DURATION UNSAID_VALUE
-#define UNSAID_TIME     UNSAID_VALUE
-#define UNSAID_FLAG     UNSAID_VALUE
-#define UNSAID_UNTIL    UNSAID_VALUE
-#define UNSAID_BACKOFF  UNSAID_VALUE
-#define UNSAID_KEY      UNSAID_VALUE
-#define UNSAID_META     UNSAID_VALUE
-#define UNSAID_TRACE    UNSAID_VALUE
-#define UNSAID_RUN_IF   UNSAID_VALUE
-#define UNSAID_BATCH    UNSAID_VALUE
-#define UNSAID_BATCHES  UNSAID_VALUE
-#define UNSAID_HANDLER  UNSAID_VALUE
+#define UNSET_NUMBER   UNSET_VALUE
+#define UNSET_DURATION UNSET_VALUE
+#define UNSET_TIME     UNSET_VALUE
+#define UNSET_FLAG     UNSET_VALUE
+#define UNSET_UNTIL    UNSET_VALUE
+#define UNSET_BACKOFF  UNSET_VALUE
+#define UNSET_KEY      UNSET_VALUE
+#define UNSET_META     UNSET_VALUE
+#define UNSET_TRACE    UNSET_VALUE
+#define UNSET_RUN_IF   UNSET_VALUE
+#define UNSET_BATCH    UNSET_VALUE
+#define UNSET_BATCHES  UNSET_VALUE
+#define UNSET_HANDLER  UNSET_VALUE
 
 const struct job_options job_options_none = {.values = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    [JOB_OPTION_##key] = UNSAID_##KIND(unsaid),
+    [JOB_OPTION_##key] = UNSET_##KIND(unsaid),
 #include "proto/model/job_options.def"
                                              }};
 
@@ -48,9 +50,10 @@ const struct job_options job_options_none = {.values = {
                    #key " may be longer than the longest text");
 #include "proto/model/job_options.def"
 
-/* ---- reading ---- */
+/* ---- parsing ---- */
 
-static int read_number(const struct job_option_row *row, const char *text, uint64_t *ret, char *why)
+static int parse_number(const struct job_option_row *row, const char *text, uint64_t *ret,
+                        char *why)
 {
     size_t digits = strspn(text, "0123456789");
     *ret = digits < 20 ? strtoull(text, NULL, 10) : UINT64_MAX;
@@ -62,8 +65,8 @@ static int read_number(const struct job_option_row *row, const char *text, uint6
     return MUSTER_EINVAL;
 }
 
-static int read_duration(const struct job_option_row *row, const char *text, uint64_t *ret,
-                         char *why)
+static int parse_duration(const struct job_option_row *row, const char *text, uint64_t *ret,
+                          char *why)
 {
     int error = duration_read(text, row->most, ret, why);
     if (error || *ret >= row->least)
@@ -72,8 +75,8 @@ static int read_duration(const struct job_option_row *row, const char *text, uin
     return MUSTER_EINVAL;
 }
 
-/* There are two or three words. */
-static int read_choice(const char *text, const char *const words[3], uint64_t *ret, char *why)
+/* Sets *ret to the index of `text` among two or three allowed words. */
+static int parse_choice(const char *text, const char *const words[3], uint64_t *ret, char *why)
 {
     for (*ret = 0; *ret < 3 && words[*ret]; ++*ret)
         if (strcmp(text, words[*ret]) == 0)
@@ -83,18 +86,15 @@ static int read_choice(const char *text, const char *const words[3], uint64_t *r
     return MUSTER_EINVAL;
 }
 
-static int read_name(const char *text, char *why)
+static int check_name(const char *text, char *why)
 {
     if (name_valid(slice_str(text)))
         return 0;
-    (void)snprintf(why, JOB_OPTION_WHY_SIZE,
-                   "\"%.140s\" is not a name: use 1 to 128 characters from A-Z a-z 0-9 . _ : / -, "
-                   "starting with a letter or digit",
-                   text);
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "\"%.140s\" is not a name: use " NAME_RULE, text);
     return MUSTER_EINVAL;
 }
 
-static int read_text(const struct job_option_row *row, const char *text, char *why)
+static int check_text(const struct job_option_row *row, const char *text, char *why)
 {
     size_t len = strlen(text);
     if (row->kind == JOB_OPTION_IS_KEY && !utf8_is_text(slice_str(text))) {
@@ -108,7 +108,7 @@ static int read_text(const struct job_option_row *row, const char *text, char *w
     return len ? MUSTER_ETOOBIG : MUSTER_EINVAL;
 }
 
-static int read_trace(const char *text, char *why)
+static int check_traceparent(const char *text, char *why)
 {
     const char *fault = traceparent_check(slice_str(text));
     if (fault)
@@ -116,8 +116,8 @@ static int read_trace(const char *text, char *why)
     return fault ? MUSTER_EINVAL : 0;
 }
 
-static int read_value(const struct job_option_row *row, const char *text, struct job_value *ret,
-                      char *why)
+static int parse_value(const struct job_option_row *row, const char *text, struct job_value *ret,
+                       char *why)
 {
     struct backoff parsed;
     *ret = (struct job_value){0};
@@ -126,20 +126,20 @@ static int read_value(const struct job_option_row *row, const char *text, struct
     switch (row->kind) {
     case JOB_OPTION_IS_NAME:
     case JOB_OPTION_IS_HANDLER:
-        return read_name(text, why);
+        return check_name(text, why);
     case JOB_OPTION_IS_NUMBER:
-        return read_number(row, text, &ret->number, why);
+        return parse_number(row, text, &ret->number, why);
     case JOB_OPTION_IS_DURATION:
-        return read_duration(row, text, &ret->number, why);
+        return parse_duration(row, text, &ret->number, why);
     case JOB_OPTION_IS_TIME:
         return time_read(text, &ret->number, why);
     case JOB_OPTION_IS_FLAG:
-        return read_choice(text, (const char *[3]){"false", "true"}, &ret->number, why);
+        return parse_choice(text, (const char *[3]){"false", "true"}, &ret->number, why);
     case JOB_OPTION_IS_UNTIL:
-        return read_choice(text, (const char *[3]){"started", "ended"}, &ret->number, why);
+        return parse_choice(text, (const char *[3]){"started", "ended"}, &ret->number, why);
     case JOB_OPTION_IS_RUN_IF:
-        return read_choice(text, (const char *[3]){"completed", "ended", "failed"}, &ret->number,
-                           why);
+        return parse_choice(text, (const char *[3]){"completed", "ended", "failed"}, &ret->number,
+                            why);
     case JOB_OPTION_IS_BATCH:
         return job_batch_name_check(slice_str(text), why);
     case JOB_OPTION_IS_BATCHES:
@@ -148,9 +148,9 @@ static int read_value(const struct job_option_row *row, const char *text, struct
         return backoff_read(text, &parsed, why);
     case JOB_OPTION_IS_KEY:
     case JOB_OPTION_IS_META:
-        return read_text(row, text, why);
+        return check_text(row, text, why);
     case JOB_OPTION_IS_TRACE:
-        return read_trace(text, why);
+        return check_traceparent(text, why);
     }
     return MUSTER_EINVAL;
 }
@@ -160,7 +160,7 @@ int job_option_set(struct job_options *options, enum job_option option, const ch
 {
     struct job_value value = job_options_none.values[option];
     if (!job_option_is_none(option, slice_str(text))) {
-        int error = read_value(&job_option_rows[option], text, &value, why);
+        int error = parse_value(&job_option_rows[option], text, &value, why);
         if (error)
             return error;
     }
@@ -180,7 +180,7 @@ void job_option_unset(struct job_options *options, enum job_option option)
     options->flow &= ~JOB_OPTION_BIT(option);
 }
 
-/* ---- all ---- */
+/* ---- all options of a job ---- */
 
 int job_options_check_conflicts(const struct job_options *options, bool flags,
                                 char why[JOB_OPTIONS_CONFLICT_SIZE])
@@ -194,11 +194,13 @@ int job_options_check_conflicts(const struct job_options *options, bool flags,
                                       .batch = job_option_text(options, JOB_OPTION_batch),
                                       .after = job_option_text(options, JOB_OPTION_after)};
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
-        given.options |= values[i].number != job_option_rows[i].unsaid ? JOB_OPTION_BIT(i) : 0;
+        if (values[i].number != job_option_rows[i].unsaid)
+            given.options |= JOB_OPTION_BIT(i);
     return job_options_check_given(given, flags, why);
 }
 
-/* A unique key without a group makes the job ordered, and of debounced args the last ones win. */
+/* Order also matters for a unique key without a group, which makes the job ordered, and for
+ * debouncing, where the args of the last job win. */
 bool job_options_need_order(const struct job_options *options)
 {
     const struct job_value *values = options->values;
@@ -209,19 +211,19 @@ bool job_options_need_order(const struct job_options *options)
 
 const char *job_options_why_unsupported(const struct job_options *options, uint64_t capabilities)
 {
-    uint32_t of_groups = options->flow & (JOB_OPTION_BIT(JOB_OPTION_BATCHES) - 1);
-    if (options->flow != of_groups && !(capabilities & CAN_BATCHES))
+    uint32_t group_options = options->flow & (JOB_OPTION_BIT(JOB_OPTION_BATCHES) - 1);
+    if (options->flow != group_options && !(capabilities & CAN_BATCHES))
         return "the broker is too old for batches; upgrade it";
-    if (of_groups && !(capabilities & CAN_FLOW))
+    if (group_options && !(capabilities & CAN_FLOW))
         return "the broker is too old for groups and unique jobs; upgrade it";
-    bool of_failures = options->values[JOB_OPTION_on_failure].number ||
-                       options->values[JOB_OPTION_discard_failed].number;
-    if (of_failures && !(capabilities & CAN_ON_FAILURE))
+    bool has_failure_options = options->values[JOB_OPTION_on_failure].number ||
+                               options->values[JOB_OPTION_discard_failed].number;
+    if (has_failure_options && !(capabilities & CAN_ON_FAILURE))
         return "the broker is too old for on_failure and discard_failed; upgrade it";
     return NULL;
 }
 
-static int check(const struct job_value *value, const struct job_option_row *row)
+static int check_value(const struct job_value *value, const struct job_option_row *row)
 {
     struct backoff parsed;
     switch (row->kind) {
@@ -236,7 +238,8 @@ static int check(const struct job_value *value, const struct job_option_row *row
         return value->number > row->most ? MUSTER_ETOOBIG : 0;
     case JOB_OPTION_IS_TIME:
     case JOB_OPTION_IS_KEY:
-    case JOB_OPTION_IS_FLAG: /* no struct of a program has these */
+    /* Only job_option_set() can set the following kinds, and it has checked them. */
+    case JOB_OPTION_IS_FLAG:
     case JOB_OPTION_IS_UNTIL:
     case JOB_OPTION_IS_TRACE:
     case JOB_OPTION_IS_RUN_IF:
@@ -252,32 +255,32 @@ int job_options_check(const struct job_options *options)
 {
     int error = 0;
     for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
-        error = check(&options->values[i], &job_option_rows[i]);
+        error = check_value(&options->values[i], &job_option_rows[i]);
     return error;
 }
 
-/* An empty text differs from none, since it may be an error. */
-static inline bool same_value(const struct job_value *a, const struct job_value *b)
+/* An empty text is not equal to an absent one, because the empty one may be invalid. */
+static inline bool is_same_value(const struct job_value *a, const struct job_value *b)
 {
     return a->number == b->number &&
            (a->text == b->text || (a->text && b->text && memcmp(a->text, b->text, a->number) == 0));
 }
 
-static inline bool same_option(enum job_option_kind kind, const struct job_value *a,
-                               const struct job_value *b)
+static inline bool is_same_option(enum job_option_kind kind, const struct job_value *a,
+                                  const struct job_value *b)
 {
     if (!JOB_OPTION_HAS_TEXT(kind))
         return a->number == b->number;
-    return kind == JOB_OPTION_IS_KEY || same_value(a, b);
+    return kind == JOB_OPTION_IS_KEY || is_same_value(a, b);
 }
 
-/* Called for every job, so it has no loop over the table. */
+/* This runs for every job, so the comparisons are unrolled instead of looping over the table. */
 bool job_options_equal(const struct job_options *a, const struct job_options *b)
 {
     bool same = a->own == b->own && a->flow == b->flow;
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    same = same && same_option(JOB_OPTION_IS_##KIND, &a->values[JOB_OPTION_##key],                 \
-                               &b->values[JOB_OPTION_##key]);
+    same = same && is_same_option(JOB_OPTION_IS_##KIND, &a->values[JOB_OPTION_##key],              \
+                                  &b->values[JOB_OPTION_##key]);
 #include "proto/model/job_options.def"
     return same;
 }

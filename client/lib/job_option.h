@@ -19,15 +19,16 @@
 #define JOB_OPTION_FLOW_END JOB_OPTION_on_failure
 
 struct job_value {
-    const char *text; /* NULL: it is a number, or not set */
+    const char *text; /* NULL if the value is a number, or is not set */
     uint64_t number;  /* for a text, its length */
 };
 
 struct job_options {
     struct job_value values[JOB_OPTIONS];
-    /* JOB_OPTION_BIT() of options that should have muster's own value instead of a default */
+    /* The JOB_OPTION_BIT() of each option that is to have muster's built-in value, even if the
+     * job's kind or queue has a default. */
     uint32_t own;
-    /* JOB_OPTION_BIT() of those from JOB_OPTION_FLOW to its end that are set; 0 for a plain job */
+    /* The JOB_OPTION_BIT() of each flow option that is set; 0 for a plain job. */
     uint32_t flow;
 };
 
@@ -37,32 +38,34 @@ static inline struct slice job_option_text(const struct job_options *options,
     return slice_of(options->values[option].text, options->values[option].number);
 }
 
-/* No option is requested. */
+/* The options of a job for which none has been set. */
 extern const struct job_options job_options_none;
 
-/* Sets an option to the value in the text, which may be borrowed. Returns MUSTER_EINVAL or
- * MUSTER_ETOOBIG with the error in `why`. */
+/* Parses `text` and sets the option to its value. The options may keep a pointer to `text`. Returns
+ * 0, or MUSTER_EINVAL or MUSTER_ETOOBIG with the reason in `why`. */
 int job_option_set(struct job_options *options, enum job_option option, const char *text,
                    char why[JOB_OPTION_WHY_SIZE]) MUSTER_MUSTCHECK;
-/* Removes an option. */
 void job_option_unset(struct job_options *options, enum job_option option);
 
-/* job_options_check_given() for these options. */
+/* Returns 0, or an error with the reason in `why` if options contradict each other. With `flags`,
+ * the reason names the options as on the command line. */
 int job_options_check_conflicts(const struct job_options *options, bool flags,
                                 char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
-/* Whether the job must not be stored before those that were sent earlier. */
+/* Whether a job with these options must not be stored before jobs that were sent earlier. */
 bool job_options_need_order(const struct job_options *options);
-/* Returns why a broker with these capabilities cannot take the job; NULL if it can. */
+/* Returns why a broker with these capabilities cannot accept the job, or NULL if it can. */
 const char *job_options_why_unsupported(const struct job_options *options, uint64_t capabilities);
 
 /* The functions below ignore the values of the kind KEY, which differ from job to job. */
 
-/* Whether all values are allowed by the table. A number 0 means not set. */
+/* Returns 0 if job_options.def allows all values, else MUSTER_EINVAL or MUSTER_ETOOBIG. The number
+ * 0 is always allowed, since it means not set. */
 int job_options_check(const struct job_options *options) MUSTER_MUSTCHECK;
 bool job_options_equal(const struct job_options *a, const struct job_options *b);
-/* The same for options that are equal. */
+/* Options that job_options_equal() finds equal have the same hash. */
 uint64_t job_options_hash(const struct job_options *options);
-/* Copies checked options; their texts replace what is in `texts`. Returns 0 or its error. */
+/* Copies checked options. The copied texts replace the content of `texts`. Returns 0 or that
+ * buffer's error. */
 int job_options_copy(struct job_options *to, const struct job_options *from,
                      struct buf *texts) MUSTER_MUSTCHECK;
 /* Adds checked options to a SUBMIT, which borrows the texts. */

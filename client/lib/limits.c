@@ -1,4 +1,5 @@
-/* limits.c: checks here what needs no broker, so that a mistake changes nothing at any of them. */
+/* limits.c: parses limits, and builds the requests about them. All that can be checked without a
+ * broker is checked here, so that a wrong limit changes nothing at any broker. */
 #include "client/lib/limits.h"
 
 #include <stdarg.h>
@@ -9,10 +10,10 @@
 #include "proto/base/text/utf8.h"
 #include "proto/model/rate.h"
 
-#define COUNT_MAX    1000000 /* of concurrency and burst, as in messages.def */
-#define WAITING_MAX  1000000000
-#define HOLD_MOST_MS 86400000
-#define RATE_BITS    (MSG_BIT(limit_set, rate_count) | MSG_BIT(limit_set, rate_period_ms))
+#define COUNT_MAX   1000000 /* of concurrency and burst, as in messages.def */
+#define WAITING_MAX 1000000000
+#define HOLD_MAX_MS 86400000
+#define RATE_BITS   (MSG_BIT(limit_set, rate_count) | MSG_BIT(limit_set, rate_period_ms))
 
 const char *const limit_setting_names[LIMIT_SETTINGS] = {"concurrency", "rate", "burst",
                                                          "max_waiting", "hold"};
@@ -23,7 +24,7 @@ static const uint64_t setting_bits[LIMIT_SETTINGS] = {
     MSG_BIT(limit_set, concurrency), RATE_BITS, MSG_BIT(limit_set, burst),
     MSG_BIT(limit_set, max_waiting), MSG_BIT(limit_set, hold_ms)};
 
-__attribute__((format(printf, 2, 3))) static int refuse(char *why, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static int set_error(char *why, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -34,29 +35,29 @@ __attribute__((format(printf, 2, 3))) static int refuse(char *why, const char *f
 
 /* ---- settings ---- */
 
-static int read_count(const char *text, unsigned least, unsigned most, uint64_t *ret, char *why)
+static int parse_count(const char *text, unsigned least, unsigned most, uint64_t *ret, char *why)
 {
     size_t digits = strspn(text, "0123456789");
     *ret = strtoull(text, NULL, 10);
     if (digits && !text[digits] && *ret >= least && *ret <= most)
         return 0;
-    return refuse(why, "\"%.40s\" is not a number from %u to %u", text, least, most);
+    return set_error(why, "\"%.40s\" is not a number from %u to %u", text, least, most);
 }
 
-static int read_value(struct msg_limit_set *to, enum limit_setting setting, const char *text,
-                      char *why)
+static int parse_setting_value(struct msg_limit_set *to, enum limit_setting setting,
+                               const char *text, char *why)
 {
     switch (setting) {
     case LIMIT_CONCURRENCY:
-        return read_count(text, 0, COUNT_MAX, &to->concurrency, why);
+        return parse_count(text, 0, COUNT_MAX, &to->concurrency, why);
     case LIMIT_RATE:
         return rate_read(text, &to->rate_count, &to->rate_period_ms, why);
     case LIMIT_BURST:
-        return read_count(text, 1, COUNT_MAX, &to->burst, why);
+        return parse_count(text, 1, COUNT_MAX, &to->burst, why);
     case LIMIT_MAX_WAITING:
-        return read_count(text, 1, WAITING_MAX, &to->max_waiting, why);
+        return parse_count(text, 1, WAITING_MAX, &to->max_waiting, why);
     default:
-        return duration_read(text, HOLD_MOST_MS, &to->hold_ms, why);
+        return duration_read(text, HOLD_MAX_MS, &to->hold_ms, why);
     }
 }
 
@@ -66,20 +67,21 @@ int limit_parse_setting(struct msg_limit_set *to, enum limit_setting setting, co
     char mistake[LIMIT_WHY_SIZE];
     const char *name = (flags ? setting_flags : limit_setting_names)[setting];
     bool none = strcmp(text, "none") == 0;
-    if (!none && read_value(to, setting, text, mistake))
-        return refuse(why, "%s: %s", name, mistake);
+    if (!none && parse_setting_value(to, setting, text, mistake))
+        return set_error(why, "%s: %s", name, mistake);
     if (!none && setting == LIMIT_MAX_WAITING &&
         (to->kind.len || to->group_key.len || to->each_group))
-        return refuse(why, "%s is for a queue, not for kinds or groups", name);
-    if (!none || setting == LIMIT_HOLD) /* a hold of 0 lifts it */
+        return set_error(why, "%s is for a queue, not for kinds or groups", name);
+    if (!none || setting == LIMIT_HOLD) /* A hold is lifted by setting it to 0. */
         to->has |= setting_bits[setting];
+    else if (setting == LIMIT_RATE)
+        to->unset |= setting_bits[LIMIT_RATE] | setting_bits[LIMIT_BURST];
     else
-        to->unset |=
-            setting_bits[setting] | (setting == LIMIT_RATE ? setting_bits[LIMIT_BURST] : 0);
+        to->unset |= setting_bits[setting];
     return 0;
 }
 
-/* ---- whose limit ---- */
+/* ---- the scope: a queue, a kind or groups ---- */
 
 const char *group_key_why_invalid(const char *group_key)
 {
@@ -97,20 +99,20 @@ static int check_scope(const struct limit_texts *l, bool flags, char *why)
     const char *each = flags ? "--each-group" : "each_group";
     const char *fault = l->group_key ? group_key_why_invalid(l->group_key) : NULL;
     if ((l->group_key || l->each_group) && (l->kind || !l->queue))
-        return refuse(why, "%s needs %squeue%s: a group belongs to a queue, across its kinds",
-                      l->group_key ? group : each, dashes, l->kind ? ", and no kind" : "");
+        return set_error(why, "%s needs %squeue%s: a group belongs to a queue, across its kinds",
+                         l->group_key ? group : each, dashes, l->kind ? ", and no kind" : "");
     if (!name)
-        return refuse(why, "a limit needs %squeue or %skind", dashes, dashes);
+        return set_error(why, "a limit needs %squeue or %skind", dashes, dashes);
     if (l->queue && l->kind)
-        return refuse(why,
-                      "a limit takes either %squeue or %skind, not both; the limit of a kind "
-                      "applies in all queues",
-                      dashes, dashes);
+        return set_error(why,
+                         "a limit takes either %squeue or %skind, not both; the limit of a kind "
+                         "applies in all queues",
+                         dashes, dashes);
     if (!name_valid(slice_str(name)))
-        return refuse(why, "\"%.140s\" is not a valid name", name);
+        return set_error(why, "\"%.140s\" is not a valid name", name);
     if (l->group_key && l->each_group)
-        return refuse(why, "%s cannot be combined with %s; set one limit for each", group, each);
-    return fault ? refuse(why, "%s: %s", group, fault) : 0;
+        return set_error(why, "%s cannot be combined with %s; set one limit for each", group, each);
+    return fault ? set_error(why, "%s: %s", group, fault) : 0;
 }
 
 int limit_parse(const struct limit_texts *limit, bool flags, struct msg_limit_set *ret,
@@ -128,16 +130,16 @@ int limit_parse(const struct limit_texts *limit, bool flags, struct msg_limit_se
     if (error)
         return error;
     if (!ret->has && !ret->unset)
-        return refuse(why, "nothing to set; specify %sconcurrency, %srate, %s or %shold", dashes,
-                      dashes, (flags ? setting_flags : limit_setting_names)[LIMIT_MAX_WAITING],
-                      dashes);
+        return set_error(why, "nothing to set; specify %sconcurrency, %srate, %s or %shold", dashes,
+                         dashes, (flags ? setting_flags : limit_setting_names)[LIMIT_MAX_WAITING],
+                         dashes);
     if (ret->burst && ret->unset & RATE_BITS)
-        return refuse(why, "%sburst needs a rate", dashes);
+        return set_error(why, "%sburst needs a rate", dashes);
     if (ret->each_group && ret->hold_ms)
-        return refuse(why, "%shold is for one group, a kind or a queue, not for each group",
-                      dashes);
+        return set_error(why, "%shold is for one group, a kind or a queue, not for each group",
+                         dashes);
     if (ret->each_group)
-        ret->has &= ~setting_bits[LIMIT_HOLD]; /* there is none to lift */
+        ret->has &= ~setting_bits[LIMIT_HOLD]; /* A limit for each group has no hold to lift. */
     return 0;
 }
 

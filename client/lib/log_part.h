@@ -6,13 +6,14 @@
 #include "proto/model/job_state.h"
 
 struct log_part {
-    enum job_state state; /* of the job; JOB_STATE_COUNT: the answer is not valid */
-    uint32_t attempt;     /* 0: it does not exist */
-    struct slice outcome; /* empty: it is running */
+    enum job_state state; /* the job's state; JOB_STATE_COUNT if the answer is not valid */
+    uint32_t attempt;     /* 0 if the attempt does not exist */
+    struct slice outcome; /* empty while the attempt is running */
     uint64_t offset;      /* position of the first byte within the whole log */
     struct slice log;
 };
 
+/* Parses the body of a reply to LOG. The result borrows from the body. */
 struct log_part log_part_parse(struct slice body);
 
 #endif

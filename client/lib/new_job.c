@@ -20,7 +20,8 @@ int new_job_from_public(const struct muster_job *job, struct new_job *ret)
         return MUSTER_EINVAL;
     if (job->args_bytes > UINT32_MAX || job->meta_bytes > META_MAX_BYTES)
         return MUSTER_ETOOBIG;
-    /* Member by member: an initializer would first clear the options, for every job. */
+    /* The members are set one by one, because an initializer would first clear the large options,
+     * for every job. */
     ret->kind = job->kind;
     ret->args = slice_of(job->args, job->args_bytes);
     ret->options = job_options_none;
@@ -47,7 +48,7 @@ int new_job_from_public(const struct muster_job *job, struct new_job *ret)
     return 0;
 }
 
-/* ---- by name ---- */
+/* ---- options by name ---- */
 
 int muster_job_new(const char *kind, muster_job_t **ret_job)
 {
@@ -56,12 +57,12 @@ int muster_job_new(const char *kind, muster_job_t **ret_job)
     *ret_job = NULL;
     if (!name_valid(slice_str(kind)))
         return MUSTER_EINVAL;
-    struct muster_new_job *own = calloc(1, sizeof *own);
-    if (!own)
+    struct muster_new_job *job = calloc(1, sizeof *job);
+    if (!job)
         return MUSTER_ENOMEM;
-    memcpy(own->kind, kind, strlen(kind) + 1);
-    own->job = (struct new_job){.kind = own->kind, .options = job_options_none};
-    *ret_job = own;
+    memcpy(job->kind, kind, strlen(kind) + 1);
+    job->job = (struct new_job){.kind = job->kind, .options = job_options_none};
+    *ret_job = job;
     return 0;
 }
 
@@ -76,7 +77,7 @@ void muster_job_destroy(muster_job_t **job)
     *job = NULL;
 }
 
-static int unknown(const char *name, char *why, size_t why_bytes)
+static int refuse_unknown_option(const char *name, char *why, size_t why_bytes)
 {
     struct nearest best;
     char hint[NEAREST_HINT_SIZE];
@@ -89,18 +90,23 @@ static int unknown(const char *name, char *why, size_t why_bytes)
     return MUSTER_EINVAL;
 }
 
-/* The old value stays until the new one has been checked. */
-static int set(muster_job_t *job, enum job_option option, const char *text,
-               char why[JOB_OPTION_WHY_SIZE])
+/* Sets an option from a copy of `text`. After an error, the option keeps its old value. */
+static int set_option(muster_job_t *job, enum job_option option, const char *text,
+                      char why[JOB_OPTION_WHY_SIZE])
 {
     char *copy = strdup(text);
-    int error = copy ? job_option_set(&job->job.options, option, copy, why) : MUSTER_ENOMEM;
-    if (!copy)
-        (void)snprintf(why, JOB_OPTION_WHY_SIZE, "%s", err_text(error));
-    free(error ? copy : job->texts[option]);
-    if (!error)
-        job->texts[option] = copy;
-    return error;
+    if (!copy) {
+        (void)snprintf(why, JOB_OPTION_WHY_SIZE, "%s", err_text(MUSTER_ENOMEM));
+        return MUSTER_ENOMEM;
+    }
+    int error = job_option_set(&job->job.options, option, copy, why);
+    if (error) {
+        free(copy);
+        return error;
+    }
+    free(job->texts[option]);
+    job->texts[option] = copy;
+    return 0;
 }
 
 int muster_job_set(muster_job_t *job, const char *name, const char *value, char *why,
@@ -116,8 +122,8 @@ int muster_job_set(muster_job_t *job, const char *name, const char *value, char 
         why[0] = '\0';
     enum job_option option = job_option_find(slice_str(name));
     if (option == JOB_OPTIONS)
-        return unknown(name, why, why_bytes);
-    int error = set(job, option, value, reason);
+        return refuse_unknown_option(name, why, why_bytes);
+    int error = set_option(job, option, value, reason);
     if (error && why_bytes)
         (void)snprintf(why, why_bytes, "%s: %s", name, reason);
     return error;

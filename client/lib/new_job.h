@@ -1,5 +1,5 @@
-/* new_job.h: a new job, as all parts of the client use it. struct muster_job never changes, and has
- * fewer options. */
+/* new_job.h: a job that is about to be submitted, as all parts of the client use it. The public
+ * struct muster_job cannot grow, and so has fewer options. */
 #ifndef CLIENT_LIB_NEW_JOB_H
 #define CLIENT_LIB_NEW_JOB_H
 
@@ -7,10 +7,10 @@
 #include "muster/client.h"
 #include "proto/model/access.h"
 
-/* As source, position and seal in SUBMIT. The jobs of a source must be submitted in the order of
- * their positions, without gaps. */
+/* The input that a job comes from, as in the fields source, position and seal of SUBMIT. The jobs
+ * of a source must be submitted in the order of their positions, without gaps. */
 struct job_source {
-    uint64_t hash; /* 0: it has none */
+    uint64_t hash; /* 0 if the job has no source */
     uint64_t position;
     bool seal;
 };
@@ -20,7 +20,7 @@ struct new_job {
     struct slice args; /* one msgpack value; without data, an empty map */
     struct job_options options;
     struct job_source source;
-    const struct access *within; /* its batches must be of these queues; NULL: of any */
+    const struct access *within; /* the queues whose batches the job may name; NULL allows all */
     bool temporary_key;          /* as temporary_keys in SUBMIT */
     bool nonblocking;            /* return MUSTER_EFULL instead of waiting for room */
     bool awaited;                /* a thread waits for its acknowledgement */
@@ -29,11 +29,11 @@ struct new_job {
     void *user;
 };
 
-/* Converts a job, from which the result borrows. MUSTER_EINVAL, MUSTER_ETOOBIG: a length is
- * impossible. */
+/* Converts the public struct to the internal one, which borrows from it. Returns 0, MUSTER_EINVAL
+ * for a NULL that has a length, or MUSTER_ETOOBIG. */
 int new_job_from_public(const struct muster_job *job, struct new_job *ret) MUSTER_MUSTCHECK;
 
-/* The job of a program, with everything it borrows from. */
+/* The struct behind the public muster_job_t. It owns all the memory that `job` points to. */
 struct muster_new_job {
     struct new_job job;
     char kind[NAME_MAX_BYTES + 1];
@@ -41,7 +41,8 @@ struct muster_new_job {
     void *args;
 };
 
-/* The format for args or a step's value that are too large, with their size and the limit. */
+/* The message for args or a step's value that are too large. It is a printf format for their size
+ * and the limit. */
 #define ARGS_TOO_BIG                                                                               \
     "%zu bytes are over the broker's limit of %u (max-payload); store large data elsewhere "       \
     "and pass a reference to it, or raise the limit"

@@ -1,4 +1,5 @@
-/* question.c: a call for each broker that is asked, and one answer of theirs. */
+/* question.c: sends a request to each broker that it concerns, and merges their replies into
+ * one. */
 #include "client/lib/question.h"
 
 #include <stdlib.h>
@@ -9,14 +10,14 @@
 struct question {
     struct client *client;
     struct merge how;
-    uint64_t *ids; /* own memory */
+    uint64_t *ids; /* a copy of the request's job IDs */
     uint8_t shards[MERGE_SHARDS];
     struct call **calls;
     muster_reply_t **replies;
     size_t count;
-    /* under the handle's lock */
-    size_t open;      /* calls that are not answered, and one more until all are posted */
-    struct list link; /* in client.told_questions */
+    /* The handle's lock guards the members below. */
+    size_t unanswered; /* calls that are not answered, and one more until all are posted */
+    struct list link;  /* in client.told_questions */
     question_fn *on_answer;
     void *user;
 };
@@ -29,15 +30,15 @@ static void question_free(struct question *q)
     free(q);
 }
 
-/* ---- whom ---- */
+/* ---- choosing the brokers ---- */
 
 struct target {
     enum call_to to;
     size_t where;
 };
 
-/* How many shards the ids are of, and which. */
-static size_t shards_of(const struct ask *a, uint8_t shards[MERGE_SHARDS])
+/* Writes the distinct shards of the request's job IDs, and returns their number. */
+static size_t list_shards(const struct ask *a, uint8_t shards[MERGE_SHARDS])
 {
     bool seen[MERGE_SHARDS] = {false};
     size_t count = 0;
@@ -50,29 +51,31 @@ static size_t shards_of(const struct ask *a, uint8_t shards[MERGE_SHARDS])
     return count;
 }
 
-/* Two brokers may have the same shard by mistake. */
-static bool is_same(const struct muster_broker_info *a, const struct muster_broker_info *b)
+/* The shard alone does not identify a broker, since two may have the same one by mistake. */
+static bool is_same_broker(const struct muster_broker_info *a, const struct muster_broker_info *b)
 {
     return a->shard == b->shard && a->epoch == b->epoch && strcmp(a->feed, b->feed) == 0;
 }
 
-/* Whether another route leads to the same broker, or to its standby that has taken over. */
-static bool is_covered(const struct client *c, const struct route *r)
+/* Whether route `r` need not be asked, because another route leads to the same broker, or to the
+ * standby that has taken over from it. */
+static bool is_redundant_route(const struct client *c, const struct route *r)
 {
     bool covered = false;
     for (size_t i = 0; r->welcomed && i < c->route_count; i++) {
         const struct route *o = &c->routes[i];
-        bool instead = r->connected ? o < r && is_same(&o->broker, &r->broker)
+        bool instead = r->connected ? o < r && is_same_broker(&o->broker, &r->broker)
                                     : o->broker.shard == r->broker.shard;
         covered = covered || (o->connected && instead);
     }
     return covered;
 }
 
-/* Returns the first route from `at` on that is to be asked; c->route_count: none. */
-static size_t next_route(const struct client *c, size_t at)
+/* Returns the first route from index `at` on that is not redundant, or c->route_count if there is
+ * none. */
+static size_t next_route_to_ask(const struct client *c, size_t at)
 {
-    while (at < c->route_count && is_covered(c, &c->routes[at]))
+    while (at < c->route_count && is_redundant_route(c, &c->routes[at]))
         at++;
     return at;
 }
@@ -82,7 +85,7 @@ size_t question_next_route(muster_client_t *handle, size_t asked)
     struct client *c;
     if (client_enter(handle, &c))
         return SIZE_MAX;
-    size_t next = next_route(c, next_route(c, asked) + 1);
+    size_t next = next_route_to_ask(c, next_route_to_ask(c, asked) + 1);
     if (next >= c->route_count)
         next = SIZE_MAX;
     client_unlock(c);
@@ -94,7 +97,7 @@ static size_t choose_routes(struct client *c, bool all, struct target *ret)
     size_t count = 0;
     client_lock(c);
     for (struct route *r = c->routes; r < c->routes + c->route_count; r++) {
-        if (is_covered(c, r))
+        if (is_redundant_route(c, r))
             continue;
         if (all || r->connected)
             ret[count++] = (struct target){TO_ROUTE, r->index};
@@ -105,14 +108,14 @@ static size_t choose_routes(struct client *c, bool all, struct target *ret)
     return count;
 }
 
-/* Chooses the brokers to ask; at least one. */
-static size_t choose(struct question *q, const struct ask *a, struct target *ret)
+/* Fills `ret` with the brokers to ask, and returns their number, which is at least 1. */
+static size_t choose_targets(struct question *q, const struct ask *a, struct target *ret)
 {
     struct client *c = q->client;
     size_t count = 0;
     bool one = a->whom == ASK_ROUTE || a->whom == ASK_FROM;
     client_lock(c);
-    size_t route = a->whom == ASK_FROM ? next_route(c, a->route) : a->route;
+    size_t route = a->whom == ASK_FROM ? next_route_to_ask(c, a->route) : a->route;
     client_unlock(c);
     ret[0] = (struct target){one ? TO_ROUTE : TO_ANY, one && route < c->route_count ? route : 0};
     if (c->route_count == 1 || a->whom == ASK_ANY || one)
@@ -125,15 +128,15 @@ static size_t choose(struct question *q, const struct ask *a, struct target *ret
         count = choose_routes(c, a->whom == ASK_EVERYBODY, ret);
         return count ? count : 1;
     }
-    count = shards_of(a, q->shards);
+    count = list_shards(a, q->shards);
     for (size_t i = 0; i < count; i++)
         ret[i] = (struct target){TO_SHARD, q->shards[i]};
     return count;
 }
 
-/* ---- what ---- */
+/* ---- sending ---- */
 
-static struct slice *ids_of(struct msg *m)
+static struct slice *id_column_of(struct msg *m)
 {
     switch (m->type) {
     case MSG_GET:
@@ -149,8 +152,8 @@ static struct slice *ids_of(struct msg *m)
     }
 }
 
-/* The ids of one shard, or all, as a column of the wire. */
-static int fill_ids(struct buf *column, const struct ask *a, const struct target *t)
+/* Encodes the job IDs for one target: those of its shard, or all if the target is not a shard. */
+static int encode_ids(struct buf *column, const struct ask *a, const struct target *t)
 {
     buf_reset(column);
     for (size_t i = 0; i < a->id_count; i++)
@@ -159,8 +162,8 @@ static int fill_ids(struct buf *column, const struct ask *a, const struct target
     return column->error;
 }
 
-static int post_all(struct question *q, const struct ask *a, const struct target *targets,
-                    size_t count)
+static int post_calls(struct question *q, const struct ask *a, const struct target *targets,
+                      size_t count)
 {
     struct msg m = a->request;
     struct buf column;
@@ -169,19 +172,20 @@ static int post_all(struct question *q, const struct ask *a, const struct target
     while (q->count < count && !error) {
         const struct target *t = &targets[q->count];
         if (a->id_count) {
-            error = fill_ids(&column, a, t);
-            *ids_of(&m) = buf_slice(&column);
+            error = encode_ids(&column, a, t);
+            *id_column_of(&m) = buf_slice(&column);
         }
-        error = error ? error
-                      : call_post(q->client, &m, t->to, t->where, a->patience_ms, q,
-                                  &q->calls[q->count]);
-        q->count += !error;
+        if (!error)
+            error =
+                call_post(q->client, &m, t->to, t->where, a->patience_ms, q, &q->calls[q->count]);
+        if (!error)
+            q->count++;
     }
     buf_fini(&column);
     return error;
 }
 
-static int prepare(struct question *q, const struct ask *a, size_t count)
+static int allocate_question(struct question *q, const struct ask *a, size_t count)
 {
     q->calls = calloc(count, sizeof(void *));
     q->replies = calloc(count, sizeof(void *));
@@ -212,14 +216,14 @@ int question_new(struct client *c, const struct ask *a, question_fn *on_answer, 
         return MUSTER_ENOMEM;
     list_init(&q->link);
     q->client = c;
-    size_t count = choose(q, a, targets);
-    int error = prepare(q, a, count);
+    size_t count = choose_targets(q, a, targets);
+    int error = allocate_question(q, a, count);
     if (error) {
         question_free(q);
         return error;
     }
-    q->open = count + 1;
-    error = post_all(q, a, targets, count);
+    q->unanswered = count + 1;
+    error = post_calls(q, a, targets, count);
     if (error) {
         (void)question_finish(q, 0, &none);
         muster_reply_destroy(&none);
@@ -228,7 +232,7 @@ int question_new(struct client *c, const struct ask *a, question_fn *on_answer, 
     client_lock(c);
     q->on_answer = on_answer;
     q->user = user;
-    *ret = q; /* before anybody is told */
+    *ret = q; /* The caller must have the question before its callback can run. */
     question_on_reply(q);
     client_unlock(c);
     return 0;
@@ -236,8 +240,8 @@ int question_new(struct client *c, const struct ask *a, question_fn *on_answer, 
 
 /* ---- the answer ---- */
 
-/* Collects all, also after an error: the first one stays. */
-static int collect(struct question *q, uint64_t until_ms)
+/* Collects the replies of all calls, even after an error, and returns the first error. */
+static int collect_replies(struct question *q, uint64_t until_ms)
 {
     int first = 0;
     size_t unknown = 0;
@@ -245,13 +249,14 @@ static int collect(struct question *q, uint64_t until_ms)
         int error = call_collect(q->client, q->calls[i], until_ms, &q->replies[i]);
         if (!q->how.any || error != MUSTER_ENOTFOUND)
             first = first ? first : error;
-        else if (++unknown < q->count) /* else it speaks for all */
+        /* If no broker knows it, the last reply is kept to say so. */
+        else if (++unknown < q->count)
             muster_reply_destroy(&q->replies[i]);
     }
     return unknown && unknown == q->count ? MUSTER_ENOTFOUND : first;
 }
 
-static bool is_unanswered(int error)
+static bool is_no_answer_error(int error)
 {
     return error == MUSTER_ENOBROKER || error == MUSTER_EHANDSHAKE || error == MUSTER_EDENIED ||
            error == MUSTER_ETIMEOUT;
@@ -261,7 +266,7 @@ bool ask_redirect_to_next(muster_client_t *client, struct ask *a, int error,
                           const muster_reply_t *reply)
 {
     size_t next = a->whom == ASK_FROM ? question_next_route(client, a->route) : SIZE_MAX;
-    if (reply || !is_unanswered(error) || next == SIZE_MAX)
+    if (reply || !is_no_answer_error(error) || next == SIZE_MAX)
         return false;
     a->route = next;
     a->request.cancel.cursor = SLICE_EMPTY;
@@ -269,25 +274,29 @@ bool ask_redirect_to_next(muster_client_t *client, struct ask *a, int error,
 }
 
 /* Whether a partial answer can be returned. */
-static bool is_part(const struct question *q, int error)
+static bool allows_partial_answer(const struct question *q, int error)
 {
     bool answered = false, refused = false;
     for (size_t i = 0; i < q->count; i++) {
         answered = answered || q->replies[i];
         refused = refused || (q->replies[i] && q->replies[i]->code[0]);
     }
-    /* muster_wait() times out as a whole */
-    return is_unanswered(error) && (error != MUSTER_ETIMEOUT || !q->how.ids) && q->how.part &&
+    /* A request for job IDs, as of muster_wait(), has no partial answer after a timeout. */
+    return is_no_answer_error(error) && (error != MUSTER_ETIMEOUT || !q->how.ids) && q->how.part &&
            answered && !refused;
 }
 
-/* Makes one reply of several, which end here; of a failure, what the first that failed said. */
-static int merge(struct question *q, int error, muster_reply_t **ret_reply)
+/* Merges the brokers' replies into one, and frees them. If the question has failed, *ret_reply is
+ * the first reply that has an error code. */
+static int merge_replies(struct question *q, int error, muster_reply_t **ret_reply)
 {
-    bool part = is_part(q, error);
+    bool part = allows_partial_answer(q, error);
     if (!error || part) {
         int merged = q->how.by(&q->how, q->replies, q->count, ret_reply);
-        error = !part ? merged : error == MUSTER_ETIMEOUT ? error : MUSTER_ENOBROKER;
+        if (!part)
+            error = merged;
+        else if (error != MUSTER_ETIMEOUT)
+            error = MUSTER_ENOBROKER;
     }
     for (size_t i = 0; i < q->count; i++) {
         if (*ret_reply && !q->replies[i] && !(*ret_reply)->code[0])
@@ -309,24 +318,25 @@ int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_
     q->on_answer = NULL;
     list_remove(&q->link);
     client_unlock(c);
-    int error = collect(q, until_ms);
+    int error = collect_replies(q, until_ms);
     if (q->count == 1)
         *ret_reply = q->replies[0];
     else if (q->count > 1)
-        error = merge(q, error, ret_reply);
+        error = merge_replies(q, error, ret_reply);
     question_free(q);
     return error;
 }
 
 void question_on_reply(struct question *q)
 {
-    if (--q->open == 0 && q->on_answer) {
+    q->unanswered--;
+    if (q->unanswered == 0 && q->on_answer) {
         list_push_back(&q->client->told_questions, &q->link);
         told_signal(q->client);
     }
 }
 
-/* ---- told in a loop of the caller's ---- */
+/* ---- callbacks in the caller's event loop ---- */
 
 bool question_run_next_callback(struct client *c)
 {

@@ -1,6 +1,6 @@
-/* rendezvous_hash.h: which of several brokers an idempotency key belongs to: the one with the
- * highest weight for it (rendezvous hashing). So the order of the brokers does not matter, and a
- * broker that is added takes only what is its own from now on. */
+/* rendezvous_hash.h: decides which of several brokers an idempotency key belongs to: the one with
+ * the highest weight for that key (rendezvous hashing). So the order of the brokers does not
+ * matter, and adding a broker moves only the keys that now belong to it. */
 #ifndef CLIENT_LIB_RENDEZVOUS_HASH_H
 #define CLIENT_LIB_RENDEZVOUS_HASH_H
 
@@ -8,8 +8,8 @@
 
 /* Returns one hash for a queue and a key; it does not depend on the broker. */
 uint64_t rendezvous_key(struct slice queue, struct slice key);
-/* Of a broker, by the hash_bytes() of its endpoint, for a rendezvous_key(). All clients of all
- * versions have to choose alike: the results never change. */
+/* Returns a broker's weight for a rendezvous_key(). `endpoint` is the hash_bytes() of its endpoint.
+ * The results must never change, because clients of all versions have to choose the same broker. */
 uint64_t rendezvous_weight(uint64_t endpoint, uint64_t key);
 
 #endif

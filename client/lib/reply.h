@@ -5,7 +5,7 @@
 #include "muster/client.h"
 #include "proto/base/slice.h"
 
-/* Borrowed from the reply. Empty if that is NULL. */
+/* Returns the body, which is borrowed from the reply, or an empty slice if the reply is NULL. */
 static inline struct slice reply_body(const muster_reply_t *reply)
 {
     size_t bytes;
