@@ -1,5 +1,5 @@
-/* cron_from_english.c: reads word by word, and gives up at an unknown one, since guessing the rest
- * could be wrong. */
+/* cron_from_english.c: parses an English phrase word by word. It gives up at an unknown word, since
+ * guessing the rest could be wrong. */
 #include "client/cron/cron_from_english.h"
 
 #include <stdio.h>
@@ -16,7 +16,7 @@ enum unit { NO_UNIT, SECOND, MINUTE, HOUR, DAY, WEEK, MONTH, YEAR };
 struct phrase {
     char words[WORDS_MAX][WORD_SIZE]; /* in lower case */
     size_t count, at;
-    uint64_t number; /* of units */
+    uint64_t number; /* how many units, as in "every 5 minutes" */
     enum unit unit;
     char weekdays[32];
     int minute;     /* -1: not given */
@@ -43,22 +43,23 @@ static bool is_digit(struct slice text, size_t at)
     return at < text.len && text.data[at] >= '0' && text.data[at] <= '9';
 }
 
-/* Characters between words, including quotes and, in Ruby (1.day, :day, at:), some that otherwise
- * belong to numbers. */
-static bool is_between(struct slice text, size_t at)
+/* Whether the character at `at` separates words. Quotes do, and so do the dots and colons of Ruby
+ * (1.day, :day, at:), unless they stand between digits. */
+static bool is_word_separator(struct slice text, size_t at)
 {
     if (at == text.len || strchr(" \t,_'\"[]=>", text.data[at]))
         return true;
     return strchr(":.", text.data[at]) && !(at && is_digit(text, at - 1) && is_digit(text, at + 1));
 }
 
-static bool split(struct phrase *p, struct slice text)
+static bool split_words(struct phrase *p, struct slice text)
 {
     size_t len = 0;
     for (size_t i = 0; i <= text.len; i++) {
         uint8_t c = i < text.len ? text.data[i] : ' ';
-        if (is_between(text, i)) {
-            p->count += len > 0;
+        if (is_word_separator(text, i)) {
+            if (len > 0)
+                p->count++;
             len = 0;
         } else if (p->count == WORDS_MAX || len == WORD_SIZE - 1) {
             return false;
@@ -69,23 +70,25 @@ static bool split(struct phrase *p, struct slice text)
     return p->count > 0;
 }
 
-static const char *word(const struct phrase *p)
+static const char *current_word(const struct phrase *p)
 {
     return p->at < p->count ? p->words[p->at] : "";
 }
 
-static bool take(struct phrase *p, const char *expected)
+/* Consumes the current word if it is the expected one, and returns whether it was. */
+static bool accept_word(struct phrase *p, const char *expected)
 {
-    bool found = strcmp(word(p), expected) == 0;
-    p->at += found;
-    return found;
+    if (strcmp(current_word(p), expected) != 0)
+        return false;
+    p->at++;
+    return true;
 }
 
-/* Whether it is this word, or its plural. */
-static bool is_plural(const char *text, const char *singular)
+/* Whether `text` is the word `singular`, with or without an "s" at its end. */
+static bool is_word_or_plural(const char *text, const char *singular)
 {
     size_t len = strlen(singular);
-    return strncmp(text, singular, len) == 0 && strcmp(text + len + (text[len] == 's'), "") == 0;
+    return strncmp(text, singular, len) == 0 && (!text[len] || strcmp(text + len, "s") == 0);
 }
 
 /* ---- which days, and how often ---- */
@@ -93,14 +96,14 @@ static bool is_plural(const char *text, const char *singular)
 static enum unit unit_of(const char *text)
 {
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
-        if (is_plural(text, units[i].word))
+        if (is_word_or_plural(text, units[i].word))
             return units[i].unit;
     return NO_UNIT;
 }
 
-static bool take_unit(struct phrase *p)
+static bool parse_unit(struct phrase *p)
 {
-    enum unit unit = unit_of(word(p));
+    enum unit unit = unit_of(current_word(p));
     if (unit == NO_UNIT)
         return false;
     p->unit = unit;
@@ -108,8 +111,9 @@ static bool take_unit(struct phrase *p)
     return true;
 }
 
-/* Adds "mon", "monday", "mondays" or "weekday" as in a cron expression, after `joint`. */
-static bool take_weekday(struct phrase *p, char joint)
+/* Consumes a word such as "mon", "monday", "mondays" or "weekday", and appends its cron form to
+ * p->weekdays, after the separator `joint`. */
+static bool parse_weekday(struct phrase *p, char joint)
 {
     static const char *const days[][2] = {
         {"sunday", "sun"},    {"monday", "mon"},      {"tuesday", "tue"},
@@ -117,7 +121,8 @@ static bool take_weekday(struct phrase *p, char joint)
         {"saturday", "sat"},  {"weekday", "mon-fri"}, {"weekend", "sat,sun"}};
     size_t used = strlen(p->weekdays);
     for (size_t i = 0; i < sizeof days / sizeof days[0]; i++) {
-        if (!is_plural(word(p), days[i][0]) && strcmp(word(p), days[i][1]) != 0)
+        if (!is_word_or_plural(current_word(p), days[i][0]) &&
+            strcmp(current_word(p), days[i][1]) != 0)
             continue;
         if (used + sizeof ",mon-fri" > sizeof p->weekdays)
             return false;
@@ -130,24 +135,24 @@ static bool take_weekday(struct phrase *p, char joint)
     return false;
 }
 
-static bool take_weekdays(struct phrase *p)
+static bool parse_weekdays(struct phrase *p)
 {
-    bool more = take_weekday(p, ','), any = more;
+    bool more = parse_weekday(p, ','), any = more;
     while (more) {
-        bool range = take(p, "to") || take(p, "through");
-        (void)take(p, "and");
-        more = take_weekday(p, range ? '-' : ',');
+        bool range = accept_word(p, "to") || accept_word(p, "through");
+        (void)accept_word(p, "and");
+        more = parse_weekday(p, range ? '-' : ',');
     }
     return any;
 }
 
-/* "5", "other", or the number in "5min". */
-static bool take_number(struct phrase *p)
+/* Consumes a count: "5", "other" (which means 2), or the digits of "5min". */
+static bool parse_count(struct phrase *p)
 {
-    const char *text = word(p);
+    const char *text = current_word(p);
     size_t digits = strspn(text, "0123456789");
     p->number = 1;
-    if (take(p, "other")) {
+    if (accept_word(p, "other")) {
         p->number = 2;
         return true;
     }
@@ -173,8 +178,8 @@ static bool add_hour(struct phrase *p, int hour, int minute)
     return true;
 }
 
-/* "noon", "five": -1 for others. */
-static int hour_word(const char *text)
+/* Returns the hour that a word such as "noon" or "five" means, or -1. */
+static int hour_of_word(const char *text)
 {
     static const char *const words[] = {"midnight", "one",    "two",   "three", "four",
                                         "five",     "six",    "seven", "eight", "nine",
@@ -185,12 +190,12 @@ static int hour_word(const char *text)
     return -1;
 }
 
-/* "9", "09:30", "9am", "9:30pm", "9 pm", "nine". */
-static bool take_clock(struct phrase *p)
+/* Consumes a time of day, such as "9", "09:30", "9am", "9:30pm", "9 pm" or "nine". */
+static bool parse_time_of_day(struct phrase *p)
 {
     char *end;
-    const char *text = word(p);
-    int named = hour_word(text);
+    const char *text = current_word(p);
+    int named = hour_of_word(text);
     long hour = named < 0 ? strtol(text, &end, 10) : named, minute = 0;
     if (named >= 0)
         end = p->words[p->at] + strlen(text);
@@ -199,43 +204,46 @@ static bool take_clock(struct phrase *p)
     if (*end == ':')
         minute = strtol(end + 1, &end, 10);
     p->at++;
-    const char *half = *end ? end : word(p);
+    const char *half = *end ? end : current_word(p);
     bool am = strcmp(half, "am") == 0, pm = strcmp(half, "pm") == 0;
     if (*end && !am && !pm)
         return false;
-    p->at += !*end && (am || pm);
+    if (!*end && (am || pm)) /* "am" or "pm" is a word of its own. */
+        p->at++;
     if (hour < 0 || hour > 23 || minute < 0 || ((am || pm) && (hour < 1 || hour > 12)))
         return false;
-    return add_hour(p, (int)(am || pm ? hour % 12 + 12 * pm : hour), (int)minute);
+    if (am || pm)
+        hour = hour % 12 + (pm ? 12 : 0);
+    return add_hour(p, (int)hour, (int)minute);
 }
 
-/* "every hour at minute 12" */
-static bool take_minute(struct phrase *p)
+/* Consumes the "minute 12" of "every hour at minute 12". */
+static bool parse_minute_of_hour(struct phrase *p)
 {
     uint64_t hours = p->number;
-    bool taken = take(p, "minute") && take_number(p) && p->number < 60;
+    bool parsed = accept_word(p, "minute") && parse_count(p) && p->number < 60;
     p->minute = (int)p->number;
     p->number = hours;
-    return taken;
+    return parsed;
 }
 
-static bool take_time(struct phrase *p)
+static bool parse_times(struct phrase *p)
 {
-    (void)take(p, "at");
+    (void)accept_word(p, "at");
     if (p->unit == HOUR)
-        return take_minute(p);
-    bool taken = take_clock(p);
-    while (taken && p->at < p->count) {
-        (void)take(p, "and");
-        (void)take(p, "at");
-        taken = take_clock(p);
+        return parse_minute_of_hour(p);
+    bool parsed = parse_time_of_day(p);
+    while (parsed && p->at < p->count) {
+        (void)accept_word(p, "and");
+        (void)accept_word(p, "at");
+        parsed = parse_time_of_day(p);
     }
-    return taken;
+    return parsed;
 }
 
-/* ---- what it means ---- */
+/* ---- the result ---- */
 
-static bool tell_interval(const struct phrase *p, struct cron_english *ret)
+static bool format_interval(const struct phrase *p, struct cron_english *ret)
 {
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if (units[i].unit != p->unit || !units[i].ms || !p->number)
@@ -246,7 +254,7 @@ static bool tell_interval(const struct phrase *p, struct cron_english *ret)
     return false;
 }
 
-static bool tell_times(const struct phrase *p, struct cron_english *ret)
+static bool format_cron_expression(const struct phrase *p, struct cron_english *ret)
 {
     static const char *const days[] = {
         [DAY] = "* * *", [WEEK] = "* * sun", [MONTH] = "1 * *", [YEAR] = "1 1 *"};
@@ -261,7 +269,7 @@ static bool tell_times(const struct phrase *p, struct cron_english *ret)
     else if (p->unit == MINUTE)
         (void)snprintf(ret->cron, sizeof ret->cron, "* * * * *");
     else
-        return tell_interval(p, ret);
+        return format_interval(p, ret);
     return true;
 }
 
@@ -272,25 +280,25 @@ bool cron_from_english(struct slice text, struct cron_english *ret)
     *ret = (struct cron_english){0};
     while (text.len && (text.data[0] == '@' || text.data[0] == ' '))
         slice_skip(&text, 1);
-    if (!split(&p, text))
+    if (!split_words(&p, text))
         return false;
-    bool every = take(&p, "every") || take(&p, "each");
-    if (p.at + 1 == p.count && !duration_parse(word(&p), &ms) && ms >= 1000) {
+    bool every = accept_word(&p, "every") || accept_word(&p, "each");
+    if (p.at + 1 == p.count && !duration_parse(current_word(&p), &ms) && ms >= 1000) {
         duration_format(ms, ret->every);
         return true;
     }
-    bool counted = take_number(&p), days = take_unit(&p);
+    bool counted = parse_count(&p), days = parse_unit(&p);
     if (!p.number)
         return false;
-    (void)take(&p, "on");
-    days = take_weekdays(&p) || days;
-    if (!days && !every && strcmp(word(&p), "at") != 0)
+    (void)accept_word(&p, "on");
+    days = parse_weekdays(&p) || days;
+    if (!days && !every && strcmp(current_word(&p), "at") != 0)
         return false;
     p.unit = days ? p.unit : DAY;
     bool timed = p.at < p.count;
-    if ((timed && !take_time(&p)) || p.at < p.count)
+    if ((timed && !parse_times(&p)) || p.at < p.count)
         return false;
     if (counted && !timed && !*p.weekdays)
-        return tell_interval(&p, ret);
-    return p.number == 1 && tell_times(&p, ret);
+        return format_interval(&p, ret);
+    return p.number == 1 && format_cron_expression(&p, ret);
 }

@@ -9,11 +9,12 @@
 
 /* The meaning of the words: an expression or an interval. */
 struct cron_english {
-    char cron[CRON_ENGLISH_SIZE];    /* "": it is an interval */
-    char every[DURATION_TEXT_BYTES]; /* "5m" */
+    char cron[CRON_ENGLISH_SIZE];    /* empty if the words mean an interval */
+    char every[DURATION_TEXT_BYTES]; /* the interval, such as "5m" */
 };
 
-/* "every 5 minutes", "@every 1h30m", "every weekday at 9:30am", "daily"; false: anything else. */
+/* Converts phrases such as "every 5 minutes", "@every 1h30m", "every weekday at 9:30am" and
+ * "daily". Returns false if the text is not understood. */
 bool cron_from_english(struct slice text, struct cron_english *ret);
 
 #endif

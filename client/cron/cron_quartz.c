@@ -1,18 +1,20 @@
-/* cron_quartz.c: moves the bits by one day. */
+/* cron_quartz.c: spells out the weekdays of a cron expression by name, both as cron and as Quartz
+ * would read their numbers. */
 #include "client/cron/cron_quartz.h"
 
 #include <stdio.h>
 
-#define WEEK  7
-#define WEEKS 5
+#define DAYS_PER_WEEK   7
+#define WEEKS_PER_MONTH 5
 
 struct names {
     char *text;
     size_t used;
 };
 
-/* Adds "mon", "monL" or "mon#2", after a comma or a dash. */
-static void add(struct names *n, char joint, int day, const char *suffix)
+/* Appends "mon", "monL" or "mon#2" to the list, after the separator `joint` unless the list is
+ * empty. */
+static void append_weekday(struct names *n, char joint, int day, const char *suffix)
 {
     const char *words = cron_field_rule(CRON_WEEKDAY)->words;
     char before[2] = {n->used ? joint : '\0'};
@@ -21,47 +23,50 @@ static void add(struct names *n, char joint, int day, const char *suffix)
     n->used += len > 0 && n->used + (size_t)len < CRON_QUARTZ_SIZE ? (size_t)len : 0;
 }
 
-/* Returns bit i of the weekdays, which begin `back` days earlier. */
-static bool has(uint64_t days, int day, int back)
+/* Whether the bit set `days` has weekday `day` (0 is Sunday), if the set uses the number `sunday`
+ * for Sunday. */
+static bool has_weekday(uint64_t days, int day, int sunday)
 {
-    return days >> (day + back) % WEEK & 1;
+    return (days >> ((day + sunday) % DAYS_PER_WEEK)) & 1;
 }
 
-static void add_days(struct names *n, uint8_t days, int back)
+static void append_weekday_ranges(struct names *n, uint8_t days, int sunday)
 {
-    for (int day = 0, end; day < WEEK; day = end) {
-        for (end = day; end < WEEK && has(days, end, back);)
+    for (int day = 0, end; day < DAYS_PER_WEEK; day = end) {
+        for (end = day; end < DAYS_PER_WEEK && has_weekday(days, end, sunday);)
             end++;
         if (end - day > 2) {
-            add(n, ',', day, "");
-            add(n, '-', end - 1, "");
+            append_weekday(n, ',', day, "");
+            append_weekday(n, '-', end - 1, "");
         }
         for (int one = day; end - day <= 2 && one < end; one++)
-            add(n, ',', one, "");
-        end += end == day;
+            append_weekday(n, ',', one, "");
+        if (end == day)
+            end++;
     }
 }
 
-/* Converts everything in the field of weekdays, with Sunday as `back`. */
-static void name_days(const struct cron *c, int back, char *ret)
+/* Writes the whole field of weekdays with names, reading the number `sunday` as Sunday. */
+static void format_weekdays(const struct cron *c, int sunday, char *ret)
 {
     struct names n = {.text = ret};
     char suffix[4];
     *ret = '\0';
-    add_days(&n, c->weekdays, back);
-    for (int day = 0; day < WEEK; day++) {
-        if (has(c->last_weekdays, day, back))
-            add(&n, ',', day, "L");
-        for (int week = 0; week < WEEKS; week++) {
+    append_weekday_ranges(&n, c->weekdays, sunday);
+    for (int day = 0; day < DAYS_PER_WEEK; day++) {
+        if (has_weekday(c->last_weekdays, day, sunday))
+            append_weekday(&n, ',', day, "L");
+        for (int week = 0; week < WEEKS_PER_MONTH; week++) {
             (void)snprintf(suffix, sizeof suffix, "#%d", week + 1);
-            if (has(c->nth_weekdays >> (WEEK * week) & 0x7f, day, back))
-                add(&n, ',', day, suffix);
+            if (has_weekday(c->nth_weekdays >> (DAYS_PER_WEEK * week) & 0x7f, day, sunday))
+                append_weekday(&n, ',', day, suffix);
         }
     }
 }
 
-/* Finds the beginning of the field before `end`. */
-static size_t field_before(struct slice text, size_t *end)
+/* Returns the offset of the last field before *end, and moves *end back to the end of that
+ * field. */
+static size_t find_previous_field(struct slice text, size_t *end)
 {
     size_t at;
     while (*end > 0 && (text.data[*end - 1] == ' ' || text.data[*end - 1] == '\t'))
@@ -71,8 +76,9 @@ static size_t field_before(struct slice text, size_t *end)
     return at;
 }
 
-/* Whether there are only numbers from 1 to 7, since Quartz has no 0. */
-static bool is_numbers(struct slice field)
+/* Whether the field gives its weekdays only as numbers from 1 to 7. With a 0, it cannot come from
+ * Quartz. */
+static bool is_quartz_numbers(struct slice field)
 {
     for (size_t i = 0; i < field.len; i++)
         if (!memchr("1234567,-/#lL", field.data[i], 13))
@@ -82,21 +88,22 @@ static bool is_numbers(struct slice field)
 
 bool cron_quartz_weekdays(struct slice text, const struct cron *cron, char ret[CRON_QUARTZ_SIZE])
 {
-    size_t end = text.len, at = field_before(text, &end);
-    if (!is_numbers(slice_of(text.data + at, end - at)))
+    size_t end = text.len, at = find_previous_field(text, &end);
+    if (!is_quartz_numbers(slice_of(text.data + at, end - at)))
         return false;
-    name_days(cron, 1, ret);
+    format_weekdays(cron, 1, ret);
     return true;
 }
 
 bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, struct cron_error *ret)
 {
     char here[CRON_QUARTZ_SIZE], there[CRON_QUARTZ_SIZE];
-    size_t end = text.len, at = field_before(text, &end), month_end = at;
-    size_t day_end = field_before(text, &month_end), day = field_before(text, &day_end);
+    size_t end = text.len, at = find_previous_field(text, &end), month_end = at;
+    size_t day_end = find_previous_field(text, &month_end),
+           day = find_previous_field(text, &day_end);
     if (day_end - day != 1 || text.data[day] != '?' || !cron_quartz_weekdays(text, cron, there))
         return false;
-    name_days(cron, 0, here);
+    format_weekdays(cron, 0, here);
     if (strcmp(here, there) == 0)
         return false;
     *ret = (struct cron_error){.field = CRON_WEEKDAY, .position = at + 1};

@@ -7,11 +7,12 @@
 
 #define CRON_QUARTZ_SIZE 200
 
-/* Returns the names of the weekdays in the last field as meant in Quartz, such as "mon-fri" for
- * 2-6. `cron` is the expression as read here. False: it has names already, or no weekdays. */
+/* Writes the names of the weekdays that the last field would mean in Quartz, such as "mon-fri" for
+ * 2-6. `cron` is the expression as muster has parsed it. Returns false unless that field has only
+ * numbers from 1 to 7. */
 bool cron_quartz_weekdays(struct slice text, const struct cron *cron, char ret[CRON_QUARTZ_SIZE]);
-/* An expression is valid, but has a "?" and numbers for weekdays, so it may come from Quartz. True:
- * *ret explains both meanings. */
+/* Returns true if a valid expression may come from Quartz, where it would mean other weekdays: it
+ * has a "?", and numbers for weekdays. *ret then explains both meanings. */
 bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, struct cron_error *ret);
 
 #endif

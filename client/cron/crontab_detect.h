@@ -15,7 +15,8 @@ struct crontab_entry {
     char name[CRONTAB_NAME_SIZE]; /* derived from the command: for a schedule and a kind */
 };
 
-/* Whether the first meaningful line has times and a command, as in a crontab. */
+/* Parses the first line that is not empty, a comment or a variable. Returns whether it has times
+ * and a command, as in a crontab. */
 bool crontab_parse_first_entry(struct slice file, struct crontab_entry *ret);
 
 #endif

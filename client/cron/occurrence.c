@@ -28,8 +28,8 @@ void occurrence_format_local(const struct occurrence *o, char text[OCCURRENCE_TE
         (void)snprintf(text + used, OCCURRENCE_TEXT_BYTES - (size_t)used, ":%02d", shift % 60);
 }
 
-/* What people should know about it: the local clock changes. "" if there is nothing. */
-static void occurrence_note(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
+/* Writes how a change of the local clock affects this occurrence, or "" if none does. */
+static void format_dst_note(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
 {
     static const char *const notes[] = {[PLAN_DST_NONE] = "",
                                         [PLAN_DST_GAP] = "moved to the end of a gap",
@@ -50,8 +50,8 @@ json_t *occurrence_to_json(const struct occurrence *o)
     return json_pack("{s:s, s:s, s:s?}", "utc", utc, "local", local, "dst", names[o->dst]);
 }
 
-/* The same for narrow terminals. */
-static void brief_note(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
+/* Writes a short form of the note about a clock change, for narrow terminals. */
+static void format_brief_dst_note(const struct occurrence *o, char text[OCCURRENCE_TEXT_BYTES])
 {
     static const char *const notes[] = {
         [PLAN_DST_NONE] = "", [PLAN_DST_GAP] = "after gap", [PLAN_DST_OVERLAP] = "repeats"};
@@ -66,8 +66,8 @@ json_t *occurrence_to_table_row(const struct occurrence *o)
     char brief[OCCURRENCE_TEXT_BYTES];
     occurrence_format_utc(o, utc);
     occurrence_format_local(o, local);
-    occurrence_note(o, note);
-    brief_note(o, brief);
+    format_dst_note(o, note);
+    format_brief_dst_note(o, brief);
     return json_pack("{s:s, s:s, s:s, s:s}", "local", local, "utc", utc, "note", note, "brief",
                      brief);
 }

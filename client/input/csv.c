@@ -1,4 +1,5 @@
-/* csv.c: a quote is special only at the beginning of a field, or after spaces there. */
+/* csv.c: splits CSV text into records and fields. A quote is special only at the beginning of a
+ * field, or after spaces there. */
 #include "client/input/csv.h"
 
 static bool is_line_end(uint8_t c)
@@ -11,23 +12,31 @@ struct slice csv_first_line(struct slice text, size_t *ret_bytes)
     size_t len = 0;
     while (!is_line_end(text.data[len]))
         len++;
-    bool both = len + 1 < text.len && text.data[len] == '\r' && text.data[len + 1] == '\n';
-    *ret_bytes = len + (len < text.len) + both;
+    *ret_bytes = len;
+    if (len < text.len) {
+        bool crlf = len + 1 < text.len && text.data[len] == '\r' && text.data[len + 1] == '\n';
+        *ret_bytes += crlf ? 2 : 1;
+    }
     return slice_of(text.data, len);
 }
 
 uint64_t csv_count_line_ends(struct slice text)
 {
     uint64_t count = 0;
-    for (size_t i = 0; i < text.len; i++)
-        if (is_line_end(text.data[i]))
-            count += text.data[i] == '\r' || i == 0 || text.data[i - 1] != '\r';
+    for (size_t i = 0; i < text.len; i++) {
+        if (!is_line_end(text.data[i]))
+            continue;
+        bool second_of_crlf = text.data[i] == '\n' && i > 0 && text.data[i - 1] == '\r';
+        if (!second_of_crlf)
+            count++;
+    }
     return count;
 }
 
-/* Each of these returns where the field ends. */
+/* Each of the three parsers below returns a pointer to the byte after the field. */
 
-static const uint8_t *take_plain(const uint8_t *begin, uint8_t delimiter, struct csv_field *ret)
+static const uint8_t *parse_unquoted_field(const uint8_t *begin, uint8_t delimiter,
+                                           struct csv_field *ret)
 {
     const uint8_t *at = begin;
     while (*at != delimiter && (*at > '\r' || !is_line_end(*at)))
@@ -36,8 +45,9 @@ static const uint8_t *take_plain(const uint8_t *begin, uint8_t delimiter, struct
     return at;
 }
 
-static const uint8_t *take_quoted(const uint8_t *begin, const uint8_t *end, uint8_t delimiter,
-                                  struct csv_record *r, struct csv_field *ret)
+static const uint8_t *parse_quoted_field(const uint8_t *begin, const uint8_t *end,
+                                         uint8_t delimiter, struct csv_record *r,
+                                         struct csv_field *ret)
 {
     const uint8_t *at = begin + 1;
     *ret = (struct csv_field){0};
@@ -51,23 +61,23 @@ static const uint8_t *take_quoted(const uint8_t *begin, const uint8_t *end, uint
         return end;
     }
     ret->text = slice_of(begin + 1, (size_t)(at - begin) - 1);
-    uint64_t inner = csv_count_line_ends(ret->text);
-    r->lines += inner;
+    uint64_t inner_line_ends = csv_count_line_ends(ret->text);
+    r->lines += inner_line_ends;
     at++;
     while (*at == ' ' && delimiter != ' ')
         at++;
     if (*at == delimiter || is_line_end(*at))
         return at;
-    if (delimiter == '\t' && !inner) /* most programs write TSV without any quoting */
-        return take_plain(begin, delimiter, ret);
+    if (delimiter == '\t' && !inner_line_ends) /* Most programs write TSV without any quoting. */
+        return parse_unquoted_field(begin, delimiter, ret);
     r->fault = CSV_AFTER_QUOTE;
     return at;
 }
 
-/* After spaces that may belong to the value, only quotes around the rest of the field count, and
- * only within the line. */
-static const uint8_t *take_field(const uint8_t *begin, const uint8_t *end, struct csv_dialect d,
-                                 struct csv_record *r, struct csv_field *ret)
+/* Leading spaces may belong to the value. A quote after such spaces is special only if it encloses
+ * the whole rest of the field, within one line. */
+static const uint8_t *parse_field(const uint8_t *begin, const uint8_t *end, struct csv_dialect d,
+                                  struct csv_record *r, struct csv_field *ret)
 {
     const uint8_t *text = begin;
     while (*text == ' ' && d.delimiter != ' ')
@@ -75,13 +85,13 @@ static const uint8_t *take_field(const uint8_t *begin, const uint8_t *end, struc
     begin = d.padded ? text : begin;
     if (*text == '"' && !d.unquoted) {
         uint64_t lines = r->lines;
-        const uint8_t *after = take_quoted(text, end, d.delimiter, r, ret);
+        const uint8_t *after = parse_quoted_field(text, end, d.delimiter, r, ret);
         if (text == begin || (!r->fault && r->lines == lines && ret->text.data != text))
             return after;
         r->fault = CSV_GOOD;
         r->lines = lines;
     }
-    return take_plain(begin, d.delimiter, ret);
+    return parse_unquoted_field(begin, d.delimiter, ret);
 }
 
 static bool is_all_blank(struct slice text)
@@ -99,7 +109,7 @@ void csv_split_record(struct slice text, struct csv_dialect dialect, struct csv_
     ret->fault = CSV_GOOD;
     for (;; at++) {
         struct csv_field field;
-        at = take_field(at, end, dialect, ret, &field);
+        at = parse_field(at, end, dialect, ret, &field);
         if (ret->count < CSV_FIELDS_MAX)
             ret->fields[ret->count] = field;
         ret->count++;

@@ -1,5 +1,5 @@
-/* csv_header.c: finds the delimiter, the header and the names of the columns from the first
- * records. It says what it finds, and stops where two readings are equally good. */
+/* csv_header.c: guesses the delimiter, the header and the names of the columns from the first
+ * records. It reports each guess, and fails where two interpretations are equally good. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <strings.h>
@@ -13,9 +13,9 @@
 #define SAMPLE_RECORDS 100
 #define TITLES_MAX     20
 #define MANY_DIGITS    9    /* more than a date in the name of a column has */
-#define COLUMN_BYTES   1024 /* of a name */
-#define SHOWN_COLUMNS  5    /* in a message */
-#define SHOWN_BYTES    40   /* of each of those */
+#define COLUMN_BYTES   1024 /* the longest name of a column */
+#define SHOWN_COLUMNS  5    /* how many names a message shows */
+#define SHOWN_BYTES    40   /* the longest name that a message shows */
 
 static const struct {
     char delimiter;
@@ -27,27 +27,32 @@ enum { DELIMITERS = sizeof delimiters / sizeof delimiters[0] };
 struct sample {
     struct shape {
         uint64_t line;
-        size_t at, count, used;
-        size_t filled; /* cells that are not blank */
-        bool spaced;   /* an empty row follows */
-        bool data;     /* a cell looks like data */
-        bool prose;    /* a space follows its first delimiter, as in "Berg, Hans" */
-        bool label;    /* its first cell ends with a colon, and its last does not */
+        size_t at;                  /* the offset in the text */
+        size_t count, used;         /* as in struct csv_record */
+        size_t filled;              /* cells that are not blank */
+        bool before_empty_row;      /* an empty row follows */
+        bool data;                  /* a cell looks like data */
+        bool space_after_delimiter; /* a space follows its first delimiter, as in "Berg, Hans" */
+        bool label;                 /* its first cell ends with a colon, and its last does not */
     } records[SAMPLE_RECORDS];
     size_t count;
-    size_t split;        /* records with several fields */
-    size_t width, alike; /* their most frequent number of fields, and how many have it */
-    size_t used;         /* the most that one of those uses */
-    uint64_t json_line;  /* the first that looks like JSON, or 0 */
+    size_t split; /* records with several fields */
+    size_t width,
+        width_count;    /* the most frequent number of fields above 1; how many records have it */
+    size_t used;        /* the highest `used` among the records of that width */
+    uint64_t json_line; /* the first line that looks like JSON, or 0 */
 };
 
-/* A number, a date, a mail or web address, or anything with many digits, such as a UUID. */
-static bool is_data(struct slice text)
+/* Whether a cell looks like data rather than a column's name: a number, a date, a mail or web
+ * address, or anything with many digits, such as a UUID. */
+static bool looks_like_data(struct slice text)
 {
     size_t digits = 0, signs = 0;
     for (size_t i = 0; i < text.len; i++) {
-        digits += text.data[i] >= '0' && text.data[i] <= '9';
-        signs += strchr("+-.,:/ $", text.data[i]) != NULL;
+        if (text.data[i] >= '0' && text.data[i] <= '9')
+            digits++;
+        if (strchr("+-.,:/ $", text.data[i]))
+            signs++;
     }
     const uint8_t *at = text.len ? memchr(text.data + 1, '@', text.len - 1) : NULL;
     return (digits && digits + signs == text.len) || digits >= MANY_DIGITS ||
@@ -55,41 +60,47 @@ static bool is_data(struct slice text)
            (at && memchr(at, '.', text.len - (size_t)(at - text.data)));
 }
 
-static struct shape shape_of(const struct csv_record *c, uint64_t line, size_t at)
+static struct shape describe_record(const struct csv_record *c, uint64_t line, size_t at)
 {
     struct shape s = {.line = line, .at = at, .count = c->count, .used = c->used};
     bool first_colon = false;
-    s.prose = c->count > 1 && c->fields[1].text.len && *c->fields[1].text.data == ' ';
+    s.space_after_delimiter =
+        c->count > 1 && c->fields[1].text.len && *c->fields[1].text.data == ' ';
     for (size_t i = 0; i < c->used && i < CSV_FIELDS_MAX; i++) {
         struct slice cell = blanks_trim(c->fields[i].text);
         if (!cell.len)
             continue;
         bool colon = cell.data[cell.len - 1] == ':';
-        first_colon = s.filled++ ? first_colon : colon;
+        if (s.filled == 0)
+            first_colon = colon;
+        s.filled++;
         s.label = first_colon && !colon;
-        s.data |= is_data(cell);
+        s.data = s.data || looks_like_data(cell);
     }
     return s;
 }
 
-static void find_width(struct sample *s)
+static void find_common_width(struct sample *s)
 {
     for (size_t i = 0; i < s->count; i++) {
-        size_t width = s->records[i].count, alike = 0, used = 0;
+        size_t width = s->records[i].count, width_count = 0, used = 0;
         for (const struct shape *other = s->records; other < s->records + s->count; other++) {
-            alike += other->count == width;
-            used = other->count == width && other->used > used ? other->used : used;
+            if (other->count != width)
+                continue;
+            width_count++;
+            if (other->used > used)
+                used = other->used;
         }
-        if (width > 1 && alike > s->alike) {
+        if (width > 1 && width_count > s->width_count) {
             s->width = width;
-            s->alike = alike;
+            s->width_count = width_count;
             s->used = used;
         }
     }
 }
 
-/* Also sets the dialect. */
-static void take_sample(struct rows *r, char delimiter, struct sample *s)
+/* Splits the first records with this delimiter, without consuming them. Also sets r->dialect. */
+static void sample_records(struct rows *r, char delimiter, struct sample *s)
 {
     struct csv_record *c = &r->record;
     struct slice all = decoder_unread_text(&r->in), left = all;
@@ -105,23 +116,24 @@ static void take_sample(struct rows *r, char delimiter, struct sample *s)
         if (json && !s->json_line && s->count < TITLES_MAX)
             s->json_line = line;
         if (c->used)
-            s->records[s->count++] = shape_of(c, line, all.len - left.len);
+            s->records[s->count++] = describe_record(c, line, all.len - left.len);
         else if (s->count)
-            s->records[s->count - 1].spaced = true;
-        s->split += c->used && c->count > 1;
+            s->records[s->count - 1].before_empty_row = true;
+        if (c->used && c->count > 1)
+            s->split++;
         slice_skip(&left, c->bytes);
     }
-    find_width(s);
+    find_common_width(s);
 }
 
 /* ---- the delimiter ---- */
 
-/* Excel's first line: sep=; */
-static void take_sep_line(struct rows *r)
+/* Consumes a first line such as "sep=;", with which Excel names the delimiter. */
+static void read_sep_line(struct rows *r)
 {
     size_t bytes;
     struct slice line = csv_first_line(decoder_unread_text(&r->in), &bytes);
-    size_t quote = line.len && *line.data == '"';
+    size_t quote = line.len && *line.data == '"' ? 1 : 0;
     if (line.len != strlen("sep=;") + 2 * quote ||
         strncasecmp((const char *)line.data + quote, "sep=", strlen("sep=")) != 0)
         return;
@@ -131,22 +143,26 @@ static void take_sep_line(struct rows *r)
     r->line++;
 }
 
-/* The best one leaves the fewest records whole, and then the fewest with an odd width. */
+/* The best delimiter leaves the fewest records unsplit. In a tie, it is the one that gives the
+ * fewest records an unusual number of fields. */
 static int find_delimiter(struct rows *r)
 {
     struct sample s;
     size_t best = 0, rival = 0, most = 0;
     for (size_t i = 0; i < DELIMITERS; i++) {
-        take_sample(r, delimiters[i].delimiter, &s);
+        sample_records(r, delimiters[i].delimiter, &s);
         bool fits = s.records[0].count > 1 || (s.split > 1 && 2 * s.split >= s.count);
-        size_t whole = s.count - s.split, odd = s.count - s.alike;
+        size_t whole = s.count - s.split, odd = s.count - s.width_count;
         size_t score = fits ? SIZE_MAX - whole * SAMPLE_RECORDS - odd : 0;
-        rival = score >= most && score ? i : rival;
-        best = score > most ? i : best;
-        most = score > most ? score : most;
+        if (score && score >= most)
+            rival = i;
+        if (score > most) {
+            best = i;
+            most = score;
+        }
     }
     r->options.delimiter = delimiters[best].delimiter;
-    take_sample(r, r->options.delimiter, &s);
+    sample_records(r, r->options.delimiter, &s);
     if (s.json_line && !r->options.columns)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "line %" PRIu64 " is JSON, but line %" PRIu64 " is not; add --skip "
@@ -160,8 +176,9 @@ static int find_delimiter(struct rows *r)
     return 0;
 }
 
-/* The names show at a glance if the header was not the line that the user meant. */
-static void say_columns(const struct rows *r, const char *names)
+/* The remark lists the columns' names, so that users notice if the wrong line was taken as the
+ * header. */
+static void remark_on_columns(const struct rows *r, const char *names)
 {
     char other[] = {'"', r->options.delimiter, '"', '\0'};
     const char *name = other;
@@ -177,7 +194,7 @@ static void say_columns(const struct rows *r, const char *names)
 
 /* ---- the header ---- */
 
-static int refuse_title(struct rows *r, const struct shape *at)
+static int refuse_possible_title(struct rows *r, const struct shape *at)
 {
     return decoder_fail(&r->in, MUSTER_EPROTO,
                         "line %" PRIu64 " could be a title or the header; say how many lines "
@@ -187,16 +204,18 @@ static int refuse_title(struct rows *r, const struct shape *at)
 }
 
 /* Whether a record stands out as a header: it has no data, and most of those below it have. */
-static bool heads_data(const struct sample *s, const struct shape *at)
+static bool looks_like_header(const struct sample *s, const struct shape *at)
 {
     size_t below = 0, data = 0;
     for (const struct shape *other = at + 1; other < s->records + s->count; other++, below++)
-        data += other->data;
+        if (other->data)
+            data++;
     return !at->data && 2 * data > below;
 }
 
-/* Spreadsheets pad a title to the table's width. So a record is in doubt if a later one would be a
- * better header: it names more columns, or stands out after an empty row or in a single column. */
+/* Spreadsheets pad a title to the table's width, so the width does not reveal it. A record may be a
+ * title if a later one would be a better header: that one names more columns, or stands out after
+ * an empty row or in a single column. */
 static bool may_be_title(const struct sample *s, const struct shape *at)
 {
     const struct shape *next = at + 1, *end = s->records + s->count;
@@ -205,27 +224,28 @@ static bool may_be_title(const struct sample *s, const struct shape *at)
         if (other->count == s->width && other->filled > at->filled && (far_fuller || !other->data))
             return true;
     }
-    bool rival = next < end && next->filled == at->filled && heads_data(s, next);
-    return at->label || (rival && (!s->split || (at->spaced && !next->spaced)));
+    bool rival = next < end && next->filled == at->filled && looks_like_header(s, next);
+    return at->label || (rival && (!s->split || (at->before_empty_row && !next->before_empty_row)));
 }
 
-/* A title is narrower than the table, and has one cell or an empty row below it. It could also be a
- * row, or begin a single column, so it is skipped only if the header stands out or apart. */
+/* A title is narrower than the table, and has one cell or an empty row below it. Such a line could
+ * also be a row, or the header of a single column. So it is skipped only if the header below is
+ * clearly one, or is set apart by an empty row. */
 static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
 {
     const struct shape *first = s->records, *at = first;
     bool apart = false;
     for (; at + 1 < first + s->count && at->used < s->used; at++) {
-        if (at->used > 1 && (!at->spaced || at->count == s->width))
+        if (at->used > 1 && (!at->before_empty_row || at->count == s->width))
             break;
-        bool like_header = at->count == 2 && s->width == 2 && !at->spaced;
+        bool like_header = at->count == 2 && s->width == 2 && !at->before_empty_row;
         if (like_header || at - first == TITLES_MAX)
-            return refuse_title(r, at);
-        apart |= at->spaced && !at[1].spaced;
+            return refuse_possible_title(r, at);
+        apart = apart || (at->before_empty_row && !at[1].before_empty_row);
     }
     if (s->split && (s->split < 2 || 2 * s->split < s->count))
         return 0;
-    bool unsure = at > first && !heads_data(s, at) && (!apart || at->prose);
+    bool unsure = at > first && !looks_like_header(s, at) && (!apart || at->space_after_delimiter);
     if (unsure && guessed && first->count == 1)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "line %" PRIu64 " could be the header of a single column, or a title; "
@@ -233,9 +253,9 @@ static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
                             " is the header (with --columns if it is a row)",
                             first->line, at->line - 1, at->line);
     if (may_be_title(s, at))
-        return refuse_title(r, at);
+        return refuse_possible_title(r, at);
     if (unsure && first->count > 1)
-        return refuse_title(r, first);
+        return refuse_possible_title(r, first);
     for (const struct shape *title = first; title < at; title++)
         rows_remark(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64,
                     title->line, at->line);
@@ -252,21 +272,25 @@ static void detect_dialect(struct rows *r)
         r->options.quoting = QUOTING_ON;
     r->dialect.padded = r->record.used > 1;
     for (size_t i = 0; i + 1 < text.len; i++)
-        r->dialect.padded &= text.data[i] != r->dialect.delimiter || text.data[i + 1] == ' ';
+        if (text.data[i] == r->dialect.delimiter && text.data[i + 1] != ' ')
+            r->dialect.padded = false;
 }
 
-struct taken {
-    struct idmap by_hash;             /* of each name so far: its entry below */
-    unsigned numbers[CSV_FIELDS_MAX]; /* the last that was added to a column's name */
+/* The names of the columns so far. A repeated name gets a suffix: name_2, name_3 and so on. */
+struct column_names {
+    struct idmap by_hash; /* maps the hash of each name to its entry in `numbers` */
+    /* the last suffix that was given to a repetition of each name */
+    unsigned numbers[CSV_FIELDS_MAX];
     char shown[SHOWN_COLUMNS * (SHOWN_BYTES + sizeof ", ")];
 };
 
-static uint64_t key_of(const char *name)
+static uint64_t hash_column_name(const char *name)
 {
     return hash_bytes(slice_str(name)) | 1;
 }
 
-static int add_column(struct rows *r, struct taken *taken, struct slice written, bool spare)
+static int add_column(struct rows *r, struct column_names *column_names, struct slice written,
+                      bool spare)
 {
     char name[COLUMN_BYTES + 32];
     size_t index = r->all_columns;
@@ -276,28 +300,31 @@ static int add_column(struct rows *r, struct taken *taken, struct slice written,
                             CSV_FIELDS_MAX, COLUMN_BYTES);
     int len = written.len ? snprintf(name, sizeof name, "%.*s", SLICE_FMT(written))
                           : snprintf(name, sizeof name, "column_%zu", index + 1);
-    unsigned *last = idmap_get(&taken->by_hash, key_of(name));
-    while (last && idmap_get(&taken->by_hash, key_of(name)))
+    unsigned *last = idmap_get(&column_names->by_hash, hash_column_name(name));
+    while (last && idmap_get(&column_names->by_hash, hash_column_name(name)))
         (void)snprintf(name + len, sizeof name - (size_t)len, "_%u", ++*last);
     if (!spare && (last || !written.len))
         rows_remark(r, "column %zu has %s, and is called %s", index + 1,
                     written.len ? "the name of an earlier one" : "no name", name);
-    size_t shown = strlen(taken->shown);
+    size_t shown = strlen(column_names->shown);
     if (!spare && index < SHOWN_COLUMNS)
-        (void)snprintf(taken->shown + shown, sizeof taken->shown - shown, "%s%.*s",
+        (void)snprintf(column_names->shown + shown, sizeof column_names->shown - shown, "%s%.*s",
                        shown ? ", " : "", SHOWN_BYTES, strlen(name) > SHOWN_BYTES ? "..." : name);
     wire_cstr(&r->names, name);
-    unsigned *own = &taken->numbers[index];
+    unsigned *own = &column_names->numbers[index];
     *own = 1;
     r->name_ends[r->all_columns++] = r->names.len;
-    r->columns += !spare;
-    if (idmap_put(&taken->by_hash, key_of(name), own) || r->names.error)
+    if (!spare)
+        r->columns++;
+    if (idmap_put(&column_names->by_hash, hash_column_name(name), own) || r->names.error)
         return decoder_fail(&r->in, MUSTER_ENOMEM, "out of memory");
     return 0;
 }
 
-/* Empty names at the end are spare columns, beyond those in which the first rows have values. */
-static int read_names(struct rows *r, struct taken *taken, const struct sample *s)
+/* Adds a column for each field of the header. Unnamed columns at the end are "spare" if the first
+ * rows have no values in them: rows need not have them. */
+static int read_column_names(struct rows *r, struct column_names *column_names,
+                             const struct sample *s)
 {
     const struct csv_record *c = &r->record;
     struct row header;
@@ -317,18 +344,18 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
             name = blanks_trim(csv_field_value(&c->fields[i], &r->scratch));
         else if (spare)
             break;
-        if (r->options.skip && is_data(name) && !warned) {
+        if (r->options.skip && looks_like_data(name) && !warned) {
             rows_remark(r, "line %" PRIu64 " is the header now; if it is a row, add --columns",
                         header.line);
             warned = true;
         }
-        if (!r->options.skips && is_data(name))
+        if (!r->options.skips && looks_like_data(name))
             return decoder_fail(&r->in, MUSTER_EPROTO,
                                 "line %" PRIu64 ": \"%.*s\" looks like data, not like the name of "
                                 "a column; give the names with --columns, or add --skip %" PRIu64
                                 " if this is the header",
                                 header.line, SLICE_FMT(name), header.line - 1);
-        error = add_column(r, taken, name, spare);
+        error = add_column(r, column_names, name, spare);
     }
     return error;
 }
@@ -336,24 +363,24 @@ static int read_names(struct rows *r, struct taken *taken, const struct sample *
 int rows_read_header(struct rows *r)
 {
     struct sample s;
-    struct taken taken = {0};
+    struct column_names column_names = {0};
     struct slice name;
     const char *list = r->options.columns;
-    take_sep_line(r);
+    read_sep_line(r);
     bool guessed = !r->options.delimiter;
     int error = guessed ? find_delimiter(r) : 0;
     if (error)
         return error;
-    take_sample(r, r->options.delimiter, &s);
-    idmap_init(&taken.by_hash);
+    sample_records(r, r->options.delimiter, &s);
+    idmap_init(&column_names.by_hash);
     if (!list && !r->options.skips)
         error = skip_titles(r, &s, guessed);
     if (!list && !error)
-        error = read_names(r, &taken, &s);
+        error = read_column_names(r, &column_names, &s);
     while (!error && item_take(&list, &name))
-        error = add_column(r, &taken, name, false);
-    idmap_fini(&taken.by_hash);
+        error = add_column(r, &column_names, name, false);
+    idmap_fini(&column_names.by_hash);
     if (!error)
-        say_columns(r, taken.shown);
+        remark_on_columns(r, column_names.shown);
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }

@@ -1,4 +1,5 @@
-/* decoder.c: zlib unpacks, and passes other files through; iconv converts. */
+/* decoder.c: reads a file as UTF-8 text. It decompresses gzip with zlib, and converts other
+ * encodings with iconv. */
 #include "client/input/decoder.h"
 
 #include <errno.h>
@@ -12,10 +13,10 @@
 #include "proto/base/text/encoding_detect.h"
 
 #define READ_BYTES   ((size_t)131072)
-#define GZIP_WINDOW  (16 + MAX_WBITS) /* how zlib is told the format */
-#define UTF8_GROWTH  4                /* bytes of UTF-8 for a byte of any encoding */
-#define HELD_LETTERS 4  /* that a converter keeps until it sees whether an accent follows */
-#define SHOWN_BYTES  80 /* of a line in a message */
+#define GZIP_WINDOW  (16 + MAX_WBITS) /* the window bits that make zlib expect the gzip format */
+#define UTF8_GROWTH  4                /* the most bytes of UTF-8 that one input byte can become */
+#define HELD_LETTERS 4  /* letters that iconv may hold back to see whether an accent follows */
+#define SHOWN_BYTES  80 /* how much of a line a message shows */
 #define SAMPLE_BYTES (SHOWN_BYTES * UTF8_GROWTH + 1)
 
 #define BYTES(text)                                                                                \
@@ -23,21 +24,23 @@
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
 
-/* gzread() would do, if it did not silently drop what follows the gzip data. */
+/* Reads a file, and decompresses it if it is gzip. gzread() is not used, because it silently drops
+ * what follows the gzip data. */
 struct unpacker {
     int fd;
     bool gzip;
-    bool inside; /* of a gzip member, of which there may be several */
+    bool inside; /* within a gzip member, of which a file may have several */
     bool eof;
     z_stream z;
     uint8_t bytes[READ_BYTES];
 };
 
-/* Longer ones first. */
+/* The first bytes by which a file's encoding or an unsupported format is recognized. Longer marks
+ * come first, since a shorter one may be their prefix. */
 static const struct {
     struct slice bytes;
     const char *encoding, *workbook;
-} marks[] = {
+} signatures[] = {
     {BYTES("MIME-Version:"), NULL, "a web archive (.mht)"},
     {BYTES("\xd0\xcf\x11\xe0"), NULL, "an Excel workbook (.xls)"},
     {BYTES("PK\x03\x04"), NULL, "a workbook (.xlsx, .ods) or another zip archive"},
@@ -78,16 +81,18 @@ static bool convert_sample(const char *encoding, struct slice text, char out[SAM
     return text.len == 0;
 }
 
-/* musl's Shift JIS returns wrong characters for bytes that it does not know, among them 345 of
- * CP932. Such a converter also accepts a newline as the second byte of a character. */
-static bool makes_up_characters(const char *encoding)
+/* Whether this C library's converter invents characters for invalid bytes. musl's Shift JIS does,
+ * also for 345 characters of CP932. The test is that such a converter accepts a newline as the
+ * second byte of a character. */
+static bool accepts_invalid_bytes(const char *encoding)
 {
     char out[SAMPLE_BYTES];
     return convert_sample(encoding, slice_str("\n"), out) && *out == '\n' &&
            convert_sample(encoding, slice_str("\x81\n"), out) && !strchr(out, '\n');
 }
 
-/* For a name without a byte order, glibc assumes the processor's, and musl big-endian. */
+/* Adds "LE" to the name of an encoding that has no byte order. Otherwise glibc would assume the
+ * processor's order, and musl big-endian. */
 static const char *with_byte_order(const char *encoding)
 {
     static const char *const names[][2] = {
@@ -102,10 +107,11 @@ static const char *with_byte_order(const char *encoding)
 
 static bool open_converter(const char *encoding, iconv_t *ret)
 {
-    return !makes_up_characters(encoding) && open_iconv(with_byte_order(encoding), ret);
+    return !accepts_invalid_bytes(encoding) && open_iconv(with_byte_order(encoding), ret);
 }
 
-/* iconv cannot list its encodings, and they depend on the C library, so common ones are tried. */
+/* The message lists encodings that work. iconv cannot list them, and they depend on the C library,
+ * so common ones are tried. */
 static int refuse_encoding(struct decoder *d, const char *encoding)
 {
     static const char *const common[] = {
@@ -129,14 +135,14 @@ static int refuse_encoding(struct decoder *d, const char *encoding)
                         encoding, known, encoding);
 }
 
-static void drop(struct buf *b, size_t bytes)
+static void drop_front(struct buf *b, size_t bytes)
 {
     memmove(b->data, b->data + bytes, b->len - bytes);
     b->len -= bytes;
 }
 
 /* Reads until there are enough bytes to recognize gzip, or the file ends. */
-static int fill(struct decoder *d)
+static int fill_input(struct decoder *d)
 {
     struct unpacker *u = d->file;
     while (u->z.avail_in < 2 && !u->eof) {
@@ -150,39 +156,41 @@ static int fill(struct decoder *d)
     return 0;
 }
 
-static bool at_gzip(const z_stream *z)
+static bool has_gzip_magic(const z_stream *z)
 {
     return z->avail_in >= 2 && z->next_in[0] == 0x1f && z->next_in[1] == 0x8b;
 }
 
-/* Takes some of what fill() has read. Tapes and some tools pad gzip data with zeros. */
-static int unpack(struct decoder *d)
+/* Decompresses or copies some of what fill_input() has read. Zeros after gzip data are skipped,
+ * since tapes and some tools pad with them. */
+static int decompress_some(struct decoder *d)
 {
     struct unpacker *u = d->file;
     z_stream *z = &u->z;
-    uInt taken = 0;
+    uInt consumed = 0;
     if (!u->gzip) {
-        taken = z->avail_in < z->avail_out ? z->avail_in : z->avail_out;
-        z->next_out = mempcpy(z->next_out, z->next_in, taken);
-        z->avail_out -= taken;
-    } else if (u->inside || at_gzip(z)) {
+        consumed = z->avail_in < z->avail_out ? z->avail_in : z->avail_out;
+        z->next_out = mempcpy(z->next_out, z->next_in, consumed);
+        z->avail_out -= consumed;
+    } else if (u->inside || has_gzip_magic(z)) {
         int code = inflate(z, Z_NO_FLUSH);
         u->inside = code != Z_STREAM_END;
         if ((u->inside ? code : inflateReset(z)) != Z_OK)
             return decoder_fail(d, MUSTER_EIO, "its gzip data is cut or damaged");
     } else if (*z->next_in == 0) {
-        taken = 1;
+        consumed = 1;
     } else {
         return decoder_fail(d, MUSTER_EIO,
                             "other data follows its gzip data; remove that, or compress it, too");
     }
-    z->next_in += taken;
-    z->avail_in -= taken;
+    z->next_in += consumed;
+    z->avail_in -= consumed;
     return 0;
 }
 
-/* The steps grow with a long row, since that is scanned again after each. */
-static int read_into(struct decoder *d, struct buf *out)
+/* Appends the next chunk of the file to `out`. Chunks grow with the unread text, because a long row
+ * is scanned again after each one. */
+static int read_chunk(struct decoder *d, struct buf *out)
 {
     size_t wanted = READ_BYTES + d->text.len;
     uint8_t *to = buf_reserve(out, wanted);
@@ -193,17 +201,18 @@ static int read_into(struct decoder *d, struct buf *out)
     u->z.avail_out = (uInt)wanted;
     int error = 0;
     while (!error && u->z.avail_out && !d->end) {
-        error = fill(d);
+        error = fill_input(d);
         d->end = !u->z.avail_in && !u->inside;
         if (!error && !d->end)
-            error = unpack(d);
+            error = decompress_some(d);
     }
     out->len += wanted - u->z.avail_out;
     return error;
 }
 
-/* Converts what is complete, and puts the newline behind the text. */
-static int convert(struct decoder *d)
+/* Converts the complete characters in `raw` to UTF-8, and puts a newline after the end of
+ * `text`. */
+static int convert_to_utf8(struct decoder *d)
 {
     size_t left = d->raw.len, room = (left + HELD_LETTERS) * UTF8_GROWTH;
     char *from = (char *)d->raw.data, *to = (char *)buf_reserve(&d->text, room + 1);
@@ -224,31 +233,31 @@ static int convert(struct decoder *d)
         return decoder_fail(d, MUSTER_EIO, "%s cannot be converted", d->encoding);
     *to = '\n';
     d->text.len = (size_t)(to - (char *)d->text.data);
-    drop(&d->raw, d->raw.len - left);
+    drop_front(&d->raw, d->raw.len - left);
     return 0;
 }
 
 int decoder_read_more(struct decoder *d)
 {
-    drop(&d->text, d->at);
+    drop_front(&d->text, d->at);
     d->at = 0;
-    int error = read_into(d, d->encoding ? &d->raw : &d->text);
-    return error ? error : convert(d);
+    int error = read_chunk(d, d->encoding ? &d->raw : &d->text);
+    return error ? error : convert_to_utf8(d);
 }
 
 /* Removes the byte-order mark from `raw`, and sets the encoding by it. */
-static int read_mark(struct decoder *d, const char **encoding)
+static int read_signature(struct decoder *d, const char **encoding)
 {
     struct slice begin = buf_slice(&d->raw);
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
-        struct slice mark = marks[i].bytes;
+    for (size_t i = 0; i < sizeof signatures / sizeof signatures[0]; i++) {
+        struct slice mark = signatures[i].bytes;
         if (begin.len < mark.len || memcmp(begin.data, mark.data, mark.len) != 0)
             continue;
-        if (marks[i].workbook)
+        if (signatures[i].workbook)
             return decoder_fail(d, MUSTER_EIO, "it is %s; save the sheet as CSV",
-                                marks[i].workbook);
-        *encoding = marks[i].encoding;
-        drop(&d->raw, mark.len);
+                                signatures[i].workbook);
+        *encoding = signatures[i].encoding;
+        drop_front(&d->raw, mark.len);
         return 0;
     }
     const char *other = *encoding ? NULL : encoding_check_start(&begin);
@@ -269,10 +278,10 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
         return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
     d->file->fd = fd;
     d->file->z.next_in = d->file->bytes;
-    int error = fill(d);
-    d->file->gzip = at_gzip(&d->file->z);
-    error = error ? error : read_into(d, &d->raw);
-    error = error ? error : read_mark(d, &encoding);
+    int error = fill_input(d);
+    d->file->gzip = has_gzip_magic(&d->file->z);
+    error = error ? error : read_chunk(d, &d->raw);
+    error = error ? error : read_signature(d, &encoding);
     if (error)
         return error;
     if (!encoding || strcasecmp(encoding, "UTF-8") == 0) {
@@ -284,7 +293,7 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
     } else {
         return refuse_encoding(d, encoding);
     }
-    return convert(d);
+    return convert_to_utf8(d);
 }
 
 void decoder_close(struct decoder *d)
@@ -300,9 +309,10 @@ void decoder_close(struct decoder *d)
 
 /* ---- bytes that are not UTF-8 ---- */
 
-/* Western letters stand between ASCII ones, Cyrillic ones fill whole words with bytes from 0xc0 on,
- * and Japanese ones begin below 0xa0. This is only ever shown, never used. */
-static const char *likely_encoding(struct slice text)
+/* Guesses an encoding for an error message; the guess is never used to read the file. Western
+ * accented letters stand between ASCII ones, Cyrillic ones fill whole words with bytes from 0xc0
+ * on, and Japanese ones begin below 0xa0. */
+static const char *guess_encoding(struct slice text)
 {
     size_t run = 0, longest = 0;
     uint8_t least = 0xff;
@@ -338,7 +348,7 @@ int decoder_refuse_non_text(struct decoder *d, struct slice line)
     while (first < line.len && line.data[first] < 0x80)
         first++;
     slice_skip(&line, first > SHOWN_BYTES / 2 ? first - SHOWN_BYTES / 2 : 0);
-    const char *likely = likely_encoding(line);
+    const char *likely = guess_encoding(line);
     if (strcmp(likely, "WINDOWS-1252") == 0 && has_utf8_letter(buf_slice(&d->text)))
         return decoder_fail(d, MUSTER_EINVAL, "not UTF-8, though other lines are; correct it");
     (void)convert_sample(

@@ -1,9 +1,9 @@
-/* format_hints.c: looks at the first lines. */
+/* format_hints.c: recognizes JSON arrays, indented JSON and CSV by a file's first lines. */
 #include "client/input/format_hints.h"
 
 #include "proto/json/json.h"
 
-static struct slice pass_blanks(struct slice s)
+static struct slice skip_blanks(struct slice s)
 {
     while (s.len && memchr(" \t\r\n", *s.data, 4))
         slice_skip(&s, 1);
@@ -11,37 +11,39 @@ static struct slice pass_blanks(struct slice s)
 }
 
 /* Returns the next line that is not empty, without spaces around it; empty at the end. */
-static struct slice take_line(struct slice *text)
+static struct slice next_line(struct slice *text)
 {
-    *text = pass_blanks(*text);
+    *text = skip_blanks(*text);
     const uint8_t *end = text->len ? memchr(text->data, '\n', text->len) : NULL;
     struct slice line = slice_of(text->data, end ? (size_t)(end - text->data) : text->len);
-    *text = pass_blanks(slice_of(line.data + line.len, text->len - line.len));
+    *text = skip_blanks(slice_of(line.data + line.len, text->len - line.len));
     while (line.len && memchr(" \t\r", line.data[line.len - 1], 3))
         line.len--;
     return line;
 }
 
-/* An array of numbers is just a wrong line. */
-static bool is_array(struct slice s)
+/* Whether the text begins like a JSON array of objects. An array of other values counts as a wrong
+ * line, not as another format. */
+static bool is_json_array(struct slice s)
 {
-    struct slice inner = s.len && *s.data == '[' ? pass_blanks(slice_of(s.data + 1, s.len - 1)) : s;
+    struct slice inner = s.len && *s.data == '[' ? skip_blanks(slice_of(s.data + 1, s.len - 1)) : s;
     return inner.len < s.len && (!inner.len || memchr("{]", *inner.data, 2));
 }
 
 /* Indented JSON has the first brace on a line of its own. */
-static bool is_indented(struct slice s)
+static bool is_indented_json(struct slice s)
 {
     struct slice left = s;
-    return slice_is(take_line(&left), "{") && memchr(s.data, '\n', s.len);
+    return slice_is(next_line(&left), "{") && memchr(s.data, '\n', s.len);
 }
 
-/* Whether all visible lines end with a comma, except the last, which may have none or be cut. */
-static bool has_commas(struct slice s)
+/* Whether each line is an object followed by a comma. The last line may lack the comma, or be
+ * incomplete. */
+static bool has_trailing_commas(struct slice s)
 {
     bool any = false;
     while (s.len) {
-        struct slice line = take_line(&s);
+        struct slice line = next_line(&s);
         bool comma = *line.data == '{' && line.data[line.len - 1] == ',' && !json_is_open(line);
         if (!comma && s.len)
             return false;
@@ -50,12 +52,13 @@ static bool has_commas(struct slice s)
     return any;
 }
 
-/* Whether no visible line is JSON. A single one may just be wrong. */
-static bool is_text(struct slice s)
+/* Whether there are several lines, and none looks like JSON. A single such line may just be a wrong
+ * job. */
+static bool is_plain_text(struct slice s)
 {
     size_t lines = 0;
     for (; s.len; lines++) {
-        struct slice line = take_line(&s);
+        struct slice line = next_line(&s);
         if (*line.data < ' ' || *line.data == '{' || *line.data == '[')
             return false;
     }
@@ -64,10 +67,10 @@ static bool is_text(struct slice s)
 
 const char *format_hint(struct slice begin)
 {
-    struct slice text = pass_blanks(begin);
-    return is_array(text)      ? "is a JSON array"
-           : is_indented(text) ? "has JSON objects that span several lines"
-           : has_commas(text)  ? "has a comma after each object"
-           : is_text(text)     ? "is CSV or plain text"
-                               : NULL;
+    struct slice text = skip_blanks(begin);
+    return is_json_array(text)         ? "is a JSON array"
+           : is_indented_json(text)    ? "has JSON objects that span several lines"
+           : has_trailing_commas(text) ? "has a comma after each object"
+           : is_plain_text(text)       ? "is CSV or plain text"
+                                       : NULL;
 }

@@ -5,8 +5,8 @@
 
 #include "proto/base/slice.h"
 
-/* Checks the beginning of a file. Returns words that continue its name, such as "is a JSON array",
- * or NULL if it may have one job per line. */
+/* Guesses the format from the beginning of a file. Returns words to print after the file's name,
+ * such as "is a JSON array", or NULL if the file may have one job per line. */
 const char *format_hint(struct slice begin);
 
 #endif

@@ -17,7 +17,7 @@ void idempotency_keys_fini(struct idempotency_keys *k)
     idmap_fini(&k->seen);
 }
 
-static struct slice trim(struct slice line)
+static struct slice trim_blanks(struct slice line)
 {
     while (line.len && is_blank(line.data[line.len - 1]))
         line.len--;
@@ -33,7 +33,8 @@ int idempotency_keys_make(struct idempotency_keys *k, uint64_t number, struct sl
         (void)snprintf(out, KEY_MAX_BYTES + 1, "%s/%" PRIu64, k->key, number);
         return 0;
     }
-    uint64_t hash = hash_bytes(trim(line)); /* never changes between versions */
+    /* This hash must be the same in all versions, since the broker remembers the keys. */
+    uint64_t hash = hash_bytes(trim_blanks(line));
     uintptr_t nth = (uintptr_t)idmap_get(&k->seen, hash) + 1;
     (void)snprintf(out, KEY_MAX_BYTES + 1, "%s/%016" PRIx64 "/%" PRIuPTR, k->key, hash, nth);
     return idmap_put(&k->seen, hash, (void *)nth);

@@ -1,4 +1,4 @@
-/* ndjson.c: a table of the keys in a line, and how each becomes a field of the job. */
+/* ndjson.c: parses a JSON object into a job, and suggests a correction for unknown keys. */
 #include "client/input/ndjson.h"
 
 #include <inttypes.h>
@@ -12,9 +12,9 @@
 
 struct parser {
     struct ndjson_line *line;
-    const char *key; /* the current one */
-    bool near;       /* it does not exist, but is similar to one that does */
-    bool delay, at;  /* the line has one of these, and does not get the other from the defaults */
+    const char *key; /* the key that is being parsed */
+    bool near;       /* the key is unknown, but similar to a known one */
+    bool delay, at;  /* whether the line itself has set "delay", or "at" */
     char *why;
     size_t why_size;
 };
@@ -34,15 +34,16 @@ void ndjson_fini(struct ndjson_line *l)
 
 bool ndjson_is_blank(struct slice line)
 {
-    static const char blanks[] = {' ', '\t', '\r'}; /* not NUL, of which damaged files are full */
+    /* NUL is not blank: damaged files are full of it. */
+    static const char blanks[] = {' ', '\t', '\r'};
     for (size_t i = 0; i < line.len; i++)
         if (!memchr(blanks, line.data[i], sizeof blanks))
             return false;
     return true;
 }
 
-__attribute__((format(printf, 3, 4))) static int wrong(struct parser *p, int error,
-                                                       const char *format, ...)
+__attribute__((format(printf, 3, 4))) static int set_error(struct parser *p, int error,
+                                                           const char *format, ...)
 {
     int used = p->key ? snprintf(p->why, p->why_size, "%s: ", p->key) : 0;
     va_list args;
@@ -55,15 +56,15 @@ __attribute__((format(printf, 3, 4))) static int wrong(struct parser *p, int err
 
 /* ---- values ---- */
 
-/* Reads a string into `to`. */
-static int text_value(struct parser *p, const struct wire_token *t, char *to, size_t size)
+/* Copies a string value into `to`, with a terminating NUL. */
+static int copy_string(struct parser *p, const struct wire_token *t, char *to, size_t size)
 {
     if (t->kind != WIRE_STR)
-        return wrong(p, MUSTER_EINVAL, "not a string");
+        return set_error(p, MUSTER_EINVAL, "not a string");
     if (t->bytes.len >= size)
-        return wrong(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
+        return set_error(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
     if (t->bytes.len && memchr(t->bytes.data, 0, t->bytes.len))
-        return wrong(p, MUSTER_EINVAL, "has a NUL character");
+        return set_error(p, MUSTER_EINVAL, "has a NUL character");
     if (t->bytes.len)
         memcpy(to, t->bytes.data, t->bytes.len);
     to[t->bytes.len] = '\0';
@@ -73,9 +74,9 @@ static int text_value(struct parser *p, const struct wire_token *t, char *to, si
 static int set_kind(struct parser *p, const struct wire_token *t)
 {
     char *kind = p->line->kind;
-    int error = text_value(p, t, kind, sizeof p->line->kind);
+    int error = copy_string(p, t, kind, sizeof p->line->kind);
     if (!error && !name_valid(slice_str(kind)))
-        return wrong(
+        return set_error(
             p, MUSTER_EINVAL,
             "\"%s\" is not a name (use A-Z a-z 0-9 . _ : / -, starting with a letter or digit)",
             kind);
@@ -83,16 +84,16 @@ static int set_kind(struct parser *p, const struct wire_token *t)
     return error;
 }
 
-/* Whether other values than text and numbers are taken as their JSON: meta is any value, and
- * numbers, times and backoffs are refused with an example by whoever reads them. */
-static bool takes_json(const struct job_option_row *row)
+/* Whether the option gets any other JSON value as JSON text. Meta may be any value. For numbers,
+ * times and backoffs, the option's own parser gives the better error message. */
+static bool accepts_json_text(const struct job_option_row *row)
 {
     return row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_BACKOFF ||
            !JOB_OPTION_HAS_TEXT(row->kind);
 }
 
-/* Joins the names of an array with commas. */
-static int names_text(struct parser *p, struct slice array, char *text, size_t size)
+/* Joins an array of batch names with commas. */
+static int join_batch_names(struct parser *p, struct slice array, char *text, size_t size)
 {
     struct wire_reader r = {array};
     struct wire_token list, name;
@@ -102,42 +103,43 @@ static int names_text(struct parser *p, struct slice array, char *text, size_t s
     for (uint32_t i = 0; !error && i < list.count; i++) {
         char why[JOB_BATCH_WHY_SIZE];
         if (wire_read(&r, &name) || name.kind != WIRE_STR)
-            return wrong(p, MUSTER_EINVAL, "not an array of strings");
+            return set_error(p, MUSTER_EINVAL, "not an array of strings");
         if (job_batch_name_check(name.bytes, why))
-            return wrong(p, MUSTER_EINVAL, "%s", why);
+            return set_error(p, MUSTER_EINVAL, "%s", why);
         if (i == AFTER_NAMES_MAX)
-            return wrong(p, MUSTER_EINVAL, AFTER_TOO_MANY);
+            return set_error(p, MUSTER_EINVAL, AFTER_TOO_MANY);
         used += (size_t)snprintf(text + used, size - used, "%s%.*s", i ? "," : "",
                                  SLICE_FMT(name.bytes));
     }
     return error;
 }
 
-/* Returns the text that the value would have on the command line. */
-static int option_text(struct parser *p, enum job_option option, const struct wire_token *t,
-                       struct slice value, char *text)
+/* Writes the text that the value would have on the command line. */
+static int format_option_value(struct parser *p, enum job_option option, const struct wire_token *t,
+                               struct slice value, char *text)
 {
     size_t size = option == JOB_OPTION_after ? JOB_OPTION_TEXT_BYTES : META_MAX_BYTES + 1;
     if (option == JOB_OPTION_after && t->kind == WIRE_ARRAY)
-        return names_text(p, value, text, size);
+        return join_batch_names(p, value, text, size);
     if (t->kind == WIRE_UINT) {
         (void)snprintf(text, size, "%" PRIu64, t->uint);
         return 0;
     }
-    if (t->kind == WIRE_STR || !takes_json(&job_option_rows[option]))
-        return text_value(p, t, text, size);
+    if (t->kind == WIRE_STR || !accepts_json_text(&job_option_rows[option]))
+        return copy_string(p, t, text, size);
     buf_reset(&p->line->meta);
     if (msgpack_to_json(value, &p->line->meta))
-        return wrong(p, MUSTER_EINVAL, "cannot be written as JSON");
+        return set_error(p, MUSTER_EINVAL, "cannot be written as JSON");
     if (p->line->meta.len >= size)
-        return wrong(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
+        return set_error(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
     memcpy(text, p->line->meta.data, p->line->meta.len);
     text[p->line->meta.len] = '\0';
     return 0;
 }
 
-/* A line's own delay or time replaces either of them on the command line. */
-static void make_room(struct parser *p, enum job_option option)
+/* "delay" and "at" exclude each other, so either of them in the line removes the other one if that
+ * came from the command line. */
+static void override_start_time(struct parser *p, enum job_option option)
 {
     if (option == JOB_OPTION_delay && !p->at)
         job_option_unset(&p->line->job.options, JOB_OPTION_at);
@@ -151,24 +153,25 @@ static int set_option(struct parser *p, enum job_option option, const struct wir
                       struct slice value)
 {
     char *text = p->line->texts[option], why[JOB_OPTION_WHY_SIZE];
-    int error = option_text(p, option, t, value, text);
+    int error = format_option_value(p, option, t, value, text);
     if (error)
         return error;
     if (option == JOB_OPTION_idempotency_key && !*text)
-        return 0; /* no key: the line gets the one for its number */
+        return 0; /* An empty key is like none, so the line gets a key from its number. */
     if (t->kind == WIRE_ARRAY && !*text) {
-        job_option_unset(&p->line->job.options, option); /* it waits for nothing */
+        /* With an empty "after", the job waits for nothing. */
+        job_option_unset(&p->line->job.options, option);
         return 0;
     }
-    make_room(p, option);
+    override_start_time(p, option);
     error = job_option_set(&p->line->job.options, option, text, why);
-    return error ? wrong(p, error, "%s", why) : 0;
+    return error ? set_error(p, error, "%s", why) : 0;
 }
 
 /* ---- keys ---- */
 
-/* What other job systems call it. */
-static const char *own_name(struct slice key)
+/* Returns muster's name for a key of other job systems, or NULL. */
+static const char *translate_foreign_key(struct slice key)
 {
     static const char *const names[][2] = {
         {"data", "args"},
@@ -190,7 +193,7 @@ static const char *own_name(struct slice key)
     return NULL;
 }
 
-static int unknown_key(struct parser *p, struct slice key)
+static int refuse_unknown_key(struct parser *p, struct slice key)
 {
     struct nearest best;
     char hint[NEAREST_HINT_SIZE];
@@ -199,13 +202,14 @@ static int unknown_key(struct parser *p, struct slice key)
     nearest_offer(&best, "args");
     for (unsigned i = 0; i < JOB_OPTIONS; i++)
         nearest_offer(&best, job_option_rows[i].key);
-    bool data = slice_is(key, "name") || slice_is(key, "type"); /* which plain rows have, too */
-    const char *near = data ? "kind" : own_name(key);
+    /* Plain rows of data often have these two keys, too. */
+    bool data = slice_is(key, "name") || slice_is(key, "type");
+    const char *near = data ? "kind" : translate_foreign_key(key);
     near = near ? near : nearest_close(&best);
     p->key = NULL;
     p->near = near && !data;
-    return wrong(p, MUSTER_EINVAL, "unknown key \"%.*s\"%s", SLICE_FMT(key),
-                 nearest_hint(near, hint));
+    return set_error(p, MUSTER_EINVAL, "unknown key \"%.*s\"%s", SLICE_FMT(key),
+                     nearest_hint(near, hint));
 }
 
 static int set_pair(struct parser *p, struct slice key, struct slice value)
@@ -214,35 +218,36 @@ static int set_pair(struct parser *p, struct slice key, struct slice value)
     bool kind = slice_is(key, "kind");
     struct wire_reader r = {value};
     struct wire_token token;
-    if (slice_is(key, "args")) { /* for which null is a value */
+    if (slice_is(key, "args")) { /* For args, null is a value like any other. */
         p->line->job.args = value;
         return 0;
     }
     if (!kind && option == JOB_OPTIONS)
-        return unknown_key(p, key);
+        return refuse_unknown_key(p, key);
     p->key = kind ? "kind" : job_option_rows[option].key;
     if (wire_read(&r, &token))
-        return wrong(p, MUSTER_EINVAL, "cannot be read");
-    if (token.kind == WIRE_NIL) /* as if absent: many programs write it this way */
+        return set_error(p, MUSTER_EINVAL, "cannot be read");
+    if (token.kind == WIRE_NIL) /* Many programs write null for an absent key. */
         return 0;
     return kind ? set_kind(p, &token) : set_option(p, option, &token, value);
 }
 
-static enum row_hint_pair judge_pair(void *line, struct slice key, struct slice value)
+static enum row_hint_pair classify_pair(void *line, struct slice key, struct slice value)
 {
-    struct parser aside = {.line = line};
-    if (!set_pair(&aside, key, value))
+    struct parser trial = {.line = line};
+    if (!set_pair(&trial, key, value))
         return PAIR_OF_JOB;
-    return aside.key || aside.near ? PAIR_WRONG : PAIR_DATA;
+    return trial.key || trial.near ? PAIR_WRONG : PAIR_DATA;
 }
 
-/* People often have plain rows of data; then an example helps more than the name of the first wrong
- * key. */
-static int add_example(struct parser *p, int error)
+/* If the line looks like a plain row of data, replaces the error message by an example with that
+ * data under "args". That helps more than the name of the first wrong key. */
+static int suggest_args_example(struct parser *p, int error)
 {
     char example[ROW_HINT_BYTES];
     struct slice first = SLICE_EMPTY;
-    if (row_hint_write_example(buf_slice(&p->line->packed), judge_pair, p->line, &first, example))
+    if (row_hint_write_example(buf_slice(&p->line->packed), classify_pair, p->line, &first,
+                               example))
         (void)snprintf(p->why, p->why_size,
                        "unknown key \"%.*s\"; %sput the job's data under args: %s",
                        first.len < 64 ? (int)first.len : 64, (const char *)first.data,
@@ -250,9 +255,10 @@ static int add_example(struct parser *p, int error)
     return error;
 }
 
-/* Returns the error without the line number, which is already in front of it. `body`: the line is
- * from a request, from which `curl -d` has removed the ends of lines. */
-static void tidy(char *why, size_t why_size, bool body)
+/* Rewrites the JSON parser's message in plainer words, and without the line number, which the
+ * caller prints. `body` means that the text is a request's body, whose line ends `curl -d` may have
+ * removed. */
+static void reword_json_error(char *why, size_t why_size, bool body)
 {
     static const char only_line[] = "line 1, ";
     const struct {
@@ -285,7 +291,7 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
         char reason[512];
         (void)snprintf(reason, sizeof reason, "%s", why);
         if (!l->alone)
-            tidy(why, why_size, l->only);
+            reword_json_error(why, why_size, l->only);
         else if (error == MUSTER_EINVAL)
             (void)snprintf(why, why_size, "not JSON: %s", reason);
         return error;
@@ -293,21 +299,21 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
     struct wire_reader r = {buf_slice(&l->packed)};
     struct wire_token map;
     if (wire_read(&r, &map) || map.kind != WIRE_MAP)
-        return wrong(&p, MUSTER_EINVAL, "not a JSON object");
+        return set_error(&p, MUSTER_EINVAL, "not a JSON object");
     for (uint32_t i = 0; i < map.count; i++) {
         struct wire_token key;
         struct slice value;
         if (wire_read(&r, &key) || key.kind != WIRE_STR || wire_skip(&r, &value))
-            return wrong(&p, MUSTER_EINVAL, "not a JSON object");
+            return set_error(&p, MUSTER_EINVAL, "not a JSON object");
         error = set_pair(&p, key.bytes, value);
         if (error)
-            return p.near ? error : add_example(&p, error);
+            return p.near ? error : suggest_args_example(&p, error);
     }
     p.key = NULL;
     char conflict[JOB_OPTIONS_CONFLICT_SIZE];
     if (job_options_check_conflicts(&l->job.options, false, conflict))
-        return wrong(&p, MUSTER_EINVAL, "%s", conflict);
+        return set_error(&p, MUSTER_EINVAL, "%s", conflict);
     return l->job.kind ? 0
-                       : wrong(&p, MUSTER_EINVAL, "no \"kind\"%s",
-                               l->only ? "" : " here or on the command line");
+                       : set_error(&p, MUSTER_EINVAL, "no \"kind\"%s",
+                                   l->only ? "" : " here or on the command line");
 }

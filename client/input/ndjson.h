@@ -14,17 +14,17 @@ struct ndjson_line {
     char texts[JOB_OPTIONS][JOB_OPTION_TEXT_BYTES];
     struct buf packed; /* the line as msgpack */
     struct buf meta;   /* JSON text of a meta that is not a string */
-    bool alone;        /* it is not one of many lines, so errors name the line within it */
-    bool only;         /* the text alone describes the job */
+    bool alone;        /* the text is a whole document, so errors give line numbers within it */
+    bool only;         /* there is no command line that could supply the kind or options */
 };
 
 /* `max_bytes` limits the memory for a line. */
 void ndjson_init(struct ndjson_line *l, size_t max_bytes);
 void ndjson_fini(struct ndjson_line *l);
-/* Blank lines are skipped. */
+/* Whether the line has only white space. Callers skip such lines. */
 bool ndjson_is_blank(struct slice line);
-/* Reads an object with the keys in the manual. Others are as in `defaults`. Returns 0,
- * MUSTER_EINVAL, MUSTER_ETOOBIG or MUSTER_ENOMEM, with the error in `why`. */
+/* Parses a JSON object into l->job. What the object does not set is taken from `defaults`. Returns
+ * 0, or MUSTER_EINVAL, MUSTER_ETOOBIG or MUSTER_ENOMEM with the reason in `why`. */
 int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
                  const struct new_job *defaults, char *why, size_t why_size) MUSTER_MUSTCHECK;
 

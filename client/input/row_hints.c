@@ -1,4 +1,5 @@
-/* row_hints.c: {"to": "ann"} to {"args": {"to": "ann"}}. */
+/* row_hints.c: rewrites a line such as {"to": "ann"} to {"args": {"to": "ann"}}, for an error
+ * message. */
 #include "client/input/row_hints.h"
 
 #include <stdio.h>
@@ -7,11 +8,13 @@
 #include "proto/json/json.h"
 #include "proto/wire/map_writer.h"
 
-#define LINE_MAX_BYTES (SIZE_MAX / 2) /* the line is in memory already */
+/* No real limit is needed, since the line is in memory already. */
+#define LINE_MAX_BYTES (SIZE_MAX / 2)
 
-/* False when there are args, or no data. */
-static bool sort_pairs(struct slice line, row_hint_fn *judge, void *user, struct map_writer *job,
-                       struct map_writer *data, struct slice *ret_first)
+/* Copies each pair of the line to `job` or to `data`. Returns false if the line already has "args",
+ * or has no data. */
+static bool split_pairs(struct slice line, row_hint_fn *classify, void *user,
+                        struct map_writer *job, struct map_writer *data, struct slice *ret_first)
 {
     bool any = false;
     struct wire_reader r = {line};
@@ -23,17 +26,17 @@ static bool sort_pairs(struct slice line, row_hint_fn *judge, void *user, struct
         if (wire_read(&r, &key) || key.kind != WIRE_STR || wire_skip(&r, &value) ||
             slice_is(key.bytes, "args"))
             return false;
-        enum row_hint_pair is = judge(user, key.bytes, value);
-        if (is == PAIR_DATA && !any)
+        enum row_hint_pair pair_class = classify(user, key.bytes, value);
+        if (pair_class == PAIR_DATA && !any)
             *ret_first = key.bytes;
-        any = any || is == PAIR_DATA;
-        put_pair(is == PAIR_OF_JOB ? job : data, key.bytes, value);
+        any = any || pair_class == PAIR_DATA;
+        put_pair(pair_class == PAIR_OF_JOB ? job : data, key.bytes, value);
     }
     return any;
 }
 
-/* Text that is too long ends with dots, and never within a character. */
-static void copy_cut(struct slice text, char out[ROW_HINT_BYTES])
+/* Copies the text. If it is too long, it is cut between two characters, and ends with "...". */
+static void copy_truncated(struct slice text, char out[ROW_HINT_BYTES])
 {
     static const char dots[] = "...";
     size_t at = 0, bytes;
@@ -54,19 +57,19 @@ static int write_example(struct map_writer *job, const struct map_writer *data,
     wire_map_end(job);
     int error = job->out->error ? job->out->error : msgpack_to_json(buf_slice(job->out), &text);
     if (!error)
-        copy_cut(buf_slice(&text), out);
+        copy_truncated(buf_slice(&text), out);
     buf_fini(&text);
     return error;
 }
 
-bool row_hint_write_example(struct slice line, row_hint_fn *judge, void *user,
+bool row_hint_write_example(struct slice line, row_hint_fn *classify, void *user,
                             struct slice *ret_first, char out[ROW_HINT_BYTES])
 {
     struct buf job_bytes, data_bytes;
     buf_init(&job_bytes, LINE_MAX_BYTES);
     buf_init(&data_bytes, LINE_MAX_BYTES);
     struct map_writer job = wire_map_begin(&job_bytes), data = wire_map_begin(&data_bytes);
-    bool good = sort_pairs(line, judge, user, &job, &data, ret_first) &&
+    bool good = split_pairs(line, classify, user, &job, &data, ret_first) &&
                 !write_example(&job, &data, out) && !data_bytes.error;
     buf_fini(&job_bytes);
     buf_fini(&data_bytes);

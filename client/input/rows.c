@@ -1,5 +1,5 @@
-/* rows.c: finds where each row ends, and converts it. If that is not within the text at hand, it
- * reads more and begins the row again. */
+/* rows.c: finds where each row of a file ends, and converts the row to msgpack. If the end is not
+ * in the text read so far, it reads more and parses the row again. */
 #include "client/input/rows.h"
 
 #include <inttypes.h>
@@ -23,20 +23,21 @@ void rows_remark(const struct rows *r, const char *format, ...)
     r->options.say(r->options.user, text);
 }
 
-/* Whether something of this length may go on in what is not read yet. */
-static bool is_cut(const struct rows *r, size_t bytes)
+/* Whether an item of this length reaches the end of the text read so far, and so may be
+ * incomplete. */
+static bool may_be_incomplete(const struct rows *r, size_t bytes)
 {
     return !r->in.end && bytes >= decoder_unread_text(&r->in).len;
 }
 
-static bool is_too_long(const struct rows *r)
+static bool is_row_too_long(const struct rows *r)
 {
     return decoder_unread_text(&r->in).len > r->options.max_bytes * JSON_GROWTH;
 }
 
-static int read_on(struct rows *r)
+static int read_more_of_row(struct rows *r)
 {
-    if (!is_too_long(r))
+    if (!is_row_too_long(r))
         return decoder_read_more(&r->in);
     return decoder_fail(&r->in, MUSTER_ETOOBIG,
                         "line %" PRIu64 ": the row does not end within %zu bytes", r->line,
@@ -49,18 +50,18 @@ static void advance(struct rows *r, size_t bytes, uint64_t lines)
     r->line += lines;
 }
 
-/* Reads the next line, and moves behind it. */
-static int take_line(struct rows *r, struct row *ret)
+/* Consumes the next line. Returns MUSTER_ENOTFOUND at the end of the file. */
+static int read_line(struct rows *r, struct row *ret)
 {
     for (;;) {
         size_t bytes;
         *ret = (struct row){.line = r->line,
                             .text = csv_first_line(decoder_unread_text(&r->in), &bytes)};
-        if (!is_cut(r, bytes)) {
+        if (!may_be_incomplete(r, bytes)) {
             advance(r, bytes, 1);
             return bytes ? 0 : MUSTER_ENOTFOUND;
         }
-        int error = read_on(r);
+        int error = read_more_of_row(r);
         if (error)
             return error;
     }
@@ -68,7 +69,8 @@ static int take_line(struct rows *r, struct row *ret)
 
 /* ---- CSV ---- */
 
-/* If a quote goes wrong across lines, nobody can say where the next row begins. */
+/* A wrong quote within one line spoils only that row. Across lines, the error is fatal, because the
+ * beginning of the next row is unknown. */
 static int refuse_quote(struct rows *r, uint64_t line)
 {
     const struct csv_record *c = &r->record;
@@ -89,8 +91,8 @@ int rows_read_record(struct rows *r, struct row *ret)
     for (;;) {
         csv_split_record(decoder_unread_text(&r->in), r->dialect, c);
         *ret = (struct row){.line = r->line, .text = c->text};
-        if (is_cut(r, c->bytes) && !(c->fault == CSV_OPEN_QUOTE && is_too_long(r))) {
-            int error = read_on(r);
+        if (may_be_incomplete(r, c->bytes) && !(c->fault == CSV_OPEN_QUOTE && is_row_too_long(r))) {
+            int error = read_more_of_row(r);
             if (error)
                 return error;
             continue;
@@ -107,25 +109,31 @@ int rows_read_record(struct rows *r, struct row *ret)
 
 /* Whether the record's first and last line would each be a row if quotes were plain text. A
  * comma before a space, as in an address, does not count. */
-static bool joins_rows(const struct rows *r)
+static bool looks_like_joined_rows(const struct rows *r)
 {
     struct slice text = r->record.text;
-    size_t first = 0, last = 0;
-    for (size_t i = 0, lines = 0; i < text.len; i++) {
-        bool ends = text.data[i] == '\n' || text.data[i] == '\r';
-        lines += ends;
+    size_t first = 0, last = 0; /* the delimiters in the first and in the last line */
+    bool in_first_line = true;
+    for (size_t i = 0; i < text.len; i++) {
         bool prose = text.data[i] == ',' && i + 1 < text.len && text.data[i + 1] == ' ';
-        bool splits = text.data[i] == r->dialect.delimiter && (r->dialect.padded || !prose);
-        last = ends ? 0 : last + splits;
-        first = lines ? first : last;
+        if (text.data[i] == '\n' || text.data[i] == '\r') {
+            in_first_line = false;
+            last = 0;
+        } else if (text.data[i] == r->dialect.delimiter && (r->dialect.padded || !prose)) {
+            last++;
+        }
+        if (in_first_line)
+            first = last;
     }
     return first == last && first + 1 >= r->columns;
 }
 
-/* Files with tabs or bars are often written without quoting. For others, RFC 4180 decides. */
-static int check_joined(struct rows *r, uint64_t line)
+/* A stray quote may have joined several rows. That is an error in files with tabs or bars, which
+ * are often written without quoting. Other files follow RFC 4180, and only get a remark. */
+static int check_joined_rows(struct rows *r, uint64_t line)
 {
-    if (r->record.lines == 1 || r->options.quoting || r->joins == JOINS_SHOWN || !joins_rows(r))
+    if (r->record.lines == 1 || r->options.quoting || r->joins == JOINS_SHOWN ||
+        !looks_like_joined_rows(r))
         return 0;
     int error = decoder_fail(&r->in, MUSTER_EPROTO,
                              "line %" PRIu64 ": a quote joins lines %" PRIu64 " to %" PRIu64
@@ -139,7 +147,7 @@ static int check_joined(struct rows *r, uint64_t line)
     return 0;
 }
 
-static int refuse_width(struct rows *r)
+static int refuse_field_count(struct rows *r)
 {
     size_t count = r->record.count;
     const char *hint = " (if the header is wrong: --skip, --columns or --delimiter)";
@@ -150,20 +158,20 @@ static int refuse_width(struct rows *r)
                         hint);
 }
 
-static int next_csv(struct rows *r, struct row *ret)
+static int read_csv_row(struct rows *r, struct row *ret)
 {
     const struct csv_record *c = &r->record;
     int error = rows_read_record(r, ret);
-    error = error ? error : check_joined(r, ret->line);
+    error = error ? error : check_joined_rows(r, ret->line);
     if (error)
         return error;
     bool spare = c->used > r->columns;
     if (c->count < r->columns || (spare && c->count > r->all_columns))
-        return refuse_width(r);
+        return refuse_field_count(r);
     size_t width = spare ? c->used : r->columns;
-    if (spare && !r->said_spare)
+    if (spare && !r->remarked_on_spare)
         rows_remark(r, "line %" PRIu64 " has a value in unnamed column %zu", ret->line, width);
-    r->said_spare |= spare;
+    r->remarked_on_spare = r->remarked_on_spare || spare;
     wire_map(&r->value, (uint32_t)width);
     for (size_t i = 0, at = 0; i < width; at = r->name_ends[i++]) {
         wire_raw(&r->value, slice_of(r->names.data + at, r->name_ends[i] - at));
@@ -175,9 +183,11 @@ static int next_csv(struct rows *r, struct row *ret)
 
 /* ---- JSON ---- */
 
-static int pack_json(struct rows *r, struct slice text, struct row *ret)
+static int convert_json_row(struct rows *r, struct slice text, struct row *ret)
 {
-    static const uint8_t levels[] = {0x91, 0x91}; /* as deep as in a slice */
+    /* Two enclosing arrays make the check of the nesting count the levels that a slice of rows
+     * adds. */
+    static const uint8_t levels[] = {0x91, 0x91};
     char why[300];
     if (!utf8_is_text(text))
         return decoder_refuse_non_text(&r->in, text);
@@ -194,66 +204,72 @@ static int pack_json(struct rows *r, struct slice text, struct row *ret)
     return 0;
 }
 
-static int next_ndjson(struct rows *r, struct row *ret)
+static int read_ndjson_row(struct rows *r, struct row *ret)
 {
     struct slice text = SLICE_EMPTY;
     while (!text.len) {
-        int error = take_line(r, ret);
+        int error = read_line(r, ret);
         if (error)
             return error;
         text = blanks_trim(ret->text);
     }
-    text.len -= text.data[text.len - 1] == ','; /* lines that were copied out of an array */
-    return pack_json(r, text, ret);
+    if (text.data[text.len - 1] == ',') /* The line was copied out of an array. */
+        text.len--;
+    return convert_json_row(r, text, ret);
 }
 
-/* Moves to the next byte that is none of these. MUSTER_ENOTFOUND at the end. */
-static int pass(struct rows *r, const char *passed)
+/* Skips all bytes that are in `skipped`. Returns MUSTER_ENOTFOUND at the end of the file. */
+static int skip_bytes(struct rows *r, const char *skipped)
 {
     for (;;) {
         struct slice ahead = decoder_unread_text(&r->in);
         size_t len = 0;
-        while (len < ahead.len && ahead.data[len] && strchr(passed, ahead.data[len]))
+        while (len < ahead.len && ahead.data[len] && strchr(skipped, ahead.data[len]))
             len++;
-        if (!is_cut(r, len)) {
+        if (!may_be_incomplete(r, len)) {
             advance(r, len, csv_count_line_ends(slice_of(ahead.data, len)));
             return len < ahead.len ? 0 : MUSTER_ENOTFOUND;
         }
-        int error = read_on(r);
+        int error = read_more_of_row(r);
         if (error)
             return error;
     }
 }
 
-/* Returns the length of the first value by its brackets alone; all of the text if it is open. */
-static size_t value_bytes(struct slice text)
+/* Returns the length of the first JSON value, judged only by brackets and quotes, or that of the
+ * whole text if the value does not end. */
+static size_t json_value_length(struct slice text)
 {
     size_t depth = 0;
     bool quoted = false;
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
-        if (c == '"' || quoted) {
-            quoted ^= c == '"';
-            i += c == '\\';
+        if (c == '"') {
+            quoted = !quoted;
+        } else if (quoted) {
+            if (c == '\\')
+                i++;
         } else if (c == '{' || c == '[') {
             depth++;
         } else if (!depth && i && (c == ',' || c == ']')) {
             return i;
-        } else if (depth && (c == '}' || c == ']') && !--depth) {
-            return i + 1;
+        } else if (depth && (c == '}' || c == ']')) {
+            depth--;
+            if (depth == 0)
+                return i + 1;
         }
     }
     return text.len;
 }
 
-static int next_value(struct rows *r, struct row *ret)
+static int read_json_row(struct rows *r, struct row *ret)
 {
-    int error = pass(r, ", \t\r\n");
+    int error = skip_bytes(r, ", \t\r\n");
     if (!error && r->format == ROWS_ARRAY && !r->closed &&
         *decoder_unread_text(&r->in).data == ']') {
         r->closed = true;
         advance(r, 1, 0);
-        error = pass(r, " \t\r\n");
+        error = skip_bytes(r, " \t\r\n");
         if (!error)
             return decoder_fail(&r->in, MUSTER_EPROTO,
                                 "line %" PRIu64 ": text follows the JSON array (if the file is "
@@ -264,19 +280,23 @@ static int next_value(struct rows *r, struct row *ret)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "line %" PRIu64 ": the file ends within the JSON array", r->line);
     size_t bytes = 0;
-    while (!error && is_cut(r, bytes = value_bytes(decoder_unread_text(&r->in))))
-        error = read_on(r);
+    while (!error) {
+        bytes = json_value_length(decoder_unread_text(&r->in));
+        if (!may_be_incomplete(r, bytes))
+            break;
+        error = read_more_of_row(r);
+    }
     if (error)
         return error;
     ret->line = r->line > r->last_line ? r->line : r->last_line + 1;
     ret->text = slice_of(decoder_unread_text(&r->in).data, bytes);
     advance(r, bytes, csv_count_line_ends(ret->text));
-    return pack_json(r, ret->text, ret);
+    return convert_json_row(r, ret->text, ret);
 }
 
 /* Returns the last key before the first array of objects or arrays; `data` is NULL if there is no
  * such array. */
-static struct slice key_of_rows(struct slice text)
+static struct slice guess_key_of_rows(struct slice text)
 {
     struct slice key = SLICE_EMPTY;
     uint8_t before = 0;
@@ -304,13 +324,13 @@ static int check_single_object(struct rows *r)
             return error;
         size_t bytes;
         text = blanks_trim(decoder_unread_text(&r->in));
-        if ((r->format == ROWS_NDJSON ? csv_first_line(text, &bytes).len : value_bytes(text)) <
-            text.len)
+        if ((r->format == ROWS_NDJSON ? csv_first_line(text, &bytes).len
+                                      : json_value_length(text)) < text.len)
             return 0;
-        if (r->in.end || is_too_long(r))
+        if (r->in.end || is_row_too_long(r))
             break;
     }
-    struct slice key = key_of_rows(text);
+    struct slice key = guess_key_of_rows(text);
     if (key.data)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "it is a single JSON object; if that is the only row, add --skip 0. "
@@ -323,14 +343,15 @@ static int check_single_object(struct rows *r)
 
 /* ---- any format ---- */
 
-/* Names of columns can be in angle brackets, too, but they have no end tags. */
+/* Whether the text looks like HTML or XML. End tags are required, since the names of columns can be
+ * in angle brackets, too. */
 static bool is_markup(struct slice text)
 {
     return text.len && *text.data == '<' &&
            (text_contains(text, "</") || text_contains(text, "/>"));
 }
 
-static enum rows_format format_of(const struct rows *r)
+static enum rows_format detect_format(const struct rows *r)
 {
     size_t bytes;
     struct slice text = blanks_trim(decoder_unread_text(&r->in));
@@ -351,7 +372,7 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
     buf_init(&r->names, SIZE_MAX);
     int error = decoder_open(&r->in, fd, options->encoding);
     while (!error && r->line <= options->skip)
-        error = take_line(r, &skipped);
+        error = read_line(r, &skipped);
     if (!error && options->skip && !r->in.end)
         error = decoder_read_more(&r->in);
     if (error)
@@ -361,10 +382,10 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
                             "it is HTML or XML; convert it to CSV (if it is CSV: --skip 0)");
     if (!options->skips && slice_is(blanks_trim(decoder_unread_text(&r->in)), "null"))
         return decoder_fail(&r->in, MUSTER_EPROTO, "it is only null, as jq prints for a wrong key");
-    r->format = format_of(r);
+    r->format = detect_format(r);
     if (r->format == ROWS_CSV)
         return rows_read_header(r);
-    if (r->format == ROWS_ARRAY && !pass(r, " \t\r\n"))
+    if (r->format == ROWS_ARRAY && !skip_bytes(r, " \t\r\n"))
         advance(r, 1, 0);
     return r->format == ROWS_ARRAY || options->skips ? 0 : check_single_object(r);
 }
@@ -380,9 +401,9 @@ void rows_close(struct rows *r)
 int rows_next(struct rows *r, struct row *ret)
 {
     buf_reset(&r->value);
-    int error = r->format == ROWS_CSV      ? next_csv(r, ret)
-                : r->format == ROWS_NDJSON ? next_ndjson(r, ret)
-                                           : next_value(r, ret);
+    int error = r->format == ROWS_CSV      ? read_csv_row(r, ret)
+                : r->format == ROWS_NDJSON ? read_ndjson_row(r, ret)
+                                           : read_json_row(r, ret);
     if (!error || error == MUSTER_EINVAL)
         r->last_line = ret->line;
     if (r->value.error || r->scratch.error)

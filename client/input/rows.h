@@ -1,4 +1,4 @@
-/* rows.h: the rows of a file of CSV, TSV, NDJSON or a JSON array, with limited memory. */
+/* rows.h: reads the rows of a CSV, TSV or NDJSON file, or of a JSON array, with limited memory. */
 #ifndef CLIENT_INPUT_ROWS_H
 #define CLIENT_INPUT_ROWS_H
 
@@ -7,22 +7,23 @@
 
 enum quoting { QUOTING_UNKNOWN, QUOTING_ON, QUOTING_OFF /* quotes are plain text */ };
 
-/* As the options of `muster import`, which the messages name. Texts are borrowed. */
+/* The options of `muster import` that say how to read the file; error messages name them. The
+ * strings are borrowed. */
 struct rows_options {
     const char *encoding, *columns; /* may be NULL */
-    char delimiter;                 /* 0: find it */
+    char delimiter;                 /* 0 means that the delimiter is guessed */
     enum quoting quoting;
-    bool skips; /* exactly `skip` lines precede the header or the JSON; otherwise, find it */
+    bool skips; /* whether `skip` is given; if not, lines before the header are guessed */
     uint64_t skip;
-    size_t max_bytes; /* of a row as msgpack */
-    /* Is told what was found out about the file. */
+    size_t max_bytes; /* the largest row, as msgpack */
+    /* Is called with each remark for the user, such as what was guessed about the file. */
     void (*say)(void *user, const char *text);
     void *user;
 };
 
-/* Valid until the next row is read. */
+/* One row of the file. Its slices are valid until the next row is read. */
 struct row {
-    uint64_t line;      /* where it begins; rows that share a line count as one line each */
+    uint64_t line;      /* the row's first line; rows that share a line count as one line each */
     struct slice text;  /* as in the file */
     struct slice value; /* as msgpack; for CSV, a map of strings */
 };
@@ -33,16 +34,17 @@ struct rows {
     struct rows_options options; /* with the delimiter that was found */
     struct decoder in;           /* its `why` explains all errors */
     enum rows_format format;
-    uint64_t line, last_line; /* of the next byte; of the last row */
+    uint64_t line, last_line; /* the line of the next unread byte, and that of the last row */
     bool closed;              /* the array has ended */
     struct buf value, scratch;
     struct csv_dialect dialect;
-    unsigned joins;     /* how many remarks on joined lines were made */
-    bool said_spare;    /* that remark is made once */
-    size_t columns;     /* that every row has */
-    size_t all_columns; /* with the spare ones: unnamed, and empty in the first rows */
-    struct buf names;   /* msgpack strings */
-    size_t name_ends[CSV_FIELDS_MAX]; /* in `names` */
+    unsigned joins;         /* how many remarks on joined lines were made */
+    bool remarked_on_spare; /* the remark about a value in a spare column has been made */
+    size_t columns;         /* the number of columns that every row must have */
+    /* includes the spare columns, which are unnamed, and empty in the first rows */
+    size_t all_columns;
+    struct buf names;                 /* msgpack strings */
+    size_t name_ends[CSV_FIELDS_MAX]; /* the offset in `names` at which each column's name ends */
     struct csv_record record;
 };
 
@@ -55,10 +57,10 @@ int rows_next(struct rows *r, struct row *ret) MUSTER_MUSTCHECK;
 
 /* ---- between rows.c and csv_header.c ---- */
 
-/* Passes a remark to `say`. */
+/* Formats a remark for the user, and passes it to the callback in the options. */
 void rows_remark(const struct rows *r, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Reads the next record that is not empty, and moves behind it. Errors are those of rows_next(). */
+/* Consumes the next CSV record that is not empty. Errors are those of rows_next(). */
 int rows_read_record(struct rows *r, struct row *ret) MUSTER_MUSTCHECK;
 /* Finds the delimiter and the columns, and moves to the first row. */
 int rows_read_header(struct rows *r) MUSTER_MUSTCHECK;

@@ -1,12 +1,12 @@
-/* zone_aliases.c: the table, by time zone. Its data is public: CLDR's windowsZones (Unicode, Inc.)
- * and the names of ActiveSupport's time zones (Rails), with large cities in addition. Names that
- * tzdata itself has are not repeated. */
+/* zone_aliases.c: a table of other names for time zones. Its data is public: CLDR's windowsZones
+ * (Unicode, Inc.) and the names of ActiveSupport's time zones (Rails), with large cities in
+ * addition. Names that tzdata itself has are not repeated. */
 #include "client/cron/zone/zone_aliases.h"
 
 #include <string.h>
 
 struct alias {
-    const char *zone, *names; /* with | between them */
+    const char *zone, *names; /* the names are separated by "|" */
 };
 
 static const struct alias abbreviations[] = {
@@ -215,34 +215,37 @@ static const struct alias aliases[] = {
     {"Pacific/Tongatapu", "Tonga Standard Time|Nuku'alofa"},
 };
 
-/* Without case; spaces and dashes count as underscores. */
-static uint8_t folded(uint8_t c)
+/* Normalizes a character for comparing names: case is ignored, and spaces and dashes count as
+ * underscores. */
+static uint8_t fold_character(uint8_t c)
 {
     if (c == ' ' || c == '-')
         return '_';
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c | 0x20) : c;
 }
 
-static bool same(struct slice a, struct slice b)
+static bool is_same_name(struct slice a, struct slice b)
 {
     for (size_t i = 0; i < a.len && i < b.len; i++)
-        if (folded(a.data[i]) != folded(b.data[i]))
+        if (fold_character(a.data[i]) != fold_character(b.data[i]))
             return false;
     return a.len == b.len;
 }
 
-static bool lists(const char *names, struct slice name)
+static bool list_has_name(const char *names, struct slice name)
 {
-    for (size_t len; *names; names += len + (names[len] == '|')) {
-        len = strcspn(names, "|");
-        if (same(slice_of(names, len), name))
+    while (*names) {
+        size_t len = strcspn(names, "|");
+        if (is_same_name(slice_of(names, len), name))
             return true;
+        names += names[len] == '|' ? len + 1 : len;
     }
     return false;
 }
 
-/* "(GMT-05:00) Eastern Time (US & Canada)", as in selection lists. */
-static struct slice without_offset(struct slice name)
+/* Removes the offset from a name such as "(GMT-05:00) Eastern Time (US & Canada)", as selection
+ * lists show it. */
+static struct slice strip_offset(struct slice name)
 {
     const uint8_t *end = name.len && name.data[0] == '(' ? memchr(name.data, ')', name.len) : NULL;
     size_t skipped = end ? (size_t)(end - name.data) + 1 : 0;
@@ -253,14 +256,15 @@ static struct slice without_offset(struct slice name)
 
 const char *zone_of_alias(struct slice written)
 {
-    struct slice name = without_offset(written), region = SLICE_EMPTY;
+    struct slice name = strip_offset(written), region = SLICE_EMPTY;
     const uint8_t *slash = name.len ? memchr(name.data, '/', name.len) : NULL;
     if (slash) {
         region = slice_of(name.data, (size_t)(slash - name.data) + 1);
         name = slice_of(slash + 1, name.len - region.len);
     }
     for (size_t i = 0; i < sizeof aliases / sizeof aliases[0]; i++)
-        if (lists(aliases[i].names, name) && same(region, slice_of(aliases[i].zone, region.len)))
+        if (list_has_name(aliases[i].names, name) &&
+            is_same_name(region, slice_of(aliases[i].zone, region.len)))
             return aliases[i].zone;
     return NULL;
 }
@@ -268,7 +272,7 @@ const char *zone_of_alias(struct slice written)
 const char *zone_of_abbreviation(struct slice written)
 {
     for (size_t i = 0; i < sizeof abbreviations / sizeof abbreviations[0]; i++)
-        if (lists(abbreviations[i].names, written))
+        if (list_has_name(abbreviations[i].names, written))
             return abbreviations[i].zone;
     return NULL;
 }

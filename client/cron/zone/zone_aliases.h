@@ -5,11 +5,11 @@
 
 #include "proto/base/slice.h"
 
-/* Returns tzdata's zone for "W. Europe Standard Time", "Eastern Time (US & Canada)", "Boston" or
- * "America/Boston", in any case; NULL: unknown. */
+/* Returns tzdata's zone for a name such as "W. Europe Standard Time", "Eastern Time (US & Canada)",
+ * "Boston" or "America/Boston", or NULL if the name is unknown. Case is ignored. */
 const char *zone_of_alias(struct slice written);
-/* Returns a place that has the clock usually meant by an abbreviation such as PST; NULL:
- * unknown. */
+/* Returns a zone whose clock is usually meant by an abbreviation such as PST, or NULL if the
+ * abbreviation is unknown. */
 const char *zone_of_abbreviation(struct slice written);
 
 #endif
