@@ -1,5 +1,6 @@
 # muster. All but main() is a library, so that tests can use it.
-add_library(muster_cli STATIC cli.c commands.c interrupt.c options.c program_exec.c relative_time.c)
+add_library(muster_cli STATIC cli.c commands.c interrupt.c list_pages.c options.c program_exec.c
+                              relative_time.c)
 target_link_libraries(
   muster_cli
   PUBLIC muster_feed muster_input muster_rows muster_scheduler muster_web_auth muster_worker)

@@ -1,4 +1,5 @@
-/* interrupt.c: what signal handlers do is prepared in advance, because they may do little. */
+/* interrupt.c: the handlers for SIGINT and SIGTERM. Their message is formatted in advance, because
+ * a signal handler must not call printf(). */
 #include "client/cli/interrupt.h"
 
 #include <errno.h>
@@ -9,56 +10,57 @@
 #include <string.h>
 #include <unistd.h>
 
-static char words[400];
+static char message[400];
 
 static void on_interrupt(int number)
 {
-    (void)!write(STDERR_FILENO, words, strlen(words));
-    (void)raise(number); /* the signal has its default effect again */
+    (void)!write(STDERR_FILENO, message, strlen(message));
+    (void)raise(number); /* SA_RESETHAND has restored the signal's default effect. */
 }
 
-void interrupt_say(const char *format, ...)
+void interrupt_set_message(const char *format, ...)
 {
     struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND}, now;
-    char text[sizeof words - sizeof "\nmuster: \n"];
+    char text[sizeof message - sizeof "\nmuster: \n"];
     va_list args;
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    (void)snprintf(words, sizeof words, "\nmuster: %s\n", text);
+    (void)snprintf(message, sizeof message, "\nmuster: %s\n", text);
     if (sigaction(SIGINT, NULL, &now) == 0 && now.sa_handler == SIG_DFL)
         (void)sigaction(SIGINT, &action, NULL);
 }
 
-/* ---- to end in order ---- */
+/* ---- stopping gracefully ---- */
 
-static const int ends[] = {SIGINT, SIGTERM};
+static const int stop_signals[] = {SIGINT, SIGTERM};
 static volatile sig_atomic_t caught; /* the signal, or 0 */
-static int late_stream;
+static int input_fd;
 
-/* read() is started again after this, and then finds the end. */
-static void on_end(int number)
+/* Replaces the input by /dev/null, so that a blocked read(), which restarts after the signal, finds
+ * the end of the file. */
+static void on_stop_signal(int number)
 {
-    int kept = errno, nothing = late_stream < 0 ? -1 : open("/dev/null", O_RDONLY | O_CLOEXEC);
+    int saved_errno = errno, null_fd = input_fd < 0 ? -1 : open("/dev/null", O_RDONLY | O_CLOEXEC);
     caught = number;
-    if (nothing >= 0)
-        (void)dup2(nothing, late_stream);
-    errno = kept;
+    if (null_fd >= 0)
+        (void)dup2(null_fd, input_fd);
+    errno = saved_errno;
 }
 
-/* Replaces one handler by another. */
-static void change(void (*from)(int), void (*to)(int))
+/* For SIGINT and SIGTERM, installs the handler `to` if the current one is `from`. */
+static void replace_handlers(void (*from)(int), void (*to)(int))
 {
     struct sigaction action = {.sa_handler = to, .sa_flags = (int)SA_RESETHAND | SA_RESTART}, now;
-    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++)
-        if (sigaction(ends[i], NULL, &now) == 0 && now.sa_handler == from)
-            (void)sigaction(ends[i], &action, NULL);
+    for (size_t i = 0; i < sizeof stop_signals / sizeof stop_signals[0]; i++)
+        if (sigaction(stop_signals[i], NULL, &now) == 0 && now.sa_handler == from)
+            (void)sigaction(stop_signals[i], &action, NULL);
 }
 
 void interrupt_catch(int stream)
 {
-    late_stream = stream;
-    change(SIG_DFL, on_end);
+    input_fd = stream;
+    replace_handlers(SIG_DFL, on_stop_signal);
 }
 
 bool interrupt_caught(void)
@@ -68,13 +70,14 @@ bool interrupt_caught(void)
 
 void interrupt_release(void)
 {
-    change(on_end, SIG_DFL);
+    replace_handlers(on_stop_signal, SIG_DFL);
 }
 
-void interrupt_resume(void)
+void interrupt_exit_if_caught(void)
 {
     if (!caught)
         return;
     (void)fflush(NULL);
-    (void)raise(caught); /* it has its default effect again, or that of interrupt_say() */
+    /* The signal has its default effect again, or prints the interrupt message first. */
+    (void)raise(caught);
 }

@@ -134,7 +134,7 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
             return bad_text(row, reason, why, why_size);
         return set_number(to, number);
     case OPTION_PAST:
-        if (relative_time_read(value, clock_wall_ms(), &number, reason))
+        if (relative_time_parse(value, clock_wall_ms(), &number, reason))
             return bad_text(row, reason, why, why_size);
         return set_number(to, number);
     case OPTION_COUNT:

@@ -1,5 +1,5 @@
-/* program_exec.c: prefers the program next to this one, which has the same version and may not be
- * on PATH. */
+/* program_exec.c: executes another of muster's programs. It prefers the one in this program's
+ * folder, which has the same version and may not be on PATH. */
 #include "client/cli/program_exec.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* relative_time.c: the words of --since and --until. */
+/* relative_time.c: parses the times of --since and --until, such as "yesterday" or "90m". */
 #include "client/cli/relative_time.h"
 
 #include <limits.h>
@@ -12,8 +12,8 @@
 #include "muster/error.h"
 #include "proto/base/text/duration.h"
 
-/* Reads text that has exactly this form. */
-static bool has_form(const char *text, const char *format, struct tm *at)
+/* Parses the whole text with a strptime() format. *at changes only if that succeeds. */
+static bool parse_with_format(const char *text, const char *format, struct tm *at)
 {
     struct tm read = *at;
     const char *end = strptime(text, format, &read);
@@ -23,14 +23,16 @@ static bool has_form(const char *text, const char *format, struct tm *at)
     return true;
 }
 
-static bool has_date(const char *text, struct tm *at)
+static bool parse_date(const char *text, struct tm *at)
 {
-    return has_form(text, "%Y-%m-%d", at) || has_form(text, "%Y-%m-%dT%H:%M", at) ||
-           has_form(text, "%Y-%m-%dT%H:%M:%S", at) || has_form(text, "%Y-%m-%d %H:%M", at) ||
-           has_form(text, "%Y-%m-%d %H:%M:%S", at);
+    return parse_with_format(text, "%Y-%m-%d", at) ||
+           parse_with_format(text, "%Y-%m-%dT%H:%M", at) ||
+           parse_with_format(text, "%Y-%m-%dT%H:%M:%S", at) ||
+           parse_with_format(text, "%Y-%m-%d %H:%M", at) ||
+           parse_with_format(text, "%Y-%m-%d %H:%M:%S", at);
 }
 
-static int read_whole(const char *text, uint64_t *ret_unix_ms, char why[TIME_WHY_SIZE])
+static int parse_absolute_time(const char *text, uint64_t *ret_unix_ms, char why[TIME_WHY_SIZE])
 {
     int error = time_read(text, ret_unix_ms, why);
     if (error && strstr(why, " is not a time such as "))
@@ -41,7 +43,8 @@ static int read_whole(const char *text, uint64_t *ret_unix_ms, char why[TIME_WHY
     return error;
 }
 
-/* libc knows nothing of the zones that come with the program, and musl nothing of TZDIR. */
+/* Sets TZ to the absolute path of a zone's file, because libc does not know the zones that come
+ * with muster, and musl ignores TZDIR. */
 static int set_zone_file(const char *directory, const char *name)
 {
     char absolute[PATH_MAX], path[2 * PATH_MAX];
@@ -53,8 +56,9 @@ static int set_zone_file(const char *directory, const char *name)
     return 0;
 }
 
-/* libc silently takes the time in UTC if it does not find the zone of TZ, which would select other
- * jobs. So TZ becomes the path of the zone's file. Rules such as CET-1CEST need none. */
+/* libc silently uses UTC if it does not find the zone that TZ names, which would select the wrong
+ * jobs. So the zone is looked up here, and TZ becomes the path of its file. Rules such as CET-1CEST
+ * need no file. */
 static int resolve_zone(char why[TIME_WHY_SIZE])
 {
     const char *name = getenv("TZ");
@@ -76,8 +80,8 @@ static int resolve_zone(char why[TIME_WHY_SIZE])
     return error;
 }
 
-int relative_time_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
-                       char why[TIME_WHY_SIZE])
+int relative_time_parse(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
+                        char why[TIME_WHY_SIZE])
 {
     char ignored[DURATION_WHY_SIZE];
     uint64_t ago_ms;
@@ -87,15 +91,16 @@ int relative_time_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
         *ret_unix_ms = now_ms - ago_ms;
         return 0;
     }
-    int zone_error = resolve_zone(why); /* matters only for a local time */
+    /* An error here matters only if the text is a local time. */
+    int zone_error = resolve_zone(why);
     (void)localtime_r(&now, &at);
     at.tm_hour = at.tm_min = at.tm_sec = 0;
-    bool clock = has_form(text, "%H:%M", &at) || has_form(text, "%H:%M:%S", &at);
-    bool date = !clock && has_date(text, &at);
+    bool clock = parse_with_format(text, "%H:%M", &at) || parse_with_format(text, "%H:%M:%S", &at);
+    bool date = !clock && parse_date(text, &at);
     if (strcmp(text, "yesterday") == 0)
         at.tm_mday--;
     else if (!clock && !date && strcmp(text, "today") != 0)
-        return read_whole(text, ret_unix_ms, why);
+        return parse_absolute_time(text, ret_unix_ms, why);
     if (zone_error)
         return zone_error;
     at.tm_isdst = -1;
@@ -105,7 +110,7 @@ int relative_time_read(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms,
         (void)snprintf(why, TIME_WHY_SIZE, "\"%.60s\" is not a date: that month is shorter", text);
         return MUSTER_EINVAL;
     }
-    if (clock && found > now) { /* 23:00 in the morning was yesterday */
+    if (clock && found > now) { /* "23:00", typed in the morning, means yesterday. */
         asked.tm_mday--;
         found = mktime(&asked);
     }

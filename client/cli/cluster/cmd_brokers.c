@@ -9,12 +9,13 @@
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
 
-#define HANDOVER_MS 10000 /* without --timeout */
-#define AGAIN_MS    50
-#define ATTEMPT_MS  250 /* the first attempt to find the new broker; each further one gets more */
+#define HANDOVER_MS    10000 /* without --timeout */
+#define RETRY_PAUSE_MS 50    /* between two attempts to connect */
+/* The time limit of the first attempt to reach the new broker. Each further attempt gets more. */
+#define ATTEMPT_MS 250
 
-/* Returns 0 or an error; the caller releases *ret. */
-static int ask_stats(struct cli *cli, size_t index, uint64_t timeout_ms, json_t **ret)
+/* Asks one broker for its STATS. Returns 0 or an error; the caller releases *ret. */
+static int fetch_stats(struct cli *cli, size_t index, uint64_t timeout_ms, json_t **ret)
 {
     struct msg request = {.type = MSG_STATS};
     muster_reply_t *reply = NULL;
@@ -24,18 +25,19 @@ static int ask_stats(struct cli *cli, size_t index, uint64_t timeout_ms, json_t 
     return error;
 }
 
-/* Returns a row for one broker, from its figures. */
-static json_t *ask_broker(struct cli *cli, size_t index)
+/* Returns the table row of one broker, made from its STATS. */
+static json_t *fetch_broker_row(struct cli *cli, size_t index)
 {
-    static const char *const told[] = {"shard", "epoch", "host", "standbys", "version", "commit"};
+    static const char *const copied_keys[] = {"shard",    "epoch",   "host",
+                                              "standbys", "version", "commit"};
     json_t *stats, *row = json_object();
-    (void)ask_stats(cli, index, cli_timeout_ms(cli), &stats);
+    (void)fetch_stats(cli, index, cli_timeout_ms(cli), &stats);
     (void)json_object_set_new(row, "endpoint",
                               json_string(brokers_endpoint_at(cli->client, index)));
     (void)json_object_set_new(row, "state", json_string(stats ? "serving" : "away"));
-    for (size_t i = 0; i < sizeof told / sizeof told[0]; i++) {
-        json_t *value = json_object_get(stats, told[i]);
-        (void)json_object_set_new(row, told[i], value ? json_incref(value) : json_null());
+    for (size_t i = 0; i < sizeof copied_keys / sizeof copied_keys[0]; i++) {
+        json_t *value = json_object_get(stats, copied_keys[i]);
+        (void)json_object_set_new(row, copied_keys[i], value ? json_incref(value) : json_null());
     }
     json_decref(stats);
     return row;
@@ -73,7 +75,7 @@ static int run_brokers(struct cli *cli, const void *values, char **args, int cou
     cli_tell_alike(cli);
     json_t *rows = json_array();
     for (size_t i = 0; brokers_endpoint_at(cli->client, i); i++)
-        (void)json_array_append_new(rows, ask_broker(cli, i));
+        (void)json_array_append_new(rows, fetch_broker_row(cli, i));
     if (cli->json)
         table_print_json(rows);
     else
@@ -103,37 +105,38 @@ static int request_handover(struct cli *cli)
     return status;
 }
 
-/* Waits for a broker of another epoch. *ret: the last figures that were seen, or NULL if nobody
- * answers. Each attempt has a new connection: closing the first one tells the broker that its
- * answer has arrived, and a new one does not pause before it connects. */
-static int await_other(struct cli *cli, const json_t *before, json_t **ret)
+/* Waits until a broker of another epoch answers. *ret gets the last STATS, or NULL if no broker
+ * answers. Each attempt uses a new connection: closing the first one tells the old broker that its
+ * reply has arrived, and a new one connects without a backoff. */
+static int await_new_epoch(struct cli *cli, const json_t *before, json_t **ret)
 {
     uint64_t until_ms = clock_ms() + (cli->timeout.given ? cli->timeout.value : HANDOVER_MS);
     *ret = NULL;
     for (uint64_t attempt_ms = ATTEMPT_MS;; attempt_ms += attempt_ms / 2) {
         muster_client_destroy(&cli->client);
-        (void)poll(NULL, 0, AGAIN_MS);
+        (void)poll(NULL, 0, RETRY_PAUSE_MS);
         uint64_t now_ms = clock_ms();
         int status = now_ms < until_ms ? cli_open(cli) : 0;
         if (status || now_ms >= until_ms)
             return status;
         json_decref(*ret);
-        int error =
-            ask_stats(cli, 0, until_ms - now_ms < attempt_ms ? until_ms - now_ms : attempt_ms, ret);
+        int error = fetch_stats(
+            cli, 0, until_ms - now_ms < attempt_ms ? until_ms - now_ms : attempt_ms, ret);
         if (!error && epoch_of(*ret) != epoch_of(before))
             return 0;
     }
 }
 
-static int tell_taken_back(const struct cli *cli, const json_t *after)
+static int report_old_broker_serves(const struct cli *cli, const json_t *after)
 {
     bool connected = json_is_number(json_object_get(after, "standby_lag_s"));
     return cli_error(cli, MUSTER_ENOTFOUND, "%s serves again, because the standby %s; see its log",
                      host_of(after), connected ? "lags behind" : "is gone");
 }
 
-/* With only the address of the old broker, silence is all that a handover can show. */
-static int tell_silence(const struct cli *cli, const json_t *before)
+/* No broker answers after the handover. That is the expected outcome if the user has named only the
+ * old broker's address. */
+static int report_no_broker_serves(const struct cli *cli, const json_t *before)
 {
     if (strchr(cli->broker, ','))
         return cli_error(cli, MUSTER_ETIMEOUT,
@@ -146,17 +149,17 @@ static int tell_silence(const struct cli *cli, const json_t *before)
     return EXIT_DONE;
 }
 
-static int tell_outcome(const struct cli *cli, const json_t *before, const json_t *after)
+static int report_handover_outcome(const struct cli *cli, const json_t *before, const json_t *after)
 {
     if (!after)
-        return tell_silence(cli, before);
+        return report_no_broker_serves(cli, before);
     if (epoch_of(after) == epoch_of(before))
         return cli_error(cli, MUSTER_ETIMEOUT,
                          "%s has not handed over yet; muster brokers shows when it has",
                          host_of(before));
     if (json_is_false(json_object_get(after, "took_over")) &&
         strcmp(host_of(after), host_of(before)) == 0)
-        return tell_taken_back(cli, after);
+        return report_old_broker_serves(cli, after);
     json_t *outcome = json_pack("{s:s, s:I}", "host", host_of(after), "epoch", epoch_of(after));
     if (cli->json) {
         table_print_json(outcome);
@@ -177,12 +180,12 @@ static int run_handover(struct cli *cli, const void *values, char **args, int co
     int status = cli_open_one(cli, "brokers handover");
     if (status)
         return status;
-    int error = ask_stats(cli, 0, cli_timeout_ms(cli), &before);
+    int error = fetch_stats(cli, 0, cli_timeout_ms(cli), &before);
     status = error ? cli_reply_error(cli, error, NULL, "") : request_handover(cli);
     if (!status)
-        status = await_other(cli, before, &after);
+        status = await_new_epoch(cli, before, &after);
     if (!status)
-        status = tell_outcome(cli, before, after);
+        status = report_handover_outcome(cli, before, after);
     json_decref(before);
     json_decref(after);
     return status;

@@ -1,9 +1,11 @@
-/* cmd_defaults.c: defaults set, list and unset. Every broker has its own, so all are changed. */
+/* cmd_defaults.c: the commands `defaults set`, `list` and `unset`. Every broker has its own
+ * defaults, so a change goes to all of them. */
 #include <stdio.h>
 
 #include "client/cli/cluster/defaults.h"
 #include "client/cli/cluster/scope_file.h"
 #include "client/cli/commands.h"
+#include "client/cli/submit/submit.h"
 #include "client/cli/term/table.h"
 #include "client/lib/brokers_status.h"
 #include "client/lib/reply_fields.h"
@@ -16,7 +18,7 @@ static const struct table_column columns[] = {
     {0},
 };
 
-/* Only the rows of options that can have a default. */
+/* These macros keep only those rows of job_options.def whose option can have a default. */
 #define ROW_SUBMIT(KIND, ...)
 #define ROW_ALONE(KIND, ...)
 #define ROW_KEPT(KIND, ...) __VA_ARGS__
@@ -24,12 +26,11 @@ static const struct table_column columns[] = {
 #define ROW_NAME(...)
 #define ROW_NUMBER(...)   __VA_ARGS__
 #define ROW_DURATION(...) __VA_ARGS__
-#define IS_FLAG(KIND)     (JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG)
 
 struct set_values {
+    struct submit_values options; /* must be first, for SUBMIT_OPTION_ROW() */
     const char *kind, *queue, *file;
-    bool replace, flagged[JOB_OPTIONS];
-    const char *asked[JOB_OPTIONS];
+    bool replace;
 };
 
 static const struct option_row set_rows[] = {
@@ -42,11 +43,8 @@ static const struct option_row set_rows[] = {
     {"replace", OPTION_FLAG, NULL, "with --file: remove all defaults that are not in the file",
      offsetof(struct set_values, replace), 0, 0},
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    ROW_##place(KIND,                                                                              \
-                {flag, IS_FLAG(KIND) ? OPTION_FLAG : OPTION_TEXT, argument, about,                 \
-                 IS_FLAG(KIND) ? offsetof(struct set_values, flagged[JOB_OPTION_##key])            \
-                               : offsetof(struct set_values, asked[JOB_OPTION_##key]),             \
-                 0, 0}, )
+    ROW_##place(KIND, SUBMIT_OPTION_ROW(key, flag, KIND, member, place, unsaid, least, most,       \
+                                        argument, about))
 #include "proto/model/job_options.def"
     {0},
 };
@@ -69,8 +67,9 @@ static const struct option_row unset_rows[] = {
 
 /* ---- output ---- */
 
-/* Adds "max_attempts=5 backoff=exponential:2s:1h" to the JSON keys. */
-static void add_text(json_t *row)
+/* Adds the key "defaults" to a row, with its options as one text: "max_attempts=5
+ * backoff=exponential:2s:1h". */
+static void add_defaults_text(json_t *row)
 {
     struct buf text;
     const char *key;
@@ -95,14 +94,14 @@ static void print_rows(const struct cli *cli, json_t *rows)
         table_print_json(rows);
         return;
     }
-    json_array_foreach(rows, i, row) add_text(row);
+    json_array_foreach(rows, i, row) add_defaults_text(row);
     table_print(cli, columns, rows);
 }
 
 /* ---- asking each broker ---- */
 
-static int tell_failed(const struct cli *cli, const char *endpoint, int error,
-                       const muster_reply_t *reply)
+static int report_broker_error(const struct cli *cli, const char *endpoint, int error,
+                               const muster_reply_t *reply)
 {
     if (error == MUSTER_EUNKNOWN_TYPE)
         return cli_error(cli, error, "the broker at %s is too old for defaults; upgrade it",
@@ -115,31 +114,34 @@ static int tell_failed(const struct cli *cli, const char *endpoint, int error,
     return cli_reply_error(cli, error, reply, endpoint);
 }
 
-struct order {
+/* A change of defaults that is applied to one broker after the other. */
+struct defaults_change {
     struct cli *cli;
     const struct msg *sets;
     size_t count;
     bool replace;    /* all other defaults are removed */
-    json_t *rows;    /* the current ones, from the first broker where everything succeeded */
-    struct buf done; /* its endpoint, and those of the others that succeeded */
+    json_t *rows;    /* the resulting defaults, from the first broker where all succeeded */
+    struct buf done; /* the endpoints of the brokers where all succeeded */
 };
 
-static bool is_named(const struct order *o, const struct msg_defaults_set *other)
+static bool change_names_scope(const struct defaults_change *change,
+                               const struct msg_defaults_set *other)
 {
-    for (size_t i = 0; i < o->count; i++)
-        if (slice_eq(o->sets[i].defaults_set.kind, other->kind) &&
-            slice_eq(o->sets[i].defaults_set.queue, other->queue))
+    for (size_t i = 0; i < change->count; i++)
+        if (slice_eq(change->sets[i].defaults_set.kind, other->kind) &&
+            slice_eq(change->sets[i].defaults_set.queue, other->queue))
             return true;
     return false;
 }
 
-/* Removes the defaults of the kinds and queues that the order does not name. */
-static int remove_others(const struct order *o, size_t broker, const char *endpoint)
+/* Removes the defaults of the kinds and queues that the change does not name. */
+static int remove_other_defaults(const struct defaults_change *change, size_t broker,
+                                 const char *endpoint)
 {
     muster_reply_t *all, *reply = NULL;
     struct slice entry;
     struct msg m = {.type = MSG_DEFAULTS};
-    int error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &all);
+    int error = brokers_ask(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &all);
     struct field_list list = error ? (struct field_list){0} : field_list_of(all);
     while (!error && field_list_next(&list, &entry)) {
         m = (struct msg){.type = MSG_DEFAULTS_SET,
@@ -147,67 +149,69 @@ static int remove_others(const struct order *o, size_t broker, const char *endpo
                                           .queue = field_text(entry, "queue"),
                                           .unset = UINT64_MAX}};
         muster_reply_destroy(&reply);
-        if (!is_named(o, &m.defaults_set))
-            error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &reply);
+        if (!change_names_scope(change, &m.defaults_set))
+            error =
+                brokers_ask(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &reply);
     }
-    int status = error ? tell_failed(o->cli, endpoint, error, reply ? reply : all) : 0;
+    int status = error ? report_broker_error(change->cli, endpoint, error, reply ? reply : all) : 0;
     muster_reply_destroy(&reply);
     muster_reply_destroy(&all);
     return status;
 }
 
-static int order_at(struct order *o, size_t broker, const char *endpoint)
+static int apply_to_broker(struct defaults_change *change, size_t broker, const char *endpoint)
 {
-    int error = 0, status = o->replace ? remove_others(o, broker, endpoint) : 0;
+    int error = 0, status = change->replace ? remove_other_defaults(change, broker, endpoint) : 0;
     if (status)
         return status;
     json_t *rows = json_array();
-    for (size_t i = 0; i < o->count && !error; i++) {
+    for (size_t i = 0; i < change->count && !error; i++) {
         muster_reply_t *reply;
-        struct msg m = o->sets[i];
-        if (o->replace)
-            m.defaults_set.unset = UINT64_MAX; /* what the message sets is set afterwards */
-        error = brokers_ask(o->cli->client, broker, &m, cli_timeout_ms(o->cli), &reply);
+        struct msg m = change->sets[i];
+        if (change->replace)
+            /* The broker unsets first, and then sets what the message has. */
+            m.defaults_set.unset = UINT64_MAX;
+        error = brokers_ask(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &reply);
         if (error)
-            status = tell_failed(o->cli, endpoint, error, reply);
+            status = report_broker_error(change->cli, endpoint, error, reply);
         else
             (void)json_array_append_new(rows, msgpack_to_jansson(reply_body(reply)));
         muster_reply_destroy(&reply);
     }
     if (!error)
-        buf_printf(&o->done, "%s%s", o->done.len ? ", " : "", endpoint);
-    if (!error && !o->rows)
-        o->rows = json_incref(rows);
+        buf_printf(&change->done, "%s%s", change->done.len ? ", " : "", endpoint);
+    if (!error && !change->rows)
+        change->rows = json_incref(rows);
     json_decref(rows);
     return status;
 }
 
-/* If one cannot be reached, the others are changed anyway; the command can be repeated. */
-static int order(struct cli *cli, const struct msg *sets, size_t count, bool replace)
+/* If one broker cannot be reached, the others are changed anyway; the command can be repeated. */
+static int apply_to_all_brokers(struct cli *cli, const struct msg *sets, size_t count, bool replace)
 {
-    struct order o = {.cli = cli, .sets = sets, .count = count, .replace = replace};
+    struct defaults_change change = {.cli = cli, .sets = sets, .count = count, .replace = replace};
     const char *endpoint;
     int status = cli_open(cli);
     if (status)
         return status;
-    buf_init(&o.done, SIZE_MAX / 2);
+    buf_init(&change.done, SIZE_MAX / 2);
     for (size_t i = 0; (endpoint = brokers_endpoint_at(cli->client, i)); i++) {
-        int failed = order_at(&o, i, endpoint);
+        int failed = apply_to_broker(&change, i, endpoint);
         status = status ? status : failed;
     }
-    if (status && o.done.len)
-        cli_remark(cli, "done at %.*s, but not at all brokers", SLICE_FMT(buf_slice(&o.done)));
-    if (o.rows)
-        print_rows(cli, o.rows);
-    json_decref(o.rows);
-    buf_fini(&o.done);
+    if (status && change.done.len)
+        cli_remark(cli, "done at %.*s, but not at all brokers", SLICE_FMT(buf_slice(&change.done)));
+    if (change.rows)
+        print_rows(cli, change.rows);
+    json_decref(change.rows);
+    buf_fini(&change.done);
     return status;
 }
 
 /* ---- set and unset ---- */
 
-/* Determines whose defaults are meant. */
-static int take_name(const struct cli *cli, const char *command, const char *kind,
+/* Checks that exactly one of --kind and --queue is given, and stores it in the message. */
+static int set_scope(const struct cli *cli, const char *command, const char *kind,
                      const char *queue, struct msg_defaults_set *ret)
 {
     if (kind && queue)
@@ -230,22 +234,23 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
     (void)args;
     (void)count;
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
-        const char *text = v->flagged[i] ? "true" : v->asked[i];
-        if (text && defaults_read(&set, i, text, true, why))
+        const char *text = v->options.flagged[i] ? "true" : v->options.asked[i];
+        if (text && defaults_parse_option(&set, i, text, true, why))
             return cli_usage(cli, "defaults set", "%s", why);
     }
     if (v->file && (v->kind || v->queue || set.has))
         return cli_usage(cli, "defaults set", "--file cannot be combined with other options");
     if (v->file)
-        return scope_file_send(cli, v->file, &defaults_form, v->replace, order);
+        return scope_file_send(cli, v->file, &defaults_form, v->replace, apply_to_all_brokers);
     if (v->replace)
         return cli_usage(cli, "defaults set", "--replace needs --file");
-    int status = take_name(cli, "defaults set", v->kind, v->queue, &set);
+    int status = set_scope(cli, "defaults set", v->kind, v->queue, &set);
     if (status)
         return status;
     if (!set.has)
         return cli_usage(cli, "defaults set", "specify an option to set, such as --max-attempts 5");
-    return order(cli, &(struct msg){.type = MSG_DEFAULTS_SET, .defaults_set = set}, 1, false);
+    return apply_to_all_brokers(cli, &(struct msg){.type = MSG_DEFAULTS_SET, .defaults_set = set},
+                                1, false);
 }
 
 static int run_unset(struct cli *cli, const void *values, char **args, int count)
@@ -259,38 +264,40 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
             set.unset |= job_option_rows[i].defaults.bit;
     if (!set.unset)
         set.unset = UINT64_MAX;
-    int status = take_name(cli, "defaults unset", v->kind, v->queue, &set);
+    int status = set_scope(cli, "defaults unset", v->kind, v->queue, &set);
     return status
                ? status
-               : order(cli, &(struct msg){.type = MSG_DEFAULTS_SET, .defaults_set = set}, 1, false);
+               : apply_to_all_brokers(
+                     cli, &(struct msg){.type = MSG_DEFAULTS_SET, .defaults_set = set}, 1, false);
 }
 
 /* ---- list ---- */
 
-/* Lists those of the first broker that answers; the others should be the same. */
+/* Lists the defaults of the first broker that answers, and warns if another broker has different
+ * ones. */
 static int run_list(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
     (void)args;
     (void)count;
     muster_reply_t *first = NULL;
-    const char *endpoint, *told = NULL;
+    const char *endpoint, *first_endpoint = NULL;
     int status = cli_open(cli), failed = 0;
     for (size_t i = 0; !status && (endpoint = brokers_endpoint_at(cli->client, i)); i++) {
         muster_reply_t *reply;
         struct msg m = {.type = MSG_DEFAULTS};
         int error = brokers_ask(cli->client, i, &m, cli_timeout_ms(cli), &reply);
         if (error)
-            failed = tell_failed(cli, endpoint, error, reply);
+            failed = report_broker_error(cli, endpoint, error, reply);
         else if (first && !slice_eq(reply_body(first), reply_body(reply)))
             cli_remark(cli, "the brokers at %s and %s have different defaults; set them again",
-                       told, endpoint);
+                       first_endpoint, endpoint);
         if (error || first) {
             muster_reply_destroy(&reply);
             continue;
         }
         first = reply;
-        told = endpoint;
+        first_endpoint = endpoint;
     }
     json_t *rows = first ? msgpack_to_jansson(reply_body(first)) : NULL;
     if (rows && json_array_size(rows) == 0)

@@ -61,9 +61,10 @@ static int run_keygen(struct cli *cli, const void *values, char **args, int coun
     if (!name_valid(slice_str(args[0])))
         return cli_usage(cli, "keygen", "invalid name \"%s\": use " NAME_RULE, args[0]);
     v.role = v.role ? v.role : "client";
-    int status = role_option(cli, "keygen", v.role, roles, sizeof roles / sizeof *roles, &role);
+    int status =
+        role_option_parse(cli, "keygen", v.role, roles, sizeof roles / sizeof *roles, &role);
     if (!status)
-        status = patterns_option(cli, "keygen", "queue", v.queues, &queues);
+        status = patterns_option_parse(cli, "keygen", "queue", v.queues, &queues);
     if (status)
         return status;
     if (v.queues && strcmp(v.role, BROKER) == 0)

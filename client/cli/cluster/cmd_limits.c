@@ -1,14 +1,14 @@
-/* cmd_limits.c: limit set, list and unset, and groups. */
+/* cmd_limits.c: the commands `limit set`, `limit list`, `limit unset` and `groups`. */
 #include <stdio.h>
 
 #include "client/cli/cluster/scope_file.h"
 #include "client/cli/cluster/totals.h"
 #include "client/cli/commands.h"
 #include "client/cli/jobs/unknown_queue.h"
+#include "client/cli/list_pages.h"
 #include "client/cli/term/table.h"
 #include "client/lib/brokers_status.h"
 #include "client/lib/limits.h"
-#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
@@ -54,17 +54,15 @@ static const struct option_row set_rows[] = {
 
 static const struct option_row unset_rows[] = {SCOPE_ROWS, {0}};
 
-/* Asks, and adds the answer, a map or an array of them, to `rows`. `ret_next`, unless NULL, gets
- * the group after which to continue, or "". Returns the exit status. */
-static int ask_rows(const struct cli *cli, struct ask a, json_t *rows, char *ret_next)
+/* Sends the request, and appends its answer, a map or an array of maps, to `rows`. Returns the exit
+ * status. */
+static int fetch_rows(const struct cli *cli, struct ask a, json_t *rows)
 {
     muster_reply_t *reply;
     int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply), status = 0;
     json_t *body = error ? NULL : msgpack_to_jansson(reply_body(reply));
     if (json_is_array(body) ? json_array_extend(rows, body) : json_array_append(rows, body))
         status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
-    else if (ret_next)
-        (void)snprintf(ret_next, KEY_MAX_BYTES + 1, "%s", reply->more ? reply->after_name : "");
     if (error && a.whom == ASK_EVERYBODY && brokers_endpoint_at(cli->client, 1))
         cli_remark(cli, "the limit may have changed at some brokers; repeat the command");
     json_decref(body);
@@ -74,8 +72,8 @@ static int ask_rows(const struct cli *cli, struct ask a, json_t *rows, char *ret
 
 /* ---- output ---- */
 
-/* Adds what people see instead of `each_group` and `held_until`. */
-static void add_texts(json_t *rows)
+/* Adds the values that the table shows instead of `each_group` and `held_until`. */
+static void add_display_values(json_t *rows)
 {
     size_t i;
     json_t *row;
@@ -91,7 +89,7 @@ static void add_texts(json_t *rows)
     }
 }
 
-/* Columns for what few limits have appear only if they are needed. */
+/* Columns that few limits use are left out unless a row needs them. */
 static void print_rows(const struct cli *cli, struct table_column *columns, json_t *rows)
 {
     static const char *const rare[] = {"burst",   "max_waiting", "own_limits", "held_ms",
@@ -100,7 +98,7 @@ static void print_rows(const struct cli *cli, struct table_column *columns, json
         table_print_json(rows);
         return;
     }
-    add_texts(rows);
+    add_display_values(rows);
     table_drop_unused(columns, rows, rare);
     table_squeeze(cli, columns, rows, "group_key", 12);
     table_print(cli, columns, rows);
@@ -121,7 +119,8 @@ static void print_limits(const struct cli *cli, json_t *rows)
 
 /* ---- set, unset and list ---- */
 
-static bool is_among(const struct msg_limit_set *a, const struct msg *sets, size_t count)
+static bool has_same_scope_as_any(const struct msg_limit_set *a, const struct msg *sets,
+                                  size_t count)
 {
     for (const struct msg *m = sets; m < sets + count; m++)
         if (slice_eq(m->limit_set.queue, a->queue) && slice_eq(m->limit_set.kind, a->kind) &&
@@ -130,11 +129,12 @@ static bool is_among(const struct msg_limit_set *a, const struct msg *sets, size
     return false;
 }
 
-/* Holds stay: they come from handlers, and end by themselves. */
-static int remove_others(const struct cli *cli, const struct msg *sets, size_t count)
+/* Removes the limits that the file does not name. Holds stay: they come from handlers, and end by
+ * themselves. */
+static int remove_other_limits(const struct cli *cli, const struct msg *sets, size_t count)
 {
     json_t *all = json_array(), *removed = json_array();
-    int status = ask_rows(cli, ask_limits(), all, NULL);
+    int status = fetch_rows(cli, ask_limits(), all);
     for (size_t i = 0; i < json_array_size(all) && !status; i++) {
         const json_t *row = json_array_get(all, i);
         struct msg_limit_set set = {.queue = slice_str(json_text(row, "queue")),
@@ -144,8 +144,10 @@ static int remove_others(const struct cli *cli, const struct msg *sets, size_t c
         bool limited = json_is_number(json_object_get(row, "concurrency")) ||
                        json_is_number(json_object_get(row, "max_waiting")) ||
                        json_is_string(json_object_get(row, "rate"));
-        if (limited && !is_among(&set, sets, count) &&
-            !(status = ask_rows(cli, ask_limit_set(&set), removed, NULL)))
+        if (!limited || has_same_scope_as_any(&set, sets, count))
+            continue;
+        status = fetch_rows(cli, ask_limit_set(&set), removed);
+        if (!status)
             cli_remark(cli, "removed the limit of %s%s %.*s, which is not in the file",
                        set.each_group ? "each group of " : "", set.kind.len ? "kind" : "queue",
                        SLICE_FMT(set.kind.len ? set.kind : set.queue));
@@ -155,8 +157,9 @@ static int remove_others(const struct cli *cli, const struct msg *sets, size_t c
     return status;
 }
 
-/* A limit may come before its queue's first job, so only a likely typing error is worth a word. */
-static void tell_similar(const struct cli *cli, struct slice queue)
+/* A limit may be set before its queue has any job, so a missing queue gets a warning only if the
+ * name looks mistyped. */
+static void warn_if_queue_mistyped(const struct cli *cli, struct slice queue)
 {
     char name[NAME_MAX_BYTES + 1], meant[QUEUE_MEANT_BYTES];
     (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(queue));
@@ -164,21 +167,22 @@ static void tell_similar(const struct cli *cli, struct slice queue)
         cli_remark(cli, "there is no queue %s yet%s", name, meant);
 }
 
-static int change_all(struct cli *cli, const struct msg *sets, size_t count, bool replace)
+static int set_limits(struct cli *cli, const struct msg *sets, size_t count, bool replace)
 {
     bool at_each_broker = false;
     int status = cli_open(cli);
     json_t *rows = json_array();
     if (!status && replace)
-        status = remove_others(cli, sets, count);
+        status = remove_other_limits(cli, sets, count);
     for (size_t i = 0; i < count && !status; i++) {
         struct msg_limit_set set = sets[i].limit_set;
         if (replace)
             set.unset = ALL_BUT_HOLD & ~set.has;
-        status = ask_rows(cli, ask_limit_set(&set), rows, NULL);
+        status = fetch_rows(cli, ask_limit_set(&set), rows);
         if (!status && set.queue.len)
-            tell_similar(cli, set.queue);
-        at_each_broker |= !set.group_key.len && !set.each_group && set.has & ALL_BUT_HOLD;
+            warn_if_queue_mistyped(cli, set.queue);
+        if (!set.group_key.len && !set.each_group && (set.has & ALL_BUT_HOLD))
+            at_each_broker = true;
     }
     if (!status)
         print_limits(cli, rows);
@@ -189,12 +193,13 @@ static int change_all(struct cli *cli, const struct msg *sets, size_t count, boo
     return status;
 }
 
-static int change_one(struct cli *cli, const char *command, const struct limit_texts *limit)
+static int set_limit_from_flags(struct cli *cli, const char *command,
+                                const struct limit_texts *limit)
 {
     struct msg set;
     char why[LIMIT_WHY_SIZE];
     return limit_parse(limit, true, &set.limit_set, why) ? cli_usage(cli, command, "%s", why)
-                                                         : change_all(cli, &set, 1, false);
+                                                         : set_limits(cli, &set, 1, false);
 }
 
 static int run_set(struct cli *cli, const void *values, char **args, int count)
@@ -210,8 +215,8 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
         return cli_usage(cli, "limit set", "--file can be combined only with --replace");
     if (v->replace && !v->file)
         return cli_usage(cli, "limit set", "--replace needs --file");
-    return v->file ? scope_file_send(cli, v->file, &limits_form, v->replace, change_all)
-                   : change_one(cli, "limit set", l);
+    return v->file ? scope_file_send(cli, v->file, &limits_form, v->replace, set_limits)
+                   : set_limit_from_flags(cli, "limit set", l);
 }
 
 static int run_unset(struct cli *cli, const void *values, char **args, int count)
@@ -221,7 +226,7 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
     (void)count;
     for (enum limit_setting i = 0; i < LIMIT_SETTINGS; i++)
         l.settings[i] = "none";
-    return change_one(cli, "limit unset", &l);
+    return set_limit_from_flags(cli, "limit unset", &l);
 }
 
 static int run_list(struct cli *cli, const void *values, char **args, int count)
@@ -234,7 +239,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     (void)count;
     json_t *rows = json_array();
     int status = cli_open(cli);
-    status = status ? status : ask_rows(cli, ask_limits(), rows, NULL);
+    status = status ? status : fetch_rows(cli, ask_limits(), rows);
     if (!status && !cli->json)
         totals_merge(cli, rows, identity);
     if (!status) {
@@ -266,6 +271,15 @@ static const struct option_row groups_rows[] = {
     {0},
 };
 
+static int fetch_groups(const struct cli *cli, const void *filter, const char *after,
+                        uint32_t limit, muster_reply_t **ret_reply)
+{
+    struct muster_group_filter page = *(const struct muster_group_filter *)filter;
+    page.after = after;
+    page.limit = limit;
+    return muster_groups(cli->client, &page, cli_timeout_ms(cli), ret_reply);
+}
+
 static int run_groups(struct cli *cli, const void *values, char **args, int count)
 {
     struct table_column columns[] = {
@@ -276,34 +290,26 @@ static int run_groups(struct cli *cli, const void *values, char **args, int coun
         {"OWNER", "owner", TABLE_TEXT},          {0},
     };
     const struct groups_values *v = values;
-    const char *fault;
-    char next[KEY_MAX_BYTES + 1] = "";
-    uint64_t limit = v->limit.given ? v->limit.value : LIST_DEFAULT;
-    struct msg_groups filter = {.queue = slice_str(args[0]),
-                                .after = slice_str(v->after),
-                                .group_key = slice_str(v->group_key),
-                                .limited = v->limited};
+    const struct muster_group_filter filter = {
+        .queue = args[0], .group_key = v->group_key, .limited = v->limited};
+    struct list_pages list = {
+        .fetch = fetch_groups, .filter = &filter, .after = v->after, .limit = v->limit};
     (void)count;
-    if (!name_valid(filter.queue))
+    if (!name_valid(slice_str(args[0])))
         return cli_usage(cli, "groups", "invalid queue name \"%s\"", args[0]);
-    if (v->group_key && (fault = group_key_why_invalid(v->group_key)))
-        return cli_usage(cli, "groups", "--group: %s", fault);
-    if (filter.after.len && (fault = group_key_why_invalid(v->after)))
-        return cli_usage(cli, "groups", "--after: %s", fault);
+    if (v->group_key && group_key_why_invalid(v->group_key))
+        return cli_usage(cli, "groups", "--group: %s", group_key_why_invalid(v->group_key));
+    if (v->after && *v->after && group_key_why_invalid(v->after))
+        return cli_usage(cli, "groups", "--after: %s", group_key_why_invalid(v->after));
     int status = cli_open(cli);
     json_t *rows = json_array();
-    for (bool more = true; more && !status && json_array_size(rows) < limit; more = *next) {
-        filter.limit = min_u64(limit - json_array_size(rows), LIST_MAX);
-        status = ask_rows(cli, ask_groups(&filter), rows, next);
-        filter.after = slice_str(next);
-    }
+    status = status ? status : list_pages_read(cli, &list, rows);
     if (!status)
         print_rows(cli, columns, rows);
-    if (!status && *next)
-        (v->limit.given ? cli_note : cli_remark)(
-            cli, "there are more; use a higher --limit, or --after with the last group");
+    if (!status && list.more)
+        list_pages_print_more_hint(cli, &list, "group");
     else if (!status && !json_array_size(rows) && cli->terminal &&
-             !queue_tell_missing(cli, args[0]))
+             !queue_report_if_missing(cli, args[0]))
         cli_note(cli, "no groups; a group is listed while it has waiting or running jobs, limits "
                       "of its own, or a hold");
     json_decref(rows);

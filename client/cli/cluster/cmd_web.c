@@ -1,5 +1,5 @@
-/* cmd_web.c: web and alerts: this process becomes muster-web or muster-alerts, which are separate
- * programs so that this one needs no HTTP library. */
+/* cmd_web.c: the commands `web` and `alerts`, which execute muster-web or muster-alerts. Those are
+ * separate programs, so that this one needs no HTTP library. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,8 +7,9 @@
 #include "client/cli/program_exec.h"
 #include "proto/base/text/text.h"
 
-/* Options before the command's name are passed on. The program reads the variables itself. */
-static int become(struct cli *cli, const char *program, char **args, int count)
+/* Global options that were typed before the command's name are passed on. The program reads the
+ * environment variables itself. */
+static int exec_with_global_options(struct cli *cli, const char *program, char **args, int count)
 {
     char timeout[DURATION_TEXT_BYTES];
     const char *const before[][2] = {
@@ -38,13 +39,13 @@ static int become(struct cli *cli, const char *program, char **args, int count)
 static int run_web(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return become(cli, "muster-web", args, count);
+    return exec_with_global_options(cli, "muster-web", args, count);
 }
 
 static int run_alerts(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return become(cli, "muster-alerts", args, count);
+    return exec_with_global_options(cli, "muster-alerts", args, count);
 }
 
 const struct cli_command cmd_web = {

@@ -43,11 +43,11 @@ static int run_token(struct cli *cli, const void *values, char **args, int count
         return cli_usage(cli, COMMAND, "%s",
                          v->role ? "--tokens is required: the file that muster web reads"
                                  : "--role is required: read, submit or operate");
-    int status = role_option(cli, COMMAND, v->role, web_role_names, WEB_ROLE_COUNT, &role);
+    int status = role_option_parse(cli, COMMAND, v->role, web_role_names, WEB_ROLE_COUNT, &role);
     if (!status)
-        status = patterns_option(cli, COMMAND, "queue", v->queues, &queues);
+        status = patterns_option_parse(cli, COMMAND, "queue", v->queues, &queues);
     if (!status)
-        status = patterns_option(cli, COMMAND, "schedule", v->schedules, &schedules);
+        status = patterns_option_parse(cli, COMMAND, "schedule", v->schedules, &schedules);
     if (status)
         return status;
     if (v->manage && (role == WEB_ROLE_READ || v->schedules))

@@ -1,4 +1,4 @@
-/* cmd_workers.c: workers and what they run; drain and resume. */
+/* cmd_workers.c: the commands `workers`, `workers drain` and `workers resume`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,13 +39,14 @@ static const struct table_column failing_columns[] = {
     {0},
 };
 
-/* What a worker says about itself is the same at all of its brokers. */
+/* The keys that identify a worker in the rows of several brokers: it says the same about itself to
+ * each of them. */
 static const char *const identity[] = {"session", "pid", "slots", "queues", "kinds", NULL};
 
 /* ---- workers ---- */
 
-/* Converts lists to text, which can be cut. */
-static void join(json_t *worker, const char *key)
+/* Replaces the list under `key` by one text, which a narrow table can truncate. */
+static void join_list(json_t *worker, const char *key)
 {
     char *text = table_cell(json_object_get(worker, key));
     (void)json_object_set_new(worker, key, json_string(text ? text : "?"));
@@ -76,9 +77,9 @@ static void print_workers(const struct cli *cli, const json_t *workers)
     memcpy(shown, columns, sizeof columns);
     json_array_foreach(workers, w, worker)
     {
-        join(worker, "kinds");
+        join_list(worker, "kinds");
         add_queue_slots(worker);
-        join(worker, "queues");
+        join_list(worker, "queues");
     }
     table_drop_if_wide(cli, shown, workers, "jobs");
     table_trim(cli, shown, workers, "kinds", 24);
@@ -92,9 +93,9 @@ static void print_workers(const struct cli *cli, const json_t *workers)
     table_print(cli, shown, workers);
 }
 
-/* Lists kinds that hosts cannot start, one per row, below the workers. Several brokers may report
- * the same one. */
-static void print_failing(const struct cli *cli, const json_t *workers)
+/* Prints a table of the kinds that workers cannot start. Each appears once per worker, although
+ * several brokers may report it. */
+static void print_failing_kinds(const struct cli *cli, const json_t *workers)
 {
     size_t w, f;
     json_t *worker, *failing, *rows = json_array();
@@ -121,10 +122,10 @@ static void print_failing(const struct cli *cli, const json_t *workers)
 /* Prints a line for each run that has reported progress. */
 static void print_progress(const struct cli *cli, const json_t *workers)
 {
-    static const struct table_column told[] = {{"RUNNING", "id", TABLE_TEXT},
-                                               {"ON", "worker", TABLE_TEXT},
-                                               {"PROGRESS", "text", TABLE_TEXT},
-                                               {0}};
+    static const struct table_column progress_columns[] = {{"RUNNING", "id", TABLE_TEXT},
+                                                           {"ON", "worker", TABLE_TEXT},
+                                                           {"PROGRESS", "text", TABLE_TEXT},
+                                                           {0}};
     size_t w, j;
     json_t *worker, *job, *rows = json_array();
     json_array_foreach(workers, w, worker)
@@ -132,7 +133,7 @@ static void print_progress(const struct cli *cli, const json_t *workers)
         json_array_foreach(json_object_get(worker, "progress"), j, job)
         {
             char text[JOB_PROGRESS_TEXT_BYTES];
-            job_progress_text(job, 0, text);
+            job_progress_format(job, 0, text);
             (void)json_object_set(job, "worker", json_object_get(worker, "name"));
             (void)json_object_set_new(job, "text", json_string(text));
             (void)json_array_append(rows, job);
@@ -140,8 +141,8 @@ static void print_progress(const struct cli *cli, const json_t *workers)
     }
     if (json_array_size(rows) > 0)
         (void)putchar('\n');
-    table_trim(cli, told, rows, "text", 40);
-    table_print(cli, told, rows);
+    table_trim(cli, progress_columns, rows, "text", 40);
+    table_print(cli, progress_columns, rows);
     json_decref(rows);
 }
 
@@ -160,7 +161,9 @@ static int run_workers(struct cli *cli, const void *values, char **args, int cou
         status = cli_reply_error(cli, error, reply, "");
     else if (cli->json)
         cli_print_json(reply_body(reply));
-    else if (!(workers = msgpack_to_jansson(reply_body(reply))))
+    else
+        workers = msgpack_to_jansson(reply_body(reply));
+    if (!error && !cli->json && !workers)
         status = cli_unreadable(cli);
     if (workers && json_array_size(workers) == 0)
         cli_note(cli, "no workers are connected");
@@ -168,7 +171,7 @@ static int run_workers(struct cli *cli, const void *values, char **args, int cou
         totals_merge(cli, workers, identity);
         print_workers(cli, workers);
         print_progress(cli, workers);
-        print_failing(cli, workers);
+        print_failing_kinds(cli, workers);
     }
     json_decref(workers);
     muster_reply_destroy(&reply);
@@ -177,15 +180,17 @@ static int run_workers(struct cli *cli, const void *values, char **args, int cou
 
 /* ---- drain and resume ---- */
 
-/* With keys, a worker's name begins with that of its key: "worker-2/w2". */
-static bool ends_as(const char *name, const char *who)
+/* Whether `who` is the worker's name without the prefix that its key adds, as "w2" is for
+ * "worker-2/w2". */
+static bool is_name_without_key(const char *name, const char *who)
 {
     const char *own = strchr(name, '/');
     return own && strcmp(own + 1, who) == 0;
 }
 
-/* Suggests a worker with a similar name, or with these too few digits of its session. */
-static int not_found(const struct cli *cli, const char *who)
+/* Reports that no worker has this name. It suggests a similar name, or the session that begins with
+ * these digits. */
+static int report_unknown_worker(const struct cli *cli, const char *who)
 {
     struct nearest nearest;
     char hint[NEAREST_HINT_SIZE];
@@ -199,7 +204,7 @@ static int not_found(const struct cli *cli, const char *who)
     json_array_foreach(workers, i, worker)
     {
         nearest_offer(&nearest, json_text(worker, "name"));
-        if (ends_as(json_text(worker, "name"), who))
+        if (is_name_without_key(json_text(worker, "name"), who))
             meant = json_text(worker, "name");
         else if (strncmp(json_text(worker, "session"), who, strlen(who)) == 0)
             meant = json_text(worker, "session");
@@ -212,11 +217,11 @@ static int not_found(const struct cli *cli, const char *who)
     return status;
 }
 
-static int tell_failed(const struct cli *cli, const char *who, int error,
-                       const muster_reply_t *reply)
+static int report_drain_error(const struct cli *cli, const char *who, int error,
+                              const muster_reply_t *reply)
 {
     if (error == MUSTER_ENOTFOUND)
-        return not_found(cli, who);
+        return report_unknown_worker(cli, who);
     if (error == MUSTER_EUNKNOWN_TYPE)
         return cli_error(cli, error,
                          "this broker is too old to drain single workers; upgrade it, or send "
@@ -224,7 +229,7 @@ static int tell_failed(const struct cli *cli, const char *who, int error,
     return cli_reply_error(cli, error, reply, who);
 }
 
-static void print_worker(const json_t *worker, bool drained)
+static void print_drain_state(const json_t *worker, bool drained)
 {
     uint64_t jobs = (uint64_t)json_integer_value(json_object_get(worker, "running"));
     printf("%s (session %s) ", json_text(worker, "name"), json_text(worker, "session"));
@@ -239,7 +244,7 @@ static void print_worker(const json_t *worker, bool drained)
         printf("drained; nothing is running there\n");
 }
 
-static int print_told(const struct cli *cli, const muster_reply_t *reply, bool drained)
+static int print_drain_reply(const struct cli *cli, const muster_reply_t *reply, bool drained)
 {
     json_t *workers = msgpack_to_jansson(reply_body(reply));
     int status = json_is_array(workers) ? 0 : cli_unreadable(cli);
@@ -247,12 +252,12 @@ static int print_told(const struct cli *cli, const muster_reply_t *reply, bool d
     if (cli->json && !status)
         cli_print_json(reply_body(reply));
     for (size_t i = 0; !cli->json && i < json_array_size(workers); i++)
-        print_worker(json_array_get(workers, i), drained);
+        print_drain_state(json_array_get(workers, i), drained);
     json_decref(workers);
     return status;
 }
 
-static int run_order(struct cli *cli, const char *who, bool drained)
+static int drain_or_resume(struct cli *cli, const char *who, bool drained)
 {
     muster_reply_t *reply;
     if (!name_valid(slice_str(who)))
@@ -263,9 +268,9 @@ static int run_order(struct cli *cli, const char *who, bool drained)
         return status;
     int error = client_drain(cli->client, who, drained, cli_timeout_ms(cli), &reply);
     if (reply && !*muster_reply_code(reply))
-        status = print_told(cli, reply, drained);
+        status = print_drain_reply(cli, reply, drained);
     if (error)
-        status = tell_failed(cli, who, error, reply);
+        status = report_drain_error(cli, who, error, reply);
     muster_reply_destroy(&reply);
     return status;
 }
@@ -274,39 +279,36 @@ static int run_drain(struct cli *cli, const void *values, char **args, int count
 {
     (void)values;
     (void)count;
-    return run_order(cli, args[0], true);
+    return drain_or_resume(cli, args[0], true);
 }
 
 static int run_resume(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
     (void)count;
-    return run_order(cli, args[0], false);
+    return drain_or_resume(cli, args[0], false);
 }
 
 const struct cli_command cmd_workers = {
     .run = run_workers,
     .of_all = true,
-    .details = "A worker that misses three heartbeats is suspect and gets no more jobs; after its "
-               "lease it\n"
-               "is lost, and its jobs run elsewhere. SLOTS is how many jobs it can run at once, "
-               "BUSY how many\n"
-               "it has. FAILING ON lists workers that could not start a kind of job: after three "
-               "such jobs\n"
-               "they get one only now and then, at RETRY AT, until one runs. A narrow terminal "
-               "shows fewer\n"
-               "columns; --json has everything.",
+    .details =
+        "A worker that misses three heartbeats is suspect and gets no more jobs; "
+        "after its lease it\nis lost, and its jobs run elsewhere. "
+        "SLOTS is how many jobs it can run at once, BUSY how many\nit has. "
+        "FAILING ON lists workers that could not start a kind of job: "
+        "after three such jobs\nthey get one only now and then, at RETRY AT, until one runs. "
+        "A narrow terminal shows fewer\ncolumns; --json has everything.",
 };
 const struct cli_command cmd_workers_drain = {
     .min_args = 1,
     .max_args = 1,
     .run = run_drain,
     .of_all = true,
-    .details = "WORKER is a name, which may match several workers, or at least 8 digits of a "
-               "session. Running\n"
-               "jobs continue; when muster workers shows none, you can stop the worker. It stays "
-               "drained until\n"
-               "it is resumed or its process ends, even if it reconnects.",
+    .details =
+        "WORKER is a name, which may match several workers, or at least 8 digits of a session. "
+        "Running\njobs continue; when muster workers shows none, you can stop the worker. "
+        "It stays drained until\nit is resumed or its process ends, even if it reconnects.",
 };
 const struct cli_command cmd_workers_resume = {
     .min_args = 1,

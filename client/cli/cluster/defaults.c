@@ -1,4 +1,5 @@
-/* defaults.c: reads defaults like the fields of schedules, which are the same. */
+/* defaults.c: parses default options. It uses the parser for the fields of schedules, which have
+ * the same syntax. */
 #include "client/cli/cluster/defaults.h"
 
 #include <stdio.h>
@@ -18,8 +19,8 @@ static const enum entry_field fields[JOB_OPTIONS] = {
 #include "proto/model/job_options.def"
 };
 
-/* Returns the number of its members in the messages. */
-static unsigned members_of(const struct job_option_row *row)
+/* Returns how many consecutive fields of a message the option occupies. */
+static unsigned count_message_fields(const struct job_option_row *row)
 {
     return row->kind == JOB_OPTION_IS_BACKOFF ? 4 : 1;
 }
@@ -29,7 +30,7 @@ static void copy_option(struct msg_defaults_set *to, const struct msg_schedule *
 {
     bool text = row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_HANDLER;
     size_t bytes = text ? sizeof(struct slice) : sizeof(uint64_t);
-    for (unsigned i = 0; i < members_of(row); i++) {
+    for (unsigned i = 0; i < count_message_fields(row); i++) {
         if (!(from->has & row->schedule.bit << i))
             continue;
         memcpy((char *)to + row->defaults.at + i * bytes,
@@ -38,8 +39,8 @@ static void copy_option(struct msg_defaults_set *to, const struct msg_schedule *
     }
 }
 
-int defaults_read(struct msg_defaults_set *to, enum job_option option, const char *text, bool flags,
-                  char why[DEFAULTS_WHY_SIZE])
+int defaults_parse_option(struct msg_defaults_set *to, enum job_option option, const char *text,
+                          bool flags, char why[DEFAULTS_WHY_SIZE])
 {
     const struct job_option_row *row = &job_option_rows[option];
     struct entry e;
@@ -60,9 +61,9 @@ int defaults_read(struct msg_defaults_set *to, enum job_option option, const cha
 
 /* ---- files ---- */
 
-/* Returns JOB_OPTIONS, after naming the most similar key, if no option with this key can have a
- * default. */
-static enum job_option option_of(struct scope_file *f, const struct yaml_node *key)
+/* Returns the option that a key names. If there is none that can have a default, adds a fault that
+ * suggests a similar key, and returns JOB_OPTIONS. */
+static enum job_option find_option(struct scope_file *f, const struct yaml_node *key)
 {
     struct nearest near;
     nearest_init(&near, yaml_text(&f->tree, key));
@@ -80,30 +81,30 @@ static enum job_option option_of(struct scope_file *f, const struct yaml_node *k
     return JOB_OPTIONS;
 }
 
-static void take_option(struct scope_file *f, const struct yaml_pair *pair,
-                        struct msg_defaults_set *to)
+static void parse_option(struct scope_file *f, const struct yaml_pair *pair,
+                         struct msg_defaults_set *to)
 {
     char why[DEFAULTS_WHY_SIZE];
     const struct yaml_node *value = pair->value;
-    enum job_option option = option_of(f, pair->key);
+    enum job_option option = find_option(f, pair->key);
     if (option == JOB_OPTIONS)
         return;
     if (value->kind != YAML_TEXT || yaml_is_null(&f->tree, value))
         SCOPE_FAULT(f, value, "%s takes one value", job_option_rows[option].key);
-    else if (defaults_read(to, option, yaml_cstr(&f->tree, value), false, why))
+    else if (defaults_parse_option(to, option, yaml_cstr(&f->tree, value), false, why))
         SCOPE_FAULT(f, value, "%s", why);
 }
 
-static void take_one(struct scope_file *f, struct slice kind, struct slice queue,
-                     const struct yaml_node *map)
+static void parse_scope_defaults(struct scope_file *f, struct slice kind, struct slice queue,
+                                 const struct yaml_node *map)
 {
     struct msg m = {.type = MSG_DEFAULTS_SET, .defaults_set = {.kind = kind, .queue = queue}};
     struct yaml_pair option = {0};
     while (yaml_next_pair(&f->tree, map, &option))
-        take_option(f, &option, &m.defaults_set);
+        parse_option(f, &option, &m.defaults_set);
     scope_file_add(f, map, &m);
 }
 
 const struct scope_form defaults_form = {
     SECTION_DEFAULTS, "kinds: {KIND: {max_attempts: 5}}, queues: {QUEUE: {run_timeout: 5m}}",
-    take_one};
+    parse_scope_defaults};

@@ -8,9 +8,9 @@
 
 #define DEFAULTS_WHY_SIZE 700
 
-/* Reads an option's text into the message, which borrows it. On MUSTER_EINVAL, `why` has the error,
- * and calls the option --max-attempts (`flags`) or max_attempts. */
-int defaults_read(struct msg_defaults_set *to, enum job_option option, const char *text, bool flags,
-                  char why[DEFAULTS_WHY_SIZE]) MUSTER_MUSTCHECK;
+/* Parses an option's text into the message, which borrows the text. After MUSTER_EINVAL, `why` has
+ * the reason. It names the option as --max-attempts if `flags` is set, else as max_attempts. */
+int defaults_parse_option(struct msg_defaults_set *to, enum job_option option, const char *text,
+                          bool flags, char why[DEFAULTS_WHY_SIZE]) MUSTER_MUSTCHECK;
 
 #endif

@@ -47,7 +47,7 @@ static void print_extra(const struct cli *cli, const char *key, const json_t *va
 static void print_progress(const json_t *event)
 {
     char text[JOB_PROGRESS_TEXT_BYTES];
-    job_progress_text(event, 0, text);
+    job_progress_format(event, 0, text);
     printf("%s", *text ? " " : "");
     cli_put(stdout, text, "");
 }
@@ -57,7 +57,7 @@ static void print_progress(const json_t *event)
 static void print_bar(const struct cli *cli, const json_t *event, const char *clock)
 {
     char text[JOB_PROGRESS_TEXT_BYTES], line[JOB_PROGRESS_TEXT_BYTES + 400];
-    job_progress_text(event, 0, text);
+    job_progress_format(event, 0, text);
     (void)snprintf(line, sizeof line, " %s %s  %s  attempt=%" JSON_INTEGER_FORMAT "  worker=%s",
                    json_text(event, "id"), text, json_text(event, "kind"),
                    json_integer_value(json_object_get(event, "attempt")),

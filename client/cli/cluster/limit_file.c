@@ -1,9 +1,10 @@
-/* limit_file.c: a file has no holds, which pass, and no single groups, which come and go. */
+/* limit_file.c: parses the limits in a YAML file. A file has neither holds nor limits of single
+ * groups, because both are short-lived. */
 #include "client/cli/cluster/scope_file.h"
 #include "client/lib/limits.h"
 
-static void take_setting(struct scope_file *f, const struct yaml_pair *pair,
-                         struct msg_limit_set *to)
+static void parse_setting(struct scope_file *f, const struct yaml_pair *pair,
+                          struct msg_limit_set *to)
 {
     char why[LIMIT_WHY_SIZE];
     const char *key = yaml_cstr(&f->tree, pair->key);
@@ -21,31 +22,32 @@ static void take_setting(struct scope_file *f, const struct yaml_pair *pair,
         SCOPE_FAULT(f, pair->value, "%s", why);
 }
 
-/* `set` says whose limit it is. */
-static void take_limit(struct scope_file *f, const struct yaml_node *map, struct msg_limit_set set)
+/* Parses the settings in `map` for the queue, kind or groups that `set` names. */
+static void parse_limit(struct scope_file *f, const struct yaml_node *map, struct msg_limit_set set)
 {
     struct yaml_pair pair = {0};
     uint32_t faults = f->faults.count;
     while (yaml_next_pair(&f->tree, map, &pair))
         if (set.each_group || !slice_is(yaml_text(&f->tree, pair.key), "each_group"))
-            take_setting(f, &pair, &set);
+            parse_setting(f, &pair, &set);
         else if (!set.queue.len)
             SCOPE_FAULT(f, pair.key, "each_group is for queues: a group belongs to a queue");
         else if (pair.value->kind != YAML_MAP)
             SCOPE_FAULT(f, pair.key, "each_group must be a map, such as {concurrency: 2}");
         else
-            take_limit(f, pair.value, (struct msg_limit_set){.queue = set.queue, .each_group = 1});
+            parse_limit(f, pair.value, (struct msg_limit_set){.queue = set.queue, .each_group = 1});
     if (set.burst && !set.rate_count && f->faults.count == faults)
         SCOPE_FAULT(f, map, "burst needs a rate");
     if (set.has || set.unset)
         scope_file_add(f, map, &(struct msg){.type = MSG_LIMIT_SET, .limit_set = set});
 }
 
-static void take_one(struct scope_file *f, struct slice kind, struct slice queue,
-                     const struct yaml_node *map)
+static void parse_scope_limits(struct scope_file *f, struct slice kind, struct slice queue,
+                               const struct yaml_node *map)
 {
-    take_limit(f, map, (struct msg_limit_set){.kind = kind, .queue = queue});
+    parse_limit(f, map, (struct msg_limit_set){.kind = kind, .queue = queue});
 }
 
 const struct scope_form limits_form = {
-    SECTION_LIMITS, "queues: {QUEUE: {concurrency: 20}}, kinds: {KIND: {rate: 5/s}}", take_one};
+    SECTION_LIMITS, "queues: {QUEUE: {concurrency: 20}}, kinds: {KIND: {rate: 5/s}}",
+    parse_scope_limits};

@@ -3,8 +3,8 @@
 
 #include "proto/base/text/words.h"
 
-int role_option(const struct cli *cli, const char *command, const char *role,
-                const char *const *roles, size_t count, size_t *ret)
+int role_option_parse(const struct cli *cli, const char *command, const char *role,
+                      const char *const *roles, size_t count, size_t *ret)
 {
     char why[400];
     int which = access_parse_role(slice_str(role), roles, count, why, sizeof why);
@@ -14,8 +14,8 @@ int role_option(const struct cli *cli, const char *command, const char *role,
     return 0;
 }
 
-int patterns_option(const struct cli *cli, const char *command, const char *thing, const char *text,
-                    struct patterns *ret)
+int patterns_option_parse(const struct cli *cli, const char *command, const char *thing,
+                          const char *text, struct patterns *ret)
 {
     struct slice pattern;
     ret->count = 0;

@@ -7,7 +7,7 @@
 #include "proto/base/text/text.h"
 
 #define FAULTS_MAX   20
-#define MESSAGES_MAX DEFAULTS_MAX /* a broker keeps as many limits */
+#define MESSAGES_MAX DEFAULTS_MAX /* A broker keeps as many limits as defaults. */
 #define TWO_MAPS     "a file of %s has two maps: %s"
 
 void scope_file_add(struct scope_file *f, const struct yaml_node *map, const struct msg *message)
@@ -18,8 +18,8 @@ void scope_file_add(struct scope_file *f, const struct yaml_node *map, const str
         SCOPE_FAULT(f, map, "more than %d kinds and queues", MESSAGES_MAX);
 }
 
-static void take_all(struct scope_file *f, const struct scope_form *form,
-                     const struct yaml_pair *all)
+static void parse_scope_map(struct scope_file *f, const struct scope_form *form,
+                            const struct yaml_pair *all)
 {
     struct yaml_pair one = {0};
     bool of_kinds = slice_is(yaml_text(&f->tree, all->key), "kinds");
@@ -35,11 +35,12 @@ static void take_all(struct scope_file *f, const struct scope_form *form,
         if (one.value->kind != YAML_MAP || one.value->count == 0)
             SCOPE_FAULT(f, one.value, "this must be a map of options: %s", form->example);
         else
-            form->take(f, of_kinds ? name : SLICE_EMPTY, of_kinds ? SLICE_EMPTY : name, one.value);
+            form->parse_scope(f, of_kinds ? name : SLICE_EMPTY, of_kinds ? SLICE_EMPTY : name,
+                              one.value);
     }
 }
 
-static void take_tree(struct scope_file *f, const struct scope_form *form)
+static void parse_file(struct scope_file *f, const struct scope_form *form)
 {
     struct yaml_pair pair = {0};
     const struct yaml_node *root = yaml_root(&f->tree);
@@ -50,7 +51,7 @@ static void take_tree(struct scope_file *f, const struct scope_form *form)
         yaml_faults_add(&f->faults, 1, 1, TWO_MAPS, section_names[form->section], form->example);
     }
     while (root && root->kind == YAML_MAP && yaml_next_pair(&f->tree, root, &pair))
-        take_all(f, form, &pair);
+        parse_scope_map(f, form, &pair);
     yaml_faults_sort(&f->faults);
 }
 
@@ -64,13 +65,14 @@ int scope_file_send(struct cli *cli, const char *name, const struct scope_form *
     yaml_faults_init(&f.faults, FAULTS_MAX);
     int error = f.messages ? yaml_tree_read(&f.tree, path, &f.faults) : MUSTER_ENOMEM;
     if (!error)
-        take_tree(&f, form);
+        parse_file(&f, form);
     for (uint32_t i = 0; i < f.faults.count; i++) {
         yaml_fault_print(&f.faults.list[i], path, line, sizeof line);
         status = cli_error(cli, MUSTER_EINVAL, "%s", line);
     }
     if (!status && (error || yaml_faults_any(&f.faults)))
-        status = cli_error(cli, MUSTER_ENOMEM, "out of memory"); /* any other error has a fault */
+        /* Any other error has added a fault. */
+        status = cli_error(cli, MUSTER_ENOMEM, "out of memory");
     if (!status && !f.count && !replace)
         status = cli_error(cli, MUSTER_EINVAL, "%s: there are no %s in it", path,
                            section_names[form->section]);

@@ -1,5 +1,5 @@
-/* scope_file.h: a YAML file with settings for kinds and queues, or such a section of muster.yaml:
- * defaults or limits. Each kind or queue becomes a message. */
+/* scope_file.h: reads defaults or limits from a YAML file, or from a section of muster.yaml. A
+ * scope is a kind or a queue; each one becomes a message to the broker. */
 #ifndef CLIENT_CLI_CLUSTER_SCOPE_FILE_H
 #define CLIENT_CLI_CLUSTER_SCOPE_FILE_H
 
@@ -17,12 +17,13 @@ struct scope_file {
     size_t count;
 };
 
+/* What differs between a file of defaults and a file of limits. */
 struct scope_form {
     enum section section;
     const char *example;
-    /* Reads the settings of a kind or a queue; the other name is empty. */
-    void (*take)(struct scope_file *f, struct slice kind, struct slice queue,
-                 const struct yaml_node *map);
+    /* Parses the settings of one kind or queue; the other name is empty. */
+    void (*parse_scope)(struct scope_file *f, struct slice kind, struct slice queue,
+                        const struct yaml_node *map);
 };
 
 extern const struct scope_form defaults_form, limits_form;
@@ -33,7 +34,7 @@ typedef int scope_send_fn(struct cli *cli, const struct msg *sets, size_t count,
  * status. */
 int scope_file_send(struct cli *cli, const char *name, const struct scope_form *form, bool replace,
                     scope_send_fn *send);
-/* For `take`: adds the message for the settings in `map`. */
+/* Adds the message for the settings in `map`. Called by a form's parse_scope(). */
 void scope_file_add(struct scope_file *f, const struct yaml_node *map, const struct msg *message);
 
 #endif

@@ -1,4 +1,5 @@
-/* totals.c: counts are added and lists joined; of times and states, the worst one stays. */
+/* totals.c: merges the rows of several brokers. Counts are added and lists joined; of times and
+ * states, the worst one is kept. */
 #include "client/cli/cluster/totals.h"
 
 #include <stdlib.h>
@@ -6,9 +7,10 @@
 
 #include "client/lib/brokers_status.h"
 
-/* Returns a new reference. Percentiles cannot be added, but the highest is an upper bound. The
- * states of a worker get worse in alphabetical order: alive, draining, suspect. */
-static json_t *combine(const char *key, json_t *a, json_t *b)
+/* Merges two brokers' values for a key, and returns a new reference. Percentiles cannot be added,
+ * but the highest is an upper bound. The states of a worker get worse in alphabetical order: alive,
+ * draining, suspect. */
+static json_t *merge_values(const char *key, json_t *a, json_t *b)
 {
     double x = json_number_value(a), y = json_number_value(b);
     if (json_is_object(a) || json_is_object(b)) {
@@ -18,7 +20,9 @@ static json_t *combine(const char *key, json_t *a, json_t *b)
         return json_is_integer(a) && x + y < 0x1p53 ? json_integer((json_int_t)(x + y))
                                                     : json_real(x + y);
     } else if (json_is_string(b)) {
-        y = !json_is_string(a) || strcmp(json_string_value(b), json_string_value(a)) > 0;
+        bool b_is_worse =
+            !json_is_string(a) || strcmp(json_string_value(b), json_string_value(a)) > 0;
+        return json_incref(b_is_worse ? b : a);
     } else if (json_is_boolean(a) && !json_equal(a, b)) {
         return json_string("partly");
     }
@@ -47,7 +51,7 @@ void totals_merge(const struct cli *cli, json_t *rows, const char *const *identi
         {
             if (!json_object_get(own, key))
                 (void)json_object_set_new(total, key,
-                                          combine(key, json_object_get(total, key), value));
+                                          merge_values(key, json_object_get(total, key), value));
         }
         json_decref(own);
         free(name);

@@ -1,4 +1,4 @@
-/* cmd_import.c: import: its options, the order of its steps, and the summary. */
+/* cmd_import.c: the command `import`: its options, the order of its steps, and the summary. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -10,7 +10,7 @@
 #include "client/cli/import/import.h"
 #include "client/cli/jobs/job_batch_wait.h"
 
-#define NAME_PART_BYTES 48 /* of kind and file in the name of a batch */
+#define NAME_PART_BYTES 48 /* the most that the kind and the file each add to a batch's name */
 
 #define ROW(name, kind, argument, help, field, ...)                                                \
     {                                                                                              \
@@ -43,8 +43,8 @@ static const struct option_row rows[] = {
     {0},
 };
 
-/* Returns 0 if it is not valid. */
-static char delimiter_of(const char *text)
+/* Returns the character that --delimiter names, or 0 if the value is not valid. */
+static char parse_delimiter(const char *text)
 {
     if (strcasecmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
         return '\t';
@@ -54,13 +54,13 @@ static char delimiter_of(const char *text)
     return good ? *text : '\0';
 }
 
-static enum quoting quoting_of(const char *text)
+static enum quoting parse_quoting(const char *text)
 {
     bool on = text && strcmp(text, "on") == 0, off = text && strcmp(text, "off") == 0;
     return on ? QUOTING_ON : off ? QUOTING_OFF : QUOTING_UNKNOWN;
 }
 
-static int check_values(struct import *im)
+static int check_options(struct import *im)
 {
     const struct import_values *v = im->values;
     char why[JOB_OPTIONS_CONFLICT_SIZE];
@@ -68,9 +68,9 @@ static int check_values(struct import *im)
         !v->kind                       ? "import needs --kind KIND"
         : v->each && v->rows.given     ? "--each cannot be combined with --rows"
         : v->dry_run && v->submit.wait ? "--dry-run cannot be combined with --wait"
-        : v->delimiter && !delimiter_of(v->delimiter)
+        : v->delimiter && !parse_delimiter(v->delimiter)
             ? "--delimiter is one ASCII character other than a quote, or tab, or none"
-        : v->quoting && !quoting_of(v->quoting) ? "--quoting is on or off"
+        : v->quoting && !parse_quoting(v->quoting) ? "--quoting is on or off"
         : v->submit.asked[JOB_OPTION_idempotency_key] || v->submit.asked[JOB_OPTION_unique_key]
             ? "import takes no --idempotency-key or --unique: its batch knows which jobs it has"
             : NULL;
@@ -86,8 +86,8 @@ static int check_values(struct import *im)
     im->reading =
         (struct rows_options){.encoding = v->encoding,
                               .columns = v->columns,
-                              .delimiter = v->delimiter ? delimiter_of(v->delimiter) : '\0',
-                              .quoting = quoting_of(v->quoting),
+                              .delimiter = v->delimiter ? parse_delimiter(v->delimiter) : '\0',
+                              .quoting = parse_quoting(v->quoting),
                               .skips = v->skip.given,
                               .skip = v->skip.value};
     return job_options_check_conflicts(&im->job.options, true, why)
@@ -110,8 +110,8 @@ static void name_batch(struct import *im, const char *path)
                        im->job.kind, file, im->content >> 16);
 }
 
-/* Slices are cut to the broker's limit. */
-static int ask_limit(struct import *im)
+/* Asks the broker for its max-payload, which limits the size of a slice of rows. */
+static int fetch_max_payload(struct import *im)
 {
     struct muster_broker_info broker;
     int status = cli_open(im->cli);
@@ -124,13 +124,13 @@ static int ask_limit(struct import *im)
     return 0;
 }
 
-static const char *plural(uint64_t count)
+static const char *plural_suffix(uint64_t count)
 {
     return count == 1 ? "" : "s";
 }
 
-/* With --dry-run, standard output has only the jobs. */
-static void tell_sum(const struct import *im)
+/* With --dry-run, the summary goes to standard error, so that standard output has only the jobs. */
+static void print_summary(const struct import *im)
 {
     FILE *out = im->values->dry_run ? stderr : stdout;
     bool batch = im->jobs || im->values->submit.then;
@@ -141,16 +141,16 @@ static void tell_sum(const struct import *im)
                                       (json_int_t)im->rejected, "batch", batch ? im->batch : NULL));
         return;
     }
-    fprintf(out, "%" PRIu64 " row%s in %" PRIu64 " job%s", im->rows, plural(im->rows), im->jobs,
-            plural(im->jobs));
+    fprintf(out, "%" PRIu64 " row%s in %" PRIu64 " job%s", im->rows, plural_suffix(im->rows),
+            im->jobs, plural_suffix(im->jobs));
     if (im->duplicates)
         fprintf(out, ", of which %" PRIu64 " had been submitted before", im->duplicates);
     fprintf(out, "%s%s\n", batch ? "; batch " : "", batch ? im->batch : "");
 }
 
-static int import(struct import *im, int fd, const char *path)
+static int import_file(struct import *im, int fd, const char *path)
 {
-    int status = im->values->dry_run ? 0 : ask_limit(im);
+    int status = im->values->dry_run ? 0 : fetch_max_payload(im);
     status = status ? status : import_read(im, fd);
     if (status)
         return status;
@@ -167,12 +167,13 @@ static int import(struct import *im, int fd, const char *path)
         int collected = ended ? import_reject_results(im, status == EXIT_DONE) : 0;
         status = status ? status : collected;
     }
-    /* A repeat that does not wait knows nothing of the rows that handlers have rejected. */
+    /* A repeated import without --wait does not learn which rows the handlers have rejected, so it
+     * keeps the earlier file of those rows. */
     bool repeat = im->jobs && im->duplicates == im->jobs && !im->values->submit.wait;
     if (!im->rejected && !im->values->dry_run && !repeat &&
         (status == EXIT_DONE || status == EXIT_JOBS))
-        import_rejected_none(im);
-    tell_sum(im);
+        import_delete_old_rejected(im);
+    print_summary(im);
     return status;
 }
 
@@ -193,7 +194,7 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
                         .values = v,
                         .name = input ? "standard input" : path,
                         .max_payload = MAX_PAYLOAD_DEFAULT};
-    int status = check_values(&im);
+    int status = check_options(&im);
     if (status)
         return status;
     int fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
@@ -205,13 +206,13 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
     im.keeps_rejected = v->dry_run && !stat(im.rejected_path, &old) && old.st_size;
     status = is_same_file(fd, im.rejected_path)
                  ? cli_usage(cli, "import", "--rejected would overwrite the input")
-                 : import(&im, fd, path);
+                 : import_file(&im, fd, path);
     (void)close(fd);
     spool_close(&im.args);
     spool_close(&im.texts);
-    int closed = import_rejected_end(&im);
+    int closed = import_close_rejected(&im);
     if (im.rejected && !closed)
-        cli_remark(cli, "%" PRIu64 " rejected row%s%s%s%s", im.rejected, plural(im.rejected),
+        cli_remark(cli, "%" PRIu64 " rejected row%s%s%s%s", im.rejected, plural_suffix(im.rejected),
                    im.keeps_rejected ? "; " : ": see ", im.rejected_path,
                    im.keeps_rejected ? " is from an earlier run, and was kept" : "");
     return status ? status : closed;
@@ -226,9 +227,8 @@ const struct cli_command cmd_import = {
     .surplus = "import takes one FILE, and the kind as --kind KIND",
     .details =
         "FILE is CSV, TSV, NDJSON or a JSON array, also gzipped; - is standard input. A job has a\n"
-        "slice of the rows as its args, {\"rows\": [...], \"line\": N}, and all jobs are one "
-        "batch.\n"
-        "The whole file is checked first. The same command again adds what is missing, and "
-        "nothing\n"
-        "twice, for as long as the batch is kept.",
+        "slice of the rows as its args, {\"rows\": [...], \"line\": N}, "
+        "and all jobs are one batch.\n"
+        "The whole file is checked first. The same command again adds what is missing, "
+        "and nothing\ntwice, for as long as the batch is kept.",
 };

@@ -12,7 +12,8 @@
 #include "client/input/rows.h"
 
 struct import_values {
-    struct submit_values submit; /* first, since the rows of its options have their offsets */
+    /* must be first: the shared option rows have offsets from this struct's start */
+    struct submit_values submit;
     const char *kind, *delimiter, *quoting, *encoding, *columns, *rejected;
     struct option_number rows, skip, max_rejected;
     bool each, again, dry_run;
@@ -28,34 +29,37 @@ struct import {
     struct new_job job; /* what all jobs have in common */
     char batch[NAME_MAX_BYTES + 1];
 
-    struct spool args;  /* of each job */
-    struct spool texts; /* with --wait: each row's line and text, by the line that handlers see */
+    struct spool args; /* the args of each job */
+    /* With --wait, the real line number and the text of each row. The key is the line number that a
+     * handler would count. */
+    struct spool texts;
     uint64_t rows, jobs, duplicates, rejected;
     uint64_t content; /* hash of the rows */
-    uint64_t source;  /* of those, the kind, the queue and the slicing */
+    uint64_t source;  /* a hash of the content, the kind, the queue and the slicing */
 
     char rejected_path[PATH_MAX];
-    FILE *rejected_file; /* from the first rejected row on */
+    FILE *rejected_file; /* NULL until a row is rejected */
     bool keeps_rejected; /* a dry run leaves the file of an earlier run alone */
 };
 
 /* slices.c: checks the input, fills the spools, and sets the counts and hashes. */
 int import_read(struct import *im, int fd);
-/* Reports errno of a spool. */
-int import_spool_error(const struct import *im);
+/* Reports the errno of a failed spool function, and returns the exit status. */
+int import_report_spool_error(const struct import *im);
 
-/* sending.c: submits what the batch lacks. With --again, it may change the batch's name. */
+/* sending.c: submits the jobs that the batch does not have yet. With --again, it may change the
+ * batch's name. */
 int import_send(struct import *im);
-/* Prints the jobs instead. */
+/* Prints the jobs instead of submitting them, for --dry-run. */
 int import_print(struct import *im);
 
-/* rejected.c: adds a row to the file of rejected ones; line 0 is unknown. */
+/* rejected.c: adds a row to the file of rejected rows. `line` is 0 if it is unknown. */
 int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text);
-/* Adds those that the handlers' results name, and fails if a result cannot be read. */
+/* Adds the rows that the handlers' results reject. Fails if a result cannot be read. */
 int import_reject_results(struct import *im, bool all_completed);
-/* Deletes the file that an earlier run has left. */
-void import_rejected_none(struct import *im);
-/* Closes that file. */
-int import_rejected_end(struct import *im);
+/* Deletes the file of rejected rows that an earlier run has left. */
+void import_delete_old_rejected(struct import *im);
+/* Closes the file of rejected rows, if it was opened. */
+int import_close_rejected(struct import *im);
 
 #endif

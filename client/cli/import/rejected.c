@@ -11,15 +11,16 @@
 
 #define HEADER "\xef\xbb\xbfline%cerror%crow\n"
 
-static int refuse_file(struct import *im)
+static int report_write_error(struct import *im)
 {
     progress_clear(&im->progress);
     return cli_error(im->cli, MUSTER_EIO, "cannot write %s: %s; --rejected names another file",
                      im->rejected_path, strerror(errno));
 }
 
-/* Spreadsheets take a cell for a formula by its first character, but not after an apostrophe. */
-static void put_cell(FILE *out, char delimiter, struct slice text)
+/* Writes a quoted cell. A spreadsheet would run text that begins with =, +, - or @ as a formula, so
+ * such text gets an apostrophe in front. */
+static void write_cell(FILE *out, char delimiter, struct slice text)
 {
     size_t first = 0;
     while (first < text.len && text.data[first] <= ' ')
@@ -34,7 +35,8 @@ static void put_cell(FILE *out, char delimiter, struct slice text)
     fputc('"', out);
 }
 
-/* It has a byte-order mark, and semicolons if the input has, for the spreadsheet that made that. */
+/* The file is meant to open in the spreadsheet that made the input. So it has a byte-order mark,
+ * and uses semicolons if the input does. */
 int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text)
 {
     char delimiter = im->reading.delimiter == ';' ? ';' : ',';
@@ -47,22 +49,23 @@ int import_reject(struct import *im, uint64_t line, struct slice reason, struct 
     if (!im->rejected_file) {
         im->rejected_file = fopen(im->rejected_path, "we");
         if (!im->rejected_file)
-            return refuse_file(im);
+            return report_write_error(im);
         fprintf(im->rejected_file, HEADER, delimiter, delimiter);
     }
     if (line)
         fprintf(im->rejected_file, "%" PRIu64, line);
-    put_cell(im->rejected_file, delimiter, reason);
-    put_cell(im->rejected_file, delimiter, text);
+    write_cell(im->rejected_file, delimiter, reason);
+    write_cell(im->rejected_file, delimiter, text);
     /* A full disk must show before the first job, not when the file is closed. */
     if (fputc('\n', im->rejected_file) == EOF || fflush(im->rejected_file))
-        return refuse_file(im);
+        return report_write_error(im);
     im->rejected++;
     return 0;
 }
 
-/* --rejected may also name a device, or by mistake a file that is not ours. */
-void import_rejected_none(struct import *im)
+/* Only a regular file with our header is deleted, because --rejected may name a device or, by
+ * mistake, some other file. */
+void import_delete_old_rejected(struct import *im)
 {
     struct stat file;
     char delimiter;
@@ -78,9 +81,9 @@ void import_rejected_none(struct import *im)
                    strerror(errno));
 }
 
-int import_rejected_end(struct import *im)
+int import_close_rejected(struct import *im)
 {
-    return im->rejected_file && fclose(im->rejected_file) ? refuse_file(im) : 0;
+    return im->rejected_file && fclose(im->rejected_file) ? report_write_error(im) : 0;
 }
 
 /* ---- what handlers reject ---- */
@@ -92,24 +95,25 @@ struct rejection {
 
 struct collector {
     struct import *im;
-    uint64_t at; /* the key of the text that was read last */
+    uint64_t at; /* the key of the record that was last read from the spool of texts */
     uint64_t results, unreadable;
-    uint64_t counted; /* rows that results give only as a number */
+    uint64_t counted; /* rejected rows that results only count, without listing them */
     char first[200];  /* the first unreadable result's job, and why */
 };
 
-static int by_line(const void *a, const void *b)
+static int compare_lines(const void *a, const void *b)
 {
     const struct rejection *x = a, *y = b;
     return (x->line > y->line) - (x->line < y->line);
 }
 
-/* Lines rise, unless a handler miscounts. */
-static int reject_one(struct import *im, const struct rejection *one, uint64_t *at)
+/* Finds the text of a row that a handler has rejected, and adds the row to the file. Line numbers
+ * normally rise, so the spool is rewound only if a handler miscounts. */
+static int add_rejected_row(struct import *im, const struct rejection *one, uint64_t *at)
 {
     if (im->texts.file && (!*at || one->line < *at)) {
         if (!spool_rewind(&im->texts))
-            return import_spool_error(im);
+            return import_report_spool_error(im);
         *at = 0;
     }
     while (im->texts.file && *at < one->line && spool_get(&im->texts, at))
@@ -122,8 +126,8 @@ static int reject_one(struct import *im, const struct rejection *one, uint64_t *
     return import_reject(im, line, one->error, text);
 }
 
-/* Says why a result may have rejected rows that cannot be read, or returns NULL. Workers store what
- * is too large or not JSON as text. */
+/* Returns why the rejected rows of a member's result cannot be read, or NULL if they can. Workers
+ * store a result as text if it is too large or not JSON. */
 static const char *why_unreadable(struct slice member)
 {
     struct slice text = field_text(member, "result");
@@ -140,16 +144,18 @@ static const char *why_unreadable(struct slice member)
     return NULL;
 }
 
-static int reject_result(void *user, struct slice member)
+static int collect_rejected_rows(void *user, struct slice member)
 {
     struct collector *c = user;
     struct slice result = field_value(member, "result"), entry;
     const char *why = why_unreadable(member);
-    if (why && !c->unreadable++)
+    if (why && c->unreadable == 0)
         (void)snprintf(c->first, sizeof c->first, "job %.*s: %s",
                        SLICE_FMT(field_text(member, "id")), why);
+    if (why)
+        c->unreadable++;
     c->results++;
-    c->counted += field_number(result, "rejected") + field_bool(result, "rejected", false);
+    c->counted += field_bool(result, "rejected", false) ? 1 : field_number(result, "rejected");
     struct field_list list = field_entries_of(field_value(result, "rejected"));
     struct rejection *all = calloc((size_t)list.count + 1, sizeof *all);
     size_t count = 0;
@@ -157,10 +163,10 @@ static int reject_result(void *user, struct slice member)
         return cli_error(c->im->cli, MUSTER_ENOMEM, "out of memory");
     while (field_list_next(&list, &entry))
         all[count++] = (struct rejection){field_number(entry, "line"), field_text(entry, "error")};
-    qsort(all, count, sizeof *all, by_line);
+    qsort(all, count, sizeof *all, compare_lines);
     int status = 0;
     for (size_t i = 0; i < count && !status; i++)
-        status = reject_one(c->im, &all[i], &c->at);
+        status = add_rejected_row(c->im, &all[i], &c->at);
     free(all);
     return status;
 }
@@ -168,7 +174,7 @@ static int reject_result(void *user, struct slice member)
 int import_reject_results(struct import *im, bool all_completed)
 {
     struct collector c = {.im = im};
-    int status = job_batch_fetch_results(im->cli, im->batch, reject_result, &c);
+    int status = job_batch_fetch_results(im->cli, im->batch, collect_rejected_rows, &c);
     if (!status && all_completed && c.results < im->jobs)
         cli_remark(im->cli,
                    "%" PRIu64 " results were not kept, so the rows that they reject are "

@@ -1,5 +1,6 @@
-/* sending.c: submits the spooled jobs. Each has its position in the source, and the batch counts
- * them, so the broker takes none twice, whoever else imports the same at the same time. */
+/* sending.c: submits the spooled jobs of an import. Each job has its position in the source, and
+ * the batch counts them. So the broker accepts no job twice, even if others import the same file at
+ * the same time. */
 #include <inttypes.h>
 #include <stdatomic.h>
 
@@ -10,31 +11,32 @@
 #include "proto/base/os/clock.h"
 #include "proto/wire/map_writer.h"
 
-#define LOOK_AGAIN_MS 100
-#define JOBS_PER_LOOK 64
+#define CHECK_INTERVAL_MS 100
+#define JOBS_PER_CHECK    64
 
-/* Written on the client's thread. It outlives the callbacks, which end with the client in main. */
+/* The client's thread writes these counts. They are static because callbacks can run until main()
+ * destroys the client. */
 static struct {
     _Atomic uint64_t answered, duplicates;
-    _Atomic int error; /* the first; set after its text */
+    _Atomic int error; /* the first error; it is set after its text */
     char text[512];
 } acks;
 
 struct sender {
     struct import *im;
     uint64_t had;                   /* jobs that the batch had before */
-    uint64_t answered, answered_ms; /* when that count last changed */
+    uint64_t answered, answered_ms; /* the count of acknowledgements, and when it last changed */
 };
 
 /* ---- which batch ---- */
 
-struct known {
+struct job_batch_info {
     bool exists, same, closed;
     char state[16];
     uint64_t position;
 };
 
-static int look_up(const struct import *im, struct known *ret)
+static int fetch_batch_info(const struct import *im, struct job_batch_info *ret)
 {
     char source[17];
     muster_reply_t *reply;
@@ -48,26 +50,27 @@ static int look_up(const struct import *im, struct known *ret)
         status = cli_reply_error(im->cli, error, reply, "");
     struct slice batch = field_first_entry(reply);
     (void)snprintf(source, sizeof source, "%016" PRIx64, im->source);
-    *ret = (struct known){.exists = !error,
-                          .same = slice_is(field_text(batch, "source"), source),
-                          .closed = field_text(batch, "sealed_at").len > 0,
-                          .position = field_number(batch, "position")};
+    *ret = (struct job_batch_info){.exists = !error,
+                                   .same = slice_is(field_text(batch, "source"), source),
+                                   .closed = field_text(batch, "sealed_at").len > 0,
+                                   .position = field_number(batch, "position")};
     (void)snprintf(ret->state, sizeof ret->state, "%.*s", SLICE_FMT(field_text(batch, "state")));
     muster_reply_destroy(&reply);
     return status;
 }
 
-/* --again takes the first of NAME, NAME/2 and so on that is new, or that it left unfinished. */
+/* Chooses the batch, and sets *ret_had to the number of jobs that it already has. With --again, it
+ * is the first of NAME, NAME/2 and so on that is new, or that this import has left unfinished. */
 static int find_batch(struct import *im, uint64_t *ret_had)
 {
     char first[sizeof im->batch];
-    struct known batch;
+    struct job_batch_info batch;
     memcpy(first, im->batch, sizeof first);
-    int status = look_up(im, &batch);
+    int status = fetch_batch_info(im, &batch);
     for (unsigned n = 2;
          !status && im->values->again && batch.exists && (!batch.same || batch.closed); n++) {
         (void)snprintf(im->batch, sizeof im->batch, "%.116s/%u", first, n);
-        status = look_up(im, &batch);
+        status = fetch_batch_info(im, &batch);
     }
     *ret_had = batch.position;
     if (!status && batch.exists && !batch.same)
@@ -91,7 +94,7 @@ static int find_batch(struct import *im, uint64_t *ret_had)
 
 /* ---- the jobs ---- */
 
-static struct new_job member_job(const struct import *im)
+static struct new_job make_member_job(const struct import *im)
 {
     char why[JOB_OPTION_WHY_SIZE];
     struct new_job job = im->job;
@@ -101,7 +104,7 @@ static struct new_job member_job(const struct import *im)
     return job;
 }
 
-static struct new_job then_job(const struct import *im)
+static struct new_job make_then_job(const struct import *im)
 {
     char why[JOB_OPTION_WHY_SIZE];
     struct new_job job = {.kind = im->values->submit.then, .options = job_options_none};
@@ -118,27 +121,29 @@ static void on_ack(void *is_member, const struct muster_ack *ack)
         (void)snprintf(acks.text, sizeof acks.text, "%s", ack->text);
         acks.error = ack->error;
     }
-    acks.duplicates += is_member && ack->duplicate;
+    if (is_member && ack->duplicate)
+        acks.duplicates++;
     acks.answered++;
 }
 
-static int give_up(struct import *im, int error, const char *why)
+static int report_send_error(struct import *im, int error, const char *why)
 {
     progress_clear(&im->progress);
-    if (error == MUSTER_EDENIED) /* repeating does not help */
+    if (error == MUSTER_EDENIED) /* Repeating the command would not help. */
         return cli_error(im->cli, error, "%s", why);
     return cli_error(im->cli, error, "%s; repeat the command to add what batch %s lacks", why,
                      im->batch);
 }
 
-/* Draws the bar. Fails after a refusal, or if nothing was acknowledged for --timeout. */
-static int look(struct sender *s)
+/* Draws the progress bar. Fails if the broker has refused a job, or has acknowledged none within
+ * --timeout. */
+static int check_progress(struct sender *s)
 {
     struct import *im = s->im;
     struct muster_client_status status;
     uint64_t now = clock_ms(), answered = acks.answered;
     if (acks.error)
-        return give_up(im, acks.error, acks.text);
+        return report_send_error(im, acks.error, acks.text);
     if (answered != s->answered)
         s->answered_ms = now;
     s->answered = answered;
@@ -149,22 +154,26 @@ static int look(struct sender *s)
         return 0;
     (void)muster_client_status(im->cli->client, &status);
     if (!status.connected)
-        return give_up(im, MUSTER_ENOBROKER, "the broker no longer answers");
-    return status.error ? give_up(im, status.error, err_text(status.error))
-                        : give_up(im, MUSTER_ETIMEOUT, "the broker did not acknowledge in time");
+        return report_send_error(im, MUSTER_ENOBROKER, "the broker no longer answers");
+    return status.error
+               ? report_send_error(im, status.error, err_text(status.error))
+               : report_send_error(im, MUSTER_ETIMEOUT, "the broker did not acknowledge in time");
 }
 
 static int send_job(struct sender *s, struct new_job *job)
 {
-    int error, status = job->source.position % JOBS_PER_LOOK ? 0 : look(s);
+    int status = job->source.position % JOBS_PER_CHECK ? 0 : check_progress(s);
     job->source.hash = s->im->source;
     job->nonblocking = true;
     job->on_ack = on_ack;
-    while (!status && (error = client_submit(s->im->cli->client, job))) {
+    while (!status) {
+        int error = client_submit(s->im->cli->client, job);
+        if (!error)
+            break;
         if (error != MUSTER_EFULL)
-            return give_up(s->im, error, err_text(error));
-        (void)muster_client_await_room(s->im->cli->client, LOOK_AGAIN_MS);
-        status = look(s);
+            return report_send_error(s->im, error, err_text(error));
+        (void)muster_client_await_room(s->im->cli->client, CHECK_INTERVAL_MS);
+        status = check_progress(s);
     }
     return status;
 }
@@ -172,12 +181,12 @@ static int send_job(struct sender *s, struct new_job *job)
 static int send_members(struct sender *s)
 {
     struct import *im = s->im;
-    struct new_job job = member_job(im);
+    struct new_job job = make_member_job(im);
     int status = 0;
     job.user = im;
     for (uint64_t n = 0; n < im->jobs && !status; n++) {
         if (!spool_get(&im->args, &job.source.position))
-            return import_spool_error(im);
+            return import_report_spool_error(im);
         job.args = buf_slice(&im->args.bytes);
         job.source.seal = n + 1 == im->jobs;
         if (n < s->had) /* already imported; time spent skipping must not cause a timeout */
@@ -195,18 +204,18 @@ int import_send(struct import *im)
     if (status)
         return status;
     uint64_t had = s.had < im->jobs ? s.had : im->jobs;
-    interrupt_say("repeat the command to add what is missing");
+    interrupt_set_message("repeat the command to add what is missing");
     s.answered_ms = clock_ms();
     progress_begin(&im->progress, true, im->jobs - had, s.answered_ms);
     status = had < im->jobs ? send_members(&s) : 0;
     if (!status && im->values->submit.then) {
-        struct new_job job = then_job(im);
+        struct new_job job = make_then_job(im);
         job.source.position = im->jobs;
         status = send_job(&s, &job);
     }
     for (bool done = false; !status && !done;) {
-        done = !muster_client_flush(im->cli->client, LOOK_AGAIN_MS, NULL);
-        status = look(&s);
+        done = !muster_client_flush(im->cli->client, CHECK_INTERVAL_MS, NULL);
+        status = check_progress(&s);
     }
     progress_clear(&im->progress);
     im->duplicates = had + acks.duplicates;
@@ -215,7 +224,7 @@ int import_send(struct import *im)
 
 /* ---- --dry-run ---- */
 
-/* `v` has the options as they were typed. */
+/* Prints a job as a line of JSON. `v` has the options as they were typed, and may be NULL. */
 static void print_job(const struct new_job *job, const struct submit_values *v, struct buf *line)
 {
     buf_reset(line);
@@ -237,7 +246,7 @@ static void print_job(const struct new_job *job, const struct submit_values *v, 
 
 int import_print(struct import *im)
 {
-    struct new_job job = member_job(im);
+    struct new_job job = make_member_job(im);
     struct buf line;
     uint64_t printed = 0, position;
     buf_init(&line, SIZE_MAX);
@@ -246,9 +255,9 @@ int import_print(struct import *im)
         print_job(&job, &im->values->submit, &line);
     }
     if (im->values->submit.then && printed == im->jobs) {
-        job = then_job(im);
+        job = make_then_job(im);
         print_job(&job, NULL, &line);
     }
     buf_fini(&line);
-    return printed == im->jobs || ferror(stdout) ? 0 : import_spool_error(im);
+    return printed == im->jobs || ferror(stdout) ? 0 : import_report_spool_error(im);
 }

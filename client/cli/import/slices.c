@@ -9,9 +9,9 @@
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 
-#define ROWS_DEFAULT  1000
-#define SLICE_BYTES   32 /* of {"rows": [], "line": N} */
-#define ROWS_PER_LOOK 4096
+#define ROWS_DEFAULT    1000
+#define SLICE_BYTES     32 /* what {"rows": [], "line": N} adds to the rows, at most */
+#define ROWS_PER_REDRAW 4096
 
 struct slicer {
     struct import *im;
@@ -21,7 +21,7 @@ struct slicer {
     uint64_t line;
 };
 
-/* Brokers keep these hashes, so they never change. */
+/* Brokers store these hashes, so the function must never change. */
 static uint64_t hash_add(uint64_t hash, uint64_t more)
 {
     uint8_t both[2 * sizeof hash];
@@ -30,14 +30,14 @@ static uint64_t hash_add(uint64_t hash, uint64_t more)
     return hash_bytes(slice_of(both, sizeof both));
 }
 
-int import_spool_error(const struct import *im)
+int import_report_spool_error(const struct import *im)
 {
     return cli_error(im->cli, MUSTER_EIO,
                      "cannot keep the jobs in %s: %s; TMPDIR names another place", spool_folder(),
                      strerror(errno));
 }
 
-static bool end_slice(struct slicer *s)
+static bool finish_slice(struct slicer *s)
 {
     if (!s->count)
         return true;
@@ -55,8 +55,9 @@ static bool end_slice(struct slicer *s)
            spool_put(&s->im->args, s->im->jobs++, buf_slice(&s->args));
 }
 
-/* A handler can only count from the slice's line. That finds the row again, with its real line. */
-static bool keep_text(struct slicer *s, const struct row *row)
+/* Spools the row's text and real line number. The key is the slice's first line plus the row's
+ * index, because that is all that a handler can count. */
+static bool spool_row_text(struct slicer *s, const struct row *row)
 {
     buf_reset(&s->args);
     (void)buf_u64(&s->args, row->line);
@@ -74,17 +75,17 @@ static bool add_row(struct slicer *s, const struct row *row)
         return spool_put(&im->args, im->jobs++, row->value);
     bool full = s->count == (asked->given ? asked->value : ROWS_DEFAULT) ||
                 SLICE_BYTES + s->rows.len + row->value.len > im->max_payload / 2;
-    if (full && !end_slice(s))
+    if (full && !finish_slice(s))
         return false;
     if (!s->count)
         s->line = row->line;
-    if (im->texts.file && !keep_text(s, row))
+    if (im->texts.file && !spool_row_text(s, row))
         return false;
     s->count++;
     return !buf_append(&s->rows, row->value.data, row->value.len);
 }
 
-static int refuse_input(struct slicer *s, const char *before, const char *after)
+static int report_input_error(struct slicer *s, const char *before, const char *after)
 {
     progress_clear(&s->im->progress);
     return cli_error_code(s->im->cli, EXIT_JOBS, err_code(MUSTER_EINVAL), "%s: %s%s%s", s->im->name,
@@ -103,7 +104,7 @@ static int reject_row(struct slicer *s, const struct row *row)
                              " bad rows (--max-rejected)"
                            : ". Nothing was submitted; --max-rejected N sets bad rows aside",
                    allowed);
-    return refuse_input(s, line, rest);
+    return report_input_error(s, line, rest);
 }
 
 static int read_rows(struct slicer *s, int fd)
@@ -113,20 +114,20 @@ static int read_rows(struct slicer *s, int fd)
         struct row row;
         int status = 0, error = rows_next(&s->reader, &row);
         if (error == MUSTER_ENOTFOUND)
-            return end_slice(s) ? 0 : import_spool_error(im);
+            return finish_slice(s) ? 0 : import_report_spool_error(im);
         if (error)
-            status = error == MUSTER_EINVAL ? reject_row(s, &row) : refuse_input(s, "", "");
+            status = error == MUSTER_EINVAL ? reject_row(s, &row) : report_input_error(s, "", "");
         else if (!add_row(s, &row))
-            status = import_spool_error(im);
+            status = import_report_spool_error(im);
         if (status)
             return status;
-        if (count % ROWS_PER_LOOK == 0)
+        if (count % ROWS_PER_REDRAW == 0)
             progress_show(&im->progress, (uint64_t)lseek(fd, 0, SEEK_CUR), count, "rows checked",
                           clock_ms());
     }
 }
 
-static void say(void *user, const char *text)
+static void on_remark(void *user, const char *text)
 {
     const struct import *im = user;
     cli_remark(im->cli, "%s: %s", im->name, text);
@@ -138,9 +139,9 @@ int import_read(struct import *im, int fd)
     struct slicer s = {.im = im};
     if (!spool_open(&im->args) ||
         (im->values->submit.wait && !im->values->each && !spool_open(&im->texts)))
-        return import_spool_error(im);
+        return import_report_spool_error(im);
     im->reading.max_bytes = im->max_payload > SLICE_BYTES ? im->max_payload - SLICE_BYTES : 1;
-    im->reading.say = say;
+    im->reading.say = on_remark;
     im->reading.user = im;
     buf_init(&s.rows, SIZE_MAX);
     buf_init(&s.args, SIZE_MAX);
@@ -148,7 +149,7 @@ int import_read(struct import *im, int fd)
     progress_begin(&im->progress, true, sized ? (uint64_t)about.st_size : 0, clock_ms());
     int error = rows_open(&s.reader, fd, &im->reading);
     im->reading.delimiter = s.reader.options.delimiter;
-    int status = error ? refuse_input(&s, "", "") : read_rows(&s, fd);
+    int status = error ? report_input_error(&s, "", "") : read_rows(&s, fd);
     progress_clear(&im->progress);
     rows_close(&s.reader);
     buf_fini(&s.rows);
@@ -158,5 +159,5 @@ int import_read(struct import *im, int fd)
     im->source = hash_add(im->source, im->content);
     im->source = hash_add(im->source, hash_bytes(slice_str(im->job.kind)));
     im->source = hash_add(im->source, hash_bytes(queue.len ? queue : slice_str("default"))) | 1;
-    return status ? status : spool_rewind(&im->args) ? 0 : import_spool_error(im);
+    return status ? status : spool_rewind(&im->args) ? 0 : import_report_spool_error(im);
 }

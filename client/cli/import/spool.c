@@ -1,4 +1,4 @@
-/* spool.c: a record is its key, its length and its bytes. */
+/* spool.c: a temporary file of records. Each record is a key, a length and that many bytes. */
 #include "client/cli/import/spool.h"
 
 #include <limits.h>

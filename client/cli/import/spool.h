@@ -11,15 +11,16 @@ struct spool {
     struct buf bytes; /* of the record that was read last */
 };
 
-/* $TMPDIR, otherwise /var/tmp, because /tmp is often in memory. */
+/* Returns $TMPDIR, or else /var/tmp, because /tmp is often in memory. */
 const char *spool_folder(void);
 
-/* These return false with errno, and spool_get() also at the end. */
+/* These four return false and set errno after an error. spool_get() also returns false at the
+ * end. */
 bool spool_open(struct spool *s);
 bool spool_put(struct spool *s, uint64_t key, struct slice bytes);
 bool spool_rewind(struct spool *s);
 bool spool_get(struct spool *s, uint64_t *ret_key);
-/* Also for one that is all zeros. */
+/* Closes the spool. A zeroed spool that was never opened may be closed, too. */
 void spool_close(struct spool *s);
 
 #endif

@@ -1,25 +1,25 @@
-/* cmd_batch.c: batch show, list and results. */
+/* cmd_batch.c: the commands `batch show`, `batch list` and `batch results`. */
 #include <string.h>
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/job_batch_wait.h"
+#include "client/cli/list_pages.h"
 #include "client/cli/term/table.h"
 #include "client/lib/reply_fields.h"
-#include "proto/base/compare.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 #include "proto/model/job_batch_state.h"
 
-static int open_for(struct cli *cli, const char *command, const char *name)
+static int check_name_and_open(struct cli *cli, const char *command, const char *name)
 {
     if (!name_valid(slice_str(name)))
         return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, name);
     return cli_open(cli);
 }
 
-/* Adds the time since it began, by this machine's clock. */
+/* Adds the key "age": the time since the batch was created, by this machine's clock. */
 static void add_age(json_t *batch)
 {
     char age[32];
@@ -60,7 +60,7 @@ static int run_show(struct cli *cli, const void *values, char **args, int count)
     json_t *batch = NULL;
     (void)values;
     (void)count;
-    int status = open_for(cli, "batch show", args[0]);
+    int status = check_name_and_open(cli, "batch show", args[0]);
     status = status ? status : job_batch_fetch(cli, args[0], &batch);
     if (!status && cli->json)
         table_print_json(batch);
@@ -87,19 +87,13 @@ static const struct option_row list_rows[] = {
     {0},
 };
 
-/* Adds a page to `rows`. `next` gets the name after which to continue, or "". */
-static int add_page(const struct cli *cli, const struct muster_batch_filter *filter, json_t *rows,
-                    char next[NAME_MAX_BYTES + 1])
+static int fetch_batches(const struct cli *cli, const void *filter, const char *after,
+                         uint32_t limit, muster_reply_t **ret_reply)
 {
-    muster_reply_t *reply;
-    int error = muster_batches(cli->client, filter, cli_timeout_ms(cli), &reply), status = 0;
-    json_t *page = error ? NULL : msgpack_to_jansson(reply_body(reply));
-    if (json_array_extend(rows, page))
-        status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
-    (void)snprintf(next, NAME_MAX_BYTES + 1, "%s", muster_reply_after_name(reply));
-    json_decref(page);
-    muster_reply_destroy(&reply);
-    return status;
+    struct muster_batch_filter page = *(const struct muster_batch_filter *)filter;
+    page.after = after;
+    page.limit = limit;
+    return muster_batches(cli->client, &page, cli_timeout_ms(cli), ret_reply);
 }
 
 static void print_list(const struct cli *cli, json_t *rows)
@@ -121,11 +115,13 @@ static void print_list(const struct cli *cli, json_t *rows)
 static int run_list(struct cli *cli, const void *values, char **args, int count)
 {
     const struct list_values *v = values;
-    char pattern[NAME_MAX_BYTES + 2], next[NAME_MAX_BYTES + 1] = "";
-    uint64_t limit = v->limit.given ? v->limit.value : LIST_DEFAULT;
-    struct muster_batch_filter filter = {.name = pattern, .state = v->state, .after = v->after};
+    char pattern[NAME_MAX_BYTES + 2];
+    const struct muster_batch_filter filter = {.name = pattern, .state = v->state};
+    struct list_pages list = {
+        .fetch = fetch_batches, .filter = &filter, .after = v->after, .limit = v->limit};
     struct slice prefix = slice_str(count ? args[0] : "");
-    prefix.len -= prefix.len && prefix.data[prefix.len - 1] == '*';
+    if (prefix.len && prefix.data[prefix.len - 1] == '*')
+        prefix.len--;
     if (prefix.len && !name_valid(prefix))
         return cli_usage(cli, "batch list", "no name begins with \"%s\": use " NAME_RULE, args[0]);
     if (v->state && job_batch_state_parse(slice_str(v->state)) == JOB_BATCH_STATE_COUNT)
@@ -134,18 +130,13 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     (void)snprintf(pattern, sizeof pattern, "%.*s*", SLICE_FMT(prefix));
     int status = cli_open(cli);
     json_t *rows = json_array();
-    for (bool more = true; more && !status && json_array_size(rows) < limit; more = *next) {
-        filter.limit = (uint32_t)min_u64(limit - json_array_size(rows), LIST_MAX);
-        status = add_page(cli, &filter, rows, next);
-        filter.after = next;
-    }
+    status = status ? status : list_pages_read(cli, &list, rows);
     if (!status && cli->json)
         table_print_json(rows);
     else if (!status)
         print_list(cli, rows);
-    if (!status && *next)
-        (v->limit.given ? cli_note : cli_remark)(
-            cli, "there are more; use a higher --limit, or --after with the last batch");
+    if (!status && list.more)
+        list_pages_print_more_hint(cli, &list, "batch");
     json_decref(rows);
     return status;
 }
@@ -164,7 +155,7 @@ static int run_results(struct cli *cli, const void *values, char **args, int cou
     bool printed = false;
     (void)values;
     (void)count;
-    int status = open_for(cli, "batch results", args[0]);
+    int status = check_name_and_open(cli, "batch results", args[0]);
     status = status ? status : job_batch_fetch_results(cli, args[0], print_result, &printed);
     if (!status && !printed)
         cli_note(cli, "no results; they are kept when a member with --keep-result completes");

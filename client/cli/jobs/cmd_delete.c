@@ -27,12 +27,12 @@ static const struct option_row delete_rows[] = {
 
 struct deleting {
     struct cli *cli;
-    bool named; /* the user gave the IDs, so that a job that stays is an error */
+    bool named; /* the user gave the IDs, so a job that is not deleted is an error */
     uint64_t count;
-    int status; /* for the first such job */
+    int status; /* the exit status for the first job that was not deleted */
 };
 
-static void report_kept(struct deleting *d, struct slice entry, const muster_reply_t *reply)
+static void report_not_deleted(struct deleting *d, struct slice entry, const muster_reply_t *reply)
 {
     int error = MUSTER_EPROTO;
     (void)field_is_job(entry, reply, &error);
@@ -43,7 +43,7 @@ static void report_kept(struct deleting *d, struct slice entry, const muster_rep
     d->status = d->status ? d->status : status;
 }
 
-static int delete_some(void *deleting, const uint64_t *ids, size_t count)
+static int delete_chunk(void *deleting, const uint64_t *ids, size_t count)
 {
     struct deleting *d = deleting;
     muster_reply_t *reply;
@@ -55,7 +55,7 @@ static int delete_some(void *deleting, const uint64_t *ids, size_t count)
         if (field_bool(entry, "deleted", false))
             d->count++;
         else if (d->named)
-            report_kept(d, entry, reply);
+            report_not_deleted(d, entry, reply);
     }
     int status = error ? cli_reply_error(d->cli, error, reply, "") : 0;
     muster_reply_destroy(&reply);
@@ -77,15 +77,15 @@ static int delete_jobs(struct cli *cli, const struct delete_values *v, struct bu
 {
     struct deleting d = {.cli = cli, .named = !v->all};
     int status = v->all ? find_jobs(cli, v, ids) : 0;
-    status = status ? status : search_take(ids, delete_some, &d);
+    status = status ? status : search_for_each_chunk(ids, delete_chunk, &d);
     if (!status && v->all)
-        status = search_whole(cli, &v->found);
+        status = search_check_all_answered(cli, &v->found);
     if (cli->json)
         printf("{\"deleted\":%" PRIu64 "}\n", d.count);
     else
         printf("deleted %" PRIu64 " finished job%s\n", d.count, d.count == 1 ? "" : "s");
     if (!status && !d.count)
-        (void)queue_tell_missing(cli, v->queue);
+        (void)queue_report_if_missing(cli, v->queue);
     return status ? status : d.status;
 }
 
@@ -96,7 +96,7 @@ static int run_delete(struct cli *cli, const void *values, char **args, int coun
     struct buf ids;
     if (v->all == (count > 0))
         return cli_usage(cli, "delete", "delete needs either ids or --all");
-    if (!v->all && (v->queue || v->kind || search_given(&v->found)))
+    if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
         return cli_usage(
             cli, "delete",
             "--queue, --kind, --group, --batch, --text, --since and --until need --all");

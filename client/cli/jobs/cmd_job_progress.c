@@ -1,7 +1,7 @@
-/* cmd_job_progress.c: a handler's reports about its own job: writes a line to the pipe that the
- * worker has given to its command. Only the worker knows what is valid
- * (worker/exec/report_lines.c), and complains in the job's log, so a handler does not fail because
- * of it. */
+/* cmd_job_progress.c: the commands `job progress`, `checkpoint`, `again` and `hold`, with which a
+ * handler reports on its own job. Each writes a line to a pipe from the worker. Only the worker
+ * checks the line (worker/exec/report_lines.c), and it complains in the job's log, so a wrong line
+ * does not make the handler fail. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -17,7 +17,8 @@
 #define LINE_MAX_BYTES (1u << 20)
 #define CONTROL        "MUSTER_CONTROL"
 
-/* Line breaks in the words would start another line; in JSON they are spaces. */
+/* Joins the words into one line. Line breaks in them become spaces, which does not change the
+ * meaning of JSON. */
 static int make_line(const char *what, char **words, int count, struct buf *line)
 {
     int error = buf_append(line, what, strlen(what));
@@ -41,8 +42,9 @@ static int write_all(int fd, struct slice bytes)
     return 0;
 }
 
-/* Others may write at the same time, and a pipe accepts only 4,096 bytes atomically. */
-static int say(const char *path, struct slice line)
+/* Returns 0, or -1 with errno. The pipe is locked, because other processes may write at the same
+ * time, and only 4,096 bytes are written atomically. */
+static int write_to_control_pipe(const char *path, struct slice line)
 {
     struct stat s;
     (void)signal(SIGPIPE, SIG_IGN);
@@ -50,7 +52,8 @@ static int say(const char *path, struct slice line)
     if (fd < 0)
         return -1;
     error = fstat(fd, &s);
-    if (!error && !S_ISFIFO(s.st_mode)) { /* the job is over, and another process has its number */
+    /* The job is over, and another process now has the PID in the path. */
+    if (!error && !S_ISFIFO(s.st_mode)) {
         errno = ENOENT;
         error = -1;
     }
@@ -61,8 +64,8 @@ static int say(const char *path, struct slice line)
     return error;
 }
 
-/* `command`: "job WHAT". */
-static int tell(struct cli *cli, const char *command, char **words, int count)
+/* Sends a command such as "job progress" to the worker, as a line without the word "job". */
+static int send_to_worker(struct cli *cli, const char *command, char **words, int count)
 {
     const char *path = getenv(CONTROL);
     struct buf line;
@@ -75,7 +78,7 @@ static int tell(struct cli *cli, const char *command, char **words, int count)
     buf_init(&line, LINE_MAX_BYTES);
     if (make_line(command + strlen("job "), words, count, &line))
         status = cli_error(cli, MUSTER_ETOOBIG, "%s: that is too long", command);
-    else if (say(path, buf_slice(&line)))
+    else if (write_to_control_pipe(path, buf_slice(&line)))
         status = cli_error(cli, MUSTER_EIO, "cannot reach the worker: %s (" CONTROL "=%s)",
                            strerror(errno), path);
     buf_fini(&line);
@@ -85,28 +88,28 @@ static int tell(struct cli *cli, const char *command, char **words, int count)
 static int run_progress(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return tell(cli, "job progress", args, count);
+    return send_to_worker(cli, "job progress", args, count);
 }
 
 static int run_checkpoint(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return tell(cli, "job checkpoint", args, count);
+    return send_to_worker(cli, "job checkpoint", args, count);
 }
 
 static int run_again(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return tell(cli, "job again", args, count);
+    return send_to_worker(cli, "job again", args, count);
 }
 
 static int run_hold(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return tell(cli, "job hold", args, count);
+    return send_to_worker(cli, "job hold", args, count);
 }
 
-#define WHERE                                                                                      \
+#define COMMON_HELP                                                                                \
     "For commands that muster-worker --exec runs; no broker or key is needed. Errors go to the\n"  \
     "job's log and do not affect the job."
 
@@ -114,10 +117,10 @@ const struct cli_command cmd_job_progress = {
     .min_args = 1,
     .max_args = -1,
     .run = run_progress,
-    .details = WHERE " Examples:\n"
-                     "  muster job progress 420/1000 reading march.csv\n"
-                     "  muster job progress 4235 rows so far\n"
-                     "  muster job progress 42%",
+    .details = COMMON_HELP " Examples:\n"
+                           "  muster job progress 420/1000 reading march.csv\n"
+                           "  muster job progress 4235 rows so far\n"
+                           "  muster job progress 42%",
 };
 
 const struct cli_command cmd_job_checkpoint = {
@@ -127,8 +130,8 @@ const struct cli_command cmd_job_checkpoint = {
     .run = run_checkpoint,
     .details =
         "Save it after the work that it covers. The next attempt finds it in MUSTER_CHECKPOINT\n"
-        "or, if it is larger than 32 KiB, in the file named by MUSTER_CHECKPOINT_FILE.\n" WHERE
-        " Example:\n"
+        "or, if it is larger than 32 KiB, in the file named by "
+        "MUSTER_CHECKPOINT_FILE.\n" COMMON_HELP " Example:\n"
         "  muster job checkpoint '{\"page\": 7}'",
 };
 
@@ -138,7 +141,7 @@ const struct cli_command cmd_job_again = {
     .run = run_again,
     .details =
         "Use it before exit status 75: the job runs again after this delay instead of the one\n"
-        "of its backoff.\n" WHERE " Example:\n"
+        "of its backoff.\n" COMMON_HELP " Example:\n"
         "  muster job again 0s; exit 75",
 };
 
@@ -148,6 +151,6 @@ const struct cli_command cmd_job_hold = {
     .run = run_hold,
     .details =
         "Use it before exit status 75: for this long, no job of its group starts, or of its kind\n"
-        "if it has no group. SCOPE chooses: group, kind or queue.\n" WHERE " Example:\n"
+        "if it has no group. SCOPE chooses: group, kind or queue.\n" COMMON_HELP " Example:\n"
         "  muster job hold 30s kind; exit 75",
 };

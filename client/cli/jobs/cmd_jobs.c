@@ -73,7 +73,7 @@ static const struct option_row show_rows[] = {
 /* A broker that is away may have the job. */
 static int no_such_key(const struct cli *cli, const char *key)
 {
-    int status = search_whole(cli, NULL);
+    int status = search_check_all_answered(cli, NULL);
     return status ? status
                   : cli_error(
                         cli, MUSTER_ENOTFOUND,
@@ -140,7 +140,7 @@ static int wait_some(void *waiting, const uint64_t *ids, size_t count, uint64_t 
     uint64_t passed_ms = clock_ms() - w->line.begun_ms, left_ms = MUSTER_FOREVER;
     if (timeout_ms != MUSTER_FOREVER)
         left_ms = timeout_ms > passed_ms ? timeout_ms - passed_ms : 0;
-    return wait_display_for(w, ids, count, left_ms, ret_reply);
+    return wait_display_wait(w, ids, count, left_ms, ret_reply);
 }
 
 static int cancel_some(void *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
@@ -194,10 +194,10 @@ static int run_wait(struct cli *cli, const void *values, char **args, int count)
         return status ? status : job_batch_wait(cli, v->batch, true);
     }
     wait_display_begin(&waiting, cli, (size_t)count);
-    if (wait_display_shown(&waiting) && count == 1)
-        interrupt_say("job %s continues; to wait again: muster wait %s", args[0], args[0]);
-    else if (wait_display_shown(&waiting))
-        interrupt_say("the jobs continue; repeat the command to wait again");
+    if (wait_display_is_shown(&waiting) && count == 1)
+        interrupt_set_message("job %s continues; to wait again: muster wait %s", args[0], args[0]);
+    else if (wait_display_is_shown(&waiting))
+        interrupt_set_message("the jobs continue; repeat the command to wait again");
     return each(cli, "wait", wait_some, &waiting, cli_wait_ms(cli), args, count, JOBS_ANY_STATE);
 }
 
@@ -242,7 +242,7 @@ static int add_slice(struct cli *cli, struct cancelled *c, const muster_reply_t 
 static int cancel_slices(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
 {
     struct muster_filter filter = {.state = v->state, .queue = v->queue, .kind = v->kind};
-    const struct client_search search = search_of(&v->found);
+    const struct client_search search = search_to_filter(&v->found);
     muster_reply_t *before = NULL, *reply;
     bool more = true;
     int status = EXIT_DONE;
@@ -300,7 +300,7 @@ static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t 
         if (!v->state || strcmp(v->state, states[i]) == 0)
             status = search_find(cli, &v->found, filter, before, &ids);
     }
-    status = status ? status : search_take(&ids, cancel_listed, c);
+    status = status ? status : search_for_each_chunk(&ids, cancel_listed, c);
     buf_fini(&ids);
     return status;
 }
@@ -309,12 +309,12 @@ static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t 
 static int cancel_found(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
 {
     uint64_t before, count;
-    int status = search_begin(cli, &before);
+    int status = search_get_id_bound(cli, &before);
     do {
         count = c->count;
         status = status ? status : cancel_once(cli, v, before, c);
     } while (!status && c->count > count);
-    status = status ? status : search_whole(cli, &v->found);
+    status = status ? status : search_check_all_answered(cli, &v->found);
     progress_clear(&c->progress);
     if (status)
         cli_note(cli, "repeat the command to cancel the rest");
@@ -340,14 +340,14 @@ static int cancel_matching(struct cli *cli, const struct cancel_values *v)
     else
         printf("cancelled %" PRIu64 " job%s\n", c.count, c.count == 1 ? "" : "s");
     if (!status && !c.count)
-        (void)queue_tell_missing(cli, v->queue);
+        (void)queue_report_if_missing(cli, v->queue);
     return status;
 }
 
 static int run_cancel(struct cli *cli, const void *values, char **args, int count)
 {
     const struct cancel_values *v = values;
-    bool filtered = v->queue || v->kind || v->state || search_given(&v->found);
+    bool filtered = v->queue || v->kind || v->state || search_has_filters(&v->found);
     if (count > 0 ? filtered || v->all : !filtered && !v->all)
         return cli_usage(cli, "cancel",
                          "cancel needs IDs, or --queue, --kind, --group, --batch or --all");

@@ -90,7 +90,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     if (key && group_key_why_invalid(key))
         return cli_usage(cli, command, "--%s: %s", v->key ? "idempotency-key" : "unique",
                          group_key_why_invalid(key));
-    struct client_search search = search_of(&v->found);
+    struct client_search search = search_to_filter(&v->found);
     search.unique_key = v->unique_key;
     search.key = v->key;
     search.ended = v->ended;
@@ -110,7 +110,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     (void)jobs_end(&out);
     if (!status && more)
         tell_more(cli, v, before != 0);
-    else if (!status && out.count == 0 && cli->terminal && !queue_tell_missing(cli, v->queue))
+    else if (!status && out.count == 0 && cli->terminal && !queue_report_if_missing(cli, v->queue))
         cli_note(cli, "no jobs");
     return status;
 }

@@ -1,5 +1,5 @@
-/* cmd_logs.c: logs: prints what a job has logged, and follows it. Each question asks for what comes
- * after the bytes that are known, so the broker stores nothing about the reader. */
+/* cmd_logs.c: the command `logs`, which prints a job's log, and can follow it. Each request names
+ * the offset to continue from, so the broker stores nothing about the reader. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -12,13 +12,14 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/text/utf8.h"
 
-#define HOLD_MS       20000u
-#define SLACK_MS      10000u /* in addition to that, before we report a silent broker */
-#define FULL_PAUSE_MS 20u    /* between questions; if a job logs faster, parts are missed */
+#define HOLD_MS       20000u /* how long the broker may hold a request until there is news */
+#define SLACK_MS      10000u /* how much longer to wait before a broker counts as absent */
+#define FULL_PAUSE_MS 20u    /* after a full answer; if a job logs faster, parts are missed */
 #define PAUSE_MS      100u
-#define IDLE_LEAST_MS 50u /* if an answer without news comes early; it grows */
-#define IDLE_MOST_MS  1000u
+#define IDLE_MIN_MS   50u /* the first pause after an answer without news; it doubles */
+#define IDLE_MAX_MS   1000u
 #define GAPS_MS       10000u /* gaps that follow each other more quickly are reported together */
+#define ASK_AGAIN     (-1)   /* is returned instead of an exit status */
 
 struct logs_values {
     bool follow;
@@ -33,21 +34,21 @@ static const struct option_row rows[] = {
     {0},
 };
 
-struct reading {
+struct log_reader {
     const struct cli *cli;
-    const char *word; /* the id */
+    const char *id_text; /* the job's ID as it was typed */
     uint64_t id, until_ms;
-    bool follow, only; /* only: a single attempt that was given */
-    uint32_t attempt;  /* 0: the newest */
-    uint64_t known;    /* number of known bytes of its log */
-    uint64_t missed;   /* not reported yet */
-    uint64_t gaps_ms;  /* when gaps were last reported to people */
+    bool follow, one_attempt; /* `one_attempt`: --attempt was given */
+    uint32_t attempt;         /* 0 means the newest attempt */
+    uint64_t known;           /* how many bytes of the attempt's log have been received */
+    uint64_t missed;          /* bytes that were missed and not yet reported */
+    uint64_t gaps_ms;         /* when gaps were last reported to people */
     uint64_t idle_ms;
-    bool waits, absent; /* already reported */
+    bool waits, absent; /* whether waiting for a run, or for the broker, has been reported */
     struct buf text;    /* not printed yet: an incomplete line, or without --follow everything */
 };
 
-static bool ended(const struct log_part *p)
+static bool has_job_ended(const struct log_part *p)
 {
     return p->state >= JOB_COMPLETED;
 }
@@ -65,12 +66,13 @@ static void print_lines(struct slice text)
     buf_fini(&clean);
 }
 
-static void print_object(const struct reading *r, const struct log_part *p, struct slice text)
+static void print_part_as_json(const struct log_reader *r, const struct log_part *p,
+                               struct slice text)
 {
     struct buf clean;
     buf_init(&clean, SIZE_MAX / 2);
     (void)utf8_mend(text, &clean);
-    json_t *object = json_pack("{s:s, s:s, s:I, s:s#, s:I, s:s%}", "id", r->word, "state",
+    json_t *object = json_pack("{s:s, s:s, s:I, s:s#, s:I, s:s%}", "id", r->id_text, "state",
                                job_state_name(p->state), "attempt", (json_int_t)p->attempt,
                                "outcome", p->outcome.len ? (const char *)p->outcome.data : "",
                                (int)p->outcome.len, "missed", (json_int_t)r->missed, "log",
@@ -83,11 +85,11 @@ static void print_object(const struct reading *r, const struct log_part *p, stru
     buf_fini(&clean);
 }
 
-static void tell(struct reading *r, const struct log_part *p, size_t len)
+static void print_collected(struct log_reader *r, const struct log_part *p, size_t len)
 {
     struct slice text = slice_of(r->text.data, len);
     if (r->cli->json)
-        print_object(r, p, text);
+        print_part_as_json(r, p, text);
     else if (len)
         print_lines(text);
     r->missed = r->cli->json ? 0 : r->missed;
@@ -97,8 +99,9 @@ static void tell(struct reading *r, const struct log_part *p, size_t len)
     (void)fflush(stdout);
 }
 
-/* Prints the complete lines that have been collected; `all`: also the last one. */
-static void flush(struct reading *r, const struct log_part *p, bool all)
+/* Prints the complete lines that have been collected. With `all`, an incomplete last line is
+ * printed, too. */
+static void flush_lines(struct log_reader *r, const struct log_part *p, bool all)
 {
     const uint8_t *end = r->text.len ? memrchr(r->text.data, '\n', r->text.len) : NULL;
     size_t len = end ? (size_t)(end - r->text.data) + 1 : 0;
@@ -107,27 +110,28 @@ static void flush(struct reading *r, const struct log_part *p, bool all)
     else if (r->text.len > LOG_LAST_BYTES)
         len = r->text.len - utf8_cut_at_end(buf_slice(&r->text));
     if (len || (all && r->cli->json))
-        tell(r, p, len);
+        print_collected(r, p, len);
 }
 
-/* Returns the length of the incomplete line at the beginning of a cut log; only that of its
- * incomplete character if little would be left otherwise. */
-static size_t rest_of_line(const struct reading *r, struct slice log)
+/* Returns how many bytes to skip at the start of a log whose beginning is missing: the incomplete
+ * first line or, if that would leave little, only the incomplete first character. */
+static size_t partial_line_length(const struct log_reader *r, struct slice log)
 {
     const uint8_t *end = memchr(log.data, '\n', log.len);
     size_t len = end ? (size_t)(end - log.data) + 1 : 0;
     return len && (r->known || len <= log.len / 2) ? len : utf8_cut_at_start(log);
 }
 
-/* Whether this much is kept of a log, and it is unknown how much came before. */
-static bool is_cut(const struct reading *r, const struct log_part *p)
+/* Whether a finished log has exactly the size to which logs are truncated, so that an unknown
+ * amount may be missing before it. */
+static bool may_be_truncated(const struct log_reader *r, const struct log_part *p)
 {
     return !r->known && !p->offset && p->outcome.len &&
-           (p->log.len == LOG_LAST_BYTES || (r->only && p->log.len == LOG_EARLIER_BYTES));
+           (p->log.len == LOG_LAST_BYTES || (r->one_attempt && p->log.len == LOG_EARLIER_BYTES));
 }
 
-/* Reports missed bytes to people, `now` or when it is time. */
-static void tell_missed(struct reading *r, bool now)
+/* Reports missed bytes to people, at most once in GAPS_MS unless `now` is set. */
+static void report_missed_bytes(struct log_reader *r, bool now)
 {
     uint64_t at_ms = clock_ms();
     if (r->cli->json || !r->missed || (!now && r->gaps_ms && at_ms - r->gaps_ms < GAPS_MS))
@@ -137,61 +141,62 @@ static void tell_missed(struct reading *r, bool now)
     r->gaps_ms = at_ms;
 }
 
-/* The worker, or the store, no longer has these bytes. The line where the log continues also counts
- * as missing. Returns its length. */
-static size_t tell_gap(struct reading *r, const struct log_part *p)
+/* Accounts for a gap before this part, whose bytes the worker or the store no longer has. The
+ * incomplete line after the gap also counts as missing; the result is its length. */
+static size_t handle_gap(struct log_reader *r, const struct log_part *p)
 {
     uint64_t missed = p->offset > r->known ? p->offset - r->known : 0;
-    if (!p->log.len || (!missed && !is_cut(r, p)))
+    if (!p->log.len || (!missed && !may_be_truncated(r, p)))
         return 0;
-    size_t cut = rest_of_line(r, p->log);
-    size_t begun = utf8_cut_at_end(buf_slice(&r->text)); /* its rest is missing */
+    size_t cut = partial_line_length(r, p->log);
+    /* The rest of this character is in the gap. */
+    size_t begun = utf8_cut_at_end(buf_slice(&r->text));
     r->text.len -= begun;
     missed += begun;
     if (r->known)
-        flush(r, p, true);
+        flush_lines(r, p, true);
     if (r->known || r->cli->json)
         r->missed += missed + cut;
     else if (missed)
         cli_remark(r->cli, "the first %" PRIu64 " bytes are no longer kept", missed + cut);
     else
         cli_remark(r->cli, "no more than the last %zu bytes are kept of this log", p->log.len);
-    tell_missed(r, false);
+    report_missed_bytes(r, false);
     return cut;
 }
 
-static void take(struct reading *r, const struct log_part *p)
+static void collect_part(struct log_reader *r, const struct log_part *p)
 {
-    size_t cut = tell_gap(r, p);
+    size_t cut = handle_gap(r, p);
     (void)buf_append(&r->text, p->log.data + cut, p->log.len - cut);
     if (p->log.len)
         r->known = p->offset + p->log.len;
     if (r->follow && !p->outcome.len)
-        flush(r, p, false);
+        flush_lines(r, p, false);
 }
 
 /* ---- asking ---- */
 
-static uint64_t left_ms(const struct reading *r)
+static uint64_t left_ms(const struct log_reader *r)
 {
     uint64_t now = clock_ms();
     return r->until_ms > now ? r->until_ms - now : 0;
 }
 
-static void rest(const struct reading *r, uint64_t ms)
+static void sleep_within_deadline(const struct log_reader *r, uint64_t ms)
 {
     uint64_t left = left_ms(r);
     clock_sleep_ms(ms < left ? ms : left);
 }
 
-static bool is_away(int error)
+static bool is_no_answer_error(int error)
 {
     return error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT;
 }
 
-/* Gets one answer. With --follow, waits for a broker that cannot be reached. Returns 0 or an error:
- * with --follow, MUSTER_ETIMEOUT only when the whole time is up. */
-static int ask(struct reading *r, muster_reply_t **ret_reply)
+/* Fetches the next part of the log. With --follow, it waits for a broker that cannot be reached,
+ * and returns MUSTER_ETIMEOUT only when all the time is up. Returns 0 or an error. */
+static int fetch_log_part(struct log_reader *r, muster_reply_t **ret_reply)
 {
     struct log_place place = {.id = r->id, .attempt = r->attempt, .offset = r->known};
     int error;
@@ -200,7 +205,7 @@ static int ask(struct reading *r, muster_reply_t **ret_reply)
         uint64_t most = r->follow && hold + SLACK_MS < left ? hold + SLACK_MS : left;
         place.hold_ms = r->follow ? (uint32_t)hold : 0;
         error = client_log(r->cli->client, &place, most, ret_reply);
-        if (!r->follow || !is_away(error) || *ret_reply || !left_ms(r))
+        if (!r->follow || !is_no_answer_error(error) || *ret_reply || !left_ms(r))
             return error;
         char absence[CLI_ABSENCE_BYTES];
         cli_put_absence(r->cli, r->cli->broker, absence);
@@ -210,140 +215,143 @@ static int ask(struct reading *r, muster_reply_t **ret_reply)
     }
 }
 
-/* For somebody who has followed it. */
-static int status_at_end(const struct reading *r, const struct log_part *p)
+/* Returns the exit status of --follow, and reports a job that has ended without completing. */
+static int follow_exit_status(const struct log_reader *r, const struct log_part *p)
 {
-    if (p->state == JOB_COMPLETED || !ended(p))
+    if (p->state == JOB_COMPLETED || !has_job_ended(p))
         return EXIT_DONE;
-    cli_remark(r->cli, "job %s is %s", r->word, job_state_name(p->state));
+    cli_remark(r->cli, "job %s is %s", r->id_text, job_state_name(p->state));
     return EXIT_JOBS;
 }
 
-/* The attempt does not exist, or not yet. Returns -1 to ask again. */
-static int handle_missing(struct reading *r, const struct log_part *p)
+/* Handles an answer that says that the attempt does not exist, or not yet. Returns the exit status
+ * or ASK_AGAIN. */
+static int on_missing_attempt(struct log_reader *r, const struct log_part *p)
 {
-    if (p->state == JOB_RUNNING && !r->only) { /* it has just started */
-        rest(r, IDLE_LEAST_MS);
-        return -1;
+    if (p->state == JOB_RUNNING && !r->one_attempt) { /* The run has only just started. */
+        sleep_within_deadline(r, IDLE_MIN_MS);
+        return ASK_AGAIN;
     }
-    if (r->only)
+    if (r->one_attempt)
         return cli_error(r->cli, MUSTER_ENOTFOUND, "job %s: there is no attempt %" PRIu32 " of it",
-                         r->word, r->attempt);
-    if (ended(p) && r->follow)
-        return status_at_end(r, p);
+                         r->id_text, r->attempt);
+    if (has_job_ended(p) && r->follow)
+        return follow_exit_status(r, p);
     if (!r->follow) {
         if (!r->cli->json)
-            cli_remark(r->cli, "job %s is %s and has logged nothing", r->word,
+            cli_remark(r->cli, "job %s is %s and has logged nothing", r->id_text,
                        job_state_name(p->state));
-        flush(r, p, true);
+        flush_lines(r, p, true);
         return EXIT_DONE;
     }
     if (!r->known && !r->waits)
-        cli_remark(r->cli, "job %s is %s; waiting for its next run", r->word,
+        cli_remark(r->cli, "job %s is %s; waiting for its next run", r->id_text,
                    job_state_name(p->state));
     r->waits = true;
-    r->attempt = r->attempt ? r->attempt : 1; /* so that none is skipped while we look at others */
-    rest(r, IDLE_MOST_MS);
-    return -1;
+    /* Asking for the newest could skip an attempt that ends between two requests. */
+    r->attempt = r->attempt ? r->attempt : 1;
+    sleep_within_deadline(r, IDLE_MAX_MS);
+    return ASK_AGAIN;
 }
 
 /* Explains why nothing is printed for this attempt. */
-static void explain_empty(const struct reading *r, const struct log_part *p)
+static void explain_empty_log(const struct log_reader *r, const struct log_part *p)
 {
     const char *why = !p->outcome.len                ? "runs, and has logged nothing yet"
                       : slice_is(p->outcome, "lost") ? "was lost with its worker, and its log too"
                                                      : "has logged nothing";
     if (!r->known && !r->cli->json)
-        cli_remark(r->cli, "attempt %" PRIu32 " of job %s %s", p->attempt, r->word, why);
+        cli_remark(r->cli, "attempt %" PRIu32 " of job %s %s", p->attempt, r->id_text, why);
 }
 
-/* The attempt is over, and this was the rest of its log. */
-static int look_at_end(struct reading *r, const struct log_part *p)
+/* Handles the last part of the log of an attempt that is over. */
+static int on_ended_attempt(struct log_reader *r, const struct log_part *p)
 {
-    if (!r->follow || r->only)
-        explain_empty(r, p);
-    flush(r, p, true);
-    tell_missed(r, true);
+    if (!r->follow || r->one_attempt)
+        explain_empty_log(r, p);
+    flush_lines(r, p, true);
+    report_missed_bytes(r, true);
     if (!r->follow)
         return EXIT_DONE;
-    if (r->only)
-        return status_at_end(r, p);
-    if (!ended(p))
+    if (r->one_attempt)
+        return follow_exit_status(r, p);
+    if (!has_job_ended(p))
         cli_remark(r->cli, "attempt %" PRIu32 " is over (%.*s); waiting for the next", p->attempt,
                    SLICE_FMT(p->outcome));
-    r->waits = true; /* for an ended job, there may be later attempts */
+    r->waits = true; /* Even a job that has ended may have later attempts. */
     r->attempt = p->attempt + 1;
     r->known = 0;
-    return -1;
+    return ASK_AGAIN;
 }
 
-static int look_at_running(struct reading *r, const struct log_part *p)
+static int on_running_attempt(struct log_reader *r, const struct log_part *p)
 {
     bool full = p->log.len >= LOG_PART_BYTES; /* there is more */
     r->waits = false;
     r->attempt = p->attempt;
     if (!r->follow && (!full || r->text.len >= LOG_LAST_BYTES)) {
-        explain_empty(r, p);
-        flush(r, p, true);
+        explain_empty_log(r, p);
+        flush_lines(r, p, true);
         return EXIT_DONE;
     }
-    tell_missed(r, !p->log.len);
+    report_missed_bytes(r, !p->log.len);
     if (p->log.len)
-        r->idle_ms = IDLE_LEAST_MS;
-    rest(r, full ? FULL_PAUSE_MS : p->log.len ? PAUSE_MS : r->idle_ms);
-    if (!p->log.len && r->idle_ms < IDLE_MOST_MS)
+        r->idle_ms = IDLE_MIN_MS;
+    sleep_within_deadline(r, full ? FULL_PAUSE_MS : p->log.len ? PAUSE_MS : r->idle_ms);
+    if (!p->log.len && r->idle_ms < IDLE_MAX_MS)
         r->idle_ms *= 2;
-    return -1;
+    return ASK_AGAIN;
 }
 
-/* Handles an answer. Returns the exit status, or -1 to ask again. */
-static int look(struct reading *r, const struct log_part *p)
+/* Returns the exit status or ASK_AGAIN. */
+static int on_log_part(struct log_reader *r, const struct log_part *p)
 {
-    bool earlier = r->follow && !r->only && !r->attempt && p->outcome.len && !ended(p);
+    bool earlier =
+        r->follow && !r->one_attempt && !r->attempt && p->outcome.len && !has_job_ended(p);
     if (p->state == JOB_STATE_COUNT)
         return cli_unreadable(r->cli);
-    if (earlier) { /* to follow a waiting job means to wait for its next run */
+    if (earlier) { /* To follow a waiting job means to wait for its next run. */
         r->attempt = p->attempt + 1;
-        return -1;
+        return ASK_AGAIN;
     }
     if (!p->attempt)
-        return handle_missing(r, p);
-    take(r, p);
-    return p->outcome.len ? look_at_end(r, p) : look_at_running(r, p);
+        return on_missing_attempt(r, p);
+    collect_part(r, p);
+    return p->outcome.len ? on_ended_attempt(r, p) : on_running_attempt(r, p);
 }
 
-static int read_all(struct reading *r)
+static int read_log(struct log_reader *r)
 {
-    int status = -1;
-    while (status < 0) {
+    int status = ASK_AGAIN;
+    while (status == ASK_AGAIN) {
         muster_reply_t *reply;
-        int error = ask(r, &reply);
+        int error = fetch_log_part(r, &reply);
         if (error == MUSTER_ENOTFOUND || error == MUSTER_EGONE)
-            status = cli_error(r->cli, error, "job %s: %s", r->word, jobs_error_text(error));
+            status = cli_error(r->cli, error, "job %s: %s", r->id_text, jobs_error_text(error));
         else if (error && !(r->follow && error == MUSTER_ETIMEOUT))
-            status = cli_reply_error(r->cli, error, reply, r->word);
+            status = cli_reply_error(r->cli, error, reply, r->id_text);
         else if (!error) {
             struct log_part p = log_part_parse(reply_body(reply));
             r->absent = false;
-            status = look(r, &p);
+            status = on_log_part(r, &p);
         }
         muster_reply_destroy(&reply);
-        if (status < 0 && !left_ms(r))
-            status = cli_error(r->cli, MUSTER_ETIMEOUT, "job %s has not ended", r->word);
+        if (status == ASK_AGAIN && !left_ms(r))
+            status = cli_error(r->cli, MUSTER_ETIMEOUT, "job %s has not ended", r->id_text);
     }
-    tell_missed(r, true);
+    report_missed_bytes(r, true);
     return status;
 }
 
 static int run_logs(struct cli *cli, const void *values, char **args, int count)
 {
     const struct logs_values *v = values;
-    struct reading r = {.cli = cli,
-                        .word = args[0],
-                        .follow = v->follow,
-                        .only = v->attempt.given,
-                        .attempt = (uint32_t)v->attempt.value,
-                        .idle_ms = IDLE_LEAST_MS};
+    struct log_reader r = {.cli = cli,
+                           .id_text = args[0],
+                           .follow = v->follow,
+                           .one_attempt = v->attempt.given,
+                           .attempt = (uint32_t)v->attempt.value,
+                           .idle_ms = IDLE_MIN_MS};
     uint64_t *ids;
     int status = cli_ids(cli, "logs", args, count, &ids);
     if (status)
@@ -355,7 +363,7 @@ static int run_logs(struct cli *cli, const void *values, char **args, int count)
         return status;
     r.until_ms = client_until(v->follow ? cli_wait_ms(cli) : cli_timeout_ms(cli));
     buf_init(&r.text, SIZE_MAX / 2);
-    status = read_all(&r);
+    status = read_log(&r);
     buf_fini(&r.text);
     return status;
 }

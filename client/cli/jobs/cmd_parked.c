@@ -114,8 +114,8 @@ static int retry_found(struct cli *cli, const struct order *order, struct jobs_o
     filter.state = "scheduled"; /* until their next attempt */
     if (!status && (order == &retry || order == &retry_from_start))
         status = search_find(cli, &v->found, filter, UINT64_MAX, &ids);
-    status = status ? status : search_take(&ids, retry_listed, &r);
-    status = status ? status : search_whole(cli, &v->found);
+    status = status ? status : search_for_each_chunk(&ids, retry_listed, &r);
+    status = status ? status : search_check_all_answered(cli, &v->found);
     buf_fini(&ids);
     return status;
 }
@@ -189,7 +189,7 @@ static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked
 {
     struct muster_filter filter = {
         .state = "parked", .queue = v->queue, .kind = v->kind, .limit = LIST_MAX};
-    const struct client_search search = search_of(&v->found);
+    const struct client_search search = search_to_filter(&v->found);
     for (;;) {
         muster_reply_t *list;
         int error = client_list(cli->client, &filter, &search, 0, cli_timeout_ms(cli), &list);
@@ -197,7 +197,7 @@ static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked
         bool more = !error && muster_reply_more(list, &filter.after);
         muster_reply_destroy(&list);
         if (status || !more)
-            return status ? status : search_whole(cli, &v->found);
+            return status ? status : search_check_all_answered(cli, &v->found);
     }
 }
 
@@ -207,10 +207,10 @@ static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked
 static void tell_none(const struct cli *cli, const struct order *order,
                       const struct parked_values *v)
 {
-    if (!cli->json && !queue_tell_missing(cli, v->queue)) /* [] is enough */
+    if (!cli->json && !queue_report_if_missing(cli, v->queue)) /* [] is enough */
         cli_remark(cli, "%s%s%s%s%s%s", order->none, v->kind ? " of kind " : "",
                    v->kind ? v->kind : "", v->queue ? " in queue " : "", v->queue ? v->queue : "",
-                   search_given(&v->found) ? " match these options" : "");
+                   search_has_filters(&v->found) ? " match these options" : "");
 }
 
 static int carry_out(struct cli *cli, const struct order *order, const struct parked_values *v,
@@ -250,7 +250,7 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
     uint64_t *ids = NULL;
     if (v->all == (count > 0))
         return cli_usage(cli, order->command, "%s needs either ids or --all", order->command);
-    if (!v->all && (v->queue || v->kind || search_given(&v->found)))
+    if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
         return cli_usage(
             cli, order->command,
             "--queue, --kind, --group, --batch, --text, --since and --until need --all");

@@ -1,5 +1,5 @@
-/* job_batch_wait.c: asks for the batch again and again, since the broker keeps nothing in memory
- * for it. */
+/* job_batch_wait.c: waits for a batch by polling, since the broker keeps nothing about a batch in
+ * memory. */
 #include "client/cli/jobs/job_batch_wait.h"
 
 #include <string.h>
@@ -14,15 +14,15 @@
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 
-#define PAUSE_FIRST_MS 10 /* between two looks; it doubles */
-#define PAUSE_MOST_MS  500
+#define PAUSE_FIRST_MS 10 /* the first pause between two polls; it doubles */
+#define PAUSE_MAX_MS   500
 
 struct waiting {
     const struct cli *cli;
     const char *name;
-    json_t *batch; /* at the last look */
+    json_t *batch; /* as of the last poll */
     struct progress line;
-    json_t *progress; /* as that of a job, so that it is shown in the same way */
+    json_t *progress; /* in the form of a job's progress, so that it is shown in the same way */
 };
 
 static json_int_t count_of(const json_t *batch, const char *key)
@@ -30,9 +30,9 @@ static json_int_t count_of(const json_t *batch, const char *key)
     return json_integer_value(json_object_get(batch, key));
 }
 
-/* Replaces *batch, unless there is an error. */
-static int ask(const struct cli *cli, const char *name, uint64_t timeout_ms, json_t **batch,
-               muster_reply_t **ret_reply)
+/* Asks the broker for the batch, and replaces *batch unless there is an error. */
+static int fetch_batch(const struct cli *cli, const char *name, uint64_t timeout_ms, json_t **batch,
+                       muster_reply_t **ret_reply)
 {
     const struct muster_batch_filter filter = {.name = name};
     int error = muster_batches(cli->client, &filter, timeout_ms, ret_reply);
@@ -48,13 +48,13 @@ int job_batch_fetch(const struct cli *cli, const char *name, json_t **ret_batch)
 {
     muster_reply_t *reply;
     *ret_batch = NULL;
-    int error = ask(cli, name, cli_timeout_ms(cli), ret_batch, &reply);
+    int error = fetch_batch(cli, name, cli_timeout_ms(cli), ret_batch, &reply);
     int status = error ? cli_reply_error(cli, error, reply, "") : 0;
     muster_reply_destroy(&reply);
     return status;
 }
 
-int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_result_fn *take,
+int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_result_fn *on_result,
                             void *user)
 {
     uint64_t after = 0;
@@ -66,34 +66,37 @@ int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_r
         status = error ? cli_reply_error(cli, error, reply, "") : 0;
         struct field_list list = field_list_of(reply);
         for (struct slice entry; !status && field_list_next(&list, &entry);)
-            status = take(user, entry);
+            status = on_result(user, entry);
         more = muster_reply_more(reply, &after);
         muster_reply_destroy(&reply);
     }
     return status;
 }
 
-/* Only an import says that more members will come: it seals its batch after the last one. */
-static bool is_incomplete(const json_t *batch)
+/* Whether the batch belongs to an import that will add more members. An import seals its batch
+ * after the last one. */
+static bool is_import_unfinished(const json_t *batch)
 {
     return *json_text(batch, "source") && strcmp(json_text(batch, "state"), "open") == 0;
 }
 
-/* Writes what keeps the last of the named members from running, which is a pending one. */
-static void put_obstacle(const struct waiting *w, char *text, size_t size)
+/* Writes why the batch makes no progress: what keeps the last member in `held_by`, which is a
+ * pending one, from running. */
+static void format_obstacle(const struct waiting *w, char *text, size_t size)
 {
     const json_t *holders = json_object_get(w->batch, "held_by");
     const json_t *last = json_array_get(holders, json_array_size(holders) - 1);
     muster_reply_t *reply = NULL;
     uint64_t id;
-    (void)snprintf(text, size, "%s", is_incomplete(w->batch) ? "its import has not ended" : "");
+    (void)snprintf(text, size, "%s",
+                   is_import_unfinished(w->batch) ? "its import has not ended" : "");
     if (!job_id_parse(json_text(last, "id"), &id) &&
-        !muster_get(w->cli->client, &id, 1, PAUSE_MOST_MS, &reply))
-        wait_display_put_obstacle(field_first_entry(reply), text, size);
+        !muster_get(w->cli->client, &id, 1, PAUSE_MAX_MS, &reply))
+        wait_display_format_obstacle(field_first_entry(reply), text, size);
     muster_reply_destroy(&reply);
 }
 
-static void draw(struct waiting *w)
+static void draw_progress(struct waiting *w)
 {
     char now[TIME_TEXT_BYTES], parked[48] = "", why[256] = "", text[JOB_PROGRESS_TEXT_BYTES];
     json_int_t total = count_of(w->batch, "members"), done = total - count_of(w->batch, "pending");
@@ -105,7 +108,7 @@ static void draw(struct waiting *w)
     else if (done != count_of(w->progress, "done"))
         (void)json_object_set_new(w->progress, "at", json_string(now));
     else
-        put_obstacle(w, why, sizeof why);
+        format_obstacle(w, why, sizeof why);
     if (count_of(w->batch, "parked"))
         (void)snprintf(parked, sizeof parked, "%" JSON_INTEGER_FORMAT " parked%s",
                        count_of(w->batch, "parked"), *why ? "; " : "");
@@ -113,27 +116,30 @@ static void draw(struct waiting *w)
                                  json_pack("{s:I,s:I,s:f,s:s+}", "done", done, "total", total,
                                            "percent", percent, "text", parked, why));
     json_t *job = json_pack("{s:s,s:O}", "state", "running", "progress", w->progress);
-    job_progress_text(job, clock_wall_ms(), text);
+    job_progress_format(job, clock_wall_ms(), text);
     json_decref(job);
     progress_line(&w->line, text, clock_ms());
 }
 
-/* A broker that is away may come back. */
-static bool may_pass(int error)
+/* Whether the error may go away by itself, as when a broker comes back. */
+static bool is_transient_error(int error)
 {
     return error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_EBUSY ||
            error == MUSTER_ESHUTDOWN;
 }
 
-static int look_until_idle(struct waiting *w, muster_reply_t **reply)
+static int poll_until_idle(struct waiting *w, muster_reply_t **reply)
 {
     char absence[CLI_ABSENCE_BYTES];
     uint64_t limit_ms = cli_wait_ms(w->cli), pause_ms = PAUSE_FIRST_MS;
-    for (;; pause_ms = min_u64(2 * pause_ms, PAUSE_MOST_MS)) {
+    for (;; pause_ms = min_u64(2 * pause_ms, PAUSE_MAX_MS)) {
         muster_reply_destroy(reply);
-        int error = ask(w->cli, w->name, min_u64(limit_ms, CLI_TIMEOUT_MS), &w->batch, reply);
-        if (error ? !may_pass(error) : !count_of(w->batch, "pending") && !is_incomplete(w->batch))
+        int error =
+            fetch_batch(w->cli, w->name, min_u64(limit_ms, CLI_TIMEOUT_MS), &w->batch, reply);
+        if (error && !is_transient_error(error))
             return error;
+        if (!error && !count_of(w->batch, "pending") && !is_import_unfinished(w->batch))
+            return 0;
         uint64_t passed_ms = clock_ms() - w->line.begun_ms;
         if (passed_ms >= limit_ms)
             return error ? error : MUSTER_ETIMEOUT;
@@ -141,13 +147,13 @@ static int look_until_idle(struct waiting *w, muster_reply_t **reply)
             cli_put_absence(w->cli, w->cli->broker, absence);
             progress_line(&w->line, absence, clock_ms());
         } else if (w->line.shown) {
-            draw(w);
+            draw_progress(w);
         }
         clock_sleep_ms(min_u64(pause_ms, limit_ms - passed_ms));
     }
 }
 
-static int tell_end(const struct cli *cli, const char *name, const json_t *batch)
+static int report_batch_outcome(const struct cli *cli, const char *name, const json_t *batch)
 {
     json_int_t parked = count_of(batch, "parked"), lost = count_of(batch, "lost");
     if (json_is_true(json_object_get(batch, "cancelled")))
@@ -170,11 +176,12 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     muster_reply_t *reply = NULL;
     progress_begin(&w.line, !cli->json, 0, clock_ms());
     if (w.line.shown && print)
-        interrupt_say("the batch continues; to wait again: muster wait --batch %s", name);
-    else if (w.line.shown) /* only an import collects the rejected rows */
-        interrupt_say("the batch continues; to wait again, repeat the import with --batch %s",
-                      name);
-    int error = look_until_idle(&w, &reply);
+        interrupt_set_message("the batch continues; to wait again: muster wait --batch %s", name);
+    /* The hint differs, because only the import collects the rejected rows. */
+    else if (w.line.shown)
+        interrupt_set_message(
+            "the batch continues; to wait again, repeat the import with --batch %s", name);
+    int error = poll_until_idle(&w, &reply);
     progress_clear(&w.line);
     if (print && w.batch && cli->json)
         cli_print_tree(stdout, json_incref(w.batch));
@@ -184,7 +191,7 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     (void)fflush(stdout);
     int status = error ? cli_reply_error(cli, error, reply,
                                          error == MUSTER_ETIMEOUT ? "the batch has not ended" : "")
-                       : tell_end(cli, name, w.batch);
+                       : report_batch_outcome(cli, name, w.batch);
     muster_reply_destroy(&reply);
     json_decref(w.batch);
     json_decref(w.progress);

@@ -7,12 +7,13 @@
 
 /* The caller owns *ret_batch, which is NULL after an error. */
 int job_batch_fetch(const struct cli *cli, const char *name, json_t **ret_batch);
-/* Passes on each {id, queue, result}, by rising ID. `take` returns 0 or the exit status. */
+/* Calls `on_result` with each result of the batch, a map {id, queue, result}, by rising ID.
+ * `on_result` returns 0, or an exit status that ends the reading. */
 typedef int job_batch_result_fn(void *user, struct slice entry);
-int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_result_fn *take,
+int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_result_fn *on_result,
                             void *user);
-/* Waits until no member waits or runs, for at most --timeout. EXIT_JOBS: not all have completed.
- * With `print`, the batch then goes to standard output. */
+/* Waits until no member waits or runs, for at most --timeout. Returns EXIT_JOBS if not all have
+ * completed. With `print`, it then prints the batch to standard output. */
 int job_batch_wait(struct cli *cli, const char *name, bool print);
 
 #endif

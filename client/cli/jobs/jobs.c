@@ -133,7 +133,7 @@ static void print_value(const struct cli *cli, struct slice entry, const char *k
 static void print_progress(const struct cli *cli, const json_t *job)
 {
     char text[JOB_PROGRESS_TEXT_BYTES];
-    job_progress_text(job, clock_wall_ms(), text);
+    job_progress_format(job, clock_wall_ms(), text);
     json_t *value = *text ? json_string(text) : NULL;
     table_print_field(cli, TABLE_FIELD_WIDTH, "progress", value);
     json_decref(value);

@@ -1,4 +1,5 @@
-/* search_options.c: the broker's orders know only some filters; for others, jobs are listed. */
+/* search_options.c: finds the jobs that a command is to change. Requests such as CANCEL support
+ * only some filters; for the others, the jobs are listed first. */
 #include "client/cli/jobs/search_options.h"
 
 #include <string.h>
@@ -17,18 +18,19 @@ bool search_needs_listing(const struct search_values *v)
     return v->text || v->since.given || v->until.given;
 }
 
-bool search_given(const struct search_values *v)
+bool search_has_filters(const struct search_values *v)
 {
     return v->group || v->batch || search_needs_listing(v);
 }
 
-static int check(const struct cli *cli, const char *command, const struct search_values *v)
+static int check_search_values(const struct cli *cli, const char *command,
+                               const struct search_values *v)
 {
     if (v->group && group_key_why_invalid(v->group))
         return cli_usage(cli, command, "--group: %s", group_key_why_invalid(v->group));
     if (v->batch && (!*v->batch || !access_pattern_valid(slice_str(v->batch))))
         return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, v->batch);
-    if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* it would match every job */
+    if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* A blank text would match every job. */
         return cli_usage(cli, command, "--text needs a word");
     if (!v->text || client_search_fits(v->text))
         return 0;
@@ -39,7 +41,7 @@ static int check(const struct cli *cli, const char *command, const struct search
 int search_open(struct cli *cli, const char *command, const struct search_values *v)
 {
     json_t *batch = NULL;
-    int status = check(cli, command, v);
+    int status = check_search_values(cli, command, v);
     status = status ? status : cli_open(cli);
     if (!status && v->batch && !strchr(v->batch, '*'))
         status = job_batch_fetch(cli, v->batch, &batch);
@@ -47,9 +49,10 @@ int search_open(struct cli *cli, const char *command, const struct search_values
     return status;
 }
 
-struct client_search search_of(const struct search_values *v)
+struct client_search search_to_filter(const struct search_values *v)
 {
-    uint64_t until_ms = v->until.given && !v->until.value ? 1 : v->until.value; /* 0: no limit */
+    /* 0 would mean that there is no limit. */
+    uint64_t until_ms = v->until.given && !v->until.value ? 1 : v->until.value;
     return (struct client_search){.group_key = v->group,
                                   .batch = v->batch,
                                   .text = v->text,
@@ -57,11 +60,11 @@ struct client_search search_of(const struct search_values *v)
                                   .until_ms = until_ms};
 }
 
-int search_whole(const struct cli *cli, const struct search_values *v)
+int search_check_all_answered(const struct cli *cli, const struct search_values *v)
 {
     char why[512];
     size_t cursor = 0;
-    if (v && v->batch) /* one broker has all members */
+    if (v && v->batch) /* A single broker has all members of a batch. */
         return 0;
     return brokers_next_absent(cli->client, &cursor, why, sizeof why)
                ? cli_reply_error(cli, MUSTER_ENOBROKER, NULL, "")
@@ -79,9 +82,10 @@ static void add_ids(const muster_reply_t *list, struct buf *ids)
     }
 }
 
-/* Moves *before to the next page; 0: there is none. */
-static int find_page(const struct cli *cli, const struct muster_filter *filter,
-                     const struct client_search *search, uint64_t *before, struct buf *ids)
+/* Appends the IDs in one page of jobs, and moves *before to the next page, or to 0 after the
+ * last. */
+static int fetch_id_page(const struct cli *cli, const struct muster_filter *filter,
+                         const struct client_search *search, uint64_t *before, struct buf *ids)
 {
     muster_reply_t *list;
     int error = client_list(cli->client, filter, search, *before, cli_timeout_ms(cli), &list);
@@ -95,19 +99,19 @@ static int find_page(const struct cli *cli, const struct muster_filter *filter,
     return status;
 }
 
-static const uint64_t *ids_of(const struct buf *ids)
+static const uint64_t *id_array(const struct buf *ids)
 {
     return (const uint64_t *)(const void *)ids->data;
 }
 
-int search_begin(const struct cli *cli, uint64_t *ret_before)
+int search_get_id_bound(const struct cli *cli, uint64_t *ret_before)
 {
     const struct muster_filter newest = {.limit = 1};
     uint64_t before = UINT64_MAX;
     struct buf ids;
     buf_init(&ids, 1 << 16);
-    int status = find_page(cli, &newest, NULL, &before, &ids);
-    *ret_before = ids.len ? ids_of(&ids)[0] + 1 : 0;
+    int status = fetch_id_page(cli, &newest, NULL, &before, &ids);
+    *ret_before = ids.len ? id_array(&ids)[0] + 1 : 0;
     buf_fini(&ids);
     return status;
 }
@@ -115,20 +119,20 @@ int search_begin(const struct cli *cli, uint64_t *ret_before)
 int search_find(const struct cli *cli, const struct search_values *v, struct muster_filter filter,
                 uint64_t before, struct buf *ids)
 {
-    const struct client_search search = search_of(v);
+    const struct client_search search = search_to_filter(v);
     int status = 0;
     filter.limit = LIST_MAX;
     while (before && !status)
-        status = find_page(cli, &filter, &search, &before, ids);
+        status = fetch_id_page(cli, &filter, &search, &before, ids);
     return status;
 }
 
-int search_take(const struct buf *ids, search_take_fn *take, void *user)
+int search_for_each_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void *user)
 {
     size_t count = ids->len / sizeof(uint64_t);
     int status = 0;
     for (size_t at = 0; at < count && !status; at += IDS_PER_REQUEST)
-        status = take(user, ids_of(ids) + at,
-                      count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST);
+        status = on_chunk(user, id_array(ids) + at,
+                          count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST);
     return status;
 }

@@ -15,7 +15,8 @@ struct search_values {
     {                                                                                              \
         name, kind, argument, help, place, 0, 0                                                    \
     }
-/* Their rows, for the struct of a command that has them in `member`. */
+/* The option rows of a search, for a command whose struct `type` has the search_values in
+ * `member`. */
 #define SEARCH_ROWS(type, member)                                                                  \
     SEARCH_ROW("group", OPTION_TEXT, "GROUP", "only jobs of this group",                           \
                offsetof(type, member.group)),                                                      \
@@ -30,26 +31,30 @@ struct search_values {
         SEARCH_ROW("until", OPTION_PAST, "TIME", "only jobs submitted before this time",           \
                    offsetof(type, member.until))
 
-bool search_given(const struct search_values *v);
-/* Whether there are filters that no order knows, so that the jobs must be listed first. */
+bool search_has_filters(const struct search_values *v);
+/* Whether there are filters that only LIST supports, so that the jobs must be listed before they
+ * can be changed. */
 bool search_needs_listing(const struct search_values *v);
 /* Checks the values, calls cli_open(), and checks that the batch exists. Returns 0, or the exit
  * status after reporting the error. */
 int search_open(struct cli *cli, const char *command, const struct search_values *v);
-struct client_search search_of(const struct search_values *v);
+struct client_search search_to_filter(const struct search_values *v);
 
-/* For orders. These return 0, or the exit status after reporting the error. */
+/* The functions below are for commands that change the jobs that they find. They return 0, or the
+ * exit status after reporting the error. */
 
-/* *ret_before is above the IDs of all jobs that there are, so that the order does not reach those
- * that are submitted meanwhile. 0: there are none. */
-int search_begin(const struct cli *cli, uint64_t *ret_before);
+/* Sets *ret_before to an ID above those of all existing jobs, so that the command spares jobs that
+ * are submitted while it runs. It is 0 if there are no jobs. */
+int search_get_id_bound(const struct cli *cli, uint64_t *ret_before);
 /* Appends the IDs below `before` of the jobs that match. */
 int search_find(const struct cli *cli, const struct search_values *v, struct muster_filter filter,
                 uint64_t before, struct buf *ids);
-/* Passes them on, as many as a request may have. `take` returns 0 or the exit status. */
-typedef int search_take_fn(void *user, const uint64_t *ids, size_t count);
-int search_take(const struct buf *ids, search_take_fn *take, void *user);
-/* At the end: fails if a broker does not answer, whose jobs are left out. `v` may be NULL. */
-int search_whole(const struct cli *cli, const struct search_values *v);
+/* Calls `on_chunk` with the IDs, as many at a time as a request may have. `on_chunk` returns 0 or
+ * the exit status. */
+typedef int search_chunk_fn(void *user, const uint64_t *ids, size_t count);
+int search_for_each_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void *user);
+/* Fails if a broker did not answer, so that its jobs were left out. Call it last; `v` may be
+ * NULL. */
+int search_check_all_answered(const struct cli *cli, const struct search_values *v);
 
 #endif

@@ -5,12 +5,13 @@
 #include "client/lib/reply_fields.h"
 #include "proto/json/json.h"
 
-#define NAME_LEAST   12  /* characters */
-#define RESULT_LEAST 30  /* "until" and a time */
-#define NARROW       110 /* a terminal up to this width may have to do without STARTED */
+#define NAME_MIN_WIDTH   12  /* characters */
+#define RESULT_MIN_WIDTH 30  /* enough for "until" and a time */
+#define NARROW           110 /* a terminal up to this width may have to do without STARTED */
 
-/* As it was stored; a tree would round large integers. */
-static json_t *value_text(struct slice value)
+/* Returns the value's JSON as a string. It is converted directly, since a jansson tree would round
+ * large integers. */
+static json_t *format_value(struct slice value)
 {
     struct buf text;
     buf_init(&text, SIZE_MAX / 2);
@@ -20,8 +21,8 @@ static json_t *value_text(struct slice value)
     return shown;
 }
 
-/* The step's error or value, or else its deadline. NULL: there is nothing to show. */
-static json_t *result_text(struct slice step)
+/* Returns the step's error or value, or else its deadline, or NULL if there is nothing to show. */
+static json_t *format_step_result(struct slice step)
 {
     struct slice error = field_value(step, "error"), until = field_text(step, "until");
     struct slice code = field_text(error, "code"), message = field_text(error, "message");
@@ -40,15 +41,15 @@ static json_t *result_text(struct slice step)
                    : NULL;
     if (field_token(step, "result").kind == WIRE_NIL && bytes > 1)
         return json_sprintf("(%llu bytes, not shown)", (unsigned long long)bytes);
-    return value_text(field_value(step, "result"));
+    return format_value(field_value(step, "result"));
 }
 
-static json_t *row_of(struct slice step)
+static json_t *make_step_row(struct slice step)
 {
     json_t *row = msgpack_to_jansson(step);
     uint64_t started_ms = field_time_ms(step, "started_at");
     uint64_t ended_ms = field_time_ms(step, "ended_at");
-    (void)json_object_set_new(row, "result_text", result_text(step));
+    (void)json_object_set_new(row, "result_text", format_step_result(step));
     if (ended_ms && ended_ms >= started_ms)
         (void)json_object_set_new(row, "took", json_integer((json_int_t)(ended_ms - started_ms)));
     if (!field_number(step, "tries"))
@@ -73,11 +74,11 @@ void step_table_print(const struct cli *cli, struct slice steps)
         return;
     json_t *rows = json_array();
     for (struct slice step; field_list_next(&list, &step);)
-        (void)json_array_append_new(rows, row_of(step));
+        (void)json_array_append_new(rows, make_step_row(step));
     if (table_room(cli) <= NARROW)
         table_drop_if_wide(cli, columns, rows, "started_at");
-    table_trim(cli, columns, rows, "result_text", RESULT_LEAST);
-    table_squeeze(cli, columns, rows, "name", NAME_LEAST);
+    table_trim(cli, columns, rows, "result_text", RESULT_MIN_WIDTH);
+    table_squeeze(cli, columns, rows, "name", NAME_MIN_WIDTH);
     (void)putchar('\n');
     table_print(cli, columns, rows);
     json_decref(rows);

@@ -1,5 +1,5 @@
-/* unknown_queue.c: asks for the queues only after nothing was found, so it costs nothing as a rule.
- */
+/* unknown_queue.c: checks whether a queue exists. Commands do this only after they have found
+ * nothing, so it usually costs no request. */
 #include "client/cli/jobs/unknown_queue.h"
 
 #include <jansson.h>
@@ -8,8 +8,8 @@
 #include "proto/base/text/nearest.h"
 #include "proto/json/json.h"
 
-/* Returns whether the queue is there; otherwise `near` has the most similar one, if any. */
-static bool find(const json_t *queues, const char *queue, struct nearest *near)
+/* Returns whether the queue is in the list. If not, `near` has the most similar name, if any. */
+static bool find_queue(const json_t *queues, const char *queue, struct nearest *near)
 {
     size_t i;
     json_t *one;
@@ -30,7 +30,7 @@ bool queue_is_missing(const struct cli *cli, const char *queue, char meant[QUEUE
     int error = muster_queues(cli->client, cli_timeout_ms(cli), &reply);
     json_t *queues = error ? NULL : msgpack_to_jansson(reply_body(reply));
     nearest_init(&near, slice_str(queue));
-    bool missing = json_is_array(queues) && !find(queues, queue, &near);
+    bool missing = json_is_array(queues) && !find_queue(queues, queue, &near);
     const char *name = missing ? nearest_close(&near) : NULL;
     (void)snprintf(meant, QUEUE_MEANT_BYTES, "%s%s%s", name ? " (did you mean " : "",
                    name ? name : "", name ? "?)" : "");
@@ -39,7 +39,7 @@ bool queue_is_missing(const struct cli *cli, const char *queue, char meant[QUEUE
     return missing;
 }
 
-bool queue_tell_missing(const struct cli *cli, const char *queue)
+bool queue_report_if_missing(const struct cli *cli, const char *queue)
 {
     char meant[QUEUE_MEANT_BYTES];
     if (!queue || !queue_is_missing(cli, queue, meant))

@@ -8,8 +8,8 @@
 
 /* Whether the broker has no such queue. Then `meant` is " (did you mean NAME?)", or empty. */
 bool queue_is_missing(const struct cli *cli, const char *queue, char meant[QUEUE_MEANT_BYTES]);
-/* For a command that has found nothing in this queue (NULL: it had no such filter). Returns whether
- * it has said that there is no such queue. */
-bool queue_tell_missing(const struct cli *cli, const char *queue);
+/* Prints a remark if the queue does not exist, and returns whether it did. It is for commands that
+ * have found nothing. `queue` may be NULL. */
+bool queue_report_if_missing(const struct cli *cli, const char *queue);
 
 #endif

@@ -1,4 +1,4 @@
-/* wait_display.c: looks at jobs regularly, and decides what is worth a line. */
+/* wait_display.c: polls the jobs that a command waits for, and prints what has changed. */
 #include "client/cli/jobs/wait_display.h"
 
 #include <inttypes.h>
@@ -17,16 +17,16 @@
 
 void wait_display_begin(struct wait_display *w, const struct cli *cli, size_t total)
 {
-    *w = (struct wait_display){.cli = cli, .total = total, .pause_ms = WAIT_DISPLAY_LOOK_MS};
+    *w = (struct wait_display){.cli = cli, .total = total, .pause_ms = WAIT_DISPLAY_POLL_MS};
     progress_begin(&w->line, true, 0, clock_ms());
 }
 
-bool wait_display_shown(const struct wait_display *w)
+bool wait_display_is_shown(const struct wait_display *w)
 {
     return w->line.shown;
 }
 
-bool wait_display_looks(const struct wait_display *w)
+bool wait_display_needs_polling(const struct wait_display *w)
 {
     return w->line.shown || w->cli->json;
 }
@@ -36,8 +36,8 @@ void wait_display_end(struct wait_display *w)
     progress_clear(&w->line);
 }
 
-/* Explains why a job is not running; "" if it need not wait. */
-static void put_reason(struct slice job, char *text, size_t size)
+/* Writes why a job is not running, or "" if it does not wait. */
+static void format_wait_reason(struct slice job, char *text, size_t size)
 {
     static const struct {
         const char *reason, *words, *key, *then, *other_key;
@@ -45,7 +45,7 @@ static void put_reason(struct slice job, char *text, size_t size)
         {"scheduled", "not before ", "run_at", "", ""},
         {"paused", "queue ", "queue", " is paused", ""},
         {"no_worker", "no worker handles ", "kind", " in queue ", "queue"},
-        /* these two alternate */
+        /* A job alternates between these two reasons, so they share a text. */
         {"no_credit", "the workers that handle ", "kind", " are busy", ""},
         {"behind", "the workers that handle ", "kind", " are busy", ""},
     };
@@ -65,7 +65,7 @@ static bool waits_for_retry(struct slice job)
 
 /* ---- one job ---- */
 
-static void say(struct slice job, const char *text)
+static void print_job_line(struct slice job, const char *text)
 {
     char line[1600];
     (void)snprintf(line, sizeof line, "%.*s %s", SLICE_FMT(field_text(job, "id")), text);
@@ -73,8 +73,8 @@ static void say(struct slice job, const char *text)
     (void)fputc('\n', stderr);
 }
 
-/* "; next attempt in 14.5s", according to this machine's clock. */
-static void put_next(struct slice job, char *text, size_t size)
+/* Writes a text such as "; next attempt in 14.5s", according to this machine's clock. */
+static void format_next_attempt(struct slice job, char *text, size_t size)
 {
     char at[40], left[32];
     uint64_t at_ms, now_ms = clock_wall_ms();
@@ -87,7 +87,7 @@ static void put_next(struct slice job, char *text, size_t size)
     (void)snprintf(text, size, "; next attempt in %s", left);
 }
 
-static void say_attempt(struct slice job, const json_t *attempt, bool last)
+static void print_attempt(struct slice job, const json_t *attempt, bool last)
 {
     char text[1400], next[64] = "";
     const char *outcome = json_text(attempt, "outcome");
@@ -95,16 +95,16 @@ static void say_attempt(struct slice job, const json_t *attempt, bool last)
     if (strcmp(code, outcome) == 0)
         code = "";
     if (last && waits_for_retry(job))
-        put_next(job, next, sizeof next);
+        format_next_attempt(job, next, sizeof next);
     (void)snprintf(text, sizeof text, "attempt %" JSON_INTEGER_FORMAT " %s%s%s%s%s%s",
                    json_integer_value(json_object_get(attempt, "attempt")), outcome,
                    *code ? ": " : "", code, *message ? ": " : "", message, next);
-    say(job, text);
+    print_job_line(job, text);
 }
 
-/* Reports attempts that have ended since the last look, except for a completed one, whose result is
- * enough. */
-static void say_attempts(struct wait_display *w, struct slice job)
+/* Prints the attempts that have ended since the last poll, except for a completed one, whose result
+ * says enough. */
+static void print_new_attempts(struct wait_display *w, struct slice job)
 {
     json_t *attempts = msgpack_to_jansson(field_value(job, "attempts"));
     size_t count = json_array_size(attempts);
@@ -115,7 +115,7 @@ static void say_attempts(struct wait_display *w, struct slice job)
             continue;
         bool news = w->since_submit || i + 1 == count;
         if (news && strcmp(json_text(attempt, "outcome"), "completed") != 0)
-            say_attempt(job, attempt, i + 1 == count);
+            print_attempt(job, attempt, i + 1 == count);
         (void)snprintf(w->newest, sizeof w->newest, "%s", begun);
     }
     w->since_submit = true; /* from now on, all attempts are new */
@@ -127,62 +127,64 @@ static void draw_progress(struct wait_display *w, struct slice job)
 {
     char text[JOB_PROGRESS_TEXT_BYTES];
     json_t *tree = msgpack_to_jansson(job);
-    job_progress_text(tree, clock_wall_ms(), text);
+    job_progress_format(tree, clock_wall_ms(), text);
     json_decref(tree);
     if (*text && field_job_state(job) == JOB_RUNNING)
         progress_line(&w->line, text, clock_ms());
 }
 
-static void look_at_one(struct wait_display *w, struct slice job)
+static void show_single_job(struct wait_display *w, struct slice job)
 {
-    char text[720] = "", reason[700], gist[sizeof w->said];
+    char text[720] = "", reason[700], gist[sizeof w->last_state];
     struct slice waits = field_value(job, "waits");
     enum job_state state = field_job_state(job);
     progress_clear(&w->line);
-    say_attempts(w, job);
-    put_reason(job, reason, sizeof reason);
+    print_new_attempts(w, job);
+    format_wait_reason(job, reason, sizeof reason);
     if (state == JOB_RUNNING)
         (void)snprintf(text, sizeof text, "runs on %.*s", SLICE_FMT(field_text(job, "worker")));
-    else if (*reason && !waits_for_retry(job)) /* that was reported with the attempt */
+    else if (*reason && !waits_for_retry(job)) /* A retry was reported with the failed attempt. */
         (void)snprintf(text, sizeof text, "waits: %s", reason);
     (void)snprintf(gist, sizeof gist, "%.150s", text);
-    if (job_is_held_back(field_text(waits, "reason"))) /* its figures change all the time */
+    /* The numbers in this text change all the time, so only the reason is compared. */
+    if (job_is_held_back(field_text(waits, "reason")))
         (void)snprintf(gist, sizeof gist, "%.*s", SLICE_FMT(field_text(waits, "reason")));
-    if (*text && strcmp(gist, w->said) != 0)
-        say(job, text);
-    memcpy(w->said, gist, sizeof gist);
+    if (*text && strcmp(gist, w->last_state) != 0)
+        print_job_line(job, text);
+    memcpy(w->last_state, gist, sizeof gist);
     draw_progress(w, job);
 }
 
 /* ---- several ---- */
 
-/* Its broker does not answer. */
-static bool is_away(struct slice job)
+/* Whether the job's broker does not answer. */
+static bool is_broker_absent(struct slice job)
 {
     return slice_is(field_text(field_value(job, "error"), "code"), err_code(MUSTER_ENOBROKER));
 }
 
-/* It waits for more than a busy worker. */
-static bool is_stuck(struct slice job)
+/* Whether the job waits for something other than a free worker, so that people should be told
+ * why. */
+static bool has_obstacle(struct slice job)
 {
     struct slice reason = field_text(field_value(job, "waits"), "reason");
     return slice_is(reason, "no_worker") || slice_is(reason, "paused") ||
            job_waits_for_step(reason) || (job_is_held_back(reason) && !slice_is(reason, "turn"));
 }
 
-void wait_display_put_obstacle(struct slice job, char *text, size_t size)
+void wait_display_format_obstacle(struct slice job, char *text, size_t size)
 {
     char next[64];
     *text = '\0';
-    if (is_stuck(job)) {
-        put_reason(job, text, size);
+    if (has_obstacle(job)) {
+        format_wait_reason(job, text, size);
     } else if (waits_for_retry(job)) {
-        put_next(job, next, sizeof next);
+        format_next_attempt(job, next, sizeof next);
         (void)snprintf(text, size, "%.*s failed%s", SLICE_FMT(field_text(job, "id")), next);
     }
 }
 
-static void look_at_all(struct wait_display *w, struct field_list jobs)
+static void show_job_counts(struct wait_display *w, struct field_list jobs)
 {
     uint64_t ended = w->ended, running = 0, failed = 0, waiting = 0;
     char line[400], why[160] = "";
@@ -190,12 +192,16 @@ static void look_at_all(struct wait_display *w, struct field_list jobs)
     while (field_list_next(&jobs, &job)) {
         enum job_state state = field_job_state(job);
         bool retried = waits_for_retry(job);
-        ended += state >= JOB_COMPLETED && !is_away(job);
-        running += state == JOB_RUNNING;
-        failed += retried;
-        waiting += state < JOB_RUNNING && !retried;
-        if (!*why && is_stuck(job))
-            put_reason(job, why, sizeof why);
+        if (state >= JOB_COMPLETED && !is_broker_absent(job))
+            ended++;
+        if (state == JOB_RUNNING)
+            running++;
+        if (retried)
+            failed++;
+        else if (state < JOB_RUNNING)
+            waiting++;
+        if (!*why && has_obstacle(job))
+            format_wait_reason(job, why, sizeof why);
     }
     (void)snprintf(line, sizeof line,
                    "%" PRIu64 " of %zu ended, %" PRIu64 " running, %" PRIu64
@@ -206,8 +212,8 @@ static void look_at_all(struct wait_display *w, struct field_list jobs)
 
 /* ---- for programs ---- */
 
-/* Prints {"id": ..., "progress": {...}} if it is later than `since`. */
-static void tell_progress(const json_t *job, const char *since, char newest[40])
+/* Prints {"id": ..., "progress": {...}} if the job has reported progress after the time `since`. */
+static void print_progress_json(const json_t *job, const char *since, char newest[40])
 {
     const json_t *progress = json_object_get(job, "progress");
     const char *at = json_text(progress, "at");
@@ -219,64 +225,65 @@ static void tell_progress(const json_t *job, const char *since, char newest[40])
                    json_pack("{s:O,s:O}", "id", json_object_get(job, "id"), "progress", progress));
 }
 
-/* For jobs that have reported something since the last look. */
-static void tell_events(struct wait_display *w, struct field_list jobs)
+/* Prints a line of JSON for each job that has reported progress since the last poll. */
+static void print_new_progress_json(struct wait_display *w, struct field_list jobs)
 {
     char since[sizeof w->newest];
     struct slice job;
     memcpy(since, w->newest, sizeof since);
     while (field_list_next(&jobs, &job)) {
         json_t *tree = msgpack_to_jansson(job);
-        tell_progress(tree, since, w->newest);
+        print_progress_json(tree, since, w->newest);
         json_decref(tree);
     }
 }
 
 /* ---- both ---- */
 
-static void say_absence(struct wait_display *w)
+static void print_broker_absence(struct wait_display *w)
 {
-    char absence[CLI_ABSENCE_BYTES], text[sizeof w->said];
+    char absence[CLI_ABSENCE_BYTES], text[sizeof w->last_state];
     cli_put_absence(w->cli, w->cli->broker, absence);
     (void)snprintf(text, sizeof text, "%.140s; waiting", absence);
     if (w->total > 1)
         progress_line(&w->line, text, clock_ms());
-    else if (strcmp(text, w->said) != 0) {
+    else if (strcmp(text, w->last_state) != 0) {
         progress_clear(&w->line);
         fprintf(stderr, "muster: %s\n", text);
     }
-    (void)snprintf(w->said, sizeof w->said, "%s", text);
+    (void)snprintf(w->last_state, sizeof w->last_state, "%s", text);
 }
 
-void wait_display_look(struct wait_display *w, const muster_reply_t *reply)
+void wait_display_update(struct wait_display *w, const muster_reply_t *reply)
 {
-    if (!wait_display_looks(w))
+    if (!wait_display_needs_polling(w))
         return;
     struct field_list jobs = field_list_of(reply);
-    w->pause_ms = WAIT_DISPLAY_LOOK_MS + jobs.left.len / BYTES_PER_MS;
-    if (!wait_display_shown(w))
-        tell_events(w, jobs);
+    w->pause_ms = WAIT_DISPLAY_POLL_MS + jobs.left.len / BYTES_PER_MS;
+    if (!wait_display_is_shown(w))
+        print_new_progress_json(w, jobs);
     else if (!reply)
-        say_absence(w);
+        print_broker_absence(w);
     else if (w->total > 1)
-        look_at_all(w, jobs);
+        show_job_counts(w, jobs);
     else if (jobs.count)
-        look_at_one(w, field_first_entry(reply));
+        show_single_job(w, field_first_entry(reply));
 }
 
-int wait_display_for(struct wait_display *w, const uint64_t *ids, size_t count, uint64_t timeout_ms,
-                     muster_reply_t **ret_reply)
+int wait_display_wait(struct wait_display *w, const uint64_t *ids, size_t count,
+                      uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     uint64_t begun_ms = clock_ms(), passed_ms = 0;
-    while (wait_display_looks(w) && timeout_ms - passed_ms > w->pause_ms) {
-        uint64_t look_ms = clock_ms() + w->pause_ms;
+    while (wait_display_needs_polling(w) && timeout_ms - passed_ms > w->pause_ms) {
+        uint64_t poll_ms = clock_ms() + w->pause_ms;
         int error = muster_wait(w->cli->client, ids, count, w->pause_ms, ret_reply);
-        if (!error || clock_ms() < look_ms) { /* an error other than a timeout */
+        /* The wait has succeeded, or has failed before its timeout. */
+        if (!error || clock_ms() < poll_ms) {
             wait_display_end(w);
             w->ended += count;
             return error;
         }
-        wait_display_look(w, *ret_reply);
+        wait_display_update(w, *ret_reply);
         muster_reply_destroy(ret_reply);
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < timeout_ms ? passed_ms : timeout_ms;

@@ -5,10 +5,11 @@
 
 #include "client/cli/cli.h"
 
-/* With the same kind and args: "ID duplicate: running" to standard error, or the job as JSON to
- * standard output. */
-void duplicate_key_tell(const struct cli *cli, uint64_t id);
-/* With other ones: `text`, which names the job, as an error. Returns the exit status. */
-int duplicate_key_tell_conflict(const struct cli *cli, uint64_t id, const char *text);
+/* Reports a job that has the same key, kind and args: as "ID duplicate: running" on standard error,
+ * or as JSON on standard output. */
+void duplicate_key_report(const struct cli *cli, uint64_t id);
+/* Reports a job that has the same key, but another kind or other args. `text` is the error message,
+ * which names the job. Returns the exit status. */
+int duplicate_key_report_conflict(const struct cli *cli, uint64_t id, const char *text);
 
 #endif

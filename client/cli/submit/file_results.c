@@ -1,4 +1,5 @@
-/* file_results.c: keeps the job of each line until its ID is printed and it has ended. */
+/* file_results.c: tracks the job of each line of a file until its ID is printed and the job has
+ * ended. */
 #include "client/cli/submit/file_results.h"
 
 #include <inttypes.h>
@@ -12,10 +13,10 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/cond.h"
 
-#define QUIET_MS 1000   /* if nothing has ended for this time, the rest may have expired */
-#define LOOK_MS  10000  /* between two checks of the same job */
-#define RARE_MS  600000 /* the same for a job that cannot expire */
-#define DRAW_MS  100
+#define QUIET_MS          1000 /* when no job has ended for this long, the others are checked for expiry */
+#define CHECK_INTERVAL_MS 10000  /* the time between two checks of the same job */
+#define RARE_CHECK_MS     600000 /* is added to that for a job that cannot expire */
+#define DRAW_MS           100
 
 void file_results_init(struct file_results *f, struct cli *cli, bool ids, bool wait,
                        struct progress *progress)
@@ -88,15 +89,15 @@ static void print_ids(struct file_results *f)
         any = true;
     }
     if (any && list_empty(&f->unprinted))
-        (void)fflush(stdout); /* whoever sent the line may be waiting for it */
+        (void)fflush(stdout); /* The program that sent the line may be waiting for its ID. */
 }
 
 /* ---- from line to end ---- */
 
-static struct file_results_job *make(struct file_results *f, uint64_t line)
+static struct file_results_job *new_tracked_job(struct file_results *f, uint64_t line)
 {
     bool results = f->ids || f->wait;
-    struct file_results_job *job = malloc(sizeof *job + results * sizeof *job->state);
+    struct file_results_job *job = malloc(sizeof *job + (results ? sizeof *job->state : 0));
     if (!job)
         return NULL;
     *job = (struct file_results_job){.results = f, .line = line};
@@ -110,7 +111,7 @@ static struct file_results_job *make(struct file_results *f, uint64_t line)
 
 struct file_results_job *file_results_add(struct file_results *f, uint64_t line)
 {
-    struct file_results_job *job = make(f, line);
+    struct file_results_job *job = new_tracked_job(f, line);
     if (!job || !f->ids)
         return job;
     (void)pthread_mutex_lock(&f->lock);
@@ -121,28 +122,29 @@ struct file_results_job *file_results_add(struct file_results *f, uint64_t line)
 
 void file_results_skip(struct file_results *f, uint64_t line)
 {
-    struct file_results_job *job = f->ids ? make(f, line) : NULL;
+    struct file_results_job *job = f->ids ? new_tracked_job(f, line) : NULL;
     if (!job)
         return;
     list_push_back(&f->unprinted, &job->state[0].order);
-    file_results_answer(job, NULL);
+    file_results_on_ack(job, NULL);
 }
 
-void file_results_answer(struct file_results_job *job, const struct muster_ack *ack)
+void file_results_on_ack(struct file_results_job *job, const struct muster_ack *ack)
 {
     struct file_results *f = job->results;
     struct file_results_state *state = job->state;
-    bool there = ack && !ack->error;
-    f->jobs += there;
+    bool exists = ack && !ack->error;
+    if (exists)
+        f->jobs++;
     if (!f->ids && !f->wait) {
         free(job);
         return;
     }
     state->answered = true;
-    state->id = there ? ack->id : 0;
-    if (f->wait && there && ack->duplicate)
+    state->id = exists ? ack->id : 0;
+    if (f->wait && exists && ack->duplicate)
         (void)buf_append(&f->duplicates, &ack->id, sizeof ack->id);
-    else if (f->wait && there)
+    else if (f->wait && exists)
         list_push_back(&f->open, &state->open);
     if (f->ids)
         print_ids(f);
@@ -160,23 +162,26 @@ static void count_end(struct file_results *f, const char *id, struct slice state
     if (job_state_parse(state, &known))
         return;
     f->states[known]++;
-    if (known == JOB_COMPLETED || f->told++ >= told_max(f->cli))
+    if (known == JOB_COMPLETED || f->reported >= max_reported_errors(f->cli))
         return;
+    f->reported++;
     progress_clear(f->progress);
     (void)cli_error_code(f->cli, EXIT_JOBS, job_state_name(known), "job %s is %s%s%.*s%s%.*s", id,
                          job_state_name(known), code.len ? ": " : "", SLICE_FMT(code),
                          message.len ? ": " : "", SLICE_FMT(message));
 }
 
-void followed_end(void *user, const struct muster_end *end)
+void file_results_on_end(void *user, const struct muster_end *end)
 {
     struct file_results_job *job = user;
     struct file_results *f = job->results;
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(end->id, id);
     (void)pthread_mutex_lock(&f->lock);
-    f->gone -= job->state[0].lost;
-    f->ended -= job->state[0].lost;
+    if (job->state[0].lost) { /* The job was counted as gone, but its end has come after all. */
+        f->gone--;
+        f->ended--;
+    }
     count_end(f, id, slice_str(end->state), slice_str(end->code), slice_str(end->message));
     list_remove(&job->state[0].open);
     free_if_done(job->state);
@@ -187,7 +192,7 @@ void followed_end(void *user, const struct muster_end *end)
 
 /* ---- waiting ---- */
 
-static void draw(struct file_results *f)
+static void draw_progress(struct file_results *f)
 {
     char line[sizeof f->obstacle + 64];
     if (!*f->obstacle) {
@@ -199,8 +204,9 @@ static void draw(struct file_results *f)
     progress_line(f->progress, line, clock_ms());
 }
 
-/* If a terminal shows no end for a while, asks why the oldest job waits. Unlocks meanwhile. */
-static void look_for_obstacle(struct file_results *f, uint64_t left_ms)
+/* If no job has ended for a while, asks the broker why the oldest one waits, and shows that on the
+ * terminal. Releases the lock meanwhile. */
+static void show_obstacle(struct file_results *f, uint64_t left_ms)
 {
     muster_reply_t *reply;
     if (!f->progress->shown || list_empty(&f->open) || clock_ms() - f->ended_ms < QUIET_MS)
@@ -210,15 +216,16 @@ static void look_for_obstacle(struct file_results *f, uint64_t left_ms)
     int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
-        wait_display_put_obstacle(field_first_entry(reply), f->obstacle, sizeof f->obstacle);
+        wait_display_format_obstacle(field_first_entry(reply), f->obstacle, sizeof f->obstacle);
     else if (error == MUSTER_ENOBROKER)
         cli_put_absence(f->cli, f->cli->broker, f->obstacle);
     muster_reply_destroy(&reply);
-    draw(f);
+    draw_progress(f);
 }
 
-/* A job that is missing twice is gone, unless its end was on its way. */
-static void judge(struct file_results *f, struct file_results_state *state, bool missing)
+/* A job counts as gone once the broker has lacked it in two checks in a row. After the first, its
+ * end may still be on its way. */
+static void update_missing(struct file_results *f, struct file_results_state *state, bool missing)
 {
     if (missing && state->missing) {
         state->lost = true;
@@ -230,33 +237,33 @@ static void judge(struct file_results *f, struct file_results_state *state, bool
     state->missing = missing;
 }
 
-/* Takes the answer. Jobs that were asked for are still in the order of `ids`, and have this
- * `look_ms`; some may have ended meanwhile. */
-static void take_look(struct file_results *f, const uint64_t *ids, uint64_t look_ms,
-                      const muster_reply_t *reply)
+/* Handles the reply to a GET of `ids`. The jobs that were asked for are those with this `check_ms`.
+ * They are still in the order of `ids`, but some may have ended and left the list. */
+static void on_check_reply(struct file_results *f, const uint64_t *ids, uint64_t check_ms,
+                           const muster_reply_t *reply)
 {
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     LIST_FOREACH_SAFE (it, &f->open) {
         struct file_results_state *state = CONTAINER_OF(it, struct file_results_state, open);
-        if (state->look_ms != look_ms)
+        if (state->check_ms != check_ms)
             continue;
-        bool there = field_list_next(&jobs, &job);
-        for (; there && *ids != state->id; ids++)
-            there = field_list_next(&jobs, &job);
-        if (!there)
+        bool exists = field_list_next(&jobs, &job);
+        for (; exists && *ids != state->id; ids++)
+            exists = field_list_next(&jobs, &job);
+        if (!exists)
             return;
         ids++;
         bool missing = field_job_is_gone(job, reply);
         if (!missing && !field_text(job, "expires_at").len && !field_text(job, "total_timeout").len)
-            state->look_ms += RARE_MS;
-        judge(f, state, missing);
+            state->check_ms += RARE_CHECK_MS;
+        update_missing(f, state, missing);
     }
 }
 
-/* Jobs expire only when somebody looks at them. Unlocks meanwhile. Returns whether there are more
- * to check now. */
-static bool look_at_expired(struct file_results *f, uint64_t left_ms)
+/* Asks the broker for the jobs that are due for a check, because it expires a job only when
+ * somebody reads it. Releases the lock meanwhile. Returns whether more jobs are due now. */
+static bool check_for_expired_jobs(struct file_results *f, uint64_t left_ms)
 {
     uint64_t ids[IDS_PER_REQUEST] = {0}, now_ms = clock_ms();
     size_t count = 0;
@@ -265,9 +272,9 @@ static bool look_at_expired(struct file_results *f, uint64_t left_ms)
         return false;
     LIST_FOREACH (it, &f->open) {
         struct file_results_state *state = CONTAINER_OF(it, struct file_results_state, open);
-        if (state->look_ms > now_ms)
+        if (state->check_ms > now_ms)
             continue;
-        state->look_ms = now_ms + LOOK_MS;
+        state->check_ms = now_ms + CHECK_INTERVAL_MS;
         ids[count++] = state->id;
         if (count == IDS_PER_REQUEST)
             break;
@@ -279,41 +286,41 @@ static bool look_at_expired(struct file_results *f, uint64_t left_ms)
                            left_ms < CLI_TIMEOUT_MS ? left_ms : CLI_TIMEOUT_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
-        take_look(f, ids, now_ms + LOOK_MS, reply);
+        on_check_reply(f, ids, now_ms + CHECK_INTERVAL_MS, reply);
     muster_reply_destroy(&reply);
     return !error && count == IDS_PER_REQUEST;
 }
 
-static int late(const struct file_results *f)
+static int report_timeout(const struct file_results *f)
 {
     progress_clear(f->progress);
     return cli_error(f->cli, MUSTER_ETIMEOUT, "%" PRIu64 " of %" PRIu64 " jobs have not ended",
                      f->jobs - f->ended, f->jobs);
 }
 
-static int await_open(struct file_results *f, uint64_t begun_ms)
+static int await_open_jobs(struct file_results *f, uint64_t begun_ms)
 {
-    uint64_t looked_ms = begun_ms, limit_ms = cli_wait_ms(f->cli), passed_ms = 0;
+    uint64_t checked_ms = begun_ms, limit_ms = cli_wait_ms(f->cli), passed_ms = 0;
     bool more = false;
     (void)pthread_mutex_lock(&f->lock);
     while (!list_empty(&f->open) && passed_ms < limit_ms) {
         if (!more)
             (void)cond_wait_until(&f->all_ended, &f->lock, clock_ms() + DRAW_MS);
-        draw(f);
-        if (more || clock_ms() - looked_ms >= QUIET_MS) {
+        draw_progress(f);
+        if (more || clock_ms() - checked_ms >= QUIET_MS) {
             if (!more)
-                look_for_obstacle(f, limit_ms - passed_ms);
-            more = look_at_expired(f, limit_ms - passed_ms);
-            looked_ms = clock_ms();
+                show_obstacle(f, limit_ms - passed_ms);
+            more = check_for_expired_jobs(f, limit_ms - passed_ms);
+            checked_ms = clock_ms();
         }
         passed_ms = clock_ms() - begun_ms;
     }
-    int status = list_empty(&f->open) ? 0 : late(f);
+    int status = list_empty(&f->open) ? 0 : report_timeout(f);
     (void)pthread_mutex_unlock(&f->lock);
     return status;
 }
 
-/* Counts ends in a reply of WAIT. */
+/* Counts the jobs in a reply to WAIT as ended. */
 static void count_ends(struct file_results *f, const muster_reply_t *reply)
 {
     struct field_list jobs = field_list_of(reply);
@@ -322,13 +329,14 @@ static void count_ends(struct file_results *f, const muster_reply_t *reply)
         int error;
         char id[MUSTER_ID_TEXT_BYTES];
         struct slice why = field_value(job, "error");
-        bool there = field_is_job(job, reply, &error);
-        f->gone += !there;
-        f->ended += !there;
+        if (!field_is_job(job, reply, &error)) {
+            f->gone++;
+            f->ended++;
+            continue;
+        }
         (void)snprintf(id, sizeof id, "%.*s", SLICE_FMT(field_text(job, "id")));
-        if (there)
-            count_end(f, id, field_text(job, "state"), field_text(why, "code"),
-                      field_text(why, "message"));
+        count_end(f, id, field_text(job, "state"), field_text(why, "code"),
+                  field_text(why, "message"));
     }
 }
 
@@ -343,30 +351,30 @@ static int await_duplicates(struct file_results *f, uint64_t begun_ms)
         uint64_t passed_ms = clock_ms() - begun_ms, limit_ms = cli_wait_ms(f->cli);
         muster_reply_t *reply;
         if (passed_ms >= limit_ms)
-            return late(f);
+            return report_timeout(f);
         uint64_t left_ms = limit_ms == MUSTER_FOREVER ? limit_ms : limit_ms - passed_ms;
         waiting.ended = f->ended;
         progress_clear(f->progress);
-        int error = wait_display_shown(&waiting)
-                        ? wait_display_for(&waiting, ids + at, some, left_ms, &reply)
+        int error = wait_display_is_shown(&waiting)
+                        ? wait_display_wait(&waiting, ids + at, some, left_ms, &reply)
                         : muster_wait(f->cli->client, ids + at, some, left_ms, &reply);
         bool some_missing = error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
-        bool there = !some_missing && reply_body(reply).len;
+        bool exists = !some_missing && reply_body(reply).len;
         int status = 0;
-        if (there)
+        if (exists)
             count_ends(f, reply);
         else if (error != MUSTER_ETIMEOUT)
             status = cli_reply_error(f->cli, error, reply, "");
-        at += there ? some : 0;
+        at += exists ? some : 0;
         muster_reply_destroy(&reply);
         if (status)
             return status;
-        draw(f);
+        draw_progress(f);
     }
     return 0;
 }
 
-static int status_of(const struct file_results *f)
+static int final_exit_status(const struct file_results *f)
 {
     if (f->states[JOB_PARKED] || f->states[JOB_CANCELLED] || f->states[JOB_EXPIRED])
         return EXIT_JOBS;
@@ -384,12 +392,12 @@ int file_results_await(struct file_results *f)
     (void)pthread_mutex_lock(&f->lock);
     progress_begin(f->progress, true, f->jobs, begun_ms);
     (void)pthread_mutex_unlock(&f->lock);
-    int status = await_open(f, begun_ms);
+    int status = await_open_jobs(f, begun_ms);
     status = status ? status : await_duplicates(f, begun_ms);
     (void)pthread_mutex_lock(&f->lock); /* jobs may still be ending */
     progress_clear(f->progress);
     (void)pthread_mutex_unlock(&f->lock);
-    return status ? status : status_of(f);
+    return status ? status : final_exit_status(f);
 }
 
 void file_results_print_ends(const struct file_results *f, FILE *out)

@@ -12,21 +12,21 @@
 #include "proto/base/list.h"
 #include "proto/model/job_state.h"
 
-/* The job of one line, passed to its callbacks. One is allocated for every line, so it is small if
- * the file is not followed, which is the usual case. */
+/* The job of one line, which is passed to its callbacks. One is allocated for every line, so it
+ * lacks `state` in the usual case, without --ids and --wait. */
 struct file_results_job {
     struct file_results *results;
     uint64_t line;
     bool keyed; /* its idempotency key was derived from the line */
     struct file_results_state {
-        struct list order; /* in followed.unprinted */
-        struct list open;  /* in followed.open */
-        uint64_t id;       /* 0: there is no job */
-        uint64_t look_ms;  /* earliest time to check whether it has expired, or is gone */
-        bool missing;      /* at the last look, the broker did not have it */
-        bool lost;         /* it is in followed.lost */
+        struct list order; /* in file_results.unprinted */
+        struct list open;  /* in file_results.open or file_results.lost */
+        uint64_t id;       /* 0 if the line has no job */
+        uint64_t check_ms; /* when to check next whether the job has expired or is gone */
+        bool missing;      /* the broker did not have the job at the last check */
+        bool lost;         /* the job is in file_results.lost */
         bool answered;
-    } state[]; /* one, if it is followed */
+    } state[]; /* one element with --ids or --wait, otherwise none */
 };
 
 struct file_results {
@@ -39,30 +39,32 @@ struct file_results {
     struct list open;          /* jobs that have not ended */
     struct list lost;          /* counted as gone, but their ends may still be reported */
     struct buf duplicates;     /* IDs of jobs whose ends only their first submitter gets */
-    uint64_t printed, jobs, ended, told;
-    uint64_t ended_ms;                /* when the last one ended */
-    char obstacle[CLI_ABSENCE_BYTES]; /* why none has ended since then, or "" */
+    uint64_t printed, jobs, ended, reported;
+    uint64_t ended_ms;                /* when the last job ended */
+    char obstacle[CLI_ABSENCE_BYTES]; /* why no job has ended since then, or "" */
     uint64_t states[JOB_STATE_COUNT];
-    uint64_t gone; /* not kept by the broker, so their ends are unknown */
+    uint64_t gone; /* jobs that the broker no longer has, so their ends are unknown */
 };
 
 void file_results_init(struct file_results *f, struct cli *cli, bool ids, bool wait,
                        struct progress *progress);
 void file_results_fini(struct file_results *f);
-/* file_results_add(), followed_end() and file_results_await() take the lock themselves. Call the
- * others with the lock held. */
+/* file_results_add(), file_results_on_end() and file_results_await() take the lock themselves. Call
+ * the others with the lock held. */
 
 /* Adds a line that is being sent; NULL when out of memory. */
 struct file_results_job *file_results_add(struct file_results *f, uint64_t line);
 /* Adds a line without a job. */
 void file_results_skip(struct file_results *f, uint64_t line);
-/* The job was acknowledged or refused, or never sent (NULL). It is kept only if it is followed
- * further. */
-void file_results_answer(struct file_results_job *job, const struct muster_ack *ack);
-muster_end_fn followed_end;
+/* Records the broker's answer for a job; `ack` is NULL if the job was never sent. `job` may be
+ * freed by this call. */
+void file_results_on_ack(struct file_results_job *job, const struct muster_ack *ack);
+/* The callback for a job's end. Its `user` is the struct file_results_job. */
+muster_end_fn file_results_on_end;
 /* Waits for the ends. Returns 0 or the exit status, as `muster wait` does. */
 int file_results_await(struct file_results *f);
-/* Prints how the jobs ended: for people ", 2 completed, 1 parked", as JSON in further keys. */
+/* Prints how the jobs ended: as ", 2 completed, 1 parked" for people, or as further keys of a JSON
+ * object. */
 void file_results_print_ends(const struct file_results *f, FILE *out);
 
 #endif

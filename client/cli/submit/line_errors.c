@@ -9,22 +9,22 @@ void line_errors_init(struct line_errors *r, const struct cli *cli, struct progr
     *r = (struct line_errors){.cli = cli, .progress = progress};
 }
 
-static void tell_json(uint64_t line, int error, const char *why)
+static void print_error_json(uint64_t line, int error, const char *why)
 {
     json_t *object = json_pack("{s:I, s:s, s:s}", "line", (json_int_t)line, "code", err_code(error),
                                "error", why);
-    if (!object) /* not UTF-8 */
+    if (!object) /* The message is not UTF-8. */
         object = json_pack("{s:I, s:s, s:s}", "line", (json_int_t)line, "code", err_code(error),
                            "error", err_text(error));
     cli_print_tree(stderr, object);
 }
 
-static void tell(struct line_errors *r, uint64_t line, int error, const char *why)
+static void print_line_error(struct line_errors *r, uint64_t line, int error, const char *why)
 {
     progress_clear(r->progress);
-    r->told++;
+    r->printed++;
     if (r->cli->json) {
-        tell_json(line, error, why);
+        print_error_json(line, error, why);
         return;
     }
     fprintf(stderr, "line %" PRIu64 ": ", line);
@@ -35,24 +35,27 @@ static void tell(struct line_errors *r, uint64_t line, int error, const char *wh
 void line_errors_add(struct line_errors *r, uint64_t line, int error, const char *why)
 {
     r->count++;
-    bool repeats = error == MUSTER_EQUEUE_FULL && r->queue_full++ > 0;
-    if (r->told < told_max(r->cli) && (r->cli->json || !repeats))
-        tell(r, line, error, why);
+    bool repeats = error == MUSTER_EQUEUE_FULL && r->queue_full > 0;
+    if (error == MUSTER_EQUEUE_FULL)
+        r->queue_full++;
+    if (r->printed < max_reported_errors(r->cli) && (r->cli->json || !repeats))
+        print_line_error(r, line, error, why);
 }
 
-/* A single changed line looks the same as thousands that have moved, so people get one message for
- * all of them at the end. */
+/* One inserted line moves thousands of others, so people get a single message about all of them, at
+ * the end. */
 void line_errors_add_moved(struct line_errors *r, uint64_t line, int error, const char *why)
 {
-    if (r->moved++ == 0)
+    if (r->moved == 0)
         r->first_moved = line;
+    r->moved++;
     if (r->cli->json)
         line_errors_add(r, line, error, why);
     else
         r->count++;
 }
 
-static void tell_moved(const struct line_errors *r, const char *key, uint64_t submitted)
+static void print_moved_lines_hint(const struct line_errors *r, const char *key, uint64_t submitted)
 {
     char more[48] = "";
     if (r->moved > 1)
@@ -60,21 +63,20 @@ static void tell_moved(const struct line_errors *r, const char *key, uint64_t su
     cli_remark(r->cli,
                "line %" PRIu64 "%s: refused: the idempotency key for this line number, %s/%" PRIu64
                ", already belongs to a different job. The file has changed since it was first "
-               "submitted: lines were "
-               "added, removed or edited.%s Put the lines back where they were, with an empty line "
-               "for each that is gone, and run it again. With --key-by content from the first run "
-               "on, lines may move.",
+               "submitted: lines were added, removed or edited.%s Put the lines back where they "
+               "were, with an empty line for each that is gone, and run it again. With --key-by "
+               "content from the first run on, lines may move.",
                r->first_moved, more, key, r->first_moved,
                submitted ? " What was submitted just now may be there twice." : "");
 }
 
 void line_errors_end(const struct line_errors *r, const char *key, uint64_t submitted)
 {
-    uint64_t silent = r->count - r->told - (r->cli->json ? 0 : r->moved);
+    uint64_t silent = r->count - r->printed - (r->cli->json ? 0 : r->moved);
     if (silent)
         cli_remark(r->cli, "%" PRIu64 " more lines were refused", silent);
     if (r->moved)
-        tell_moved(r, key, submitted);
+        print_moved_lines_hint(r, key, submitted);
     else if (key && r->count && r->count == r->queue_full)
         cli_remark(r->cli, "run the command again when the queue has room");
     else if (key && r->count)

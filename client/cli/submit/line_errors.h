@@ -10,24 +10,24 @@ struct line_errors {
     const struct cli *cli;
     struct progress *progress; /* cleared before anything is printed */
     uint64_t count;            /* lines refused */
-    uint64_t queue_full;       /* of these, by a full queue; people are told only of the first */
-    uint64_t told;
+    uint64_t queue_full;       /* lines refused by a full queue; people see only the first */
+    uint64_t printed;
     uint64_t moved, first_moved; /* lines whose number's key belongs to another job */
 };
 
-/* How many errors are reported one by one: programs can read more than people. */
-static inline uint64_t told_max(const struct cli *cli)
+/* Returns how many errors are reported one by one. Programs can read more than people. */
+static inline uint64_t max_reported_errors(const struct cli *cli)
 {
     return cli->json ? 10000 : 20;
 }
 
 void line_errors_init(struct line_errors *r, const struct cli *cli, struct progress *progress);
-/* A line that is not a valid job. */
+/* Counts a line that was refused, and reports it if it is among the first. */
 void line_errors_add(struct line_errors *r, uint64_t line, int error, const char *why);
-/* A line whose idempotency key, derived from its number, belongs to another job. */
+/* Counts a line whose idempotency key, derived from its number, belongs to another job. */
 void line_errors_add_moved(struct line_errors *r, uint64_t line, int error, const char *why);
-/* At the end, reports the rest. `key` is what the idempotency keys were derived from, or NULL;
- * `submitted`: jobs of this run. */
+/* Prints the closing remarks about refused lines. `key` is the prefix of the idempotency keys, or
+ * NULL. `submitted` is the number of jobs that this run has added. */
 void line_errors_end(const struct line_errors *r, const char *key, uint64_t submitted);
 
 #endif

@@ -1,4 +1,5 @@
-/* rerun_hint.c: repeats all options, since a hint without --queue would lead to another queue. */
+/* rerun_hint.c: rebuilds the command line for a hint. It repeats all options, since a hint without
+ * --queue would lead to another queue. */
 #include "client/cli/submit/rerun_hint.h"
 
 #include <stdint.h>
@@ -6,12 +7,12 @@
 
 #include "proto/base/text/shell_word.h"
 
-/* Returns where `old` begins in this word, or NULL if it is not in there. */
-static const char *find(const char *word, const char *old)
+/* Whether `old` points into this word of the command line. */
+static bool points_into(const char *word, const char *old)
 {
     size_t len = strlen(word);
     uintptr_t begin = (uintptr_t)word, place = (uintptr_t)old;
-    return place >= begin && place <= begin + len ? old : NULL;
+    return place >= begin && place <= begin + len;
 }
 
 static void add_word(struct buf *line, const char *word)
@@ -19,7 +20,7 @@ static void add_word(struct buf *line, const char *word)
     char quoted[SHELL_WORD_BYTES];
     const char *text = shell_word_quote(word, quoted);
     if (text == quoted && strlen(quoted) + 6 >= sizeof quoted)
-        line->error = MUSTER_EFULL; /* it may have been cut */
+        line->error = MUSTER_EFULL; /* The quoted word may have been truncated. */
     buf_printf(line, " %s", text);
 }
 
@@ -30,9 +31,9 @@ void rerun_hint(const struct cli *cli, const char *old, const char *instead,
     buf_init(&line, RERUN_HINT_BYTES - 1);
     buf_printf(&line, "muster");
     for (int i = 1; i < cli->typed_count; i++) {
-        const char *word = cli->typed[i], *place = find(word, old);
-        if (place) /* after "--file=", if that is in the same word */
-            buf_printf(&line, " %.*s%s", (int)(place - word), word, instead);
+        const char *word = cli->typed[i];
+        if (points_into(word, old)) /* A prefix such as "--file=" is kept. */
+            buf_printf(&line, " %.*s%s", (int)(old - word), word, instead);
         else
             add_word(&line, word);
     }

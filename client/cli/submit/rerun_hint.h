@@ -6,8 +6,9 @@
 
 #define RERUN_HINT_BYTES 2000
 
-/* Writes "muster ..." as it was typed, with `instead` for `old`, which points into the command
- * line; `instead` is text for a shell. If it is too long, `out` says the same in words. */
+/* Writes the command line as it was typed, but with `instead` in place of `old`, which must point
+ * into the command line. `instead` is not quoted. If the result is too long, `out` describes the
+ * command in words. */
 void rerun_hint(const struct cli *cli, const char *old, const char *instead,
                 char out[RERUN_HINT_BYTES]);
 

@@ -1,11 +1,12 @@
-/* submit_batch.c: what `submit` does about a batch, besides submitting members. */
+/* submit_batch.c: what `submit` does about a batch besides submitting its members: it reports a
+ * batch that has ended, and submits the job of --then. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "client/cli/submit/submit.h"
 #include "client/lib/reply_fields.h"
 
-void submit_tell_batch_end(const struct cli *cli, const char *name)
+void submit_report_batch_end(const struct cli *cli, const char *name)
 {
     muster_reply_t *reply = NULL;
     struct muster_batch_filter filter = {.name = name};

@@ -92,7 +92,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
         b->duplicates++;
     else
         b->submitted++;
-    file_results_answer(job, ack);
+    file_results_on_ack(job, ack);
     b->answered_ms = clock_ms(); /* after all output, which may have had to wait */
     unlock(b);
 }
@@ -184,7 +184,7 @@ static int take_job(struct bulk *b, bool keyed)
         return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
     results->keyed = keyed;
     job->on_ack = on_ack;
-    job->on_end = b->values->wait ? followed_end : NULL;
+    job->on_end = b->values->wait ? file_results_on_end : NULL;
     job->user = results;
     int error, status = send_job(b, job, &error);
     if (!status && !error)
@@ -193,7 +193,7 @@ static int take_job(struct bulk *b, bool keyed)
     b->sent--;
     if (!status)
         line_errors_add(&b->refusals, number, error, err_text(error));
-    file_results_answer(results, NULL);
+    file_results_on_ack(results, NULL);
     unlock(b);
     return status;
 }
@@ -299,7 +299,7 @@ static int end_batch(struct bulk *b)
     const struct submit_values *v = b->values;
     progress_clear(&b->progress);
     if (b->batch_ended)
-        submit_tell_batch_end(b->cli, v->asked[JOB_OPTION_batch]);
+        submit_report_batch_end(b->cli, v->asked[JOB_OPTION_batch]);
     if (v->then && b->refusals.count)
         cli_remark(b->cli, "%s (--then) was not submitted, because lines were refused", v->then);
     return v->then && !b->refusals.count ? submit_then(b->cli, v, b->members, &b->then_id) : 0;
@@ -417,11 +417,12 @@ static void prepare_interrupt(const struct bulk *b)
     interrupt_release();
     if (!b->values->wait || !b->progress.shown)
         return;
-    interrupt_say("submitted jobs continue; %s",
-                  b->keys.key      ? "repeat the command to wait again"
-                  : b->results.ids ? "to wait again: muster wait ID... with the IDs above"
-                                   : "to wait again: muster wait ID... with the IDs from muster "
-                                     "list. Repeating the command would submit them again");
+    interrupt_set_message("submitted jobs continue; %s",
+                          b->keys.key ? "repeat the command to wait again"
+                          : b->results.ids
+                              ? "to wait again: muster wait ID... with the IDs above"
+                              : "to wait again: muster wait ID... with the IDs from muster "
+                                "list. Repeating the command would submit them again");
 }
 
 static void begin(struct bulk *b, int fd, uint64_t size)
@@ -469,7 +470,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     ndjson_fini(&b->line);
     idempotency_keys_fini(&b->keys);
     file_results_fini(&b->results);
-    interrupt_resume();
+    interrupt_exit_if_caught();
     return status ? status : b->refusals.count ? EXIT_JOBS : EXIT_DONE;
 }
 

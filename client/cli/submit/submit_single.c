@@ -18,9 +18,11 @@
 #include "proto/json/json.h"
 #include "proto/wire/map_writer.h"
 
-#define LARGE_BYTES    ((size_t)1 << 20) /* for larger args, first ask whether they are accepted */
-#define QUIET_MS       1000              /* after this time without an acknowledgement, say why */
-#define UNSEEN_LOOK_MS 2000              /* between two looks at a job if nobody sees them */
+/* larger args are checked against the broker's limit before they are parsed */
+#define LARGE_BYTES ((size_t)1 << 20)
+#define QUIET_MS    1000 /* after this time without an acknowledgement, say why */
+/* the time between two polls of the job if nothing is displayed */
+#define POLL_MS 2000
 
 struct single {
     struct cli *cli;
@@ -58,8 +60,8 @@ static void on_end(void *user, const struct muster_end *end)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Waits for one of the flags; returns false when the time is up. */
-static bool await(struct single *s, const bool *flag, uint64_t timeout_ms)
+/* Waits until a callback has set *flag. Returns false if the time is up first. */
+static bool await_flag(struct single *s, const bool *flag, uint64_t timeout_ms)
 {
     uint64_t until_ms = client_until(timeout_ms);
     pthread_mutex_lock(&s->lock);
@@ -84,18 +86,18 @@ static void single_init(struct single *s, struct cli *cli)
 static bool await_ack(struct single *s)
 {
     uint64_t left = cli_timeout_ms(s->cli), quiet = left < QUIET_MS ? left : QUIET_MS;
-    if (await(s, &s->acked, quiet))
+    if (await_flag(s, &s->acked, quiet))
         return true;
     bool lowest;
     const char *away = client_awaited(s->cli->client, &lowest);
     if (away)
         cli_remark(s->cli, "the job is waiting for the broker at %s, which does not answer; %s",
                    away, lowest ? SUBMIT_FOR_LOWEST : "its idempotency key belongs to it");
-    return await(s, &s->acked, left - quiet);
+    return await_flag(s, &s->acked, left - quiet);
 }
 
 /* Reports why there is no acknowledgement. */
-static int tell_unacknowledged(const struct single *s)
+static int report_unacknowledged(const struct single *s)
 {
     bool lowest;
     const char *away = client_awaited(s->cli->client, &lowest);
@@ -121,16 +123,16 @@ static int tell_unacknowledged(const struct single *s)
                      *why ? why : err_text(error));
 }
 
-/* Whether the broker accepts args of this size, or of more (`least`). Returns 0 or the exit
- * status. */
-static int check_size(const struct cli *cli, size_t bytes, bool least)
+/* Checks that the broker accepts args of this size. With `at_least`, the size is only a lower
+ * bound. Returns 0 or the exit status. */
+static int check_args_size(const struct cli *cli, size_t bytes, bool at_least)
 {
     struct muster_broker_info broker;
     int error = muster_client_ready(cli->client, cli_timeout_ms(cli), &broker);
     if (error)
         return cli_reply_error(cli, error, NULL, "");
     if (bytes > broker.max_payload)
-        return cli_error(cli, MUSTER_ETOOBIG, "args: %s" ARGS_TOO_BIG, least ? "at least " : "",
+        return cli_error(cli, MUSTER_ETOOBIG, "args: %s" ARGS_TOO_BIG, at_least ? "at least " : "",
                          bytes, broker.max_payload);
     return 0;
 }
@@ -139,28 +141,28 @@ static int check_size(const struct cli *cli, size_t bytes, bool least)
 static int send_single(struct single *s, struct new_job *job)
 {
     struct cli *cli = s->cli;
-    int status = check_size(cli, job->args.len, false);
+    int status = check_args_size(cli, job->args.len, false);
     if (status)
         return status;
     int error = client_submit(cli->client, job);
     if (error)
         return cli_error(cli, error, "%s", err_text(error));
     if (!await_ack(s))
-        return tell_unacknowledged(s);
+        return report_unacknowledged(s);
     if (s->ack.error == MUSTER_ECONFLICT && s->ack.id)
-        return duplicate_key_tell_conflict(cli, s->ack.id, s->text);
+        return duplicate_key_report_conflict(cli, s->ack.id, s->text);
     if (s->ack.error) {
         status = (int)cli_exit_of(s->ack.error);
         status = cli_error_code(cli, status == EXIT_USAGE ? EXIT_REFUSED : status,
                                 err_code(s->ack.error), "%s", s->text);
     }
     if (s->ack.error == MUSTER_EBATCH_ENDED && !cli->json)
-        submit_tell_batch_end(cli, job->options.values[JOB_OPTION_batch].text);
+        submit_report_batch_end(cli, job->options.values[JOB_OPTION_batch].text);
     return status;
 }
 
 /* Reports the result of the submit: prints the ID, for scripts. */
-static int tell_id(const struct single *s)
+static int print_job_id(const struct single *s)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
@@ -169,15 +171,15 @@ static int tell_id(const struct single *s)
     else if (!s->ack.duplicate)
         printf("{\"id\":\"%s\",\"duplicate\":false}\n", id);
     if (s->ack.duplicate)
-        duplicate_key_tell(s->cli, s->ack.id);
+        duplicate_key_report(s->cli, s->ack.id);
     return EXIT_DONE;
 }
 
 /* ---- --wait ---- */
 
-/* For people: prints the result, or the error. */
-static int tell_end(const struct single *s, const char *state, const char *code,
-                    const char *message, struct slice result)
+/* Prints the job's result or error for people, and returns the exit status. */
+static int print_job_end(const struct single *s, const char *state, const char *code,
+                         const char *message, struct slice result)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
@@ -192,8 +194,9 @@ static int tell_end(const struct single *s, const char *state, const char *code,
                           *code ? ": " : "", code, *message ? ": " : "", message);
 }
 
-/* Prints DONE as a job map, because the broker no longer has the job. */
-static int tell_end_json(const struct single *s, const struct new_job *job)
+/* Prints the job as JSON from what its DONE message said, because the broker no longer has the
+ * job. */
+static int print_job_end_json(const struct single *s, const struct new_job *job)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     struct buf out;
@@ -219,28 +222,28 @@ static int tell_end_json(const struct single *s, const struct new_job *job)
     return strcmp(s->state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
 }
 
-/* Prints a job's map; that of a duplicate says so. */
-static void print_job(const struct single *s, struct slice entry)
+/* Prints a job's map as JSON, with "duplicate": true added if the submit was a duplicate. */
+static void print_job_json(const struct single *s, struct slice entry)
 {
     struct field_list pairs = field_pairs_of(entry);
     struct slice key, value;
-    struct buf told;
+    struct buf extended;
     if (!s->ack.duplicate || pairs.count == 0) {
         cli_print_json(entry);
         return;
     }
-    buf_init(&told, SIZE_MAX / 2);
-    struct map_writer map = wire_map_begin(&told);
+    buf_init(&extended, SIZE_MAX / 2);
+    struct map_writer map = wire_map_begin(&extended);
     while (field_pair_next(&pairs, &key, &value))
         put_pair(&map, key, value);
     put_bool(&map, "duplicate", true);
     wire_map_end(&map);
-    cli_print_json(buf_slice(&told));
-    buf_fini(&told);
+    cli_print_json(buf_slice(&extended));
+    buf_fini(&extended);
 }
 
 /* Handles a reply of GET or WAIT: prints the job as JSON, or its end for people. */
-static int tell_job(const struct single *s, const muster_reply_t *reply)
+static int print_job_from_reply(const struct single *s, const muster_reply_t *reply)
 {
     char state[16], code[CODE_MAX_BYTES + 1], message[MESSAGE_MAX_BYTES + 1];
     struct slice entry = field_first_entry(reply), error = field_value(entry, "error");
@@ -248,12 +251,12 @@ static int tell_job(const struct single *s, const muster_reply_t *reply)
     (void)snprintf(code, sizeof code, "%.*s", SLICE_FMT(field_text(error, "code")));
     (void)snprintf(message, sizeof message, "%.*s", SLICE_FMT(field_text(error, "message")));
     if (!s->cli->json)
-        return tell_end(s, state, code, message, field_value(entry, "result"));
-    print_job(s, entry);
+        return print_job_end(s, state, code, message, field_value(entry, "result"));
+    print_job_json(s, entry);
     return strcmp(state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
 }
 
-static int late(const struct single *s)
+static int report_timeout(const struct single *s)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
@@ -267,61 +270,66 @@ static int wait_duplicate(struct single *s)
     muster_reply_t *reply;
     int ignored, status;
     if (!s->cli->json)
-        duplicate_key_tell(s->cli, s->ack.id);
-    int error = wait_display_for(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
+        duplicate_key_report(s->cli, s->ack.id);
+    int error = wait_display_wait(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
     if (error == MUSTER_ETIMEOUT)
-        status = late(s);
+        status = report_timeout(s);
     else if (error)
         status = cli_reply_error(s->cli, error, reply, "");
     else if (!field_is_job(field_first_entry(reply), reply, &ignored))
         status = cli_error(s->cli, MUSTER_EGONE, "the job was already submitted: %s",
                            err_text(MUSTER_EGONE));
     else
-        status = tell_job(s, reply);
+        status = print_job_from_reply(s, reply);
     muster_reply_destroy(&reply);
     return status;
 }
 
-/* How long to wait before the next look at the job. */
-static uint64_t pause_of(const struct single *s, uint64_t expires_in_ms, uint64_t passed_ms)
+/* Returns how long to wait before the next poll of the job. */
+static uint64_t poll_pause_ms(const struct single *s, uint64_t expires_in_ms, uint64_t passed_ms)
 {
-    if (wait_display_looks(&s->waiting))
+    if (wait_display_needs_polling(&s->waiting))
         return s->waiting.pause_ms;
-    uint64_t left_ms = expires_in_ms > passed_ms ? expires_in_ms - passed_ms + 1 : UNSEEN_LOOK_MS;
-    return left_ms < UNSEEN_LOOK_MS ? left_ms : UNSEEN_LOOK_MS;
+    uint64_t left_ms = expires_in_ms > passed_ms ? expires_in_ms - passed_ms + 1 : POLL_MS;
+    return left_ms < POLL_MS ? left_ms : POLL_MS;
 }
 
-/* The broker reports the end. It is asked all the same: jobs expire only when somebody looks at
- * them, a key that was removed gets no reports, and a broker that was restored from a backup may
- * not have the job. Returns 0, MUSTER_ETIMEOUT, MUSTER_EGONE, or MUSTER_EDENIED with the reply. */
+/* Waits for the broker to report the job's end. The job is polled all the same: jobs expire only
+ * when somebody reads them, a client whose key was removed gets no reports, and a broker that was
+ * restored from a backup may not have the job. Returns 0, MUSTER_ETIMEOUT, MUSTER_EGONE, or
+ * MUSTER_EDENIED with the reply. */
 static int await_end(struct single *s, const struct new_job *job, muster_reply_t **ret_reply)
 {
-    uint64_t wait_ms = cli_wait_ms(s->cli), begun_ms = clock_ms(), passed_ms = 0, pause_ms;
+    uint64_t wait_ms = cli_wait_ms(s->cli), begun_ms = clock_ms(), passed_ms = 0;
     uint64_t expires_in_ms = job->options.values[JOB_OPTION_expires_in].number;
-    while ((pause_ms = pause_of(s, expires_in_ms, passed_ms)) < wait_ms - passed_ms) {
-        if (await(s, &s->ended, pause_ms))
+    for (;;) {
+        uint64_t pause_ms = poll_pause_ms(s, expires_in_ms, passed_ms);
+        if (pause_ms >= wait_ms - passed_ms)
+            break;
+        if (await_flag(s, &s->ended, pause_ms))
             return 0;
         int error = muster_get(s->cli->client, &s->ack.id, 1, CLI_TIMEOUT_MS, ret_reply);
         if (error == MUSTER_EDENIED)
             return error;
         bool gone = *ret_reply && field_job_is_gone(field_first_entry(*ret_reply), *ret_reply);
         if (!gone)
-            wait_display_look(&s->waiting, *ret_reply);
+            wait_display_update(&s->waiting, *ret_reply);
         muster_reply_destroy(ret_reply);
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < wait_ms ? passed_ms : wait_ms;
-        if (gone && wait_ms - passed_ms > CLI_TIMEOUT_MS) /* its end may still be on its way */
-            return await(s, &s->ended, CLI_TIMEOUT_MS) ? 0 : MUSTER_EGONE;
+        /* The job's end may still be on its way. */
+        if (gone && wait_ms - passed_ms > CLI_TIMEOUT_MS)
+            return await_flag(s, &s->ended, CLI_TIMEOUT_MS) ? 0 : MUSTER_EGONE;
     }
-    return await(s, &s->ended, wait_ms - passed_ms) ? 0 : MUSTER_ETIMEOUT;
+    return await_flag(s, &s->ended, wait_ms - passed_ms) ? 0 : MUSTER_ETIMEOUT;
 }
 
 /* Reports why the end is not known. */
-static int tell_no_end(const struct single *s, int error, const muster_reply_t *reply)
+static int report_unknown_end(const struct single *s, int error, const muster_reply_t *reply)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     if (error == MUSTER_ETIMEOUT)
-        return late(s);
+        return report_timeout(s);
     if (error != MUSTER_EGONE)
         return cli_reply_error(s->cli, error, reply, "");
     muster_id_format(s->ack.id, id);
@@ -331,18 +339,18 @@ static int tell_no_end(const struct single *s, int error, const muster_reply_t *
                      id);
 }
 
-/* Ctrl-C ends the waiting, not the job. */
-static void prepare_interrupt(uint64_t id)
+/* Ctrl-C ends only the waiting, so the message says that the job continues. */
+static void set_interrupt_message(uint64_t id)
 {
     char text[MUSTER_ID_TEXT_BYTES];
     muster_id_format(id, text);
-    interrupt_say("job %s continues; to wait again: muster wait %s", text, text);
+    interrupt_set_message("job %s continues; to wait again: muster wait %s", text, text);
 }
 
 static int wait_single(struct single *s, const struct new_job *job)
 {
-    if (wait_display_shown(&s->waiting))
-        prepare_interrupt(s->ack.id);
+    if (wait_display_is_shown(&s->waiting))
+        set_interrupt_message(s->ack.id);
     if (s->ack.duplicate)
         return wait_duplicate(s);
     s->waiting.since_submit = true;
@@ -350,24 +358,24 @@ static int wait_single(struct single *s, const struct new_job *job)
     int ignored, status, error = await_end(s, job, &reply);
     wait_display_end(&s->waiting);
     if (error) {
-        status = tell_no_end(s, error, reply);
+        status = report_unknown_end(s, error, reply);
         muster_reply_destroy(&reply);
         return status;
     }
     if (!s->cli->json)
-        return tell_end(s, s->state, s->code, s->message, buf_slice(&s->result));
+        return print_job_end(s, s->state, s->code, s->message, buf_slice(&s->result));
     error = muster_get(s->cli->client, &s->ack.id, 1, cli_timeout_ms(s->cli), &reply);
     if (!error && field_is_job(field_first_entry(reply), reply, &ignored))
-        status = tell_job(s, reply);
+        status = print_job_from_reply(s, reply);
     else
-        status = tell_end_json(s, job);
+        status = print_job_end_json(s, job);
     muster_reply_destroy(&reply);
     return status;
 }
 
 /* Converts the args to msgpack, and opens the client. Errors in the args are reported before a
  * broker is needed, unless they are so large that reading them in vain would take long. */
-static int prepare(struct cli *cli, const char *word, struct buf *packed)
+static int pack_args_and_open(struct cli *cli, const char *word, struct buf *packed)
 {
     const struct args_input input = {"submit", "ARGS", "{}", word};
     struct buf text;
@@ -375,7 +383,7 @@ static int prepare(struct cli *cli, const char *word, struct buf *packed)
     int status = args_input_read(cli, &input, &text);
     if (!status && text.len > LARGE_BYTES) {
         status = cli_open(cli);
-        status = status ? status : check_size(cli, json_least(buf_slice(&text)), true);
+        status = status ? status : check_args_size(cli, json_least(buf_slice(&text)), true);
     }
     status = status ? status : args_input_convert(cli, &input, buf_slice(&text), packed);
     buf_fini(&text);
@@ -387,7 +395,7 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
     struct buf packed;
     struct single s;
     buf_init(&packed, ARGS_INPUT_MAX);
-    int status = prepare(cli, count > 1 ? args[1] : NULL, &packed);
+    int status = pack_args_and_open(cli, count > 1 ? args[1] : NULL, &packed);
     if (status) {
         buf_fini(&packed);
         return status;
@@ -400,7 +408,7 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
     job.user = &s;
     status = send_single(&s, &job);
     if (!status)
-        status = v->wait ? wait_single(&s, &job) : tell_id(&s);
+        status = v->wait ? wait_single(&s, &job) : print_job_id(&s);
     muster_client_destroy(&cli->client); /* no callback runs after this */
     buf_fini(&s.result);
     buf_fini(&packed);

@@ -1,4 +1,4 @@
-/* job_progress.c: the bar, the counts, and the time left. */
+/* job_progress.c: formats a job's progress: the bar, the counts, and the time left. */
 #include "client/cli/term/job_progress.h"
 
 #include <stdio.h>
@@ -10,17 +10,19 @@
 
 #define BAR_WIDTH    20
 #define AMOUNT_BYTES 96
-#define SILENT_MS    10000 /* after this silence, the last sign of life is shown */
-#define GUESS_LEAST  1.0   /* minimum progress in this run before the remaining time is estimated */
+#define SILENT_MS    10000 /* after this long without a report, the report's age is shown */
+/* the percentage that a run must gain before its time left is estimated */
+#define ESTIMATE_MIN_PERCENT 1.0
 
-/* 0: unknown, or in the future according to this machine's clock. */
+/* Returns the age of a time, or 0 if the time is invalid, or in the future by this machine's
+ * clock. */
 static uint64_t ms_since(const char *time, uint64_t now_ms)
 {
     uint64_t at_ms;
     return !time_parse(time, &at_ms) && at_ms < now_ms ? now_ms - at_ms : 0;
 }
 
-static void put_counts(const json_t *progress, char *text, size_t size)
+static void format_counts(const json_t *progress, char *text, size_t size)
 {
     *text = '\0';
     if (json_is_integer(json_object_get(progress, "total")))
@@ -30,7 +32,7 @@ static void put_counts(const json_t *progress, char *text, size_t size)
 }
 
 /* A count without a total has no bar. */
-static void put_amount(const json_t *progress, char text[AMOUNT_BYTES])
+static void format_amount(const json_t *progress, char text[AMOUNT_BYTES])
 {
     char bar[BAR_WIDTH + 1], counts[48];
     const json_t *percent = json_object_get(progress, "percent");
@@ -40,32 +42,32 @@ static void put_amount(const json_t *progress, char text[AMOUNT_BYTES])
         return;
     }
     progress_put_bar(bar, sizeof bar, json_number_value(percent) / 100);
-    put_counts(progress, counts, sizeof counts);
+    format_counts(progress, counts, sizeof counts);
     (void)snprintf(text, AMOUNT_BYTES, "[%s] %.0f %%%s", bar, json_number_value(percent), counts);
 }
 
 /* Estimates the remaining time from the speed since this run's first report, because earlier
- * progress may come from an earlier run. 0: unknown. */
-static uint64_t guess_left(const json_t *progress, uint64_t silent_ms)
+ * progress may come from an earlier run. Returns 0 if there is no estimate. */
+static uint64_t estimate_ms_left(const json_t *progress, uint64_t silent_ms)
 {
     uint64_t first_ms, at_ms;
     double percent = json_number_value(json_object_get(progress, "percent"));
     double gained = percent - json_number_value(json_object_get(progress, "first_percent"));
     if (time_parse(json_text(progress, "first_at"), &first_ms) ||
         time_parse(json_text(progress, "at"), &at_ms) || at_ms <= first_ms ||
-        gained < GUESS_LEAST || percent >= 100)
+        gained < ESTIMATE_MIN_PERCENT || percent >= 100)
         return 0;
     double left_ms = (double)(at_ms - first_ms) * (100 - percent) / gained - (double)silent_ms;
     return left_ms > 1 ? (uint64_t)left_ms : 1;
 }
 
 /* Writes the remaining time of a current run, or how long it has been silent. */
-static void put_time(const json_t *job, uint64_t now_ms, char *text, size_t size)
+static void format_time_left(const json_t *job, uint64_t now_ms, char *text, size_t size)
 {
     char duration[PROGRESS_DURATION_BYTES];
     const json_t *progress = json_object_get(job, "progress");
     uint64_t silent_ms = ms_since(json_text(progress, "at"), now_ms);
-    uint64_t left_ms = guess_left(progress, silent_ms);
+    uint64_t left_ms = estimate_ms_left(progress, silent_ms);
     *text = '\0';
     if (strcmp(json_text(job, "state"), "running") != 0)
         return;
@@ -78,17 +80,17 @@ static void put_time(const json_t *job, uint64_t now_ms, char *text, size_t size
     }
 }
 
-void job_progress_text(const json_t *job, uint64_t now_ms, char text[JOB_PROGRESS_TEXT_BYTES])
+void job_progress_format(const json_t *job, uint64_t now_ms, char text[JOB_PROGRESS_TEXT_BYTES])
 {
     char amount[AMOUNT_BYTES], left[64];
     const json_t *progress = json_object_get(job, "progress");
-    const char *said = json_text(progress, "text");
+    const char *message = json_text(progress, "text");
     *text = '\0';
     if (!json_is_object(progress))
         return;
-    put_amount(progress, amount);
-    put_time(job, now_ms, left, sizeof left);
-    /* The text comes last, so that a narrow terminal cuts that. */
-    (void)snprintf(text, JOB_PROGRESS_TEXT_BYTES, "%s%s%s%s", amount, left, *said ? "  " : "",
-                   said);
+    format_amount(progress, amount);
+    format_time_left(job, now_ms, left, sizeof left);
+    /* The handler's text comes last, so that it is what a narrow terminal cuts off. */
+    (void)snprintf(text, JOB_PROGRESS_TEXT_BYTES, "%s%s%s%s", amount, left, *message ? "  " : "",
+                   message);
 }

@@ -8,8 +8,8 @@
 
 #define JOB_PROGRESS_TEXT_BYTES 400
 
-/* "[######........] 42 %  420/1000, about 3m20s left  rows" from a job's map. The age of the latest
- * report depends on this machine's clock. "" if its run has not reported any. */
-void job_progress_text(const json_t *job, uint64_t now_ms, char text[JOB_PROGRESS_TEXT_BYTES]);
+/* Formats the progress in a job's map, as in "[######........] 42 % 420/1000, about 3m20s left
+ * rows". The text is empty if the run has reported no progress. `now_ms` is Unix time. */
+void job_progress_format(const json_t *job, uint64_t now_ms, char text[JOB_PROGRESS_TEXT_BYTES]);
 
 #endif

@@ -1,4 +1,5 @@
-/* addresses.c: chooses addresses, and reads those that the parts have got. */
+/* addresses.c: chooses the addresses on which the parts listen, and parses their actual addresses
+ * from their ready lines. */
 #include "client/cli/up/addresses.h"
 
 #include <arpa/inet.h>
@@ -11,19 +12,19 @@
 
 #define WEB_PORT     7680
 #define WEB_ADDRESS  "127.0.0.1:7680"
-#define BROKER_PORTS 7670 /* the first of them */
+#define BROKER_PORTS 7670 /* the frontend's port; the backend and the feed have the next two */
 
 const char *const socket_names[SOCKET_COUNT] = {"frontend", "backend", "feed"};
 
-static const char *asked_of_socket(const struct up *up, enum broker_socket socket)
+static const char *configured_endpoint(const struct up *up, enum broker_socket socket)
 {
     static const char *const variables[SOCKET_COUNT] = {"MUSTERD_FRONTEND", "MUSTERD_BACKEND",
                                                         "MUSTERD_FEED"};
     return config_file_value(&up->config, SECTION_BROKER, socket_names[socket], variables[socket]);
 }
 
-/* Returns HOST:PORT. */
-static const char *address_of_web(const struct up *up)
+/* Returns the HOST:PORT on which muster web is to listen. */
+static const char *web_address(const struct up *up)
 {
     const char *asked = up->options->listen;
     if (!asked)
@@ -31,16 +32,17 @@ static const char *address_of_web(const struct up *up)
     return asked ? asked : WEB_ADDRESS;
 }
 
-static bool has_usual_port(const struct up *up)
+static bool web_has_default_port(const struct up *up)
 {
-    const char *colon = strrchr(address_of_web(up), ':');
+    const char *colon = strrchr(web_address(up), ':');
     return colon && strtoul(colon + 1, NULL, 10) == WEB_PORT;
 }
 
-bool address_is_open(const struct up *up)
+bool address_of_web_is_public(const struct up *up)
 {
-    const char *address = address_of_web(up);
-    return !begins(address, "127.") && !begins(address, "localhost:") && !begins(address, "[::1]:");
+    const char *address = web_address(up);
+    return !starts_with(address, "127.") && !starts_with(address, "localhost:") &&
+           !starts_with(address, "[::1]:");
 }
 
 /* An abstract socket leaves no file behind, and works however long the directory's path is. */
@@ -49,14 +51,14 @@ const char *address_of_socket(const struct up *up, enum broker_socket socket,
 {
     if (*up->endpoints[socket])
         return up->endpoints[socket];
-    if (asked_of_socket(up, socket) || has_usual_port(up))
+    if (configured_endpoint(up, socket) || web_has_default_port(up))
         return NULL;
     (void)snprintf(room, ADDRESS_BYTES, "ipc://@muster-%08" PRIx32 "-%s",
                    (uint32_t)hash_bytes(slice_str(up->data)), socket_names[socket]);
     return room;
 }
 
-static bool is_taken(unsigned port)
+static bool is_port_in_use(unsigned port)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_port = htons((uint16_t)port),
@@ -70,13 +72,14 @@ static bool is_taken(unsigned port)
     return taken;
 }
 
-/* The broker's own advice would name an option that `muster up` does not have. */
+/* The ports are checked here, because the broker's own error message would suggest an option that
+ * `muster up` does not have. */
 int addresses_check(const struct up *up)
 {
     unsigned port =
-        strcmp(address_of_web(up), WEB_ADDRESS) == 0 && is_taken(WEB_PORT) ? WEB_PORT : 0;
-    for (enum broker_socket i = 0; i < SOCKET_COUNT && !port && has_usual_port(up); i++)
-        if (!asked_of_socket(up, i) && is_taken(BROKER_PORTS + i))
+        strcmp(web_address(up), WEB_ADDRESS) == 0 && is_port_in_use(WEB_PORT) ? WEB_PORT : 0;
+    for (enum broker_socket i = 0; i < SOCKET_COUNT && !port && web_has_default_port(up); i++)
+        if (!configured_endpoint(up, i) && is_port_in_use(BROKER_PORTS + i))
             port = BROKER_PORTS + i;
     if (!port)
         return 0;
@@ -86,8 +89,9 @@ int addresses_check(const struct up *up)
                           port, WEB_PORT + 10);
 }
 
-/* Copies what follows " KEY=", up to the next `end`. */
-static void take_value(const char *line, const char *key, const char *end, char ret[ADDRESS_BYTES])
+/* Copies the text that follows " KEY=" in the line, up to the next occurrence of `end`. */
+static void copy_field_value(const char *line, const char *key, const char *end,
+                             char ret[ADDRESS_BYTES])
 {
     char pattern[20];
     int len = snprintf(pattern, sizeof pattern, " %s=", key);
@@ -98,28 +102,30 @@ static void take_value(const char *line, const char *key, const char *end, char 
                    value);
 }
 
-void addresses_take_broker(struct up *up, const char *line)
+void addresses_parse_broker_line(struct up *up, const char *line)
 {
     static const char *const ends[SOCKET_COUNT] = {" backend=", " feed=", "\n"};
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
-        take_value(line, socket_names[i], ends[i], up->endpoints[i]);
+        copy_field_value(line, socket_names[i], ends[i], up->endpoints[i]);
 }
 
-void addresses_take_web(struct up *up, const char *line)
+void addresses_parse_web_line(struct up *up, const char *line)
 {
     char url[ADDRESS_BYTES];
-    take_value(line, "url", "\n", url);
-    const char *host = begins(url, "http://") ? url + strlen("http://") : url;
+    copy_field_value(line, "url", "\n", url);
+    const char *host = starts_with(url, "http://") ? url + strlen("http://") : url;
     (void)snprintf(up->listen, sizeof up->listen, "%.*s", (int)strcspn(host, "/"), host);
-    const char *any = begins(host, "0.0.0.0:") ? "0.0.0.0" : begins(host, "[::]:") ? "[::]" : "";
+    const char *any = starts_with(host, "0.0.0.0:") ? "0.0.0.0"
+                      : starts_with(host, "[::]:")  ? "[::]"
+                                                    : "";
     const char *here = !*any ? "" : *any == '[' ? "[::1]" : "127.0.0.1";
     (void)snprintf(up->url, sizeof up->url, "http://%s%.380s", here, host + strlen(any));
 }
 
-void addresses_take_channel(struct up *up, const char *line)
+void addresses_parse_channel_line(struct up *up, const char *line)
 {
     char url[ADDRESS_BYTES];
-    take_value(line, "channel", "\n", url);
+    copy_field_value(line, "channel", "\n", url);
     (void)snprintf(up->channel, sizeof up->channel, "%s",
-                   url + (begins(url, "tcp://") ? strlen("tcp://") : 0));
+                   url + (starts_with(url, "tcp://") ? strlen("tcp://") : 0));
 }

@@ -1,6 +1,6 @@
-/* addresses.h: where the parts listen. With web on its usual port, the broker has its usual ports,
- * so other programs find it. Otherwise it needs no port, so that one option makes room for a second
- * `muster up`. */
+/* addresses.h: where the parts of `muster up` listen. If web has its default port, so has the
+ * broker, and other programs find it. Otherwise the broker uses abstract sockets, so that --listen
+ * alone makes room for a second `muster up`. */
 #ifndef CLIENT_CLI_UP_ADDRESSES_H
 #define CLIENT_CLI_UP_ADDRESSES_H
 
@@ -8,17 +8,18 @@
 
 extern const char *const socket_names[SOCKET_COUNT];
 
-/* Returns the endpoint to give the broker, which may be in `room`; NULL: it knows best. */
+/* Returns the endpoint to pass to the broker, which may be written into `room`. NULL means that the
+ * broker uses its own setting or default. */
 const char *address_of_socket(const struct up *up, enum broker_socket socket,
                               char room[ADDRESS_BYTES]);
 /* Whether other hosts could connect to web. */
-bool address_is_open(const struct up *up);
+bool address_of_web_is_public(const struct up *up);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */
 int addresses_check(const struct up *up);
 
-/* Remember the addresses in a ready line. */
-void addresses_take_broker(struct up *up, const char *line);
-void addresses_take_web(struct up *up, const char *line);
-void addresses_take_channel(struct up *up, const char *line);
+/* These parse the addresses in a part's ready line, and store them in `up`. */
+void addresses_parse_broker_line(struct up *up, const char *line);
+void addresses_parse_web_line(struct up *up, const char *line);
+void addresses_parse_channel_line(struct up *up, const char *line);
 
 #endif

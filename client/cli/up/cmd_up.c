@@ -1,4 +1,4 @@
-/* cmd_up.c: up and dev. */
+/* cmd_up.c: the commands `up` and `dev`: their options, and the checks before the parts start. */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -15,7 +15,7 @@
         name, OPTION_##KIND, argument, help, offsetof(struct up_options, field), 0, 0              \
     }
 
-/* `muster up` has all but the first. */
+/* The first option is only for `muster dev`; `muster up` has all the others. */
 static const struct option_row rows[] = {
     ROW("app-listen", app_listen, TEXT, "HOST:PORT",
         "let handlers connect over TCP, for use in a container"),
@@ -39,7 +39,7 @@ static char *quote_words(char **words, int count)
     buf_init(&text, SIZE_MAX / 2);
     (void)buf_printf(&text, "exec");
     for (int i = 0; i < count; i++) {
-        char room[SHELL_WORD_BYTES]; /* too small for some words */
+        char room[SHELL_WORD_BYTES]; /* Long words do not fit, so quoting is done below. */
         if (shell_word_quote(words[i], room) == words[i]) {
             (void)buf_printf(&text, " %s", words[i]);
             continue;
@@ -55,47 +55,50 @@ static char *quote_words(char **words, int count)
     return command;
 }
 
-/* The parts would wait for ever for a broker that does not answer them. */
-static bool lacks_key(const struct up *up)
+/* Whether the broker has a key, but its clients have none. They would wait forever for an
+ * answer. */
+static bool clients_lack_key(const struct up *up)
 {
     return config_file_value(&up->config, SECTION_BROKER, "key", "MUSTERD_KEY") && !up->cli->key &&
            !config_file_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
 }
 
-/* For dev, an address in muster.yaml is meant for production, and brings its own tokens. */
+/* Makes a token if other hosts can reach web and no tokens are configured. `muster dev` ignores an
+ * address in muster.yaml for this, since that is meant for production. */
 static int prepare_token(struct up *up)
 {
-    up->own_tokens = address_is_open(up) && (up->options->listen || !up->dev) &&
+    up->own_tokens = address_of_web_is_public(up) && (up->options->listen || !up->dev) &&
                      !config_file_value(&up->config, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS");
-    return up->own_tokens || up->options->app_listen ? data_dir_token(up) : 0;
+    return up->own_tokens || up->options->app_listen ? data_dir_load_or_create_token(up) : 0;
 }
 
-/* As in `muster dev jobs.ts`. */
+/* Whether the word names a source file instead of a command, as in `muster dev jobs.ts`. */
 static bool is_source_file(const char *word)
 {
     return strchr(word, '.') && !strchr(word, '/') && access(word, F_OK) == 0 && access(word, X_OK);
 }
 
-static int prepare(struct up *up, char **words, int count)
+static int prepare_to_start(struct up *up, char **words, int count)
 {
     if (count && is_source_file(words[0]))
         return cli_usage(up->cli, up_name(up),
                          "%s is a source file, not a command. Support for running a file of "
                          "jobs " WITH_LIBRARIES,
                          words[0]);
-    if (count && !(up->app = quote_words(words, count)))
+    up->app = count ? quote_words(words, count) : NULL;
+    if (count && !up->app)
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
     if (up->cli->broker != up->cli->broker_unasked)
         return cli_usage(up->cli, up_name(up),
                          "%s starts a broker of its own; set its address as `frontend` under "
                          "`broker` in " CONFIG_FILE_NAME,
                          up_name(up));
-    /* dev waits for corrections, but not if the file's name is wrong */
+    /* `muster dev` waits for errors in the file to be corrected, unless --config names no file. */
     if (up->dev && (!up->config.required || access(up->config.path, F_OK) == 0))
         dev_begin(up);
     else if (!config_file_read(&up->config, up->cli, false))
         return EXIT_USAGE;
-    if (lacks_key(up))
+    if (clients_lack_key(up))
         return cli_error(up->cli, MUSTER_EINVAL,
                          "the broker has a key, so the other parts need keys too: set `key` and "
                          "`server-key` under `web` and `worker` in %s",
@@ -108,7 +111,8 @@ static int prepare(struct up *up, char **words, int count)
     return status ? status : prepare_token(up);
 }
 
-static int run(struct cli *cli, const struct up_options *options, bool dev, char **words, int count)
+static int run_up_or_dev(struct cli *cli, const struct up_options *options, bool dev, char **words,
+                         int count)
 {
     struct up up = {
         .cli = cli,
@@ -125,7 +129,7 @@ static int run(struct cli *cli, const struct up_options *options, bool dev, char
         up.parts[id].err = (struct relay){.from = -1, .to = STDERR_FILENO};
     }
     notify_open();
-    int status = prepare(&up, words, count);
+    int status = prepare_to_start(&up, words, count);
     status = status ? status : supervise(&up);
     source_watch_fini(&up.sources);
     data_dir_close(&up);
@@ -136,12 +140,12 @@ static int run(struct cli *cli, const struct up_options *options, bool dev, char
 
 static int run_up(struct cli *cli, const void *values, char **args, int count)
 {
-    return run(cli, values, false, args, count);
+    return run_up_or_dev(cli, values, false, args, count);
 }
 
 static int run_dev(struct cli *cli, const void *values, char **args, int count)
 {
-    return run(cli, values, true, args, count);
+    return run_up_or_dev(cli, values, true, args, count);
 }
 
 const struct cli_command cmd_up = {
@@ -153,8 +157,8 @@ const struct cli_command cmd_up = {
         "Starts a broker, muster web, a scheduler and, with COMMAND, a worker that runs it as its\n"
         "--app. Prints one line when all are ready, and starts a part again if it dies. SIGTERM\n"
         "lets running jobs finish; SIGHUP loads new code. muster.yaml may have the sections\n"
-        "broker, web, worker, schedules, defaults, limits and alerts; see muster.yaml(5). "
-        "Example:\n"
+        "broker, web, worker, schedules, defaults, limits and alerts; "
+        "see muster.yaml(5). Example:\n"
         "  muster up --data /var/lib/muster -- node worker.js",
 };
 

@@ -11,7 +11,8 @@
 
 #define FAULTS_MAX 20
 
-/* Comments and positions do not count. The tree's depth is limited. */
+/* Hashes a node's content, without comments and positions. The recursion is safe, since the parser
+ * limits the tree's depth. */
 static uint64_t hash_node(const struct yaml_tree *t, const struct yaml_node *node)
 {
     uint64_t hash = hash_bytes(yaml_text(t, node)) + node->kind;

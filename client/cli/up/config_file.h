@@ -1,5 +1,5 @@
-/* config_file.h: what `muster up` itself must know of muster.yaml. The parts read their sections.
- */
+/* config_file.h: what `muster up` itself needs from muster.yaml. Each part reads its own
+ * section. */
 #ifndef CLIENT_CLI_UP_CONFIG_FILE_H
 #define CLIENT_CLI_UP_CONFIG_FILE_H
 
@@ -12,7 +12,8 @@ struct config_file {
     const char *path; /* borrowed */
     bool required;    /* the file must exist */
     struct yaml_tree tree;
-    uint64_t hashes[SECTION_COUNT]; /* of each section's content; 0: it is missing */
+    /* a hash of each section's content; 0 if the section is missing */
+    uint64_t hashes[SECTION_COUNT];
 };
 
 /* Reads the file again. If it has errors, they are printed unless `quiet`, the result is false, and

@@ -1,5 +1,6 @@
-/* data_dir.c: the broker has a lock of its own, but stopping the process that it names would only
- * make `muster up` start another. */
+/* data_dir.c: creates and locks the data directory, and keeps the token in it. The broker has a
+ * lock of its own, but its error would name a process that `muster up` starts again when it is
+ * stopped. */
 #include "client/cli/up/data_dir.h"
 
 #include <errno.h>
@@ -20,7 +21,7 @@ const char *data_dir_path(const struct up *up, const char *name, char ret[PATH_M
     return ret;
 }
 
-static int fail(const struct up *up, const char *path)
+static int report_write_error(const struct up *up, const char *path)
 {
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EIO),
                           "cannot write to %s: %s; choose another directory with --data", path,
@@ -31,14 +32,16 @@ static int write_line(const struct up *up, const char *name, const char *text, m
 {
     char path[PATH_MAX];
     int fd = open(data_dir_path(up, name, path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
-    int status = fd < 0 || dprintf(fd, "%s\n", text) < 0 || fsync(fd) ? fail(up, path) : 0;
+    int status =
+        fd < 0 || dprintf(fd, "%s\n", text) < 0 || fsync(fd) ? report_write_error(up, path) : 0;
     if (fd >= 0)
         (void)close(fd);
     return status;
 }
 
-/* Errors show when the directory is used. */
-static void make_directories(const char *path)
+/* Creates the parent directories of the path. Errors are ignored, since they show when the
+ * directory is used. */
+static void make_parent_directories(const char *path)
 {
     char part[PATH_MAX];
     (void)snprintf(part, sizeof part, "%s", path);
@@ -49,19 +52,19 @@ static void make_directories(const char *path)
     }
 }
 
-static int take_lock(struct up *up)
+static int lock_directory(struct up *up)
 {
     char path[PATH_MAX], holder[64] = "";
     up->lock_fd = open(data_dir_path(up, LOCK_FILE, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (up->lock_fd < 0)
-        return fail(up, up->data);
+        return report_write_error(up, up->data);
     if (flock(up->lock_fd, LOCK_EX | LOCK_NB) == 0) {
         (void)!ftruncate(up->lock_fd, 0);
         (void)dprintf(up->lock_fd, "muster %s, process %ld", up_name(up), (long)getpid());
         return 0;
     }
     if (errno != EWOULDBLOCK)
-        return fail(up, path);
+        return report_write_error(up, path);
     (void)!read(up->lock_fd, holder, sizeof holder - 1);
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
                           "%s is in use by %s: stop that process, or run this one beside it with "
@@ -69,22 +72,22 @@ static int take_lock(struct up *up)
                           up->data, *holder ? holder : "another muster");
 }
 
-static int open_at(struct up *up, const char *path)
+static int create_and_lock(struct up *up, const char *path)
 {
-    make_directories(path);
+    make_parent_directories(path);
     if (mkdir(path, 0700) && errno != EEXIST)
-        return fail(up, path);
+        return report_write_error(up, path);
     up->data = realpath(path, NULL);
-    return up->data ? take_lock(up) : fail(up, path);
+    return up->data ? lock_directory(up) : report_write_error(up, path);
 }
 
-/* dev does not use the file's directory, which is meant for production. */
+/* `muster dev` does not use the data directory in muster.yaml, which is meant for production. */
 int data_dir_open(struct up *up)
 {
     const char *path = up->options->data;
     char *usual = NULL, why[200];
     if (!path && up->dev) {
-        int status = open_at(up, DEV_DATA);
+        int status = create_and_lock(up, DEV_DATA);
         return status ? status : write_line(up, ".gitignore", "*", 0644);
     }
     if (!path)
@@ -93,21 +96,22 @@ int data_dir_open(struct up *up)
         return cli_error(up->cli, MUSTER_EINVAL,
                          "data directory %s: write the full path instead of ~", path);
     if (path && *path)
-        return open_at(up, path);
+        return create_and_lock(up, path);
     if (setting_default_data(&usual, why, sizeof why))
         return cli_usage(up->cli, up_name(up), "%s", why);
-    int status = open_at(up, usual);
+    int status = create_and_lock(up, usual);
     free(usual);
     return status;
 }
 
-/* dev prints its token, so production must never accept that one. */
-static const char *token_file(const struct up *up)
+/* `muster dev` prints its token, so it uses other files than `muster up`, which must never accept
+ * that token. */
+static const char *token_file_name(const struct up *up)
 {
     return up->dev ? "dev-token" : "token";
 }
 
-const char *data_dir_tokens(const struct up *up, char ret[PATH_MAX])
+const char *data_dir_tokens_path(const struct up *up, char ret[PATH_MAX])
 {
     return data_dir_path(up, up->dev ? "dev-tokens" : "tokens", ret);
 }
@@ -115,7 +119,7 @@ const char *data_dir_tokens(const struct up *up, char ret[PATH_MAX])
 static bool read_token(struct up *up)
 {
     char path[PATH_MAX], text[TOKEN_TEXT_BYTES] = "";
-    int fd = open(data_dir_path(up, token_file(up), path), O_RDONLY | O_CLOEXEC);
+    int fd = open(data_dir_path(up, token_file_name(up), path), O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     bool whole = read(fd, text, sizeof text - 1) == sizeof text - 1;
@@ -132,14 +136,14 @@ static int make_token(struct up *up)
     char path[PATH_MAX], why[PATH_MAX + 200];
     if (token_make(up->token, token.hash))
         return cli_error(up->cli, MUSTER_EIO, "the system provides no random numbers");
-    (void)unlink(data_dir_tokens(up, path));
-    int status = write_line(up, token_file(up), up->token, 0600);
+    (void)unlink(data_dir_tokens_path(up, path));
+    int status = write_line(up, token_file_name(up), up->token, 0600);
     if (!status && tokens_add(path, &token, why, sizeof why))
         return cli_error(up->cli, MUSTER_EIO, "%s", why);
     return status;
 }
 
-/* A file with errors stays as it is; web reports them. */
+/* Whether the tokens file is missing or empty. A file with errors is left for web to report. */
 static bool has_no_tokens(const char *path)
 {
     char why[PATH_MAX + 200];
@@ -152,16 +156,16 @@ static bool has_no_tokens(const char *path)
     return none;
 }
 
-int data_dir_token(struct up *up)
+int data_dir_load_or_create_token(struct up *up)
 {
     char path[PATH_MAX];
-    bool known = read_token(up) || !up->dev; /* an operator may have deleted the readable copy */
-    if (known && !has_no_tokens(data_dir_tokens(up, path)))
+    bool known = read_token(up) || !up->dev; /* An operator may have deleted the readable copy. */
+    if (known && !has_no_tokens(data_dir_tokens_path(up, path)))
         return 0;
     int status = make_token(up);
     if (!status && !up->dev)
         dev_log(up, "info", "made a token for the web page and the HTTP API; it is in %s",
-                data_dir_path(up, token_file(up), path));
+                data_dir_path(up, token_file_name(up), path));
     return status;
 }
 

@@ -5,20 +5,20 @@
 #include "client/cli/up/up.h"
 
 #define DATA_WEB     "web"     /* web's own data directory */
-#define DATA_ALERTS  "alerts"  /* that of muster alerts */
+#define DATA_ALERTS  "alerts"  /* the data directory of muster alerts */
 #define DATA_SOURCES "sources" /* for dev: the list of the application's files */
 
 /* These return 0, or the exit status after printing the error. */
 
 /* Chooses the directory, creates and locks it, and sets up->data. */
 int data_dir_open(struct up *up);
-/* Sets up->token. At the first start, it makes one, and a tokens file for web with its hash. */
-int data_dir_token(struct up *up);
+/* Sets up->token. The first start creates the token, and a tokens file with its hash for web. */
+int data_dir_load_or_create_token(struct up *up);
 
 /* Returns `ret` with the path of a file in the directory. */
 const char *data_dir_path(const struct up *up, const char *name, char ret[PATH_MAX]);
-/* The same for that tokens file. */
-const char *data_dir_tokens(const struct up *up, char ret[PATH_MAX]);
+/* Returns `ret` with the path of the tokens file for web. */
+const char *data_dir_tokens_path(const struct up *up, char ret[PATH_MAX]);
 void data_dir_close(struct up *up);
 
 #endif

@@ -1,5 +1,6 @@
-/* dev.c: new code is reloaded by the worker, and new schedules by the scheduler. A part whose
- * settings have changed starts again, with those that depend on it. */
+/* dev.c: reacts to changed files for `muster dev`. The worker reloads new code, and the scheduler
+ * new schedules. A part whose settings have changed is restarted, together with those that depend
+ * on it. */
 #include "client/cli/up/dev.h"
 
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 #include "client/cli/up/part_args.h"
 #include "proto/base/os/clock.h"
 
-/* A scheduler that runs reports the same errors. */
+/* Errors in the file are not printed while the scheduler runs, because it prints the same ones. */
 static bool read_config(struct up *up)
 {
     bool quiet = up->parts[PART_SCHEDULER].state == PART_READY;
@@ -30,7 +31,7 @@ void dev_begin(struct up *up)
     (void)read_config(up);
 }
 
-void dev_greet(const struct up *up)
+void dev_print_variables(const struct up *up)
 {
     const char *port = strrchr(up->channel, ':');
     if (!*up->token)
@@ -57,7 +58,7 @@ static void restart_from(struct up *up, enum part_id first)
         up->stop_from = first;
 }
 
-static void set_again(struct up *up, enum section section, enum part_id id)
+static void reapply_section(struct up *up, enum section section, enum part_id id)
 {
     const char *name = section_names[section];
     if (!up->config.hashes[section])
@@ -90,25 +91,25 @@ static void apply_config(struct up *up)
             up->listen[0] = '\0';
     }
     if (before[SECTION_DEFAULTS] != up->config.hashes[SECTION_DEFAULTS])
-        set_again(up, SECTION_DEFAULTS, PART_DEFAULTS);
+        reapply_section(up, SECTION_DEFAULTS, PART_DEFAULTS);
     if (before[SECTION_LIMITS] != up->config.hashes[SECTION_LIMITS])
-        set_again(up, SECTION_LIMITS, PART_LIMITS);
+        reapply_section(up, SECTION_LIMITS, PART_LIMITS);
     for (struct part *p = up->parts; p < up->parts + PART_COUNT; p++) {
         if (p->state == PART_IDLE && !p->proven)
             p->state = PART_DUE;
-        if (p->state == PART_DUE) /* it may have kept failing because of the file */
+        if (p->state == PART_DUE) /* The part may have kept failing because of the old file. */
             p->due_ms = p->backoff_ms = 0;
     }
 }
 
 /* ---- code ---- */
 
-static void look_at_sources(struct up *up)
+static void reload_if_sources_changed(struct up *up)
 {
-    const char *changed = source_watch_look(&up->sources);
-    if (up->sources.trouble)
-        dev_log(up, "warn", "%s", up->sources.trouble);
-    up->sources.trouble = NULL;
+    const char *changed = source_watch_poll(&up->sources);
+    if (up->sources.warning)
+        dev_log(up, "warn", "%s", up->sources.warning);
+    up->sources.warning = NULL;
     if (!changed || !up->parts[PART_WORKER].pid)
         return;
     dev_log(up, "info", "%s changed; reloading", changed);
@@ -117,17 +118,17 @@ static void look_at_sources(struct up *up)
     part_reload(up, PART_WORKER);
 }
 
-uint64_t dev_turn(struct up *up)
+uint64_t dev_poll_changes(struct up *up)
 {
-    if (clock_ms() >= up->config_look_ms) {
-        up->config_look_ms = clock_ms() + FILE_WATCH_LOOK_MS;
+    if (clock_ms() >= up->config_check_ms) {
+        up->config_check_ms = clock_ms() + FILE_WATCH_LOOK_MS;
         if (file_watch_look(&up->config_watch))
             apply_config(up);
     }
-    /* handlers that connect over TCP are restarted where they run */
-    bool local = part_wanted(up, PART_WORKER) && !up->options->app_listen;
+    /* Handlers that connect over TCP run elsewhere, and are restarted there. */
+    bool local = part_is_wanted(up, PART_WORKER) && !up->options->app_listen;
     if (!local && !up->sources.begun)
-        return up->config_look_ms;
-    look_at_sources(up);
-    return up->sources.due_ms < up->config_look_ms ? up->sources.due_ms : up->config_look_ms;
+        return up->config_check_ms;
+    reload_if_sources_changed(up);
+    return up->sources.due_ms < up->config_check_ms ? up->sources.due_ms : up->config_check_ms;
 }

@@ -4,11 +4,13 @@
 
 #include "client/cli/up/up.h"
 
-/* Reads muster.yaml for the first time; errors in it are waited out. */
+/* Reads muster.yaml for the first time, and begins to watch it. After an error, dev waits for a
+ * correction. */
 void dev_begin(struct up *up);
-/* Says what people must know beside the ready line. */
-void dev_greet(const struct up *up);
-/* Looks for changes. Returns when to call it again, at the latest. */
-uint64_t dev_turn(struct up *up);
+/* Prints the variables that the application needs, if it needs a token. */
+void dev_print_variables(const struct up *up);
+/* Checks for changed files, and reacts to them. Returns the clock_ms() by which to call it
+ * again. */
+uint64_t dev_poll_changes(struct up *up);
 
 #endif

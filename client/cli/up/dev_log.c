@@ -1,4 +1,5 @@
-/* dev_log.c: recognizes the parts' log lines by their form. All else is the application's. */
+/* dev_log.c: filters and shortens the parts' log lines, which it recognizes by their form. Other
+ * lines are the application's, and pass unchanged. */
 #include "client/cli/up/dev_log.h"
 
 #include <fnmatch.h>
@@ -26,14 +27,15 @@ static const struct {
     {"info  *: * schedule*, * new or changed, * deleted\n", true},
     {"info  *", false},
     {"warn  job * (*) *, attempt *", false}, /* the job gets a line of its own */
-    {"????? schedule.error *", false},       /* the broker repeats the scheduler */
+    {"????? schedule.error *", false},       /* the broker repeats the scheduler's error */
     {"warn  *", true},
     {"error *", true},
 };
 
-/* An application that exits with status 1 has printed its error. Its developer knows neither the
- * worker's command nor the channel. */
-static const char *reworded(const char *text)
+/* Rewords the worker's message about an application that failed to start, since developers know
+ * neither the worker's --app nor the channel. An application that exits with status 1 has already
+ * printed its error. */
+static const char *reword_start_failure(const char *text)
 {
     if (fnmatch("--app * cannot be started: it ended (exit status 1) before it said hello*", text,
                 0))
@@ -43,7 +45,7 @@ static const char *reworded(const char *text)
                : "your code did not start; jobs wait until you save a fix";
 }
 
-void dev_log_clock(const struct cli *cli, char ret[DEV_CLOCK_BYTES])
+void dev_log_format_clock(const struct cli *cli, char ret[DEV_CLOCK_BYTES])
 {
     struct tm local = {0};
     time_t now = time(NULL);
@@ -58,7 +60,7 @@ static struct slice format_line(const struct cli *cli, const char *level, const 
     char clock[DEV_CLOCK_BYTES];
     size_t len = strcspn(text, "\n");
     const char *colour = *level == 'e' ? "red" : *level == 'w' ? "yellow" : "cyan";
-    dev_log_clock(cli, clock);
+    dev_log_format_clock(cli, clock);
     (void)snprintf(room, PIPE_BUF, "%s %s%.*s%s\n", clock, cli_colour(cli, colour),
                    len < TEXT_MAX ? (int)len : TEXT_MAX, text, cli_colour(cli, "reset"));
     return slice_str(room);
@@ -88,13 +90,13 @@ struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[
         return line;
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++)
         if (fnmatch(rules[i].pattern, text + LEVEL_AT, 0) == 0)
-            return rules[i].shown
-                       ? format_line(cli, text + LEVEL_AT, reworded(text + TEXT_AT), room)
-                       : SLICE_EMPTY;
+            return rules[i].shown ? format_line(cli, text + LEVEL_AT,
+                                                reword_start_failure(text + TEXT_AT), room)
+                                  : SLICE_EMPTY;
     return line;
 }
 
-void dev_log_note_start(struct up *up, struct slice line)
+void dev_log_track_app_start(struct up *up, struct slice line)
 {
     if (text_contains(line, START_FAILED))
         *up->code_broken = true;

@@ -1,5 +1,5 @@
-/* imports.c: a file stays known after the process that loaded it has ended, since code that fails
- * to start names only some of its files. */
+/* imports.c: watches the files that the application has loaded. A file stays watched after the
+ * process that loaded it has ended, since code that fails to start lists only some of its files. */
 #include "client/cli/up/imports.h"
 
 #include <errno.h>
@@ -26,8 +26,8 @@ static json_int_t hash_stamp(struct file_stamp stamp)
     return (json_int_t)(hash_bytes(slice_of(&stamp, sizeof stamp)) >> 1);
 }
 
-/* The stamp stands in for a file that cannot be read whole. */
-static json_int_t content_of(const char *path)
+/* Hashes the file's content or, if that cannot be read whole, its size and times. */
+static json_int_t hash_content(const char *path)
 {
     struct buf bytes;
     buf_init(&bytes, CONTENT_MAX);
@@ -46,7 +46,7 @@ static bool has_changed(const char *path, json_t *known)
     if (stamp_now == json_integer_value(stamp))
         return false;
     (void)json_integer_set(stamp, stamp_now);
-    (void)json_integer_set(content, content_of(path));
+    (void)json_integer_set(content, hash_content(path));
     return json_integer_value(content) != before;
 }
 
@@ -63,14 +63,16 @@ static void add_name(struct imports *im, const char *path)
     (void)json_object_set_new_nocheck(im->names, strrchr(path, '/') + 1, json_null());
 }
 
-/* A file that was saved after the list was written is not the one that was loaded. */
+/* Begins to watch a file. If it was saved after the list was written, the application has loaded an
+ * older version, so it is entered as changed. */
 static void add_file(struct imports *im, const char *path)
 {
     if (*path != '/' || json_object_get(im->files, path) ||
         json_object_size(im->files) >= FILES_MAX)
         return;
-    json_int_t content = content_of(path);
-    struct file_stamp stamp = read_stamp(path); /* second, so that it shows a save in between */
+    json_int_t content = hash_content(path);
+    /* The stamp is read second, so that it shows a save in between. */
+    struct file_stamp stamp = read_stamp(path);
     json_t *known = stamp.changed_ns < read_stamp(im->list).modified_ns
                         ? json_pack("[II]", hash_stamp(stamp), content)
                         : json_pack("[ii]", -1, -1);
@@ -94,7 +96,8 @@ static void read_list(struct imports *im)
     (void)fclose(file);
 }
 
-/* While a folder is missing, as during a build, the nearest one above tells of its return. */
+/* Watches the file's folder. While that is missing, as during a build, the nearest existing parent
+ * is watched for its return. */
 static void watch_folder(struct imports *im, const char *path, int notify_fd, uint32_t events)
 {
     char room[PATH_MAX + 1];
@@ -109,7 +112,7 @@ static void watch_folder(struct imports *im, const char *path, int notify_fd, ui
     }
 }
 
-const char *imports_look(struct imports *im, int notify_fd, uint32_t events)
+const char *imports_poll(struct imports *im, int notify_fd, uint32_t events)
 {
     const char *path, *changed = NULL;
     json_t *known;

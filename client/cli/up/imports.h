@@ -8,12 +8,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Begins zeroed, but for `list`. */
+/* Initialize it with zeros, and set `list`. */
 struct imports {
-    char list[PATH_MAX]; /* the path of that file */
-    long offset;         /* how much of it was read */
+    char list[PATH_MAX]; /* the path of the file that lists the imports */
+    long offset;         /* how much of the list has been read */
     json_t *files;       /* {path: [hashes of its file_stamp and of its content]} */
-    bool unwatched;      /* inotify misses one of them, so look again soon */
+    bool unwatched;      /* inotify cannot watch some file, so the caller must poll */
     json_t *names;       /* {the last part of each path, and of missing folders: null} */
 };
 
@@ -22,7 +22,7 @@ void imports_clear_list(struct imports *im);
 /* Reads what was added to the list, and has the inotify instance `notify_fd` (-1: none) report
  * `events` for the files' folders. Returns the path of a file that has changed since the last call,
  * valid until imports_fini(), or NULL. */
-const char *imports_look(struct imports *im, int notify_fd, uint32_t events);
+const char *imports_poll(struct imports *im, int notify_fd, uint32_t events);
 /* Whether one of the files has this name, in any folder. */
 bool imports_have_name(const struct imports *im, const char *name);
 void imports_fini(struct imports *im);

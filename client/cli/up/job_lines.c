@@ -1,4 +1,5 @@
-/* job_lines.c: follows the feed. Events have no error messages, so it asks for the jobs. */
+/* job_lines.c: prints a line for each event in the feed. Events lack the error messages, so it also
+ * fetches the jobs. */
 #include "client/cli/up/job_lines.h"
 
 #include <inttypes.h>
@@ -27,18 +28,18 @@ struct display {
     json_t *blockers; /* {schedule: the job that its last line named} */
 };
 
-/* "job.failed.mail" is "failed". */
-static void word_of(struct slice topic, char ret[WORD_BYTES])
+/* Writes the event's word from its topic: "job.failed.mail" gives "failed". */
+static void event_word(struct slice topic, char ret[WORD_BYTES])
 {
     slice_skip(&topic, slice_is(topic, SKIPPED_TOPIC) ? strlen("schedule.") : strlen("job."));
     (void)snprintf(ret, WORD_BYTES, "%.*s", SLICE_FMT(topic));
     ret[strcspn(ret, ".")] = '\0';
 }
 
-static void print_head(const struct cli *cli, const char *word)
+static void print_line_prefix(const struct cli *cli, const char *word)
 {
     char clock[DEV_CLOCK_BYTES];
-    dev_log_clock(cli, clock);
+    dev_log_format_clock(cli, clock);
     printf("%s %s%-9s%s ", clock, table_state_colour(cli, word), word, cli_colour(cli, "reset"));
 }
 
@@ -49,28 +50,29 @@ static void print_link(const struct display *d, struct slice id)
 }
 
 /* Returns 0 if the key is missing or its value is not a time. */
-static uint64_t time_of(const json_t *object, const char *key)
+static uint64_t time_field_ms(const json_t *object, const char *key)
 {
     char why[TIME_WHY_SIZE];
     uint64_t ms;
     return time_read(json_text(object, key), &ms, why) ? 0 : ms;
 }
 
-/* The job may have run again since the event. */
-static const json_t *attempt_of(const json_t *job, const json_t *event)
+/* Returns the attempt that the event is about, or NULL. It need not be the last one, since the job
+ * may have run again. */
+static const json_t *find_attempt_of_event(const json_t *job, const json_t *event)
 {
     const json_t *attempts = json_object_get(job, "attempts");
     for (size_t i = json_array_size(attempts); i-- > 0;) {
         const json_t *attempt = json_array_get(attempts, i);
-        if (time_of(attempt, "started_at") <= time_of(event, "time") &&
-            time_of(attempt, "ended_at") &&
+        if (time_field_ms(attempt, "started_at") <= time_field_ms(event, "time") &&
+            time_field_ms(attempt, "ended_at") &&
             strcmp(json_text(attempt, "code"), json_text(event, "code")) == 0)
             return attempt;
     }
     return NULL;
 }
 
-static void print_span(const char *before, uint64_t from_ms, uint64_t to_ms)
+static void print_duration(const char *before, uint64_t from_ms, uint64_t to_ms)
 {
     char text[32];
     if (!from_ms || to_ms < from_ms)
@@ -94,8 +96,8 @@ static void print_error(const json_t *event, const json_t *error)
     print_reason(*message ? message : json_text(event, "code"));
 }
 
-/* A snooze has no message. But a retry of the application's own, such as that of Rails' retry_on,
- * logs its error last. */
+/* A snooze has no message. But if the application retries by snoozing, as Rails' retry_on does, the
+ * last line of the log has the error. */
 static void print_last_log_line(const json_t *attempt)
 {
     const char *log = json_text(attempt, "log");
@@ -109,14 +111,14 @@ static void print_last_log_line(const json_t *attempt)
     free(line);
 }
 
-/* Returns false if the job does not wait for one of its steps. The time of its next run would
- * mislead: a signal may come sooner. */
+/* If the job waits for one of its steps, prints that and returns true. The time of its next run is
+ * left out, since a signal may come sooner. */
 static bool print_step_wait(const struct display *d, const json_t *job)
 {
     const json_t *waits = json_object_get(job, "waits");
     if (!job_waits_for_step(slice_str(json_text(waits, "reason"))))
         return false;
-    print_head(d->cli, "waiting");
+    print_line_prefix(d->cli, "waiting");
     fputs(json_text(job, "kind"), stdout);
     print_reason(json_text(waits, "text"));
     print_link(d, slice_str(json_text(job, "id")));
@@ -124,26 +126,28 @@ static bool print_step_wait(const struct display *d, const json_t *job)
 }
 
 /* `job` is NULL if it is not known. */
-static void print_job(const struct display *d, const char *word, const json_t *event,
-                      const json_t *job)
+static void print_job_event(const struct display *d, const char *word, const json_t *event,
+                            const json_t *job)
 {
-    const json_t *attempt = attempt_of(job, event), *attempts = json_object_get(job, "attempts");
+    const json_t *attempt = find_attempt_of_event(job, event),
+                 *attempts = json_object_get(job, "attempts");
     bool last = attempt && attempt == json_array_get(attempts, json_array_size(attempts) - 1);
     bool failed = strcmp(word, "failed") == 0, parked = strcmp(word, "parked") == 0;
     bool snoozed = strcmp(word, "snoozed") == 0;
     json_int_t number = json_integer_value(json_object_get(event, "attempt"));
     if (failed && last && strcmp(json_text(job, "state"), "parked") == 0)
-        return; /* that is the next event */
+        return; /* The "parked" event follows, and gets the line. */
     if (snoozed && last && print_step_wait(d, job))
         return;
-    print_head(d->cli, word);
+    print_line_prefix(d->cli, word);
     fputs(json_text(event, "kind"), stdout);
     if (strcmp(word, "completed") == 0)
-        print_span(" in ", time_of(job, "started_at"), time_of(job, "finished_at"));
+        print_duration(" in ", time_field_ms(job, "started_at"), time_field_ms(job, "finished_at"));
     if (failed || snoozed || number > 1)
         printf(", attempt %" JSON_INTEGER_FORMAT, number);
     if ((failed || snoozed) && last)
-        print_span(", next in ", time_of(attempt, "ended_at"), time_of(job, "run_at"));
+        print_duration(", next in ", time_field_ms(attempt, "ended_at"),
+                       time_field_ms(job, "run_at"));
     if (failed || parked || strcmp(json_text(event, "code"), "discarded") == 0)
         print_error(event, failed ? attempt : json_object_get(job, "error"));
     if (snoozed)
@@ -151,7 +155,7 @@ static void print_job(const struct display *d, const char *word, const json_t *e
     print_link(d, slice_str(json_text(event, "id")));
 }
 
-static void print_waiting(void *user, const char *queue, const char *kind)
+static void print_kind_without_worker(void *user, const char *queue, const char *kind)
 {
     const struct display *d = user;
     struct muster_filter first = {.state = "ready", .queue = queue, .kind = kind, .limit = 1};
@@ -159,7 +163,7 @@ static void print_waiting(void *user, const char *queue, const char *kind)
     struct slice id = SLICE_EMPTY;
     if (muster_list(d->cli->client, &first, CLI_TIMEOUT_MS, &reply) == 0)
         id = field_text(field_first_entry(reply), "id");
-    print_head(d->cli, "waiting");
+    print_line_prefix(d->cli, "waiting");
     printf(WAITING_JOBS_FORMAT, kind, queue);
     if (id.len)
         print_link(d, id);
@@ -168,15 +172,16 @@ static void print_waiting(void *user, const char *queue, const char *kind)
     muster_reply_destroy(&reply);
 }
 
-/* Once for each job that is in the way. Its kind may no longer be the schedule's. */
-static void print_skipped(const struct display *d, const json_t *event, const json_t *job)
+/* Prints that a schedule skips runs, once for each earlier job that blocks it. That job's kind is
+ * shown, which may no longer be the schedule's. */
+static void print_skipped_schedule(const struct display *d, const json_t *event, const json_t *job)
 {
     const char *schedule = json_text(event, "schedule"), *id = json_text(event, "id");
     if (strcmp(json_text(event, "code"), "overlap") != 0 || !*json_text(job, "kind") ||
         strcmp(json_text(d->blockers, schedule), id) == 0)
         return;
     (void)json_object_set_new(d->blockers, schedule, json_string(id));
-    print_head(d->cli, "skipped");
+    print_line_prefix(d->cli, "skipped");
     printf("schedule %s: no new runs until its earlier job (%s) ends or you cancel it", schedule,
            json_text(job, "kind"));
     print_link(d, slice_str(id));
@@ -188,15 +193,15 @@ static void show_event(const struct display *d, const char *word, const json_t *
     json_t *job = NULL;
     uint64_t id;
     /* When many jobs complete, their durations are left out, to keep up. */
-    bool behind =
-        strcmp(word, "completed") == 0 && clock_wall_ms() > time_of(event, "time") + BEHIND_MS;
+    bool behind = strcmp(word, "completed") == 0 &&
+                  clock_wall_ms() > time_field_ms(event, "time") + BEHIND_MS;
     if (!behind && muster_id_parse(json_text(event, "id"), &id) == 0 &&
         muster_get(d->cli->client, &id, 1, CLI_TIMEOUT_MS, &reply) == 0)
         job = msgpack_to_jansson(field_first_entry(reply));
     if (strcmp(word, "skipped") == 0)
-        print_skipped(d, event, job);
+        print_skipped_schedule(d, event, job);
     else
-        print_job(d, word, event, job);
+        print_job_event(d, word, event, job);
     json_decref(job);
     muster_reply_destroy(&reply);
 }
@@ -207,12 +212,12 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
     char word[WORD_BYTES];
     if (slice_is(topic, TICK_TOPIC)) {
         if (!*d->code_broken)
-            waiting_jobs_look(&d->waiting, d->cli, print_waiting, d);
+            waiting_jobs_poll(&d->waiting, d->cli, print_kind_without_worker, d);
         return;
     }
-    word_of(topic, word);
+    event_word(topic, word);
     if (events->elided) {
-        print_head(d->cli, word);
+        print_line_prefix(d->cli, word);
         printf("%" PRIu64 " jobs, too many to show  %s/jobs\n", events->count, d->url);
         return;
     }

@@ -1,4 +1,5 @@
-/* part.c: a part that dies is started again, unless it has never worked. */
+/* part.c: starts, stops and restarts the process of a part. A part that dies is started again,
+ * unless it has never worked. */
 #include "client/cli/up/part.h"
 
 #include <errno.h>
@@ -21,11 +22,14 @@
 #define STATUS_OF_EXIT(code) ((code) << 8) /* as waitpid() reports it */
 
 #define BACKOFF_MIN_MS 100
-#define BACKOFF_MAX_MS 10000 /* a part that has run this long starts again at once */
+/* a part that has run this long is restarted with the shortest delay */
+#define BACKOFF_MAX_MS 10000
 #define STOP_MS        10000 /* from SIGTERM to SIGKILL; the worker has its own limit */
 #define DEV_STOP_MS    1000
-#define LISTENING      "muster-worker: listening " /* with --app-listen, it is ready then */
-#define STANDBY        "musterd: standby "         /* it is ready only when it takes over */
+/* with --app-listen, this line means that the worker is ready */
+#define LISTENING "muster-worker: listening "
+/* a standby prints its ready line only when it takes over */
+#define STANDBY "musterd: standby "
 
 static const struct {
     const char *name;
@@ -45,8 +49,8 @@ static const struct {
 
 /* ---- start ---- */
 
-/* In a session of its own, the part does not get Ctrl-C, so we decide the order. If we are killed,
- * so is it: all parts are made for that. */
+/* The part gets a session of its own, so that Ctrl-C reaches only `muster up`, which stops the
+ * parts in order. If `muster up` is killed, so is the part; all parts are safe to kill. */
 _Noreturn static void run_child(struct up *up, enum part_id id, pid_t parent, int out, int err)
 {
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -56,10 +60,10 @@ _Noreturn static void run_child(struct up *up, enum part_id id, pid_t parent, in
         _exit(EXIT_FAILURE);
     (void)close(up->lock_fd);
     signals_reset_to_default();
-    _exit(part_become(up, id));
+    _exit(part_exec(up, id));
 }
 
-/* Returns the child's end, or -1. */
+/* Creates the relay's pipe, and returns the end that the child writes to, or -1. */
 static int open_relay(struct relay *r)
 {
     int ends[2];
@@ -89,7 +93,7 @@ void part_start(struct up *up, enum part_id id)
         up->failed_start = (struct failed_start){0};
     p->pid = pid;
     if (pid < 0)
-        part_ended(up, id, STATUS_OF_EXIT(EXIT_FAILURE));
+        part_on_exit(up, id, STATUS_OF_EXIT(EXIT_FAILURE));
 }
 
 /* ---- output ---- */
@@ -100,7 +104,7 @@ struct source {
     char line[PIPE_BUF + 1];
 };
 
-static struct slice filter_out(void *user, struct slice line)
+static struct slice filter_stdout(void *user, struct slice line)
 {
     struct source *s = user;
     struct part *p = &s->up->parts[s->id];
@@ -108,44 +112,44 @@ static struct slice filter_out(void *user, struct slice line)
     if (!ready)
         return SLICE_EMPTY;
     (void)snprintf(s->line, sizeof s->line, "%.*s", SLICE_FMT(line));
-    if (s->id == PART_BROKER && begins(s->line, STANDBY)) {
+    if (s->id == PART_BROKER && starts_with(s->line, STANDBY)) {
         p->proven = true;
-        notify_state("READY=1"); /* or systemd would give up on us */
+        notify_state("READY=1"); /* Otherwise systemd would time out while the standby waits. */
     }
-    bool listens = s->id == PART_WORKER && begins(s->line, LISTENING);
-    if (!listens && !begins(s->line, ready))
+    bool listens = s->id == PART_WORKER && starts_with(s->line, LISTENING);
+    if (!listens && !starts_with(s->line, ready))
         return line;
     if (p->state != PART_STARTING)
         return SLICE_EMPTY;
     p->state = PART_READY;
     p->proven = true;
     if (s->id == PART_BROKER)
-        addresses_take_broker(s->up, s->line);
+        addresses_parse_broker_line(s->up, s->line);
     if (s->id == PART_WEB)
-        addresses_take_web(s->up, s->line);
+        addresses_parse_web_line(s->up, s->line);
     if (s->id == PART_WORKER && s->up->dev)
         *s->up->code_broken = false;
     if (listens)
-        addresses_take_channel(s->up, s->line);
+        addresses_parse_channel_line(s->up, s->line);
     return SLICE_EMPTY;
 }
 
-static struct slice filter_err(void *user, struct slice line)
+static struct slice filter_stderr(void *user, struct slice line)
 {
     struct source *s = user;
     if (s->id == PART_WORKER)
-        dev_log_note_start(s->up, line);
+        dev_log_track_app_start(s->up, line);
     if (s->id == PART_WORKER && s->up->parts[s->id].state == PART_STARTING &&
         dev_log_is_repeat(&s->up->failed_start, line))
         return SLICE_EMPTY;
     return dev_log_filter(s->up->cli, line, s->line);
 }
 
-void part_relay(struct up *up, enum part_id id)
+void part_relay_output(struct up *up, enum part_id id)
 {
     struct source s = {.up = up, .id = id};
-    relay_run(&up->parts[id].out, filter_out, &s);
-    relay_run(&up->parts[id].err, filter_err, &s);
+    relay_run(&up->parts[id].out, filter_stdout, &s);
+    relay_run(&up->parts[id].err, filter_stderr, &s);
 }
 
 /* ---- signals ---- */
@@ -156,7 +160,7 @@ void part_stop(struct up *up, enum part_id id)
     struct part *p = &up->parts[id];
     bool first = p->state != PART_STOPPING;
     if (!first && id == PART_WORKER && !p->hurried && p->due_ms) { /* DEV_STOP_MS is over */
-        (void)kill(p->pid, SIGUSR1); /* a second SIGTERM would also cut the stop hooks short */
+        (void)kill(p->pid, SIGUSR1); /* A second SIGTERM would also cut the stop hooks short. */
         p->due_ms = UINT64_MAX;
         return;
     }
@@ -194,8 +198,8 @@ static void restart_later(struct up *up, enum part_id id, int status)
     dev_log(up, "warn", "%s %s; it starts again in %s", rows[id].name, how, wait);
 }
 
-/* The part has said why. */
-static void give_up(struct up *up, enum part_id id, int status)
+/* Stops trying to start a part. The part itself has already printed the reason. */
+static void give_up_on_part(struct up *up, enum part_id id, int status)
 {
     bool in_file = up->config.hashes[rows[id].section];
     bool wrong = status == EXIT_USAGE || (id == PART_SCHEDULER && status == EXIT_JOBS);
@@ -214,40 +218,41 @@ static void give_up(struct up *up, enum part_id id, int status)
     up->stop_from = 0;
 }
 
-/* Whether a part that has never worked would only fail again. Once up is ready, it keeps trying. */
-static bool is_hopeless(const struct up *up, const struct part *p, int status)
+/* Whether restarting is pointless, because the part has never worked. After its ready line, `muster
+ * up` always restarts a part. */
+static bool is_restart_pointless(const struct up *up, const struct part *p, int status)
 {
     return !p->proven && (!up->announced || (up->dev && WIFEXITED(status)));
 }
 
-/* SIGHUP ends a program that has only just started. Some platforms send SIGTERM to every process.
- */
-static bool was_meant_to_end(const struct up *up, enum part_id id, int status)
+/* Whether the part's exit is no failure. SIGHUP kills a program that has not yet installed its
+ * handler, and some platforms send SIGTERM to every process. */
+static bool is_expected_exit(const struct up *up, enum part_id id, int status)
 {
     int by = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
     bool stopped = by == SIGTERM || (status == 0 && !part_runs_once(id));
     return up->parts[id].state == PART_STOPPING || by == SIGHUP || (up->quitting && stopped);
 }
 
-void part_ended(struct up *up, enum part_id id, int status)
+void part_on_exit(struct up *up, enum part_id id, int status)
 {
     struct part *p = &up->parts[id];
     struct source s = {.up = up, .id = id};
-    relay_end(&p->out, filter_out, &s);
-    relay_end(&p->err, filter_err, &s);
-    bool meant = was_meant_to_end(up, id, status);
+    relay_end(&p->out, filter_stdout, &s);
+    relay_end(&p->err, filter_stderr, &s);
+    bool expected = is_expected_exit(up, id, status);
     p->pid = 0;
     p->state = PART_DUE;
     p->due_ms = 0;
-    if (meant)
+    if (expected)
         return;
-    /* wrong defaults or limits at a reload change nothing, and wait for the next one */
+    /* After a reload, invalid defaults or limits change nothing, and wait for the next reload. */
     if (part_runs_once(id) &&
         (status == 0 || (!up->dev && up->announced && status == STATUS_OF_EXIT(EXIT_USAGE)))) {
         p->state = PART_IDLE;
         p->proven = true;
-    } else if (is_hopeless(up, p, status)) {
-        give_up(up, id, WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE);
+    } else if (is_restart_pointless(up, p, status)) {
+        give_up_on_part(up, id, WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE);
     } else {
         restart_later(up, id, status);
     }

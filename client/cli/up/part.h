@@ -5,13 +5,13 @@
 #include "client/cli/up/up.h"
 
 void part_start(struct up *up, enum part_id id);
-/* Passes on its output, and notices its ready line. */
-void part_relay(struct up *up, enum part_id id);
-/* Asks it to stop. Call this again at its due_ms, to insist. */
+/* Passes on the part's output, and notices its ready line. */
+void part_relay_output(struct up *up, enum part_id id);
+/* Asks the part to stop. Call it again at the part's due_ms to send a stronger signal. */
 void part_stop(struct up *up, enum part_id id);
-/* Sends SIGHUP, if it runs and has anything to reload. */
+/* Sends SIGHUP to the part, if it runs and has anything to reload. */
 void part_reload(struct up *up, enum part_id id);
-/* Decides what follows, given the status from waitpid(). */
-void part_ended(struct up *up, enum part_id id, int status);
+/* Decides whether a part that has exited is restarted. `status` is from waitpid(). */
+void part_on_exit(struct up *up, enum part_id id, int status);
 
 #endif

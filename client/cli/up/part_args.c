@@ -1,5 +1,6 @@
-/* part_args.c: each program reads its own section of muster.yaml; options only connect them. This
- * runs in the new process, so nothing needs to be freed. */
+/* part_args.c: builds the command line of each part. Each program reads its own section of
+ * muster.yaml, so the options only connect the parts. This runs in the child process, so nothing
+ * needs to be freed. */
 #include "client/cli/up/part_args.h"
 
 #include <stdlib.h>
@@ -18,21 +19,22 @@ struct words {
     bool no_memory;
 };
 
-static void add(struct words *w, const char *word)
+static void add_word(struct words *w, const char *word)
 {
     w->list[w->count] = strdup(word);
     w->no_memory = w->no_memory || !w->list[w->count];
     w->count++;
 }
 
-/* Adds nothing without a value. */
+/* Adds --NAME=VALUE, or nothing if the value is NULL. */
 static void add_option(struct words *w, const char *name, const char *value)
 {
     if (value && asprintf(&w->list[w->count++], "--%s=%s", name, value) < 0)
         w->no_memory = true;
 }
 
-static bool is_set(const struct up *up, enum section section, const char *key, const char *variable)
+static bool is_configured(const struct up *up, enum section section, const char *key,
+                          const char *variable)
 {
     return config_file_value(&up->config, section, key, variable) != NULL;
 }
@@ -40,11 +42,11 @@ static bool is_set(const struct up *up, enum section section, const char *key, c
 static void add_program(struct words *w, const struct up *up, const char *name,
                         enum section section)
 {
-    add(w, name);
+    add_word(w, name);
     add_option(w, "config", up->config.hashes[section] ? up->config.path : NULL);
 }
 
-static void broker_words(struct words *w, const struct up *up)
+static void build_broker_args(struct words *w, const struct up *up)
 {
     char room[ADDRESS_BYTES];
     add_program(w, up, "musterd", SECTION_BROKER);
@@ -54,14 +56,15 @@ static void broker_words(struct words *w, const struct up *up)
     if (!up->dev)
         return;
     add_option(w, "log-format", "text");
-    /* The worker of an earlier `muster dev` never comes back. */
-    if (!is_set(up, SECTION_BROKER, "restart-grace", "MUSTERD_RESTART_GRACE"))
+    /* The worker of an earlier `muster dev` never comes back, so its jobs need not wait long for
+     * it. */
+    if (!is_configured(up, SECTION_BROKER, "restart-grace", "MUSTERD_RESTART_GRACE"))
         add_option(w, "restart-grace", "2s");
-    if (!is_set(up, SECTION_BROKER, "retain-args", "MUSTERD_RETAIN_ARGS"))
+    if (!is_configured(up, SECTION_BROKER, "retain-args", "MUSTERD_RETAIN_ARGS"))
         add_option(w, "retain-args", "256KiB");
 }
 
-static void web_words(struct words *w, const struct up *up)
+static void build_web_args(struct words *w, const struct up *up)
 {
     char path[PATH_MAX];
     add_program(w, up, "muster-web", SECTION_WEB);
@@ -69,13 +72,13 @@ static void web_words(struct words *w, const struct up *up)
     add_option(w, "listen", *up->listen ? up->listen : up->options->listen);
     add_option(w, "key", up->cli->key);
     add_option(w, "server-key", up->cli->server_key);
-    if (up->dev || !is_set(up, SECTION_WEB, "data", NULL))
+    if (up->dev || !is_configured(up, SECTION_WEB, "data", NULL))
         add_option(w, "data", data_dir_path(up, DATA_WEB, path));
     if (up->own_tokens)
-        add_option(w, "tokens", data_dir_tokens(up, path));
+        add_option(w, "tokens", data_dir_tokens_path(up, path));
 }
 
-static void worker_words(struct words *w, const struct up *up)
+static void build_worker_args(struct words *w, const struct up *up)
 {
     const struct up_options *o = up->options;
     add_program(w, up, "muster-worker", SECTION_WORKER);
@@ -89,11 +92,12 @@ static void worker_words(struct words *w, const struct up *up)
         add_option(w, "queue", o->queues.list[i]);
     for (size_t i = 0; i < o->queue_slots.count; i++)
         add_option(w, "queue-slots", o->queue_slots.list[i]);
-    /* Jobs submitted without a definition go to default, which a worker's key may not allow. */
-    if (!is_set(up, SECTION_WORKER, "with-default-queue", NULL) &&
-        !is_set(up, SECTION_WORKER, "key", "MUSTER_KEY"))
-        add(w, "--with-default-queue");
-    /* for handlers that submit jobs */
+    /* Jobs that are submitted without a definition go to the queue "default", so the worker serves
+     * it. A worker with a key may not be allowed to. */
+    if (!is_configured(up, SECTION_WORKER, "with-default-queue", NULL) &&
+        !is_configured(up, SECTION_WORKER, "key", "MUSTER_KEY"))
+        add_word(w, "--with-default-queue");
+    /* These variables are for handlers that submit jobs. */
     (void)setenv("MUSTER_URL", up->url, 1);
     (void)setenv("MUSTER_BROKER", up->endpoints[SOCKET_FRONTEND], 1);
     if (up->own_tokens && *up->token && !getenv("MUSTER_API_TOKEN"))
@@ -104,8 +108,8 @@ static void worker_words(struct words *w, const struct up *up)
         (void)setenv("MUSTER_DEV_SOURCES", up->sources.imports.list, 1);
 }
 
-/* Our own clients have the same key as web. */
-static void connect_cli(const struct up *up)
+/* Points the command line's own client at the broker, with web's key unless it has one. */
+static void set_cli_connection(const struct up *up)
 {
     struct cli *cli = up->cli;
     cli->broker = up->endpoints[SOCKET_FRONTEND];
@@ -116,88 +120,90 @@ static void connect_cli(const struct up *up)
             config_file_value(&up->config, SECTION_WEB, "server-key", "MUSTER_SERVER_KEY");
 }
 
-static void add_command(struct words *w, const struct up *up, const char *command)
+static void add_muster_command(struct words *w, const struct up *up, const char *command)
 {
-    connect_cli(up);
-    add(w, "muster");
+    set_cli_connection(up);
+    add_word(w, "muster");
     add_option(w, "broker", up->cli->broker);
     add_option(w, "key", up->cli->key);
     add_option(w, "server-key", up->cli->server_key);
-    add(w, command);
+    add_word(w, command);
 }
 
-static void add_replace(struct words *w, const struct up *up, const char *command)
+static void add_set_replace_command(struct words *w, const struct up *up, const char *command)
 {
-    add_command(w, up, command);
-    add(w, "set");
-    add(w, "--replace");
+    add_muster_command(w, up, command);
+    add_word(w, "set");
+    add_word(w, "--replace");
     add_option(w, "file", up->config.path);
 }
 
-static void defaults_words(struct words *w, const struct up *up)
+static void build_defaults_args(struct words *w, const struct up *up)
 {
-    add_replace(w, up, "defaults");
+    add_set_replace_command(w, up, "defaults");
 }
 
-static void limits_words(struct words *w, const struct up *up)
+static void build_limits_args(struct words *w, const struct up *up)
 {
-    add_replace(w, up, "limit");
+    add_set_replace_command(w, up, "limit");
 }
 
 /* In production, a file that is missing or empty by mistake must not delete the schedules. */
-static void scheduler_words(struct words *w, const struct up *up)
+static void build_scheduler_args(struct words *w, const struct up *up)
 {
-    add_command(w, up, "scheduler");
+    add_muster_command(w, up, "scheduler");
     if (!up->dev && !sections_used(&up->config.tree, SECTION_COUNT))
         return;
     add_option(w, "source", CONFIG_FILE_NAME);
-    add(w, "--force"); /* this broker has no other scheduler with the file */
+    add_word(w, "--force"); /* this broker has no other scheduler with the file */
     if (up->dev)
-        add(w, "--optional");
-    add(w, "--");
-    add(w, up->config.path);
+        add_word(w, "--optional");
+    add_word(w, "--");
+    add_word(w, up->config.path);
 }
 
-static void alerts_words(struct words *w, const struct up *up)
+static void build_alerts_args(struct words *w, const struct up *up)
 {
     char path[PATH_MAX];
     const char *page =
         config_file_value(&up->config, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
-    add_command(w, up, "alerts");
+    add_muster_command(w, up, "alerts");
     add_option(w, "page", page ? page : up->url);
     add_option(w, "data", data_dir_path(up, DATA_ALERTS, path));
-    add(w, "--");
-    add(w, up->config.path);
+    add_word(w, "--");
+    add_word(w, up->config.path);
 }
 
-bool part_wanted(const struct up *up, enum part_id id)
+bool part_is_wanted(const struct up *up, enum part_id id)
 {
     if (id == PART_DEFAULTS)
         return up->config.hashes[SECTION_DEFAULTS];
     if (id == PART_LIMITS)
         return up->config.hashes[SECTION_LIMITS];
-    if (id == PART_ALERTS) /* a developer's failures must not wake whoever is on call */
+    if (id == PART_ALERTS) /* A developer's failures must not wake whoever is on call. */
         return !up->dev && up->config.hashes[SECTION_ALERTS];
     return id != PART_WORKER || up->app || up->options->app_listen ||
-           is_set(up, SECTION_WORKER, "app", NULL) ||
-           is_set(up, SECTION_WORKER, "app-listen", NULL) ||
-           is_set(up, SECTION_WORKER, "exec", NULL) || is_set(up, SECTION_WORKER, "serve", NULL);
+           is_configured(up, SECTION_WORKER, "app", NULL) ||
+           is_configured(up, SECTION_WORKER, "app-listen", NULL) ||
+           is_configured(up, SECTION_WORKER, "exec", NULL) ||
+           is_configured(up, SECTION_WORKER, "serve", NULL);
 }
 
-/* The file's database is meant for production: dev would become its standby, and run its jobs. */
+/* Whether `muster dev` would use the database in muster.yaml, which is meant for production. It
+ * would become a standby of that broker, and could run its jobs. */
 static bool has_production_store(const struct up *up)
 {
     const char *own = getenv("MUSTERD_STORE");
-    return up->dev && !(own && *own) && is_set(up, SECTION_BROKER, "store", NULL);
+    return up->dev && !(own && *own) && is_configured(up, SECTION_BROKER, "store", NULL);
 }
 
-int part_become(struct up *up, enum part_id id)
+int part_exec(struct up *up, enum part_id id)
 {
     static void (*const fill[PART_COUNT])(struct words *, const struct up *) = {
-        [PART_BROKER] = broker_words,       [PART_DEFAULTS] = defaults_words,
-        [PART_LIMITS] = limits_words,       [PART_WEB] = web_words,
-        [PART_SCHEDULER] = scheduler_words, [PART_WORKER] = worker_words,
-        [PART_ALERTS] = alerts_words,
+        [PART_BROKER] = build_broker_args,       [PART_DEFAULTS] = build_defaults_args,
+        [PART_LIMITS] = build_limits_args,       [PART_WEB] = build_web_args,
+        [PART_SCHEDULER] = build_scheduler_args, [PART_WORKER] = build_worker_args,
+        [PART_ALERTS] = build_alerts_args,
     };
     struct words w = {0};
     if (id == PART_BROKER && has_production_store(up))
@@ -206,9 +212,9 @@ int part_become(struct up *up, enum part_id id)
                          "development, or remove `store` and set MUSTERD_STORE in production",
                          up->config.path);
     if (id == PART_JOB_LINES) {
-        connect_cli(up);
+        set_cli_connection(up);
         return up->dev ? job_lines_run(up->cli, up->url, up->code_broken)
-                       : waiting_jobs_run(up->cli, part_wanted(up, PART_WORKER));
+                       : waiting_jobs_run(up->cli, part_is_wanted(up, PART_WORKER));
     }
     fill[id](&w, up);
     return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")

@@ -5,8 +5,9 @@
 #include "client/cli/up/up.h"
 
 /* Whether there is anything for the part to do. */
-bool part_wanted(const struct up *up, enum part_id id);
-/* In a new process: becomes the part. Returns its exit status, if at all. */
-int part_become(struct up *up, enum part_id id);
+bool part_is_wanted(const struct up *up, enum part_id id);
+/* Runs the part in the current process, which is a new child. Most parts replace the process;
+ * otherwise the result is the exit status. */
+int part_exec(struct up *up, enum part_id id);
 
 #endif

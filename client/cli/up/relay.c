@@ -9,7 +9,7 @@
 
 #define END_MS 200
 
-struct pollfd relay_poll(const struct relay *r)
+struct pollfd relay_pollfd(const struct relay *r)
 {
     return r->blocked ? (struct pollfd){.fd = r->to, .events = POLLOUT}
                       : (struct pollfd){.fd = r->from, .events = POLLIN};
@@ -43,7 +43,7 @@ static void write_lines(struct relay *r, relay_filter_fn *filter, void *user)
     memmove(r->bytes, r->bytes + done, r->len);
 }
 
-/* Returns whether there was anything. */
+/* Reads from the child's pipe, and returns whether any bytes came. */
 static bool read_more(struct relay *r)
 {
     if (r->from < 0 || r->blocked)

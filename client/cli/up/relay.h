@@ -9,22 +9,23 @@
 #include "proto/base/slice.h"
 
 struct relay {
-    int from; /* the pipe, which the relay owns; -1: none */
+    int from; /* the child's pipe, which the relay owns, or -1 */
     int to;
     size_t len;
     bool blocked;         /* a line waits for room in `to` */
     char bytes[PIPE_BUF]; /* longer lines are passed on in pieces */
 };
 
-/* Gets a line with its end, and returns what to write instead, at most PIPE_BUF bytes. If there is
- * no room for that, it gets the line again later. */
+/* Gets a line with its newline, and returns what to write instead, at most PIPE_BUF bytes. If the
+ * output has no room for that, the filter gets the same line again later. */
 typedef struct slice relay_filter_fn(void *user, struct slice line);
 
-/* What to wait for before the next relay_run(). */
-struct pollfd relay_poll(const struct relay *r);
+/* Returns the event to poll for before the next relay_run(). */
+struct pollfd relay_pollfd(const struct relay *r);
 /* Passes on some of what has arrived. */
 void relay_run(struct relay *r, relay_filter_fn *filter, void *user);
-/* After the child's end: passes on the rest, as far as it is read soon, and closes the pipe. */
+/* After the child has exited, passes on the rest of its output and closes the pipe. What cannot be
+ * written within a moment is dropped. */
 void relay_end(struct relay *r, relay_filter_fn *filter, void *user);
 
 #endif

@@ -1,5 +1,5 @@
-/* source_watch.c: compares scans of the whole tree, so it does not matter how an editor saves.
- * inotify only says when to scan; without it, scans are regular. */
+/* source_watch.c: detects changed source files by comparing scans of the whole tree, so it does not
+ * matter how an editor saves. inotify only says when to scan; without it, scans are periodic. */
 #include "client/cli/up/source_watch.h"
 
 #include <dirent.h>
@@ -13,13 +13,13 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/file_stamp.h"
 
-#define SETTLE_MS   60  /* saving takes several steps */
-#define POLL_MS     300 /* without inotify */
+#define SETTLE_MS   60  /* the delay before a scan, since an editor saves in several steps */
+#define POLL_MS     300 /* the time between scans without inotify */
 #define ENTRIES_MAX 100000
 #define EVENTS      (IN_CLOSE_WRITE | IN_ATTRIB | IN_CREATE | IN_DELETE | IN_MOVE | IN_ONLYDIR)
 
 /* Whether the word is in a list that has a space before and after each. */
-static bool is_among(const char *word, const char *list)
+static bool is_in_word_list(const char *word, const char *list)
 {
     char spaced[NAME_MAX + 3];
     (void)snprintf(spaced, sizeof spaced, " %s ", word);
@@ -28,22 +28,24 @@ static bool is_among(const char *word, const char *list)
 
 static bool is_source_directory(const char *name, bool at_top)
 {
-    return *name != '.' && !is_among(name, " node_modules __pycache__ venv ") &&
-           !(at_top && is_among(name, " coverage tmp "));
+    return *name != '.' && !is_in_word_list(name, " node_modules __pycache__ venv ") &&
+           !(at_top && is_in_word_list(name, " coverage tmp "));
 }
 
-/* Only known types count, because handlers write files, too. Without a suffix, it may be a
- * program. */
+/* Whether a file with this name may be source code. Only known suffixes count, because handlers
+ * write files, too. A file without a suffix may be a program. */
 static bool may_be_source(const char *name)
 {
     const char *dot = strrchr(name, '.');
     if (*name == '.')
         return strcmp(name, ".env") == 0 ||
                (strncmp(name, ".env.", 5) == 0 && !strstr(name, ".sw"));
-    if (fnmatch("*.d.ts", name, 0) == 0) /* only types; `next dev` writes one at its start */
+    /* These files have only types, and `next dev` writes one when it starts. */
+    if (fnmatch("*.d.ts", name, 0) == 0)
         return false;
-    return !dot || is_among(dot + 1, " js jsx mjs cjs ts tsx mts cts py rb php pl lua sh ") ||
-           is_among(name, " package.json tsconfig.json ");
+    return !dot ||
+           is_in_word_list(dot + 1, " js jsx mjs cjs ts tsx mts cts py rb php pl lua sh ") ||
+           is_in_word_list(name, " package.json tsconfig.json ");
 }
 
 /* ---- scanning ---- */
@@ -55,10 +57,10 @@ static void close_notifications(struct source_watch *w)
     w->fd = -1;
 }
 
-static void stop_notifications(struct source_watch *w)
+static void fall_back_to_polling(struct source_watch *w)
 {
     close_notifications(w);
-    w->trouble = "the limit of inotify is reached, so files are checked several times a second; to "
+    w->warning = "the limit of inotify is reached, so files are checked several times a second; to "
                  "save processor time, raise fs.inotify.max_user_watches and max_user_instances";
 }
 
@@ -90,7 +92,7 @@ static void scan_directory(struct source_watch *w, char path[PATH_MAX], size_t *
 {
     size_t len = strlen(path), room = PATH_MAX - len;
     if (w->fd >= 0 && inotify_add_watch(w->fd, path, EVENTS) < 0 && errno == ENOSPC)
-        stop_notifications(w);
+        fall_back_to_polling(w);
     DIR *directory = opendir(path);
     if (!directory)
         return;
@@ -106,7 +108,7 @@ static void scan_directory(struct source_watch *w, char path[PATH_MAX], size_t *
     (void)closedir(directory);
 }
 
-static void scan(struct source_watch *w)
+static void scan_tree(struct source_watch *w)
 {
     char path[PATH_MAX] = ".";
     size_t count = 0;
@@ -114,16 +116,16 @@ static void scan(struct source_watch *w)
     w->newest[0] = '\0';
     scan_directory(w, path, &count);
     if (count == ENTRIES_MAX && !w->cut)
-        w->trouble = "there are too many files below this folder to watch them all; run muster dev "
+        w->warning = "there are too many files below this folder to watch them all; run muster dev "
                      "in your project's folder";
     w->cut = count == ENTRIES_MAX;
 }
 
 /* ---- notifications ---- */
 
-static bool matters(const struct source_watch *w, const struct inotify_event *event)
+static bool is_relevant_event(const struct source_watch *w, const struct inotify_event *event)
 {
-    if (!event->len) /* IN_MODIFY is about the list of imports */
+    if (!event->len) /* IN_MODIFY comes only from the file that lists the imports. */
         return event->mask & (IN_Q_OVERFLOW | IN_MODIFY);
     if (imports_have_name(&w->imports, event->name))
         return true;
@@ -131,20 +133,20 @@ static bool matters(const struct source_watch *w, const struct inotify_event *ev
                                   : may_be_source(event->name);
 }
 
-static bool was_notified(const struct source_watch *w)
+static bool read_relevant_event(const struct source_watch *w)
 {
     _Alignas(struct inotify_event) char bytes[16384];
     ssize_t len = w->fd < 0 ? 0 : read(w->fd, bytes, sizeof bytes);
     for (ssize_t at = 0; at < len;) {
         const struct inotify_event *event = (const void *)(bytes + at);
-        if (matters(w, event))
+        if (is_relevant_event(w, event))
             return true;
         at += (ssize_t)(sizeof *event + event->len);
     }
     return false;
 }
 
-const char *source_watch_look(struct source_watch *w)
+const char *source_watch_poll(struct source_watch *w)
 {
     bool first = !w->begun;
     uint64_t now = clock_ms(), before = w->sum;
@@ -152,13 +154,13 @@ const char *source_watch_look(struct source_watch *w)
     if (first)
         imports_clear_list(&w->imports);
     if (first && (w->fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) < 0)
-        stop_notifications(w);
-    if (was_notified(w) && w->due_ms == UINT64_MAX)
+        fall_back_to_polling(w);
+    if (read_relevant_event(w) && w->due_ms == UINT64_MAX)
         w->due_ms = now + SETTLE_MS;
     if (now < w->due_ms)
         return NULL;
-    scan(w);
-    const char *import = imports_look(&w->imports, w->fd, EVENTS);
+    scan_tree(w);
+    const char *import = imports_poll(&w->imports, w->fd, EVENTS);
     w->due_ms = w->fd >= 0 && !w->imports.unwatched ? UINT64_MAX : clock_ms() + POLL_MS;
     if (first || (w->sum == before && !import))
         return NULL;

@@ -1,4 +1,5 @@
-/* supervise.c: each turn stops the last part that must stop, and starts those that are due. */
+/* supervise.c: the loop of `muster up`. Each turn stops the last of the parts that must stop, and
+ * starts the parts that are due. */
 #include "client/cli/up/supervise.h"
 
 #include <signal.h>
@@ -15,12 +16,15 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 
-#define REPEAT_MS 200 /* launchers such as npm pass on a Ctrl-C that we have got already */
+/* A repeated signal within this time is ignored: launchers such as npm forward a Ctrl-C that has
+ * already arrived. */
+#define REPEAT_MS 200
 
 /* ---- parts ---- */
 
-/* Returns when to call it again, at the latest; so does start_due(). */
-static uint64_t stop_last(struct up *up)
+/* Parts stop one at a time, in reverse order. Returns the clock_ms() by which to call it again, as
+ * start_due_parts() does. */
+static uint64_t stop_last_part(struct up *up)
 {
     for (enum part_id id = PART_COUNT; id-- > up->stop_from;) {
         struct part *p = &up->parts[id];
@@ -35,28 +39,28 @@ static uint64_t stop_last(struct up *up)
     return UINT64_MAX;
 }
 
-static void announce(struct up *up)
+static void print_ready_line(struct up *up)
 {
     up->announced = true;
-    if (!part_wanted(up, PART_WORKER) && up->config.hashes[SECTION_WORKER])
+    if (!part_is_wanted(up, PART_WORKER) && up->config.hashes[SECTION_WORKER])
         dev_log(up, "warn",
                 "no worker runs: `worker` in %s has no `exec`, `serve` or `app`, and no COMMAND "
                 "was given",
                 up->config.path);
-    else if (!part_wanted(up, PART_WORKER) && up->dev)
+    else if (!part_is_wanted(up, PART_WORKER) && up->dev)
         cli_note(up->cli, "no worker runs; to run jobs, name their command: muster dev -- COMMAND");
     printf("muster %s: ready url=%s\n", up_name(up), up->url);
     (void)fflush(stdout);
     notify_state("READY=1");
     if (up->dev)
-        dev_greet(up);
+        dev_print_variables(up);
     if (strcmp(up->endpoints[SOCKET_FRONTEND], MUSTER_DEFAULT_BROKER) != 0)
         cli_note(up->cli, "other muster commands need MUSTER_BROKER=%s",
                  up->endpoints[SOCKET_FRONTEND]);
 }
 
 /* Whether the later parts must wait for this one. */
-static bool holds_up(const struct up *up, enum part_id id)
+static bool blocks_later_parts(const struct up *up, enum part_id id)
 {
     const struct part *p = &up->parts[id];
     if (id == PART_BROKER || id == PART_WEB)
@@ -64,17 +68,19 @@ static bool holds_up(const struct up *up, enum part_id id)
     return id < PART_SCHEDULER && !up->announced && !p->proven;
 }
 
-/* dev does not wait for code or schedules that are broken. */
+/* Whether the ready line can be printed. `muster dev` does not wait for code or schedules that are
+ * broken. */
 static bool is_ready(const struct up *up)
 {
     const struct part *scheduler = &up->parts[PART_SCHEDULER];
     return (scheduler->proven || (up->dev && scheduler->state == PART_IDLE)) &&
-           (up->parts[PART_WORKER].proven || !part_wanted(up, PART_WORKER) ||
+           (up->parts[PART_WORKER].proven || !part_is_wanted(up, PART_WORKER) ||
             (up->dev && !up->options->app_listen));
 }
 
-/* A worker that drains needs broker and web, so they are started again even then. */
-static uint64_t start_due(struct up *up)
+/* A worker that drains needs the broker and web, so those two are restarted even during
+ * shutdown. */
+static uint64_t start_due_parts(struct up *up)
 {
     enum part_id end = up->stop_from;
     uint64_t next_ms = UINT64_MAX;
@@ -82,21 +88,21 @@ static uint64_t start_due(struct up *up)
         end = PART_WEB + 1;
     for (enum part_id id = 0; id < end; id++) {
         struct part *p = &up->parts[id];
-        if (!part_wanted(up, id))
+        if (!part_is_wanted(up, id))
             continue;
         if (p->state == PART_DUE && clock_ms() >= p->due_ms)
             part_start(up, id);
         if (p->state == PART_DUE)
             next_ms = min_u64(next_ms, p->due_ms);
-        if (holds_up(up, id))
+        if (blocks_later_parts(up, id))
             return next_ms;
     }
     if (!up->announced && up->stop_from == PART_COUNT && is_ready(up))
-        announce(up);
+        print_ready_line(up);
     return next_ms;
 }
 
-static bool any_runs(const struct up *up)
+static bool is_any_part_running(const struct up *up)
 {
     for (enum part_id id = 0; id < PART_COUNT; id++)
         if (up->parts[id].pid)
@@ -106,17 +112,18 @@ static bool any_runs(const struct up *up)
 
 /* ---- signals ---- */
 
-/* As the first process of a container, we also get the orphans of others. */
-static void reap(struct up *up)
+/* As the first process of a container, `muster up` must also reap the orphans of other
+ * processes. */
+static void reap_children(struct up *up)
 {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
         for (enum part_id id = 0; id < PART_COUNT; id++)
             if (up->parts[id].pid == pid)
-                part_ended(up, id, status);
+                part_on_exit(up, id, status);
 }
 
-static void quit(struct up *up)
+static void begin_shutdown(struct up *up)
 {
     struct part *worker = &up->parts[PART_WORKER];
     if (!up->quitting)
@@ -129,18 +136,19 @@ static void quit(struct up *up)
     notify_state("STOPPING=1");
 }
 
-/* The file may be new, or have new sections. dev watches it anyway. */
+/* Reads muster.yaml after SIGHUP, when it may be new or have other sections. `muster dev` needs no
+ * signal, since it watches the file. */
 static void read_config_again(struct up *up)
 {
     bool had_file = sections_used(&up->config.tree, SECTION_COUNT);
     if (config_file_read(&up->config, up->cli, had_file) && !had_file &&
         up->parts[PART_SCHEDULER].pid && sections_used(&up->config.tree, SECTION_COUNT))
         part_stop(up, PART_SCHEDULER);
-    if (up->parts[PART_ALERTS].pid && !part_wanted(up, PART_ALERTS))
+    if (up->parts[PART_ALERTS].pid && !part_is_wanted(up, PART_ALERTS))
         part_stop(up, PART_ALERTS);
 }
 
-static void reload(struct up *up)
+static void reload_parts(struct up *up)
 {
     if (!up->dev)
         read_config_again(up);
@@ -163,17 +171,17 @@ static int open_signals(void)
     return sigprocmask(SIG_BLOCK, &set, NULL) ? -1 : signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static void take_signals(struct up *up, int fd, bool in_terminal)
+static void handle_signals(struct up *up, int fd, bool in_terminal)
 {
     struct signalfd_siginfo info;
     while (read(fd, &info, sizeof info) == (ssize_t)sizeof info) {
         if (info.ssi_signo == SIGCHLD)
-            reap(up);
+            reap_children(up);
         else if (info.ssi_signo == SIGHUP && !in_terminal)
-            reload(up);
+            reload_parts(up);
         else if (info.ssi_signo != SIGTERM ||
                  !sigterm_is_echo(&up->sigterms, (pid_t)info.ssi_pid == getppid(), clock_ms()))
-            quit(up);
+            begin_shutdown(up);
     }
 }
 
@@ -184,8 +192,8 @@ static void wait_until(struct up *up, int signal_fd, uint64_t due_ms)
     struct pollfd fds[2 * PART_COUNT + 2];
     nfds_t count = 0;
     for (enum part_id id = 0; id < PART_COUNT; id++) {
-        fds[count++] = relay_poll(&up->parts[id].out);
-        fds[count++] = relay_poll(&up->parts[id].err);
+        fds[count++] = relay_pollfd(&up->parts[id].out);
+        fds[count++] = relay_pollfd(&up->parts[id].err);
     }
     fds[count++] = (struct pollfd){.fd = signal_fd, .events = POLLIN};
     fds[count++] = (struct pollfd){.fd = up->quitting ? -1 : up->sources.fd, .events = POLLIN};
@@ -195,22 +203,23 @@ static void wait_until(struct up *up, int signal_fd, uint64_t due_ms)
 
 int supervise(struct up *up)
 {
-    bool in_terminal = isatty(STDIN_FILENO); /* it is none any more when it has been closed */
+    /* This is checked now, because a closed terminal no longer counts as one. */
+    bool in_terminal = isatty(STDIN_FILENO);
     int signal_fd = open_signals();
     if (signal_fd < 0)
         return cli_error(up->cli, MUSTER_EIO, "cannot handle signals");
-    while (!up->quitting || any_runs(up)) {
-        uint64_t due_ms = up->dev && !up->quitting ? dev_turn(up) : UINT64_MAX;
-        due_ms = min_u64(due_ms, stop_last(up));
+    while (!up->quitting || is_any_part_running(up)) {
+        uint64_t due_ms = up->dev && !up->quitting ? dev_poll_changes(up) : UINT64_MAX;
+        due_ms = min_u64(due_ms, stop_last_part(up));
         if (up->announced || !up->config_broken)
-            due_ms = min_u64(due_ms, start_due(up));
-        if (up->quitting && !any_runs(up))
+            due_ms = min_u64(due_ms, start_due_parts(up));
+        if (up->quitting && !is_any_part_running(up))
             break;
         wait_until(up, signal_fd, min_u64(due_ms, notify_deadline()));
         notify_alive(clock_ms());
         for (enum part_id id = 0; id < PART_COUNT; id++)
-            part_relay(up, id);
-        take_signals(up, signal_fd, in_terminal);
+            part_relay_output(up, id);
+        handle_signals(up, signal_fd, in_terminal);
     }
     (void)close(signal_fd);
     return up->status;

@@ -1,4 +1,5 @@
-/* up.h: the state of `muster up` and `muster dev`: one thread that keeps the programs running. */
+/* up.h: the state of `muster up` and `muster dev`. A single thread starts the programs, which are
+ * called parts, and keeps them running. */
 #ifndef CLIENT_CLI_UP_UP_H
 #define CLIENT_CLI_UP_UP_H
 
@@ -21,13 +22,13 @@ struct up_options {
     struct option_texts queues, queue_slots;
 };
 
-/* In the order in which they start. They stop in the opposite one. */
+/* The parts in the order in which they start. They stop in the opposite order. */
 enum part_id {
     PART_BROKER,
-    PART_DEFAULTS, /* sets them, and exits */
-    PART_LIMITS,   /* the same */
+    PART_DEFAULTS, /* sets the defaults, and exits */
+    PART_LIMITS,   /* sets the limits, and exits */
     PART_WEB,
-    PART_JOB_LINES, /* for up, only about jobs without a worker */
+    PART_JOB_LINES, /* prints job events; under `muster up`, only jobs that have no worker */
     PART_ALERTS,
     PART_SCHEDULER,
     PART_WORKER,
@@ -48,7 +49,7 @@ enum part_state {
 struct failed_start {
     uint64_t hashes[FAILED_START_LINES];
     size_t count;
-    bool over; /* the worker has reported it */
+    bool over; /* the worker has reported the failure, so the list is complete */
 };
 
 struct part {
@@ -71,7 +72,8 @@ struct up {
     struct config_file config;
     char *data; /* absolute */
     int lock_fd;
-    /* From the ready lines, "" before. A part that starts again gets the same ports. */
+    /* The addresses from the parts' ready lines; "" until then. A restarted part gets the same
+     * ports. */
     char endpoints[SOCKET_COUNT][ADDRESS_BYTES], listen[ADDRESS_BYTES], url[ADDRESS_BYTES];
     struct part parts[PART_COUNT];
     enum part_id stop_from; /* this part and all later ones are to stop; PART_COUNT: none */
@@ -80,17 +82,18 @@ struct up {
     uint64_t signalled_ms;
     struct sigterm_senders sigterms;
     int status; /* exit status */
-    /* Other hosts can reach web, and no `tokens` are set: it uses those in the data directory. */
+    /* Web uses the tokens in the data directory, because other hosts can reach it and no `tokens`
+     * are configured. */
     bool own_tokens;
-    char token[TOKEN_TEXT_BYTES]; /* "": none is needed, or its file was deleted */
+    char token[TOKEN_TEXT_BYTES]; /* "" if no token is needed, or its file was deleted */
     /* only for dev: */
     char channel[ADDRESS_BYTES]; /* where the worker listens, as HOST:PORT; "" before */
     bool config_broken;
     struct file_watch config_watch;
-    uint64_t config_look_ms;
+    uint64_t config_check_ms;
     struct source_watch sources;
     struct failed_start failed_start;
-    atomic_bool *code_broken; /* its last start failed; shared with PART_JOB_LINES */
+    atomic_bool *code_broken; /* the application's last start failed; shared with PART_JOB_LINES */
 };
 
 static inline const char *up_name(const struct up *up)
@@ -98,13 +101,13 @@ static inline const char *up_name(const struct up *up)
     return up->dev ? "dev" : "up";
 }
 
-/* Whether the part only hands a section to the broker. */
+/* Whether the part only sends a section of muster.yaml to the broker, and then exits. */
 static inline bool part_runs_once(enum part_id id)
 {
     return id == PART_DEFAULTS || id == PART_LIMITS;
 }
 
-static inline bool begins(const char *text, const char *start)
+static inline bool starts_with(const char *text, const char *start)
 {
     return strncmp(text, start, strlen(start)) == 0;
 }

@@ -1,5 +1,5 @@
-/* waiting_jobs.c: no event says that a job waits, so it reads the queues' figures, whose cost does
- * not depend on the number of jobs. */
+/* waiting_jobs.c: finds jobs that no worker handles. No event reports those, so it polls the
+ * queues' figures, whose cost does not depend on the number of jobs. */
 #include "client/cli/up/waiting_jobs.h"
 
 #include "client/lib/question.h"
@@ -7,18 +7,19 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 
-#define LOOK_MS     1000
-#define REPORT_LOOK 2 /* after the first, a reload may still bring the kind */
+#define POLL_MS 1000
+/* A kind is reported only at the second poll, since a reload may still bring its handler. */
+#define REPORT_AT_POLL 2
 
-struct look {
-    const json_t *before; /* the counts of the last one */
+struct poll_state {
+    const json_t *before; /* the counts of the previous poll */
     json_t *counts;
     const muster_reply_t *workers;
     waiting_jobs_fn *report;
     void *user;
 };
 
-static bool lists(struct slice worker, const char *key, const char *name)
+static bool worker_lists_name(struct slice worker, const char *key, const char *name)
 {
     struct field_list names = field_entries_of(field_value(worker, key));
     struct wire_token text;
@@ -31,33 +32,35 @@ static bool lists(struct slice worker, const char *key, const char *name)
     return false;
 }
 
-/* A worker that drains gets no jobs either, but then neither the kind nor the queue is wrong. */
-static bool is_known(const muster_reply_t *reply, const char *queue, const char *kind)
+/* Whether any worker handles this queue and kind. A draining worker counts: it gets no jobs, but
+ * shows that the names are right. */
+static bool has_worker(const muster_reply_t *reply, const char *queue, const char *kind)
 {
     struct field_list workers = field_list_of(reply);
     for (struct slice worker; field_list_next(&workers, &worker);)
-        if (lists(worker, "queues", queue) && lists(worker, "kinds", kind))
+        if (worker_lists_name(worker, "queues", queue) && worker_lists_name(worker, "kinds", kind))
             return true;
     return false;
 }
 
-static void look_at_queue(const struct look *l, struct slice figures)
+static void check_queue(const struct poll_state *l, struct slice figures)
 {
     char queue[NAME_MAX_BYTES + 1], kind[sizeof queue], key[2 * sizeof queue];
     struct field_list kinds = field_entries_of(field_value(figures, "waiting"));
     (void)snprintf(queue, sizeof queue, "%.*s", SLICE_FMT(field_text(figures, "queue")));
     for (struct slice waiting; field_list_next(&kinds, &waiting);) {
         (void)snprintf(kind, sizeof kind, "%.*s", SLICE_FMT(field_text(waiting, "kind")));
-        if (!field_bool(waiting, "no_worker", false) || is_known(l->workers, queue, kind))
+        if (!field_bool(waiting, "no_worker", false) || has_worker(l->workers, queue, kind))
             continue;
         (void)snprintf(key, sizeof key, "%s %s", queue, kind);
         json_int_t count = json_integer_value(json_object_get(l->before, key)) + 1;
-        if (json_object_set_new(l->counts, key, json_integer(count)) == 0 && count == REPORT_LOOK)
+        if (json_object_set_new(l->counts, key, json_integer(count)) == 0 &&
+            count == REPORT_AT_POLL)
             l->report(l->user, queue, kind);
     }
 }
 
-void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_jobs_fn *report,
+void waiting_jobs_poll(struct waiting_jobs *w, const struct cli *cli, waiting_jobs_fn *report,
                        void *user)
 {
     struct ask ask = ask_queues();
@@ -66,12 +69,12 @@ void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_jo
     if (muster_workers(cli->client, CLI_TIMEOUT_MS, &workers) == 0 &&
         (!w->expects_worker || field_list_of(workers).count > 0) &&
         question_ask(cli->client, &ask, CLI_TIMEOUT_MS, &queues) == 0) {
-        struct look l = {w->looks, json_object(), workers, report, user};
+        struct poll_state l = {w->poll_counts, json_object(), workers, report, user};
         struct field_list list = field_list_of(queues);
         for (struct slice figures; field_list_next(&list, &figures);)
-            look_at_queue(&l, figures);
-        json_decref(w->looks);
-        w->looks = l.counts;
+            check_queue(&l, figures);
+        json_decref(w->poll_counts);
+        w->poll_counts = l.counts;
     }
     muster_reply_destroy(&workers);
     muster_reply_destroy(&queues);
@@ -79,7 +82,7 @@ void waiting_jobs_look(struct waiting_jobs *w, const struct cli *cli, waiting_jo
 
 void waiting_jobs_fini(struct waiting_jobs *w)
 {
-    json_decref(w->looks);
+    json_decref(w->poll_counts);
 }
 
 static void log_waiting(void *user, const char *queue, const char *kind)
@@ -97,7 +100,7 @@ int waiting_jobs_run(struct cli *cli, bool expects_worker)
     fputs(JOB_LINES_READY, stdout);
     (void)fflush(stdout);
     for (;;) {
-        clock_sleep_ms(LOOK_MS);
-        waiting_jobs_look(&w, cli, log_waiting, NULL);
+        clock_sleep_ms(POLL_MS);
+        waiting_jobs_poll(&w, cli, log_waiting, NULL);
     }
 }

@@ -95,7 +95,7 @@ static void test_past_times(void **state)
     tzset();
     assert_int_equal(time_parse("2026-12-22T22:30:00Z", &now), 0);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        if (relative_time_read(cases[i].text, now, &at, why)) {
+        if (relative_time_parse(cases[i].text, now, &at, why)) {
             if (cases[i].time || !strstr(why, "is not a time such as 13:00, yesterday, 90m or"))
                 fail_msg("%s: %s", cases[i].text, why);
             continue;
@@ -105,7 +105,7 @@ static void test_past_times(void **state)
         if (at != wanted)
             fail_msg("%s", cases[i].text);
     }
-    assert_int_equal(relative_time_read("2026-02-30", now, &at, why), MUSTER_EINVAL);
+    assert_int_equal(relative_time_parse("2026-02-30", now, &at, why), MUSTER_EINVAL);
     assert_non_null(strstr(why, "not a date"));
 }
 
@@ -116,11 +116,11 @@ static void test_local_time_needs_its_zone(void **state)
     (void)state;
     assert_int_equal(setenv("TZDIR", "/nonexistent", 1), 0);
     assert_int_equal(setenv("TZ", "Europe/Berlin", 1), 0);
-    assert_int_equal(relative_time_read("13:00", 1766442600000, &at, why), MUSTER_ENOTFOUND);
+    assert_int_equal(relative_time_parse("13:00", 1766442600000, &at, why), MUSTER_ENOTFOUND);
     assert_non_null(strstr(why, "install the package tzdata"));
-    assert_int_equal(relative_time_read("90m", 1766442600000, &at, why), 0);
+    assert_int_equal(relative_time_parse("90m", 1766442600000, &at, why), 0);
     assert_int_equal(setenv("TZ", "UTC", 1), 0);
-    assert_int_equal(relative_time_read("13:00", 1766442600000, &at, why), 0);
+    assert_int_equal(relative_time_parse("13:00", 1766442600000, &at, why), 0);
     unsetenv("TZDIR");
 }
 
@@ -131,7 +131,7 @@ static void test_local_time_uses_the_file_that_was_found(void **state)
     (void)state;
     assert_int_equal(setenv("TZDIR", "/usr/share/zoneinfo/Asia", 1), 0);
     assert_int_equal(setenv("TZ", "Tokyo", 1), 0);
-    assert_int_equal(relative_time_read("1970-01-02", 1766442600000, &at, why), 0);
+    assert_int_equal(relative_time_parse("1970-01-02", 1766442600000, &at, why), 0);
     assert_int_equal(at, (24 - 9) * 3600000);
     assert_non_null(strstr(getenv("TZ"), "/Asia/Tokyo"));
     unsetenv("TZDIR");

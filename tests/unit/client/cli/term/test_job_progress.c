@@ -21,7 +21,7 @@ static void expect(const char *job, const char *now, const char *wanted)
     json_t *tree = json_loads(job, 0, NULL);
     assert_non_null(tree);
     assert_int_equal(time_parse(now, &now_ms), 0);
-    job_progress_text(tree, now_ms, text);
+    job_progress_format(tree, now_ms, text);
     assert_string_equal(text, wanted);
     json_decref(tree);
 }
