@@ -1,5 +1,6 @@
 /* client_io.c: the thread of a client handle: passes the callers' requests and jobs to the routes,
  * and waits for all of them. */
+#include <assert.h>
 #include <zmq.h>
 
 #include "client/lib/client.h"
@@ -140,6 +141,7 @@ static void give_to(struct route *r, struct outbox_batch *b, uint64_t now_ms)
     outbox_take(b->outbox, b);
     b->submit.request = c->next_request++;
     b->submit.order = ++c->outbox.taken;
+    assert(b->opened_after < b->submit.order && r->keyed.taken < b->submit.order);
     r->keyed.taken = b->outbox->taken = b->submit.order;
     r->notify_open += b->template.notify;
     client_core_submit(&r->core, &b->submit, now_ms);

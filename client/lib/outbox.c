@@ -97,6 +97,7 @@ static struct outbox_batch *batch_new(struct outbox *o)
 {
     if (!list_empty(&o->spare)) {
         struct outbox_batch *b = batch_of(o->spare.next);
+        assert(o->spare_count > 0 && b->count == 0 && b->bytes == 0);
         list_remove(&b->link);
         o->spare_count--;
         return b;
@@ -119,7 +120,8 @@ static struct outbox_batch *batch_new(struct outbox *o)
 /* Takes it out of the open ones. */
 static void unopen(struct outbox *o, struct outbox_batch *b)
 {
-    idmap_remove(&o->by_hash, b->hash);
+    const struct outbox_batch *indexed = idmap_remove(&o->by_hash, b->hash);
+    assert(indexed == b && o->open_count > 0);
     if (o->last == b)
         o->last = NULL;
     if (o->in_order == b)
@@ -130,6 +132,7 @@ static void unopen(struct outbox *o, struct outbox_batch *b)
 
 static void close_batch(struct outbox *o, struct outbox_batch *b)
 {
+    assert(b->count > 0);
     unopen(o, b);
     list_push_back(&o->closed, &b->link);
     o->closed_count++;
@@ -139,6 +142,7 @@ void outbox_give_back(struct outbox_batch *b)
 {
     struct outbox *o = b->outbox;
     assert(list_empty(&b->link));
+    assert(o->spare_count <= SPARE_MAX);
     if (o->spare_count == SPARE_MAX) {
         batch_free(b);
         return;
@@ -366,6 +370,7 @@ static void remove_job(struct outbox_batch *b, uint32_t index)
     for (size_t i = 0; i < OUTBOX_COLUMNS; i++)
         if (b->columns[i].lengths.len)
             less += cut_value(&b->columns[i].lengths, &b->columns[i].values, index);
+    assert(less <= b->bytes && b->bytes <= o->bytes);
     b->count--;
     memmove(b->jobs + index, b->jobs + index + 1, (b->count - index) * sizeof *b->jobs);
     b->bytes -= less;
@@ -393,7 +398,9 @@ bool outbox_remove(struct outbox *o, muster_ack_fn *on_ack, const void *user)
     struct outbox_batch *b = closed ? closed : remove_from(&o->open, on_ack, user);
     if (!b || b->count)
         return b;
+    assert(b->bytes == 0);
     if (closed) {
+        assert(o->closed_count > 0);
         o->closed_count--;
         list_remove(&b->link);
     } else {
@@ -425,16 +432,22 @@ bool outbox_is_closed(const struct outbox *o, const struct outbox_batch *b)
 
 void outbox_take(struct outbox *o, struct outbox_batch *b)
 {
+    assert(b->outbox == o && b->count > 0 && b->bytes <= o->bytes);
+    assert(b->columns[OUTBOX_ARGS].lengths.len == b->count * sizeof(uint32_t));
     if (outbox_is_closed(o, b)) {
         o->closed_count--;
         list_remove(&b->link);
     } else {
         unopen(o, b);
     }
+    assert(b->awaited <= o->awaited);
     o->awaited -= b->awaited;
     o->bytes -= b->bytes;
     b->submit.bytes = outbox_batch_bytes(b);
     b->submit.count = b->count;
+    assert((o->open_count == 0) == list_empty(&o->open));
+    assert((o->closed_count == 0) == list_empty(&o->closed));
+    assert(o->open_count > 0 || o->closed_count > 0 || o->bytes == 0);
 }
 
 void outbox_close_all(struct outbox *o)

@@ -1,5 +1,6 @@
 /* submitting.c: the callers' side of submitting: adds jobs to the outbox, and waits for the
  * result. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -187,6 +188,7 @@ bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void
         removed = outbox_remove(o, on_ack, user);
     }
     if (removed) {
+        assert(o->unanswered > 0 && c->settled < c->added);
         c->settled++;
         o->unanswered--;
         client_changed(c);

@@ -1,5 +1,6 @@
 /* told.c: runs callbacks about batches and ends, at once in the handle's thread, or later in the
  * thread that calls muster_client_process(). */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -142,6 +143,7 @@ static void move_all(struct list *to, struct list *from)
 static void settle(struct client *c, struct outbox_batch *b, bool keep)
 {
     client_lock(c);
+    assert(b->count <= b->outbox->unanswered && c->settled + b->count <= c->added);
     c->settled += b->count;
     b->outbox->unanswered -= b->count;
     c->putting_off = 0;
@@ -174,6 +176,7 @@ void told_batch(struct route *r, struct outbox_batch *b, const struct verdict *v
         c->settling = true;
         expect_ends(r, b, v);
         c->settling = false;
+        assert(r->notify_open > 0);
         if (--r->notify_open == 0)
             ends_forget_early(&r->ends);
     }
@@ -223,6 +226,7 @@ static void count_processed(struct client *c, struct outbox_batch *b)
     client_lock(c);
     if (b)
         outbox_give_back(b);
+    assert(c->told_count > 0);
     if (c->told_count-- == CLIENT_UNPROCESSED_MAX)
         client_wake(c);
     client_unlock(c);
