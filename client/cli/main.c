@@ -7,9 +7,9 @@
 #include "client/cli/bench/bench.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands.h"
-#include "proto/base/commit.h"
 #include "proto/base/os/signals.h"
 #include "proto/base/text/nearest.h"
+#include "proto/settings/flags.h"
 
 /* The command line, split into options and other words. */
 struct line {
@@ -117,7 +117,7 @@ static int check_words(const struct cli *cli, const struct line *l)
 static bool print_info(const struct cli *cli, const struct line *l)
 {
     if (cli->version)
-        printf("muster %s (commit %s)\n", MUSTER_VERSION, build_commit);
+        flags_print_version("muster");
     else if (!cli->help && !l->help_word)
         return false;
     else if (l->command)

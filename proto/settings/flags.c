@@ -100,6 +100,11 @@ static void print_usage(const struct parser *p)
     help_print(slice_str(forms), printf("Options: "), HELP_WIDTH);
 }
 
+void flags_print_version(const char *program)
+{
+    printf("%s %s (commit %s)\n", program, MUSTER_VERSION, build_commit);
+}
+
 static enum flags_result print_common(const struct parser *p, const struct flag *f)
 {
     if (f == &common[HELP])
@@ -107,7 +112,7 @@ static enum flags_result print_common(const struct parser *p, const struct flag 
     else if (f == &common[USAGE])
         print_usage(p);
     else
-        printf("%s %s (commit %s)\n", p->line->program, MUSTER_VERSION, build_commit);
+        flags_print_version(p->line->program);
     return FLAGS_PRINTED;
 }
 

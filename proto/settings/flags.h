@@ -40,5 +40,7 @@ enum flags_result {
 
 enum flags_result flags_parse(const struct command_line *line, int argc, char **argv, void *user,
                               char *why, size_t why_size);
+/* Prints the line of --version, for a program that parses its flags in another way. */
+void flags_print_version(const char *program);
 
 #endif
