@@ -408,8 +408,8 @@ class Examples(Case):
 
     settings = {"heartbeat": "5s", "lease": "60s"}  # no job is lost by a busy worker
 
-    def example(self, name):
-        page = (TOP / "docs/exec.md").read_text()
+    def example(self, name, path="docs/exec.md"):
+        page = (TOP / path).read_text()
         return re.search(f"<!-- (tested|file): {name} -->\n```\\w*\n(.*?)```", page, re.S)[2]
 
     def read(self, name):
@@ -485,7 +485,8 @@ class Examples(Case):
             db.execute("CREATE TABLE report (job, run, body)")
             db.execute("INSERT INTO report VALUES ('a', 0, '')")
             for run in (2, 1, 3, 2):
-                db.execute(self.example("token"), {"job_id": "a", "run": run, "body": f"of {run}"})
+                db.execute(self.example("token", "docs/concepts.md"),
+                           {"job_id": "a", "run": run, "body": f"of {run}"})
             self.assertEqual(db.execute("SELECT * FROM report").fetchall(), [("a", 3, "of 3")])
 
     def test_progress_without_the_descriptor(self):
