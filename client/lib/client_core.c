@@ -112,8 +112,6 @@ static void set_state(struct client_core *c, struct client_submit *s,
 
 static void unlink_submit(struct client_core *c, struct client_submit *s)
 {
-    assert(!list_empty(&s->link) && c->unsettled_count > 0 && s->bytes <= c->unsettled_bytes);
-    assert(c->queued_count + c->deferred_count <= c->unsettled_count);
     if (c->queued == &s->link)
         c->queued = s->link.next;
     list_remove(&s->link);

@@ -13,7 +13,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/cond.h"
 
-#define QUIET_MS          1000 /* when no job has ended for this long, the others are checked for expiry */
+#define QUIET_MS          1000   /* without any end for this long, jobs are checked for expiry */
 #define CHECK_INTERVAL_MS 10000  /* the time between two checks of the same job */
 #define RARE_CHECK_MS     600000 /* is added to that for a job that cannot expire */
 #define DRAW_MS           100
