@@ -1,55 +1,56 @@
-// The same job once more, also with other args, here or on a command line.
+// Submits a copy of a job, with the same or edited args, or writes the command that does so.
 
 import { countHidden, parseTyped, post } from "./api.js";
-import { Act, html, onEscape, quoted } from "./parts.js";
+import { Act, html, onEscape, shellQuote } from "./parts.js";
 import { go, link } from "./router.js";
 import { counted } from "./text.js";
 import { isOver } from "./waits.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
-/** What a new job takes over from an old one, if it was said at the submit; the rest comes from the
- * defaults of its kind and queue again. */
+/** A copy inherits these options only if they were set when the old job was submitted. Otherwise
+ * it gets the current defaults of its kind and queue. */
 const OPTIONS = /** @type {const} */ ([
     "priority", "max_attempts", "backoff", "run_timeout", "stall", "total_timeout", "meta",
     "on_failure", "discard_failed"
 ]);
 
-/** These have no defaults: a job has them only if they were given. */
+/** These options have no defaults, so a copy inherits each one that the old job has. */
 const FLOW = /** @type {const} */ (["group_key", "ordered", "skip_parked", "unique_key",
     "unique_until", "debounce", "debounce_max"]);
 
-/** One word of a command may have 128 KiB. */
+/** Longer args go to standard input, since one argument of a command may have only 128 KiB. */
 const WORD_MAX = 100000;
 
 /** @param {Job} job */
-const options = job => ({ queue: job.queue, ...Object.fromEntries([
+const inheritedOptions = job => ({ queue: job.queue, ...Object.fromEntries([
     ...OPTIONS.filter(name => job.set_by?.[name] === "submit" && job[name] !== null),
     ...FLOW.filter(name => job[name])].map(name => [name, job[name]])) });
 
 export const NOT_KEPT = "They were null, or were not kept after the job finished. The broker " +
     "drops args larger than retain-args, and any while it is very busy or short of disk space.";
 
-/** Finished jobs keep their args up to a size alone: retain-args of the broker. @param {Job} job */
-export const keptArgs = job => job.args !== null || !isOver(job);
+/** Whether the job's args are still known. The broker keeps those of a finished job only up to the
+ * size retain-args. @param {Job} job */
+export const hasArgs = job => job.args !== null || !isOver(job);
 
 /** @param {Job} job */
-export function asCommand(job) {
+export function submitCommand(job) {
     const args = JSON.stringify(job.args), long = args.length > WORD_MAX;
-    const flags = Object.entries(options(job))
+    const flags = Object.entries(inheritedOptions(job))
         .filter(([name, value]) => name !== "queue" || value !== "default")
         .map(([name, value]) => `--${name.replace("_key", "").replaceAll("_", "-")}${
-            /** @type {unknown} */ (value) === true ? "" : ` ${quoted(String(value))}`}`);
-    const word = !keptArgs(job) ? "ARGS" : long ? "-" : quoted(args);
-    const command = ["muster submit", quoted(job.kind), word, ...flags].join(" ");
+            /** @type {unknown} */ (value) === true ? "" : ` ${shellQuote(String(value))}`}`);
+    const word = !hasArgs(job) ? "ARGS" : long ? "-" : shellQuote(args);
+    const command = ["muster submit", shellQuote(job.kind), word, ...flags].join(" ");
     return long ? `${command} <<'END'\n${args}\nEND` : command;
 }
 
-/** What somebody has typed as args. @param {string} text */
-export const readArgs = text => parseTyped(text, "These args are");
+/** Parses args that the user has typed, or throws an error for the user. @param {string} text */
+export const parseArgs = text => parseTyped(text, "These args are");
 
 /** @param {{job: Job, close: () => void}} $ */
-export function Again({ job, close }) {
-    const kept = keptArgs(job);
+export function RunAgainForm({ job, close }) {
+    const kept = hasArgs(job);
     const [text, setText] = useState(() => kept ? JSON.stringify(job.args, null, 2) : "");
     const field = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
     const hidden = countHidden(text);
@@ -57,11 +58,11 @@ export function Again({ job, close }) {
     useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
     const submit = async () => {
         if (!text.trim()) throw new Error("Enter the args first, or {} for none");
-        const args = readArgs(text);
+        const args = parseArgs(text);
         if (hidden)
             throw new Error(`Fill in the hidden values first: there ${
                 hidden === 1 ? "is 1" : `are ${hidden}`}`);
-        const { id } = await post("jobs", {}, { ...options(job), kind: job.kind, args });
+        const { id } = await post("jobs", {}, { ...inheritedOptions(job), kind: job.kind, args });
         go(link("job", { id }));
     };
     return html`<div class="ask" onKeyDown=${onEscape(close)}>

@@ -3,7 +3,7 @@
 import { base } from "./router.js";
 import { MERGES } from "./shards.js";
 
-/** What went wrong, as the server said it. */
+/** An error from the API. */
 export class Problem extends Error {
     /** @param {number} status 0: nobody answered @param {string} code @param {string} detail */
     constructor(status, code, detail) {
@@ -12,30 +12,30 @@ export class Problem extends Error {
         this.code = code;
     }
 
-    /** The broker or muster web is not there: what was read last is still the best there is. */
+    /** The broker or muster web is unreachable, so older data is still the best there is. */
     get away() {
         return this.status === 0 || this.status >= 502;
     }
 
-    /** It was deleted, or is no longer kept: what was read before is no longer true. */
+    /** The resource was deleted or is no longer kept, so older data is wrong. */
     get gone() {
         return this.status === 404 || this.status === 410;
     }
 }
 
-/** Numbers that JavaScript would round stay as they were written, also when they are sent again.
+/** A JSON reviver that keeps the digits of integers that JavaScript would round.
  * @param {string} _ @param {any} value @param {{source?: string}} [context] */
-function exact(_, value, context) {
+function keepBigInteger(_, value, context) {
     const rounded = typeof value === "number" && Number.isInteger(value) &&
         !Number.isSafeInteger(value);
     const raw = /** @type {any} */ (JSON).rawJSON;
     return rounded && raw && context?.source ? raw(context.source) : value;
 }
 
-/** JSON without loss, as above. @param {string} text */
-export const parse = text => JSON.parse(text, /** @type {any} */ (exact));
+/** Parses JSON without rounding big integers. @param {string} text */
+export const parse = text => JSON.parse(text, /** @type {any} */ (keepBigInteger));
 
-/** JSON that somebody has typed.
+/** Parses JSON that the user has typed.
  * @param {string} text @param {string} subject begins the error: "The value is" */
 export function parseTyped(text, subject) {
     try {
@@ -46,34 +46,34 @@ export function parseTyped(text, subject) {
     }
 }
 
-/** What muster web says in place of a secret (its setting hide). */
+/** muster web puts this in place of a secret (see its setting hide). */
 const HIDDEN = '"[hidden]"';
 
-/** How often it does. @param {string} text JSON */
+/** @param {string} text JSON */
 export const countHidden = text => text.split(HIDDEN).length - 1;
 
-/** "queues/mail~eu/pause": some proxies would decode %2F. @param {...string} names */
+/** Builds an API path. A / in a name becomes ~, since some proxies decode %2F.
+ * @param {...string} names */
 export const path = (...names) =>
     names.map(name => encodeURIComponent(name).replaceAll("%2F", "~")).join("/");
 
-/** An answer takes a minute at most (muster web's setting timeout): then the line was lost. */
+/** An answer takes a minute at most, so after this time the connection is lost. */
 const READ_MS = 65000;
 
-/** What is being read. @type {Set<AbortController>} */
+/** The GET requests in progress. @type {Set<AbortController>} */
 const reads = new Set();
 
 /** Called with Muster-Missing-Shards of each list of queues, which every view reads. */
 export const hooks = { missing: (/** @type {string} */ _) => {} };
 
-/** What listens. @type {Set<() => void>} */
+/** The restart function of each event stream. @type {Set<() => void>} */
 const streams = new Set();
 
-/** A stream whose line was lost would stay silent. */
+/** A stream whose connection was lost would stay silent. */
 export const restartStreams = () => streams.forEach(restart => restart());
 
-/** Gives up whatever may wait on a line that was lost, but not what is written: nobody would know
- * whether it was done. */
-export function hangUp() {
+/** Aborts reads and restarts streams. Writes go on, or nobody would know whether they were done. */
+export function abortReads() {
     reads.forEach(read => read.abort());
     restartStreams();
 }
@@ -104,7 +104,7 @@ export async function call(method, where, params = {}, body, headers = {}) {
         clearTimeout(timer);
         reads.delete(read);
     }
-    if (method !== "GET") underWay.clear();  // an answer from before would not show what was done
+    if (method !== "GET") inFlight.clear();  // an answer from before would not show what was done
     let value = null;
     try {
         value = parse(text);
@@ -116,16 +116,16 @@ export async function call(method, where, params = {}, body, headers = {}) {
     return method === "GET" && MERGES.get(where)?.(value) || value;
 }
 
-/** Answers that are waited for. @type {Map<string, Promise<any>>} */
-const underWay = new Map();
+/** @type {Map<string, Promise<any>>} */
+const inFlight = new Map();
 
-/** Whoever asks for what another one has just asked for gets the same answer.
+/** Identical requests in progress share one answer.
  * @param {string} where @param {Record<string, any>} [params] @returns {Promise<any>} */
 export function get(where, params = {}) {
     const key = `${where} ${JSON.stringify(params)}`;
-    const answer = underWay.get(key) ??
-        call("GET", where, params).finally(() => underWay.delete(key));
-    underWay.set(key, answer);
+    const answer = inFlight.get(key) ??
+        call("GET", where, params).finally(() => inFlight.delete(key));
+    inFlight.set(key, answer);
     return answer;
 }
 
@@ -138,7 +138,7 @@ export const post = (where, params, body) => call("POST", where, params, body);
  * @param {number} most
  * @returns {Promise<Jobs>}
  */
-export async function newest(filter, most) {
+export async function getNewestJobs(filter, most) {
     /** @type {Jobs} */
     const all = { jobs: [], next: filter.before ?? null, looked_to: null };
     do {
@@ -153,13 +153,11 @@ export async function newest(filter, most) {
 
 const PATIENCE = 2000;  // ms
 
-/**
- * The oldest jobs that wait in a queue. An answer looks at so many jobs of all queues, and has none
- * if those are elsewhere: then the next one is asked for, for a moment.
+/** Returns the oldest ready jobs of a queue. A page may be empty if other queues' jobs came first,
+ * so further pages are read for a moment.
  * @param {string} queue
  * @param {number} limit
- * @returns {Promise<Job[]>}
- */
+ * @returns {Promise<Job[]>} */
 export async function oldestReady(queue, limit) {
     const end = Date.now() + PATIENCE;
     for (let after = "0".repeat(13); ;) {
@@ -171,17 +169,17 @@ export async function oldestReady(queue, limit) {
 
 // ---- events ----
 
-/** A browser has six connections for all its windows of a server: so many of them may be streams.
- * Whoever gets none reads what there is now and then. */
+/** A browser has six connections to a server for all its windows, and this many may be streams.
+ * A window that gets none polls. */
 const STREAMS = 4;
 const AGAIN_MS = 5000;
 
-/** @returns {Promise<(() => void) | null>} gives the place back */
-async function place() {
+/** @returns {Promise<(() => void) | null>} releases the slot */
+async function acquireStreamSlot() {
     if (!navigator.locks) return () => {};  // plain HTTP from another machine
     for (let i = 0; i < STREAMS; i++) {
-        const free = await new Promise(tell => void navigator.locks.request(`muster-stream-${i}`,
-            { ifAvailable: true }, lock => lock ? new Promise(end => tell(end)) : tell(null)));
+        const free = await new Promise(give => void navigator.locks.request(`muster-stream-${i}`,
+            { ifAvailable: true }, lock => lock ? new Promise(end => give(end)) : give(null)));
         if (free) return free;
     }
     return null;
@@ -209,18 +207,18 @@ export function listen(where, on) {
         clearTimeout(state.timer);
         if (source || state.trying || !state.wanted || document.hidden) return;
         state.trying = true;
-        const free = await place();
+        const free = await acquireStreamSlot();
         state.trying = false;
         if (free && (!state.wanted || document.hidden)) return free();
         if (!free) return void (state.timer = setTimeout(start, AGAIN_MS));
         state.free = free;
         const made = source = new EventSource(new URL(`v1/${where}`, base));
         state.heard = Date.now();
-        for (const [name, tell] of Object.entries(on))
+        for (const [name, callback] of Object.entries(on))
             made.addEventListener(name, event => {
                 if (made !== source) return;
                 state.heard = Date.now();
-                tell(event.data ? JSON.parse(event.data) : null);
+                callback(event.data ? JSON.parse(event.data) : null);
             }, { once: name === "open" });
         made.onerror = () => {
             if (made !== source || made.readyState !== EventSource.CLOSED) return;
@@ -228,10 +226,10 @@ export function listen(where, on) {
             state.timer = setTimeout(start, AGAIN_MS);
         };
     };
-    const look = () => document.hidden ? stop() : void start();
+    const onVisibility = () => document.hidden ? stop() : void start();
     const restart = () => { stop(); void start(); };
     streams.add(restart);
-    document.addEventListener("visibilitychange", look);
+    document.addEventListener("visibilitychange", onVisibility);
     void start();
     return {
         open: () => source !== null,
@@ -240,7 +238,7 @@ export function listen(where, on) {
         close: () => {
             state.wanted = false;
             streams.delete(restart);
-            document.removeEventListener("visibilitychange", look);
+            document.removeEventListener("visibilitychange", onVisibility);
             stop();
         },
     };

@@ -1,24 +1,26 @@
-// What became of each run of a job, and what it logged.
+// Shows a job's attempts with their outcomes, and its log.
 
 import { Choice, html, Took, visible } from "./parts.js";
 import { link } from "./router.js";
 import { axis, count, now } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
-const LAST = 12;    // lines that are shown of a log before somebody asks for all
+const LAST = 12;    // log lines shown until the user asks for all
 const SHOWN = 25;   // attempts
 
-/** Colours are for terminals. @param {string} line */
-const plain = line => visible(line.replace(/\u001b\[[\d;]*[A-Za-z]/g, ""));
+/** Removes the escape codes for terminal colours from a line of the log. @param {string} line */
+const stripColors = line => visible(line.replace(/\u001b\[[\d;]*[A-Za-z]/g, ""));
 
-/** With the run that goes on, the newest first. @param {Job} job @returns {Attempt[]} */
-const runs = job => [...job.attempts, ...(job.state !== "running" ? [] : [{
+/** Returns the job's attempts, newest first, including the one that is running.
+ * @param {Job} job @returns {Attempt[]} */
+const allAttempts = job => [...job.attempts, ...(job.state !== "running" ? [] : [{
     attempt: (job.attempts.at(-1)?.attempt ?? 0) + 1, worker: job.worker, outcome: "running",
     started_at: job.started_at, ended_at: null, code: null, message: null, log: null,
 }])].reverse();
 
-/** What a code means, where its message does not say it. @param {Job} job @param {Attempt} run */
-function meaning(job, { code, outcome }) {
+/** Explains an attempt's error code where its message does not; otherwise returns "".
+ * @param {Job} job @param {Attempt} run */
+function explainError(job, { code, outcome }) {
     const texts = /** @type {Record<string, string>} */ ({
         exit_65: "Exit status 65 tells muster not to retry.",
         exit_78: "Exit status 78 means that the command is not configured correctly.",
@@ -31,9 +33,9 @@ function meaning(job, { code, outcome }) {
         ? "Its worker was lost. This does not count as a failure; another worker runs it." : "");
 }
 
-/** Runs that ended in the same way, one after the other, are told once: how many they are, at the
- * newest. @param {Attempt[]} all @param {number} at */
-function same(all, at) {
+/** Counts consecutive attempts with the same error, so that it is shown once. Returns their number
+ * for the newest of them, and 0 for the others. @param {Attempt[]} all @param {number} at */
+function countRepeats(all, at) {
     const text = (/** @type {Attempt | undefined} */ run) => run && `${run.code} ${run.message}`;
     if (!all[at].code || text(all[at - 1]) === text(all[at])) return 0;
     let number = 1;
@@ -42,10 +44,10 @@ function same(all, at) {
 }
 
 /** @param {{job: Job, run: Attempt, times: number, time: ReturnType<typeof axis>}} $ */
-function Row({ job, run, times, time }) {
+function AttemptRow({ job, run, times, time }) {
     const begin = Date.parse(run.started_at ?? run.ended_at ?? "") || now();
     const end = run.ended_at ? Date.parse(run.ended_at) : now();
-    const why = meaning(job, run);
+    const why = explainError(job, run);
     const x = time.x(begin), width = Math.max(time.x(end) - x, .6);
     return html`<tr>
         <td class="no">${run.attempt}</td>
@@ -63,35 +65,35 @@ function Row({ job, run, times, time }) {
 }
 
 /** @param {{job: Job, all: Attempt[]}} $ */
-function Table({ job, all }) {
+function AttemptsTable({ job, all }) {
     const first = Date.parse(all.at(-1)?.started_at ?? "") || now();
     const last = all[0].ended_at ? Date.parse(all[0].ended_at) : now();
     const time = axis(last - first, last, job.state === "running" ? 10000 : 1000);
     return html`<table><thead><tr><th aria-label="Attempt">#</th><th>Outcome</th><th>Worker</th>
             <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <th class="n">Took</th></tr></thead>
-        <tbody>${all.slice(0, SHOWN).map((run, i) => html`<${Row} key=${run.attempt}
-            job=${job} run=${run} times=${same(all, i)} time=${time} />`)}</tbody></table>`;
+        <tbody>${all.slice(0, SHOWN).map((run, i) => html`<${AttemptRow} key=${run.attempt}
+            job=${job} run=${run} times=${countRepeats(all, i)} time=${time} />`)}</tbody></table>`;
 }
 
-/** A job with steps snoozes at each sleep and wait. Its steps show those, so they are left out here
- * until somebody asks. @param {{job: Job}} $ */
+/** The list of a job's attempts. A job with steps snoozes at each sleep and wait. Its steps already
+ * show that, so those attempts are hidden until the user asks for them. @param {{job: Job}} $ */
 export function Attempts({ job }) {
     const [unfolded, setUnfolded] = useState(false);
     const foldable = (/** @type {Attempt} */ run) => job.steps && run.outcome === "snoozed";
     const snoozes = job.attempts.filter(foldable).length;
-    const all = runs(job).filter(run => unfolded || !foldable(run));
+    const all = allAttempts(job).filter(run => unfolded || !foldable(run));
     if (!all.length && !snoozes) return null;
     return html`<div class="head"><h2>Attempts</h2>${all.length > SHOWN &&
             html`<small>the last ${SHOWN} of ${count(all.length)}</small>`}${snoozes > 0 &&
             html`<button class="quiet" onClick=${() => setUnfolded(!unfolded)}>${
                 unfolded ? "Hide" : "Show"} ${count(snoozes)} that ended to wait</button>`}</div>
-        ${all.length ? html`<${Table} job=${job} all=${all} />`
+        ${all.length ? html`<${AttemptsTable} job=${job} all=${all} />`
             : html`<p><small>None has failed.</small></p>`}`;
 }
 
-/** The last lines, and while it runs the newest one as long as the reader is at the end.
- * @param {{job: Job, lines: import("./follow.js").Line[]}} $ */
+/** Shows the last lines of an attempt's log. It scrolls with new lines as long as the reader is at
+ * the end. @param {{job: Job, lines: import("./follow.js").Line[]}} $ */
 export function Log({ job, lines: told }) {
     const ended = job.attempts.at(-1)?.attempt ?? 0;
     const lines = told.filter(line => line.attempt > ended);
@@ -121,5 +123,5 @@ export function Log({ job, lines: told }) {
         <div role="log" aria-live="off" tabindex="0" class=${all ? "scroll" : ""} ref=${end}>
         <ol class="log" dir="auto">${
             (all ? text : text.slice(-LAST)).map(line =>
-                html`<li>${plain(line) || " "}</li>`)}</ol></div>`;
+                html`<li>${stripColors(line) || " "}</li>`)}</ol></div>`;
 }

@@ -1,24 +1,23 @@
-// What needs somebody, with the way out. Red comes before amber, and what is new before what is
-// old.
+// Finds the problems that Home lists, each with its remedy. Severe ones come first.
 
 import { get, oldestReady, path } from "./api.js";
-import { failed, LOOKED } from "./groups.js";
+import { getErrors, LOOKED } from "./groups.js";
 import { link } from "./router.js";
 import { describeMissing, waited } from "./shards.js";
 import { kinds, seesAll, store, useRead, useStore } from "./store.js";
 import { count, counted, DAY, now, rate, span } from "./text.js";
 
 const MINUTE = 60000;
-const SLOW_S = 5;         // a queue whose oldest job waits so long is asked why
-const WAITS_S = 300;      // so long is too long
-const GROWS_READY = 100;  // fewer come and go
+const SLOW_S = 5;         // after this wait, the page asks why
+const WAITS_S = 300;      // a longer wait is reported
+const GROWS_READY = 100;  // fewer ready jobs do not count as growth
 const LOST_MS = 10 * MINUTE;  // by then its jobs have run elsewhere, or show as waiting
 const PATIENCE_MS = 1000;  // while a shard is missing
 const ASKED = 10;         // queues at once
-const RUNNING = 200;      // jobs that tell what holds the slots
+const RUNNING = 200;      // running jobs read to see what fills the slots
 const GROUPS = 5;
 const OWNERS = 20;        // parked jobs of a queue that are checked for blocking their group
-const FEW = 3;            // queues without a worker that are told one by one
+const FEW = 3;            // more similar items are merged
 
 /**
  * @typedef {object} Item
@@ -55,25 +54,25 @@ const TITLES = /** @type {Record<string, string>} */ ({
 });
 
 /** @param {string} state @param {Finding[]} [findings] @returns {Item[]} */
-const ofFindings = (state, findings = []) => findings.map(({ code, text, host }) =>
+const findingItems = (state, findings = []) => findings.map(({ code, text, host }) =>
     ({ key: `${code} ${host}`, state, title: TITLES[code] ?? code, since: null,
         text: `${host ? `${host}: ` : ""}${text}.`, to: link("") }));
 
-const health = () => [...ofFindings("lost", store.stats?.health.reasons),
-    ...ofFindings("suspect", store.stats?.health.warnings)];
+const healthItems = () => [...findingItems("lost", store.stats?.health.reasons),
+    ...findingItems("suspect", store.stats?.health.warnings)];
 
-/** Jobs that are due and have not started. @param {Queue} queue */
+/** Counts the jobs that are due and have not started. @param {Queue} queue */
 export const queued = queue => queue.ready + (queue.blocked ?? 0);
 
-/** Its jobs wait because of limits or their order, as somebody wanted. @param {Queue} queue */
+/** Whether jobs wait only because of limits or their order. @param {Queue} queue */
 export const isLimited = queue => !queue.paused && waited(queue) < 1 &&
     (Boolean(queue.blocked) || queue.oldest_ready_s >= 1);
 
 /** The oldest ready job tells why its queue waits. @param {Queue} queue */
-const whyWaits = async queue => ({ queue, job: (await oldestReady(queue.queue, 1)).at(0) });
+const withOldestJob = async queue => ({ queue, job: (await oldestReady(queue.queue, 1)).at(0) });
 
-/** How fast a queue grows, in jobs a second; below 0 it shrinks. What holds for the last minute
- * counts, unless it has turned since. @param {Queue} queue */
+/** How fast a queue grows, in jobs a second: the last minute's rate or the current one, whichever
+ * is smaller, or the current one if their signs differ. @param {Queue} queue */
 export function growth(queue) {
     const present = queue.submitted_per_s - queue.completed_per_s;
     const minute = (queue.submitted_per_s_1m ?? queue.submitted_per_s) -
@@ -86,7 +85,7 @@ export function growth(queue) {
 export const isGrowing = queue =>
     !queue.paused && !isLimited(queue) && growth(queue) >= 1 && queued(queue) >= GROWS_READY;
 
-/** When it will be empty at this rate, or why it will not.
+/** When the queue will be empty at this rate, or why it will not.
  * @param {Queue} queue @param {Item[]} items
  * @returns {{state?: string, text: string, dim?: boolean, ms?: number}} */
 export function outlook(queue, items) {
@@ -105,23 +104,23 @@ export function outlook(queue, items) {
 }
 
 /** @param {number} ready */
-const waits = ready => counted(ready, "job is waiting", "jobs are waiting");
+const waitingText = ready => counted(ready, "job is waiting", "jobs are waiting");
 
-/** Often the job is only in the wrong queue. @param {string} kind @param {Worker[]} workers */
-function elsewhere(kind, workers) {
+/** @param {string} kind @param {Worker[]} workers */
+function otherQueueHint(kind, workers) {
     const one = workers.find(worker => worker.kinds.includes(kind));
-    return one ? ` Worker ${one.name} handles ${kind}, but only in ${listed(one.queues)}.` : "";
+    return one ? ` Worker ${one.name} handles ${kind}, but only in ${listNames(one.queues)}.` : "";
 }
 
 /** @param {{queue: Queue, job: Job | undefined}} $ @param {Worker[]} [workers]
  * @returns {Item[]} */
-function waiting({ queue, job }, workers = []) {
+function waitingItems({ queue, job }, workers = []) {
     const name = queue.queue, to = link("queue", { name });
     const since = now() - waited(queue) * 1000, see = "See why", key = `queue ${name}`;
-    const wait = waits(queued(queue));
+    const wait = waitingText(queued(queue));
     if (job?.waits?.reason === "no_worker")
         return [{ key, state: "no_worker", title: `No worker for ${job.kind} in ${name}`,
-            since, text: `${wait}.${elsewhere(job.kind, workers)}`,
+            since, text: `${wait}.${otherQueueHint(job.kind, workers)}`,
             to: link("job", { id: job.id }), see: "How to fix", queues: [name] }];
     const grows = isGrowing(queue);
     if (!grows && waited(queue) < WAITS_S) return [];
@@ -133,51 +132,52 @@ function waiting({ queue, job }, workers = []) {
     return [{ key, state: "grows", title, since, text, to, see, queues: [name] }];
 }
 
-/** Paused on purpose, and then forgotten. @param {Queue} queue @returns {Item} */
-const forgotten = queue => ({ key: `queue ${queue.queue}`, state: "paused",
+/** @param {Queue} queue @returns {Item} */
+const pausedItem = queue => ({ key: `queue ${queue.queue}`, state: "paused",
     title: `Queue ${queue.queue} is paused`,
     since: now() - queue.oldest_ready_s * 1000,
-    text: `${waits(queued(queue))}, the oldest for ${span(queue.oldest_ready_s * 1000)}.`,
+    text: `${waitingText(queued(queue))}, the oldest for ${span(queue.oldest_ready_s * 1000)}.`,
     to: link("queue", { name: queue.queue }), resume: queue.queue, queues: [queue.queue] });
 
-/** Queues that are in no worker's list, as one thing. @param {Queue[]} queues @returns {Item[]} */
-function unserved(queues) {
+/** Merges the queues that no worker serves into one item.
+ * @param {Queue[]} queues @returns {Item[]} */
+function noWorkerItems(queues) {
     const names = queues.map(one => one.queue);
     const ready = queues.reduce((all, one) => all + queued(one), 0);
     return names.length ? [{ key: "unserved", state: "no_worker",
         title: `${count(names.length)} queues have no worker`,
         since: now() - waited(queues[0]) * 1000, queues: names, see: "See one",
-        text: `${waits(ready)} in ${listed(names)}.`,
+        text: `${waitingText(ready)} in ${listNames(names)}.`,
         to: link("queue", { name: names[0] }) }] : [];
 }
 
-/** Many that are backed up are one thing: the table below has them. @param {Queue[]} queues
+/** Merges many backed-up queues into one item.
+ * @param {Queue[]} queues
  * @returns {Item} */
-function backedUp(queues) {
+function backedUpItem(queues) {
     const oldest = Math.max(...queues.map(waited)) * 1000;
     const most = [...queues].sort((a, b) => queued(b) - queued(a)).map(one => one.queue);
     return { key: "backed up", state: "grows", to: link(""), since: now() - oldest,
         title: `${count(queues.length)} queues are backed up`,
-        text: `${listed(most)}. The oldest job has waited for ${span(oldest)}.` };
+        text: `${listNames(most)}. The oldest job has waited for ${span(oldest)}.` };
 }
 
 /** "3 report jobs (2.1 min), 1 export job (40 s)": the most first, each with its longest run.
  * @param {Job[]} jobs */
-function holders(jobs) {
+function describeRunning(jobs) {
     const byKind = [...new Set(jobs.map(job => job.kind))].map(kind =>
         jobs.filter(job => job.kind === kind)).sort((a, b) => b.length - a.length);
-    return listed(byKind.map(some => `${counted(some.length, `${some[0].kind} job`)} (${
+    return listNames(byKind.map(some => `${counted(some.length, `${some[0].kind} job`)} (${
         span(Math.max(...some.map(ranFor)))})`));
 }
 
 /** @param {Job} job */
 const ranFor = job => now() - Date.parse(job.started_at ?? "");
 
-/** Queues whose workers have no free slot, mostly because of long jobs. Short ones make room by
- * themselves.
+/** Reports queues whose workers have no free slot, mostly because of long jobs.
  * @param {Queue[]} queues whose jobs wait for a worker @param {Worker[]} workers
  * @returns {Promise<Item[]>} */
-async function slotsTaken(queues, workers) {
+async function fullSlotItems(queues, workers) {
     const of = (/** @type {Queue} */ { queue }) =>
         workers.filter(one => one.state === "alive" && one.queues.includes(queue));
     const stuck = queues.filter(queue =>
@@ -193,17 +193,18 @@ async function slotsTaken(queues, workers) {
     const slots = busy.reduce((all, one) => all + one.slots, 0);
     const names = stuck.map(one => one.queue);
     return [{ key: "slots", state: "grows", since: now() - waited(stuck[0]) * 1000, queues: names,
-        title: `No free slot for ${listed(names)}`,
-        text: `${waits(stuck.reduce((all, one) => all + queued(one), 0))}. ${slots === 1
-            ? "The only slot is" : `All ${count(slots)} slots are`} taken by ${holders(long)}.`,
+        title: `No free slot for ${listNames(names)}`,
+        text: `${waitingText(stuck.reduce((all, one) => all + queued(one), 0))}. ${slots === 1
+            ? "The only slot is" : `All ${count(slots)} slots are`} taken by ${
+            describeRunning(long)}.`,
         to: link("jobs", { q: "state:running" }), see: "View running" }];
 }
 
-/** Those whose jobs wait longest are asked why, each by a call; the others are counted.
+/** Only the queues whose jobs wait longest are asked why, each by a call.
  * @param {Queue[]} queues
  * @param {Worker[] | null} workers null: they may not be seen
  * @returns {Promise<Item[]>} */
-async function ofQueues(queues, workers) {
+async function queueItems(queues, workers) {
     const served = new Set(workers?.flatMap(one => one.queues));
     const age = (/** @type {Queue} */ one) => one.paused ? one.oldest_ready_s : waited(one);
     const slow = queues.filter(one => queued(one) && age(one) >= SLOW_S)
@@ -213,28 +214,28 @@ async function ofQueues(queues, workers) {
     const open = slow.filter(one => !one.paused && !alone.includes(one));
     const late = (/** @type {Queue} */ one) => age(one) >= WAITS_S;
     const paused = slow.filter(one => one.paused && late(one));
-    const stuck = (await Promise.all(open.slice(0, ASKED).map(whyWaits)))
-        .flatMap(asked => waiting(asked, workers ?? []))
+    const stuck = (await Promise.all(open.slice(0, ASKED).map(withOldestJob)))
+        .flatMap(asked => waitingItems(asked, workers ?? []))
         .filter(item => item.state === "no_worker");
     const untold = () => open.filter(one => !stuck.some(item => item.queues?.includes(one.queue)));
-    stuck.push(...await slotsTaken(untold(), workers ?? []));
+    stuck.push(...await fullSlotItems(untold(), workers ?? []));
     const full = untold().filter(one => late(one) || isGrowing(one));
-    return [...unserved(alone), ...stuck, ...full.length > FEW ? [backedUp(full)]
-        : full.flatMap(queue => waiting({ queue, job: undefined })),
-    ...paused.slice(0, ASKED).map(forgotten)];
+    return [...noWorkerItems(alone), ...stuck, ...full.length > FEW ? [backedUpItem(full)]
+        : full.flatMap(queue => waitingItems({ queue, job: undefined })),
+    ...paused.slice(0, ASKED).map(pausedItem)];
 }
 
 /** "a, b and 7 more" @param {string[]} names */
-const listed = names => names.length < 4 ? names.join(", ")
+const listNames = names => names.length < 4 ? names.join(", ")
     : `${names[0]}, ${names[1]} and ${count(names.length - 2)} more`;
 
-/** More than a few of a sort are one thing. @param {(Item & {name: string})[]} items
+/** @param {(Item & {name: string})[]} items
  * @param {string} what they do @returns {Item[]} */
-const folded = (items, what) => items.length <= FEW ? items : [{ ...items[0], key: what,
+const mergeIfMany = (items, what) => items.length <= FEW ? items : [{ ...items[0], key: what,
     trigger: undefined, see: "View all", title: `${count(items.length)} ${what}`,
-    text: `${listed(items.map(one => one.name))}.` }];
+    text: `${listNames(items.map(one => one.name))}.` }];
 
-/** Ordered groups that stand still behind one of the queue's newest parked jobs.
+/** Finds ordered groups that wait behind one of the queue's newest parked jobs.
  * @param {Queue} queue @returns {Promise<Item[]>} */
 async function stoppedGroups({ queue }) {
     const { jobs } = /** @type {Jobs} */ (
@@ -245,18 +246,17 @@ async function stoppedGroups({ queue }) {
         return group?.owner !== id || !group.blocked ? [] : [{ key: `owner ${id}`,
             state: "parked", title: `A failed job blocks its group in ${queue}`,
             since: Date.parse(finished_at ?? ""), to: link("job", { id }), see: "View job",
-            text: `${waits(group.blocked)} in group ${
+            text: `${waitingText(group.blocked)} in group ${
                 group_key}. Retry or delete the failed job.` }];
     }))).flat();
 }
 
-/** What muster web has kept; events that come are in the store.
+/** Cached worker history; newer events are in the store.
  * @type {{until: number, events: Promise<FeedEvent[]>}} */
 let kept = { until: 0, events: Promise.resolve([]) };
 
-/** Workers that came and went in the last hour, the oldest first.
- * @returns {Promise<FeedEvent[]>} */
-async function arrivals() {
+/** Returns the last hour's worker events, the oldest first. @returns {Promise<FeedEvent[]>} */
+async function workerEvents() {
     if (Date.now() > kept.until)
         kept = { until: Date.now() + 10 * MINUTE,
             events: get("workers/history").then(answer => answer.events, () => {
@@ -270,21 +270,22 @@ async function arrivals() {
 }
 
 /** @param {Worker[]} workers @param {FeedEvent[]} events @returns {Item[]} */
-function ofWorkers(workers, events) {
+function workerItems(workers, events) {
     const to = link("workers"), see = "View", there = new Set(workers.map(one => one.name));
     const lost = new Map(events.filter(event => event.topic === "worker.lost" &&
         event.code !== "idle" && Date.parse(event.time) > now() - LOST_MS &&
         !there.has(event.worker ?? "")).map(event => [event.worker ?? "", event.time]));
     return [
-        ...folded([...lost].map(([name, time]) => ({ key: `lost ${name}`, state: "lost", name, to,
-            see: "Timeline", title: `${name} was lost`, since: Date.parse(time),
+        ...mergeIfMany([...lost].map(([name, time]) => ({ key: `lost ${name}`, state: "lost", name,
+            to, see: "Timeline", title: `${name} was lost`, since: Date.parse(time),
             text: "Its jobs were put back in their queues." })), "workers were lost"),
-        ...folded(workers.filter(one => one.state === "suspect").map(({ name, session, running }) =>
-            ({ key: `suspect ${session}`, state: "suspect", name, to, see, since: null,
+        ...mergeIfMany(workers.filter(one => one.state === "suspect")
+            .map(({ name, session, running }) => ({
+                key: `suspect ${session}`, state: "suspect", name, to, see, since: null,
                 title: `${name} is not responding`,
                 text: `It was running ${counted(running, "job")}.` })),
         "workers are not responding"),
-        ...folded(workers.flatMap(({ name, session, failing }) => failing.map(fault => ({
+        ...mergeIfMany(workers.flatMap(({ name, session, failing }) => failing.map(fault => ({
             key: `${session} ${fault.kind}`, state: "failed", name, to, see,
             title: `${name} can't start ${fault.kind}`, since: Date.parse(fault.since),
             text: fault.message ?? fault.code }))),
@@ -292,27 +293,28 @@ function ofWorkers(workers, events) {
     ];
 }
 
-/** A scheduler that is busy may need a moment. @param {Schedule} schedule */
+/** Whether a run is over a minute overdue; a busy scheduler may need a moment.
+ * @param {Schedule} schedule */
 export const isLate = ({ error, owed_since: owed }) =>
     !error && owed !== null && Date.parse(owed) < now() - MINUTE;
 
 /** @param {Schedule[]} schedules @returns {Item[]} */
-function ofSchedules(schedules) {
+function scheduleItems(schedules) {
     const to = link("schedules"), see = "View";
     const missed = (/** @type {Schedule} */ { owed_since: owed, last }) => !owed && last &&
         last.verdict === "missed" && Date.parse(last.nominal_time) > now() - DAY;
     const keyOf = (/** @type {string} */ name) => `schedule ${name}`;
     return [
-        ...folded(schedules.filter(one => one.error).map(({ name, error }) => ({
+        ...mergeIfMany(schedules.filter(one => one.error).map(({ name, error }) => ({
             key: keyOf(name), state: "lost", name, to, title: `${name} can't run`, since: null,
             text: error ?? "" })),
         "schedules can't run"),
-        ...folded(schedules.filter(isLate).map(one => ({
+        ...mergeIfMany(schedules.filter(isLate).map(one => ({
             key: keyOf(one.name), state: "missed", name: one.name, to, see,
             title: `${one.name} is late`, since: Date.parse(one.owed_since ?? ""),
             text: "No scheduler has picked it up. Is muster scheduler running?" })),
         "schedules are late"),
-        ...folded(schedules.filter(one => !one.error && missed(one)).map(({ name, last }) => ({
+        ...mergeIfMany(schedules.filter(one => !one.error && missed(one)).map(({ name, last }) => ({
             key: keyOf(name), state: "missed", name, to, trigger: name,
             title: `${name} missed a run`, since: Date.parse(last?.nominal_time ?? ""),
             text: "No scheduler was running at that time." })),
@@ -321,7 +323,7 @@ function ofSchedules(schedules) {
 }
 
 /** @param {import("./groups.js").Group} group @returns {Item} */
-const ofGroup = group => ({
+const errorGroupItem = group => ({
     key: `group ${group.key}`, state: group.failing ? "failing" : "parked",
     since: group.first, group,
     to: group.count === 1 ? link("job", { id: group.ids[0] }) : link("errors"),
@@ -330,24 +332,24 @@ const ofGroup = group => ({
     text: group.message || group.code,
 });
 
-/** What a token does not reach is nothing to worry about. Schedules and groups are at one shard,
- * which may be the missing one. @param {Promise<any[]>} answer @returns {Promise<any[]>} */
+/** Gives [] if the token may not see the list, or if it is slow while a shard is missing.
+ * @param {Promise<any[]>} answer @returns {Promise<any[]>} */
 const orNone = answer => new Promise((resolve, reject) => {
     answer.then(resolve, error => error.status === 403 ? resolve([]) : reject(error));
     setTimeout(() => store.missing && resolve([]), PATIENCE_MS);
 });
 
-/** Of so many jobs that their number is that of most groups. */
-async function errorsOfMany() {
-    const few = await failed();
-    return few.next ? failed({ look: LOOKED }) : few;
+/** Reads more jobs if the first sample was not all. */
+async function getErrorGroups() {
+    const few = await getErrors();
+    return few.next ? getErrors({ look: LOOKED }) : few;
 }
 
-async function attention() {
+async function findProblems() {
     const all = seesAll();
     const [queues, known, schedules, errors, events] = await Promise.all([
-        get("queues"), all ? get("workers") : null, orNone(get("schedules")), errorsOfMany(),
-        all ? arrivals() : []]);
+        get("queues"), all ? get("workers") : null, orNone(get("schedules")), getErrorGroups(),
+        all ? workerEvents() : []]);
     const groups = errors.jobs, workers = /** @type {Worker[]} */ (known ?? []);
     for (const worker of workers)
         worker.kinds.forEach(one => kinds.add(one));
@@ -358,9 +360,9 @@ async function attention() {
     const stopped = await Promise.all(/** @type {Queue[]} */ (queues)
         .filter(one => one.blocked && one.parked).slice(0, FEW).map(stoppedGroups).map(orNone));
     const items = [
-        ...health(), ...await ofQueues(queues, known), ...stopped.flat(),
-        ...recent.map(ofGroup),
-        ...ofWorkers(workers, events), ...ofSchedules(schedules)];
+        ...healthItems(), ...await queueItems(queues, known), ...stopped.flat(),
+        ...recent.map(errorGroupItem),
+        ...workerItems(workers, events), ...scheduleItems(schedules)];
     items.sort((a, b) => Number(RED.includes(b.state)) - Number(RED.includes(a.state)));
     const rest = groups.filter(group => !recent.includes(group));
     return { items, workers: known && workers, events, reasons: rest.length,
@@ -369,7 +371,7 @@ async function attention() {
 
 /** Missing shards come first, and at once: the rest may be waiting for their answers. */
 export function useAttention() {
-    const { data, error } = useRead("attention", attention, 5000);
+    const { data, error } = useRead("attention", findProblems, 5000);
     const missing = useStore(from => from.missing);
     /** @type {Item[]} */
     const first = missing ? [{ key: "shards", state: "lost", since: null, to: link(""),

@@ -1,9 +1,9 @@
-// Who did what: the last orders that were given here, by which token and user.
+// The audit log: the latest orders to this muster web, with the token and user that gave them.
 
 import { get } from "./api.js";
 import { Head, html, visible, Waiting } from "./parts.js";
 import { link } from "./router.js";
-import { met, seesAll, useGet, useRead } from "./store.js";
+import { seesAll, sessionLoaded, useGet, useRead } from "./store.js";
 import { when } from "./text.js";
 
 const DONE = /** @type {Record<string, string>} */ ({
@@ -12,28 +12,29 @@ const DONE = /** @type {Record<string, string>} */ ({
     signals: "signalled", "run-now": "run early", "delete-finished": "deleted finished" });
 
 /** @param {Order} order */
-const done = ({ what, status }) => status >= 400 ? `${what.toLowerCase()} failed`
+const describeAction = ({ what, status }) => status >= 400 ? `${what.toLowerCase()} failed`
     : DONE[what] ?? what.toLowerCase();
 
-/** Without tokens, only an application's users have names. @param {Order} order */
-function whose({ who, user }) {
+/** Names who gave an order. On a server without tokens, only the users of an application have
+ * names. @param {Order} order */
+function describeActor({ who, user }) {
     if (who === "this-machine") return user ? visible(user) : "someone on this machine";
     return user ? `${visible(user)} (${who})` : who;
 }
 
-/** Of one job: ["retried 14:03:11 by ana"]. Tokens for some queues or schedules are told none.
- * @param {string} name @returns {string[]} */
+/** Returns the latest orders for one job as texts, such as "retried 14:03:11 by ana". Tokens that
+ * are limited to some queues or schedules get none. @param {string} name @returns {string[]} */
 export function useOrders(name) {
     const { data } = useRead(`orders ${name}`, async () => {
-        await met;
+        await sessionLoaded;
         return seesAll() ? get("orders", { name, limit: 5 }) : [];
     }, 5000);
     return (data ?? []).map((/** @type {Order} */ order) =>
-        `${done(order)} ${when(order.time)} by ${whose(order)}`);
+        `${describeAction(order)} ${when(order.time)} by ${describeActor(order)}`);
 }
 
-/** Where a name leads to. @param {Order} order */
-function About({ about, name, params }) {
+/** Shows what an order was for, as a link if that has a page. @param {Order} order */
+function OrderTarget({ about, name, params }) {
     const to = /** @type {Record<string, () => string>} */ ({
         jobs: () => link("job", { id: name }),
         queues: () => link("queue", { name }),
@@ -58,6 +59,7 @@ export function OrdersPage() {
             in its log</small><//>
         <table class="stack"><thead><tr><th>Time</th><th>Who</th><th>Action</th><th>Target</th></tr>
             </thead><tbody>${data.map(order => html`<tr>
-                <td>${when(order.time)}</td><td><b>${whose(order)}</b></td><td>${done(order)}</td>
-                <td class="fill"><${About} ...${order} /></td></tr>`)}</tbody></table>`;
+                <td>${when(order.time)}</td><td><b>${describeActor(order)}</b></td>
+                <td>${describeAction(order)}</td>
+                <td class="fill"><${OrderTarget} ...${order} /></td></tr>`)}</tbody></table>`;
 }

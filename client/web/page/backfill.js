@@ -1,4 +1,4 @@
-// Runs of a schedule for times that have passed: first which there would be, then they run.
+// Backfills a schedule: previews its runs for past times, and then starts them.
 
 import { path, post } from "./api.js";
 import { Act, html } from "./parts.js";
@@ -8,15 +8,16 @@ import { useEffect, useState } from "./vendor/hooks.js";
 const SHOWN = 6;
 
 /** @param {string} name @param {string} from @param {string | null} until @param {boolean} dry */
-const ask = (name, from, until, dry) =>
+const postBackfill = (name, from, until, dry) =>
     post(path("schedules", name, "backfill"), { from, until, dry_run: dry || null });
 
-/** All of the span, as a call has its limit.
- * @param {string} name @param {string} from @param {string} until */
-async function fire(name, from, until) {
+/** Backfills the whole period, in as many calls as the API's limit requires. Returns the number of
+ * runs submitted. @param {string} name @param {string} from @param {string} until */
+async function backfillAll(name, from, until) {
     let fired = 0, at = /** @type {string | null} */ (from);
     for (let before = ""; at && at !== before;) {
-        const done = /** @type {BackfillDone} */ (await ask(name, before = at, until, false));
+        before = at;
+        const done = /** @type {BackfillDone} */ (await postBackfill(name, at, until, false));
         fired += done.fired + done.waiting;
         at = done.next;
     }
@@ -27,7 +28,7 @@ async function fire(name, from, until) {
 const CLOCKS = { gap: "does not exist there: runs right after the clocks go forward",
     overlap: "occurs twice there: runs once" };
 
-/** Also on the schedule's own clocks, if they are others.
+/** Shows a run's time, and also its local time if the schedule is in another time zone.
  * @param {{time: ScheduleTime, zone: string}} $ */
 export const Time = ({ time, zone }) => html`<li>${when(time.utc)}${" "}
     <small>${[zone !== (usesUtc() ? "UTC" : ownZone()) && `${time.local.slice(11, 16)} in ${
@@ -38,16 +39,16 @@ export const Time = ({ time, zone }) => html`<li>${when(time.utc)}${" "}
  *          told?: (next: string) => void}} $ */
 export function Preview({ name, zone, from, until, told }) {
     const [found, setFound] = useState(/** @type {BackfillPreview | null} */ (null));
-    const [wrong, setWrong] = useState("");
+    const [failure, setFailure] = useState("");
     useEffect(() => {
         let shown = true;
         setFound(null);
-        setWrong("");
-        ask(name, from, until, true).then(answer => shown && setFound(answer),
-            error => shown && setWrong(error.message));
+        setFailure("");
+        postBackfill(name, from, until, true).then(answer => shown && setFound(answer),
+            error => shown && setFailure(error.message));
         return () => void (shown = false);
     }, [name, from, until]);
-    if (wrong) return html`<p role="alert">${wrong}</p>`;
+    if (failure) return html`<p role="alert">${failure}</p>`;
     if (!found) return html`<p><small>Looking…</small></p>`;
     const { times, would_fire: number, judged, next, known_since: since } = found;
     const last = times[number - 1];
@@ -66,7 +67,7 @@ export function Preview({ name, zone, from, until, told }) {
             done=${(/** @type {number} */ fired) =>
                 `${count(fired)} submitted`}
             run=${async () => {
-                const fired = await fire(name, times[0].utc, last.utc);
+                const fired = await backfillAll(name, times[0].utc, last.utc);
                 if (next) told?.(next);
                 return fired;
             }} /></p>`}`;
@@ -74,40 +75,40 @@ export function Preview({ name, zone, from, until, told }) {
 
 export const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-// ---- the question ----
+// ---- the form ----
 
-/** For a field of date and time, on the clocks that are shown. @param {number} time */
-function asField(time) {
+/** Formats a time for a datetime-local input, in the displayed time zone. @param {number} time */
+function toInputValue(time) {
     const shift = usesUtc() ? 0 : new Date(time).getTimezoneOffset() * 60000;
     return new Date(time - shift).toISOString().slice(0, 16);
 }
 
 /** @param {string} field */
-const fromField = field => new Date(`${field}${usesUtc() ? "Z" : ""}`);
+const fromInputValue = field => new Date(`${field}${usesUtc() ? "Z" : ""}`);
 
 /** @param {{name: string, zone: string, now: number}} $ */
 export function Backfill({ name, zone, now }) {
-    const [from, setFrom] = useState(() => asField(now - now % 86400000 - 86400000));
-    const [until, setUntil] = useState(() => asField(now));
+    const [from, setFrom] = useState(() => toInputValue(now - now % 86400000 - 86400000));
+    const [until, setUntil] = useState(() => toInputValue(now));
     const [span, setSpan] = useState(/** @type {string[] | null} */ (null));
-    const take = (/** @type {(field: string) => void} */ set) =>
+    const onInputFor = (/** @type {(field: string) => void} */ set) =>
         (/** @type {any} */ event) => {
             set(event.target.value);
             setSpan(null);
         };
-    const look = (/** @type {Event} */ event) => {
+    const onSubmit = (/** @type {Event} */ event) => {
         event.preventDefault();
-        const times = [fromField(from), fromField(until)];
+        const times = [fromInputValue(from), fromInputValue(until)];
         if (times.every(time => !Number.isNaN(Number(time))))
             setSpan(times.map(time => time.toISOString()));
     };
-    return html`<form class="head ask" onSubmit=${look}>
+    return html`<form class="head ask" onSubmit=${onSubmit}>
             <label>From <input type="datetime-local" required value=${from}
-                onInput=${take(setFrom)} /></label>
+                onInput=${onInputFor(setFrom)} /></label>
             <label>Until <input type="datetime-local" required value=${until}
-                onInput=${take(setUntil)} /></label>
+                onInput=${onInputFor(setUntil)} /></label>
             <button>Preview</button><span /></form>
         ${span && html`<${Preview} key=${span.join()} name=${name} zone=${zone} from=${span[0]}
             until=${span[1]} told=${(/** @type {string} */ next) =>
-                setFrom(asField(Date.parse(next)))} />`}`;
+                setFrom(toInputValue(Date.parse(next)))} />`}`;
 }

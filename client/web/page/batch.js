@@ -1,17 +1,18 @@
-// One batch: how far it is, who holds it up, and the batches around it.
+// The page of one batch: its progress, the jobs that hold it up, and the batches it is connected
+// to.
 
 import { path, post } from "./api.js";
-import { Bar, counts, stateOf as stateOfBatch, useLeft } from "./batches.js";
+import { Bar, countsText, stateOf as stateOfBatch, useTimeLeft } from "./batches.js";
 import { Graph } from "./graph.js";
 import { Act, brief, Confirm, Head, html, Terms, Waiting, warning } from "./parts.js";
 import { link, route } from "./router.js";
 import { may, seesAll, useGet } from "./store.js";
-import { count, counted, exactly, howFar, span } from "./text.js";
+import { count, counted, exactTime, howFar, span } from "./text.js";
 import { stateOf, waitsFor } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 /** @param {Batch} batch @param {number | null} left */
-function title(batch, left) {
+function batchTitle(batch, left) {
     const { name, parked, pending, created_at, ended_at } = batch;
     switch (stateOfBatch(batch)) {
     case "cancelled": return `${name} was cancelled`;
@@ -27,7 +28,7 @@ function title(batch, left) {
 }
 
 /** @param {{member: Member}} $ */
-function Holder({ member }) {
+function MemberRow({ member }) {
     const { data } = useGet(path("jobs", member.id), {}, 5000);
     const job = /** @type {Job | null} */ (data?.state === member.state ? data : null);
     const state = job ? stateOf(job) : member.state;
@@ -46,30 +47,30 @@ function HeldBy({ batch: { held_by: members = [], pending, parked } }) {
             members.length < pending + parked &&
             html`<small>${members.length} of ${count(pending + parked)}</small>`}</div>
         <table class="stack" aria-label="Who holds it up"><tbody>${members.map(member =>
-            html`<${Holder} key=${member.id} member=${member} />`)}</tbody></table>`;
+            html`<${MemberRow} key=${member.id} member=${member} />`)}</tbody></table>`;
 }
 
 /** @param {{batch: Batch}} $ */
-const About = ({ batch }) => html`<div class="head"><h2>Batch</h2>
+const BatchFacts = ({ batch }) => html`<div class="head"><h2>Batch</h2>
         <a href=${`v1/${path("batches", batch.name)}`} target="_blank">JSON</a></div>
     <${Terms} rows=${[
         ["Members", html`<a href=${link("jobs", { q: `batch:${batch.name}` })}>${
             counted(batch.members, "job")}</a>`],
         ["Waiting for it", batch.waiters && counted(batch.waiters, "job")],
         ["Queue", html`<a href=${link("queue", { name: batch.queue })}>${batch.queue}</a>`],
-        ["Begun", exactly(batch.created_at)],
-        ["Sealed", batch.sealed_at ? exactly(batch.sealed_at) : "when a job first waits for it"],
-        ["Ended", batch.ended_at && exactly(batch.ended_at)],
+        ["Begun", exactTime(batch.created_at)],
+        ["Sealed", batch.sealed_at ? exactTime(batch.sealed_at) : "when a job first waits for it"],
+        ["Ended", batch.ended_at && exactTime(batch.ended_at)],
         ["Results", batch.results_dropped
             ? `${count(batch.results_dropped)} were not kept: the disk was full`
             : batch.results && html`<a href=${`v1/${path("batches", batch.name, "results")}`}
                 target="_blank">${count(batch.results)} kept</a>`]]} />`;
 
 /** @param {{name: string}} $ */
-function One({ name }) {
+function BatchView({ name }) {
     const { data, error } = useGet(path("batches", name), {}, 1000);
-    const batch = /** @type {Batch | null} */ (data), left = useLeft(batch);
-    const [asks, setAsks] = useState(false);
+    const batch = /** @type {Batch | null} */ (data), left = useTimeLeft(batch);
+    const [confirming, setConfirming] = useState(false);
     if (error?.gone || !name)
         return html`<${Head} title="Batch ${name} was not found" tab="No batch" />
             <p>A batch is kept for a day after its last job has gone.${" "}
@@ -77,23 +78,23 @@ function One({ name }) {
     if (!batch) return html`<${Waiting} title=${name} error=${error} />`;
     const order = (/** @type {string} */ what, /** @type {string} */ state = "") =>
         post(`jobs/${what}`, { batch: name, state, queue: seesAll() ? "" : batch.queue });
-    const close = () => setAsks(false);
-    return html`<${Head} title=${title(batch, left)} tab=${`${name}: ${stateOfBatch(batch)}`}
+    const close = () => setConfirming(false);
+    return html`<${Head} title=${batchTitle(batch, left)} tab=${`${name}: ${stateOfBatch(batch)}`}
             quiet=${batch.pending > 0}><div>
             ${batch.parked > 0 && html`<${Act} class="go" label="Retry ${count(batch.parked)}"
                 run=${() => order("retry", "parked")} /> `}
-            ${batch.pending > 0 && may("operate") && html`<button aria-expanded=${asks}
-                onClick=${() => setAsks(!asks)}>Cancel…</button>`}</div><//>
-        ${asks && html`<${Confirm} label="Cancel ${name}" run=${() => order("cancel")}
+            ${batch.pending > 0 && may("operate") && html`<button aria-expanded=${confirming}
+                onClick=${() => setConfirming(!confirming)}>Cancel…</button>`}</div><//>
+        ${confirming && html`<${Confirm} label="Cancel ${name}" run=${() => order("cancel")}
             close=${close}>${warning("cancel", counted(batch.pending, "unfinished job"))}${
             batch.waiters ? " Jobs that need the batch to complete are cancelled too." : ""}<//>`}
-        <${Bar} batch=${batch} /><p class="under">${counts(batch)}</p>
+        <${Bar} batch=${batch} /><p class="under">${countsText(batch)}</p>
         <${Graph} name=${name} />
         <div class="two">${batch.held_by?.length ? html`<section><${HeldBy} batch=${batch} />
-            </section>` : ""}<section><${About} batch=${batch} /></section></div>`;
+            </section>` : ""}<section><${BatchFacts} batch=${batch} /></section></div>`;
 }
 
 export function BatchPage() {
     const name = route().params.get("name") ?? "";
-    return html`<${One} key=${name} name=${name} />`;
+    return html`<${BatchView} key=${name} name=${name} />`;
 }

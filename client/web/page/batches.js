@@ -1,32 +1,33 @@
-// Batches by name, each with its bar and the time that it still needs.
+// The list of batches, each with its progress bar and the time that it still needs.
 
 import { get, path } from "./api.js";
 import { Figure, Filter, Head, html, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
 import { useGet, useRead } from "./store.js";
-import { count, counted, now, parts, when } from "./text.js";
+import { count, counted, durationParts, now, when } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 100;
 const STATES = ["parked", "running", "open", "failed", "completed"];
-const PACE_MS = 60000;  // the time left follows from the pace over so long
+const PACE_MS = 60000;  // the time left is estimated from the pace in this window
 
 /** @param {{name: string}} $ */
 export const BatchLink = ({ name }) => html`<a href=${link("batch", { name })}>${name}</a>`;
 
-/** A batch that waits for others and has not got anywhere yet. @param {Batch} batch */
+/** Whether a batch depends on others and none of its jobs has finished, so that it may still be
+ * waiting for them. @param {Batch} batch */
 export const mayWait = ({ after, pending, members }) =>
     after.length > 0 && pending > 0 && pending === members;
 
-/** The word for its state, and its shape. To the broker, a batch runs even while its members
- * wait; `held_by` tells, which lists do not have. @param {Batch} batch */
+/** Returns the state to show for a batch. The broker calls a batch running even while all its
+ * members wait; only `held_by` reveals that, and lists do not include it. @param {Batch} batch */
 export const stateOf = batch => batch.cancelled ? "cancelled"
     : mayWait(batch) && batch.held_by?.every(one => one.state === "scheduled") ? "waiting"
     : batch.state;
 
-/** In ms, by what was seen here: its age would include how long it has waited for others.
- * @param {Batch | null} batch */
-export function useLeft(batch) {
+/** Estimates the ms that a batch still needs, from the progress seen by this page. Its age cannot
+ * be used, since that includes the wait for other batches. @param {Batch | null} batch */
+export function useTimeLeft(batch) {
     const seen = useRef(/** @type {{at: number, pending: number}[]} */ ([])).current;
     if (batch?.state !== "running") return null;
     const { pending } = batch, at = now();
@@ -38,48 +39,49 @@ export function useLeft(batch) {
 }
 
 /** "19,998 of 20,000 completed, 2 parked" @param {Batch} batch */
-export const counts = ({ members, completed, parked, lost }) => [
+export const countsText = ({ members, completed, parked, lost }) => [
     `${count(completed)} of ${count(members)} completed`, parked && `${count(parked)} parked`,
     lost && `${count(lost)} cancelled, expired or deleted`].filter(Boolean).join(", ");
 
-/** Trouble is drawn from the right, and one job of a million still shows.
- * @param {{batch: Batch}} $ */
+/** A batch's progress bar. Parked and lost jobs are drawn from the right, wide enough that one job
+ * in a million shows. @param {{batch: Batch}} $ */
 export function Bar({ batch }) {
     const share = (/** @type {number} */ jobs) => jobs && Math.max(jobs / batch.members * 100, 1);
     const lost = share(batch.lost), parked = share(batch.parked);
     const part = (/** @type {string} */ state, /** @type {number} */ x,
         /** @type {number} */ width) =>
         html`<rect data-state=${state} x="${x}%" width="${width}%" height="100%" />`;
-    return html`<svg class="share" role="img" aria-label=${counts(batch)}>
+    return html`<svg class="share" role="img" aria-label=${countsText(batch)}>
         ${part(batch.pending ? "running" : "completed", 0, share(batch.completed))}
         ${part("parked", 100 - lost - parked, parked)}${part("failed", 100 - lost, lost)}</svg>`;
 }
 
 /** @param {{batch: Batch}} $ */
-function Row({ batch }) {
+function BatchRow({ batch }) {
     const { data } = useRead(`holders ${mayWait(batch)} ${batch.name}`, async () =>
         mayWait(batch) ? get(path("batches", batch.name)) : {}, 5000);
-    const left = useLeft(batch);
+    const left = useTimeLeft(batch);
     const state = mayWait(batch) && !data ? "" : stateOf({ ...batch, held_by: data?.held_by });
     return html`<tr><th scope="row" class="long"><${BatchLink} name=${batch.name} /></th>
         <td data-state=${state}>${state}</td>
         <td class="fill"><${Bar} batch=${batch} /></td>
         <td class="n">${count(batch.completed)} of ${count(batch.members)}</td>
         <${Figure} class="mid" of=${batch.parked} />
-        <td class="n">${left && html`${parts(left)[0]} <small>${parts(left)[1]}</small><span
+        <td class="n">${left && html`${durationParts(left)[0]} <small>${
+            durationParts(left)[1]}</small><span
             class="narrow">left</span>`}</td>
         <td class="wide"><a href=${link("queue", { name: batch.queue })}>${batch.queue}</a></td>
         <td class="n mid">${when(batch.created_at, true)}</td></tr>`;
 }
 
 /** @param {Batch[]} batches @param {boolean} all whether there are no other pages */
-function title(batches, all) {
+function listTitle(batches, all) {
     const stuck = batches.filter(one => one.parked && !one.cancelled).length;
     const busy = batches.filter(one => one.pending).length;
-    const said = stuck ? `${counted(stuck, "batch has", "batches have")} parked jobs`
+    const summary = stuck ? `${counted(stuck, "batch has", "batches have")} parked jobs`
         : busy ? `${counted(busy, "batch is", "batches are")} under way`
         : batches.length ? counted(batches.length, "batch", "batches") : "No batches";
-    return all ? said : `${said} on this page`;
+    return all ? summary : `${summary} on this page`;
 }
 
 export function Batches() {
@@ -90,7 +92,7 @@ export function Batches() {
     const { data, error } = useGet("batches", { name, state, after: pages.at(-1), limit: PAGE });
     const batches = /** @type {Batch[]} */ (data?.batches ?? []);
     const all = !data?.next && pages.length === 1;
-    return html`${data ? html`<${Head} title=${title(batches, all)} tab="Batches" />`
+    return html`${data ? html`<${Head} title=${listTitle(batches, all)} tab="Batches" />`
             : html`<${Waiting} title="Batches" error=${error} />`}
         <nav aria-label="States">${["", ...STATES].map(one => html`<a data-state=${one || undefined}
             href=${link("batches", { q, state: one })}
@@ -100,7 +102,7 @@ export function Batches() {
             <th>Batch</th><th>State</th><td></td><th class="n">Completed</th>
             <th class="n mid">Parked</th><th class="n">Left <small></small></th>
             <th class="wide">Queue</th><th class="n mid">Begun</th></tr></thead>
-            <tbody>${batches.map(one => html`<${Row} key=${one.name} batch=${one} />`)}</tbody>
+            <tbody>${batches.map(one => html`<${BatchRow} key=${one.name} batch=${one} />`)}</tbody>
             </table>`}
         ${data && all && !batches.length && !q && !state && html`<p>Jobs that are submitted
             with <code>--batch NAME</code> or by <code>muster import</code> appear here.</p>`}

@@ -1,4 +1,4 @@
-// Charts of time. uPlot is loaded when the first one is shown.
+// Line charts over time. uPlot is loaded when the first one is shown.
 
 import { html } from "./parts.js";
 import { count, minutes, rate, span, when } from "./text.js";
@@ -28,7 +28,7 @@ export const UNITS = {
 };
 
 /** Adds one of the page's style sheets, once it is needed. @param {string} name */
-export const style = name => new Promise(resolve => {
+export const loadStyleSheet = name => new Promise(resolve => {
     const sheet = document.createElement("link");
     sheet.rel = "stylesheet";
     sheet.href = new URL(name, import.meta.url).href;
@@ -38,13 +38,14 @@ export const style = name => new Promise(resolve => {
 
 /** @type {Promise<typeof import("./vendor/uplot.js").default> | null} */
 let loading = null;
-const load = () => loading ??= Promise.all([import("./vendor/uplot.js"), style("vendor/uplot.css")])
+const loadUplot = () => loading ??= Promise.all([import("./vendor/uplot.js"),
+    loadStyleSheet("vendor/uplot.css")])
     .then(([plot]) => plot.default, error => { loading = null; throw error; });
 
-// ---- how it looks: as tokens.css says, whichever theme it is, also while the broker is away ----
+// ---- colours and options: from tokens.css, in the current theme ----
 
 /** @param {Element} at @param {string} name @param {number} [alpha] */
-function color(at, name, alpha = 1) {
+function themeColor(at, name, alpha = 1) {
     const probe = at.appendChild(document.createElement("i"));
     probe.style.color = `var(--${name})`;
     const found = getComputedStyle(probe).color;
@@ -52,8 +53,9 @@ function color(at, name, alpha = 1) {
     return alpha === 1 ? found : found.replace(/^rgb\((.+)\)$/, `rgba($1, ${alpha})`);
 }
 
-/** A time without a neighbour has no line. @param {{data: Points[]}} plot @param {number} at */
-const lonely = (plot, at) => plot.data[at].flatMap((value, i, all) => value !== null &&
+/** Returns the indexes of values without a neighbour. They get a dot, since no line would show
+ * them. @param {{data: Points[]}} plot @param {number} at */
+const isolatedPoints = (plot, at) => plot.data[at].flatMap((value, i, all) => value !== null &&
     (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : []);
 
 /**
@@ -63,9 +65,9 @@ const lonely = (plot, at) => plot.data[at].flatMap((value, i, all) => value !== 
  * @param {{axis: import("./past.js").Axis}} now what may change
  * @param {(index: number | null) => void} point
  */
-function options(at, lines, unit, now, point) {
-    const font = `12px ${getComputedStyle(at).fontFamily}`, dim = () => color(at, "dim");
-    const grid = { stroke: () => color(at, "line"), width: 1 }, ticks = { show: false };
+function plotOptions(at, lines, unit, now, point) {
+    const font = `12px ${getComputedStyle(at).fontFamily}`, dim = () => themeColor(at, "dim");
+    const grid = { stroke: () => themeColor(at, "line"), width: 1 }, ticks = { show: false };
     return {
         width: at.clientWidth, height: at.clientHeight, legend: { show: false },
         cursor: { y: false, drag: { x: false, y: false }, sync: { key: "time" } },
@@ -86,15 +88,16 @@ function options(at, lines, unit, now, point) {
                     all.map(value => value ? unit.write(value).replace(/\.0$/, "") : "0") },
         ],
         series: [{}, ...lines.map(line => ({
-            stroke: () => color(at, line.color), width: 1.5,
-            fill: line.filled ? () => color(at, line.color, 0.15) : undefined,
-            points: { size: 4, fill: () => color(at, line.color), filter: lonely },
+            stroke: () => themeColor(at, line.color), width: 1.5,
+            fill: line.filled ? () => themeColor(at, line.color, 0.15) : undefined,
+            points: { size: 4, fill: () => themeColor(at, line.color), filter: isolatedPoints },
         }))],
     };
 }
 
-/** Whoever changes the colours has it drawn again. @param {() => void} draw */
-function onColors(draw) {
+/** Calls `draw` when the theme or the dimming of stale data changes. Returns a function that stops
+ * that. @param {() => void} draw */
+function onColorChange(draw) {
     const dark = matchMedia("(prefers-color-scheme: dark)"), change = () => setTimeout(draw);
     const watcher = new MutationObserver(change);
     dark.addEventListener("change", change);
@@ -106,41 +109,40 @@ function onColors(draw) {
 
 // ---- the chart ----
 
-/**
- * What the lines are, with their values at the cursor or at the end, and below it the lines.
+/** A chart with a legend above it, which shows each line's value at the cursor, or its latest one.
  * @param {{title: string, times: number[], lines: ChartLine[],
- *          axis: import("./past.js").Axis, unit: Unit}} $
- */
+ *          axis: import("./past.js").Axis, unit: Unit}} $ */
 export function Chart({ title, times, lines, axis, unit }) {
     const { current: kept } = useRef(/** @type {{at: HTMLElement | null, plot: any, now: any}} */ (
         { at: null, plot: null, now: null }));
     const [index, setIndex] = useState(/** @type {number | null} */ (null));
-    const [wrong, setWrong] = useState("");
+    const [failure, setFailure] = useState("");
     const data = [times.map(time => time / 1000), ...lines.map(line => line.values)];
     kept.now = Object.assign(kept.now ?? {}, { axis, data });
     useEffect(() => {
         const at = /** @type {HTMLElement} */ (kept.at);
         const size = new ResizeObserver(() =>
             kept.plot?.setSize({ width: at.clientWidth, height: at.clientHeight }));
-        const forget = onColors(() => kept.plot?.redraw(false));
+        const stopWatching = onColorChange(() => kept.plot?.redraw(false));
         let shown = true;
-        load().then(Plot => {
+        loadUplot().then(Plot => {
             if (!shown) return;
-            kept.plot = new Plot(options(at, lines, unit, kept.now, setIndex), kept.now.data, at);
+            const options = plotOptions(at, lines, unit, kept.now, setIndex);
+            kept.plot = new Plot(options, kept.now.data, at);
             size.observe(at);
-        }, () => setWrong("Can't load this chart: muster web did not answer."));
-        return () => { shown = false; forget(); size.disconnect(); kept.plot?.destroy(); };
+        }, () => setFailure("Can't load this chart: muster web did not answer."));
+        return () => { shown = false; stopWatching(); size.disconnect(); kept.plot?.destroy(); };
     }, []);
     useEffect(() => kept.plot?.setData(data));
     const pointed = index !== null && index < times.length, shown = pointed ? index
         : times.length - 1;
     const values = lines.map(line => line.values[shown])
         .map(value => typeof value === "number" ? unit.write(value) : "–");
-    const said = lines.map((line, i) => `${line.name} ${values[i]}`).join(", ");
+    const summary = lines.map((line, i) => `${line.name} ${values[i]}`).join(", ");
     return html`<div><h3><b>${title}</b>${lines.map((line, i) => html`<span data-line=${line.color}>
             <i></i><small>${line.name}</small> ${values[i]}</span>`)}
             ${pointed && html`<small>${when(times[shown], true)}</small>`}</h3>
-        <div class="chart" role="img" aria-label="${title} since ${minutes(axis.begin)}; ${said}"
+        <div class="chart" role="img" aria-label="${title} since ${minutes(axis.begin)}; ${summary}"
             ref=${(/** @type {HTMLElement | null} */ at) => { kept.at = at ?? kept.at; }}></div>
-        ${wrong && html`<p role="alert">${wrong}</p>`}</div>`;
+        ${failure && html`<p role="alert">${failure}</p>`}</div>`;
 }

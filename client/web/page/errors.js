@@ -1,8 +1,9 @@
-// Parked and failing jobs in groups: what they said, on which workers, and when.
+// The page of errors: parked and failing jobs, grouped by their message, with their workers and
+// times.
 
-import { failed, FIRST, FURTHER, LOOKED } from "./groups.js";
+import { FIRST, FURTHER, getErrors, LOOKED } from "./groups.js";
 import { brief, Choice, Head, html, Waiting } from "./parts.js";
-import { opener, RetryGroup } from "./retry.js";
+import { RetryGroup, retryLabel } from "./retry.js";
 import { link, route } from "./router.js";
 import { may, useGet, useRead, useStore } from "./store.js";
 import { axis, count, counted, DAY, now, when } from "./text.js";
@@ -11,53 +12,56 @@ import { useEffect, useRef, useState } from "./vendor/hooks.js";
 const SPANS = /** @type {Record<string, number>} */ (
     { "1 hour": DAY / 24, "24 hours": DAY, "7 days": 7 * DAY, All: 0 });
 const BARS = 48;
-const ROWS = 50;     // at first
+const ROWS = 50;     // groups shown at first
 const WORKERS = 24;  // more do not fit into the picture
-const OLD_MS = 6 * 3600000;  // what came no more since then is not urgent
+const OLD_MS = 6 * 3600000;  // a group without a failure for so long is not urgent
 
 /** @typedef {import("./groups.js").Group} Group */
 /** @typedef {import("./groups.js").Errors} Found */
 
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 
-/** Who could have run them, as far as one sees now.
+/** Returns the names of the connected workers that could run a group's jobs.
  * @param {Group} group @param {Worker[]} workers */
-const able = (group, workers) => workers
+const capableWorkers = (group, workers) => workers
     .filter(one => group.kinds.some(({ name }) => one.kinds.includes(name) ||
             one.kinds.includes("*")) &&
         group.queues.some(({ name }) => one.queues.includes(name)))
     .map(one => one.name);
 
-/** "only worker-3": somebody else could have had them. @param {Group} group
+/** Says on which workers a group's jobs failed. "only worker-3" means that others could have run
+ * them too.
+ * @param {Group} group
  * @param {Worker[]} workers */
-function where(group, workers) {
-    const said = group.workers.map(({ name }) => name).sort(byName);
-    const others = able(group, workers).filter(name => !said.includes(name)).length;
-    if (!said.length) return "no worker";
-    if (said.length === 1) return others && group.count > 1 ? `only ${said[0]}` : said[0];
-    if (!others) return `all ${said.length} workers`;
-    return said.length < 3 ? said.join(" and ") : `${said.length} of ${
-        said.length + others} workers`;
+function describeWorkers(group, workers) {
+    const text = group.workers.map(({ name }) => name).sort(byName);
+    const others = capableWorkers(group, workers).filter(name => !text.includes(name)).length;
+    if (!text.length) return "no worker";
+    if (text.length === 1) return others && group.count > 1 ? `only ${text[0]}` : text[0];
+    if (!others) return `all ${text.length} workers`;
+    return text.length < 3 ? text.join(" and ") : `${text.length} of ${
+        text.length + others} workers`;
 }
 
-/** The picture's colour: grey for what is over. @param {Group} group */
-const urgent = group => !group.count ? "none" : group.failing ? "failing"
+/** Returns the state that colours a group's charts; "none" (grey) if its failures are over.
+ * @param {Group} group */
+const chartState = group => !group.count ? "none" : group.failing ? "failing"
     : group.last > now() - OLD_MS ? "parked" : "none";
 
 /** @param {{group: Group, names: string[]}} $ */
-function ByWorker({ group, names }) {
+function WorkerChart({ group, names }) {
     const most = group.workers[0]?.count ?? 1, width = Math.min(100 / names.length, 8.3);
     return html`<svg height="22" aria-hidden="true">${names.map((name, i) => {
         const number = group.workers.find(one => one.name === name)?.count ?? 0;
         const height = number ? Math.max(22 * number / most, 3) : 1;
-        return html`<rect class=${number ? "" : "busy"} data-state=${number && urgent(group)}
+        return html`<rect class=${number ? "" : "busy"} data-state=${number && chartState(group)}
             x="${i * width}%" y=${22 - height} width="${width * .75}%" height=${height}>
             <title>${name}: ${count(number)}</title></rect>`;
     })}</svg>`;
 }
 
 /** @param {{group: Group, time: ReturnType<typeof axis>}} $ */
-function ByTime({ group, time }) {
+function TimeChart({ group, time }) {
     const bars = new Array(BARS).fill(0);
     group.times.forEach((number, i) => {
         const x = time.x(group.from + (i + .5) * group.step);
@@ -66,13 +70,13 @@ function ByTime({ group, time }) {
     const most = Math.max(...bars);
     return html`<svg height="22" aria-hidden="true">${bars.map((number, i) => {
         const height = Math.max(22 * number / most, 3);
-        return number > 0 && html`<rect data-state=${urgent(group)} x="${i * 100 / BARS}%"
+        return number > 0 && html`<rect data-state=${chartState(group)} x="${i * 100 / BARS}%"
             y=${22 - height} width="${80 / BARS}%" height=${height} />`;
     })}</svg>`;
 }
 
 /** @param {Group} group */
-function during({ first, last, count: number }) {
+function describePeriod({ first, last, count: number }) {
     if (!number) return "none left";
     if (number === 1 || when(first, true) === when(last, true)) return `at ${when(last, true)}`;
     if (now() - last < 120000) return `since ${when(first, true)}, ongoing`;
@@ -80,26 +84,28 @@ function during({ first, last, count: number }) {
 }
 
 /** @param {Group["kinds"]} names */
-const ofKinds = ([one, ...others]) => html`<b>${one?.name}</b>${
+const describeKinds = ([one, ...others]) => html`<b>${one?.name}</b>${
     others.length > 0 && ` and ${counted(others.length, "other kind")}`}`;
 
 /** @param {{group: Group, names: string[], workers: Worker[],
  *          time: ReturnType<typeof axis>, filter: Record<string, any>}} $ */
-function Row({ group, names, workers, time, filter }) {
+function GroupRow({ group, names, workers, time, filter }) {
     const [open, setOpen] = useState(false);
-    const label = !group.count ? "" : may("operate") ? opener(group) : "Details";
+    const label = !group.count ? "" : may("operate") ? retryLabel(group) : "Details";
     const { variants } = group, more = variants.reduce((all, one) => all - one.count, group.count);
-    const turn = () => (open || label) && setOpen(!open);
-    return html`<tr onClick=${turn}>
+    const toggle = () => (open || label) && setOpen(!open);
+    return html`<tr onClick=${toggle}>
         <td class="n mid ${group.count ? "" : "no"}"><b>${count(group.count)}</b></td>
-        <td class="said"><b class="narrow">${count(group.count)} </b>${ofKinds(group.kinds)}${" "}
+        <td class="said"><b class="narrow">${count(group.count)} </b>${
+            describeKinds(group.kinds)}${" "}
             <small>${group.code}</small>${" "}${group.failing &&
                 html`<small data-state="failing">will be tried again</small>`}
             <br />${brief(group.message)}${" "}${variants.length > 1 && html`<small>(${
                 variants.length}${more > 0 ? "+" : ""} variants)</small>`}</td>
-        <td><p>${where(group, workers)}</p><${ByWorker} group=${group} names=${names} /></td>
-        <td class="time"><p>${during(group)}</p>
-            <${ByTime} group=${group} time=${time} /></td>
+        <td><p>${describeWorkers(group, workers)}</p>
+            <${WorkerChart} group=${group} names=${names} /></td>
+        <td class="time"><p>${describePeriod(group)}</p>
+            <${TimeChart} group=${group} time=${time} /></td>
         <td class="acts">${(open || label) && html`<button class=${open ? "quiet" : ""}
             aria-expanded=${open}>${open ? "Close" : label}</button>`}</td></tr>
         ${open && html`<tr class="more"><td class="mid"></td>
@@ -107,10 +113,10 @@ function Row({ group, names, workers, time, filter }) {
             <${RetryGroup} group=${group} filter=${filter} /></td></tr>`}`;
 }
 
-/** What was found last, while more is looked at. Rows stay where they are while somebody reads:
- * what is new comes last, and what is gone stands there with nothing left.
+/** Keeps the last result on screen while more is read, and keeps its rows in place: new groups are
+ * added at the end, and groups that are gone stay with a count of 0.
  * @param {Found | null} found @param {string} key */
-function useRows(found, key) {
+function useStableRows(found, key) {
     const kept = useRef({ key, found, rows: /** @type {Map<string, Group>} */ (new Map()) });
     if (kept.current.key !== key) kept.current = { key, found, rows: new Map() };
     const { rows } = kept.current;
@@ -125,19 +131,19 @@ function useRows(found, key) {
 }
 
 /** @param {Found} found @param {string} kind @param {number | null} all */
-function title(found, kind, all) {
+function errorsTitle(found, kind, all) {
     const seen = found.jobs.reduce((sum, group) => sum + group.count, found.others);
     const number = found.next && all ? Math.max(all, seen) : seen;
     if (!number) return `No failed ${kind}jobs`;
     const errors = new Set(found.jobs.map(one => one.group)).size;
-    const said = counted(number, `failed ${kind}job`);
-    if (found.next) return said;  // older ones may have other errors
-    return errors > 1 ? `${said}, ${count(errors)} different errors`
-        : number > 1 ? `${said} with the same error` : said;
+    const text = counted(number, `failed ${kind}job`);
+    if (found.next) return text;  // older ones may have other errors
+    return errors > 1 ? `${text}, ${count(errors)} different errors`
+        : number > 1 ? `${text} with the same error` : text;
 }
 
 /** @param {{found: Found, further: () => void, looks: boolean}} $ */
-const HowFar = ({ found, further, looks }) => html`<p><small>From the newest ${
+const SampleNote = ({ found, further, looks }) => html`<p><small>From the newest ${
     count(found.looked)} failed jobs${found.looked_to &&
         `, back to ${when(found.looked_to, true)}`}.</small>${" "}
     ${found.looked < FURTHER && html`<button onClick=${further} disabled=${looks}>
@@ -152,35 +158,36 @@ export function Errors() {
         value=${time.length} set=${(/** @type {string} */ length) => setTime({ length,
             since: SPANS[length] ? new Date(now() - SPANS[length]).toISOString() : null })} />`;
     const filter = { queue, kind, look, since: time.since }, key = JSON.stringify(filter);
-    const { data: found, error } = useRead(`errors ${key}`, () => failed(filter), 2000);
+    const { data: found, error } = useRead(`errors ${key}`, () => getErrors(filter), 2000);
     const { data: workers } = useGet("workers", {}, 5000);
     const all = useStore(from =>
         from.stats && (from.stats.parked ?? 0) + (from.stats.failing ?? 0));
     useEffect(() => { if (found?.next && look === FIRST) setLook(LOOKED); }, [found, look]);
-    const { shown, rows } = useRows(found, `${queue} ${kind} ${time.since}`);
+    const { shown, rows } = useStableRows(found, `${queue} ${kind} ${time.since}`);
     if (!shown) return html`<${Waiting} title="Errors" error=${error} />`;
-    const said = title(shown, kind ? `${kind} ` : "", queue || kind || time.since ? null : all) +
+    const filtered = queue || kind || time.since;
+    const text = errorsTitle(shown, kind ? `${kind} ` : "", filtered ? null : all) +
         (queue ? `, in ${queue}` : "") + (time.since ? `, since ${when(time.since, true)}` : "");
-    if (!rows.length) return html`<${Head} title=${said} tab="No errors">${choice}<//>
+    if (!rows.length) return html`<${Head} title=${text} tab="No errors">${choice}<//>
         <p><small>Jobs that fail are here while they are tried again. When they have used up their
         attempts, they are parked until you retry or delete them.</small></p>`;
     const live = /** @type {Worker[]} */ (workers ?? []);
     const names = [...new Set([...rows.flatMap(group => group.workers.map(one => one.name)),
-        ...rows.flatMap(group => able(group, live))])].slice(0, WORKERS).sort(byName);
+        ...rows.flatMap(group => capableWorkers(group, live))])].slice(0, WORKERS).sort(byName);
     const since = Math.min(...rows.map(group => group.first)), scale = axis(now() - since);
-    return html`<${Head} title=${said}>
+    return html`<${Head} title=${text}>
             ${(kind || queue) && html`<a href=${link("errors")}>All errors</a>`}
             ${!time.since && html`<small>since ${when(since, true)}</small>`}${choice}<//>
         <table class="stack tall errors"><thead><tr><th class="n mid">Jobs</th>
             <th>Error</th><th>Workers</th>
             <th class="time"><ol>${scale.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <td></td></tr></thead>
-        <tbody>${rows.slice(0, most).map(group => html`<${Row} key=${group.key}
+        <tbody>${rows.slice(0, most).map(group => html`<${GroupRow} key=${group.key}
             group=${group} names=${names} workers=${live} time=${scale}
             filter=${filter} />`)}</tbody></table>
         ${rows.length > most && html`<p><button onClick=${() => setMost(Infinity)}>Show ${
             counted(rows.length - most, "smaller group")}</button></p>`}
-        ${shown.next && html`<${HowFar} found=${shown} looks=${!found && !error}
+        ${shown.next && html`<${SampleNote} found=${shown} looks=${!found && !error}
             further=${() => setLook(FURTHER)} />`}
         ${!found && error && html`<p role="alert">${error.message}</p>`}`;
 }

@@ -1,5 +1,5 @@
-// The search field and what it understands: state:parked kind:email.send queue:mail since:13:00,
-// and words. The broker also reads those as fields: userId:17, worker:app-2.
+// The search field and its syntax: state:parked kind:email.send queue:mail since:13:00, and words.
+// The broker also reads words as fields: userId:17, worker:app-2.
 
 import { go, link, route } from "./router.js";
 import { html, visible } from "./parts.js";
@@ -33,7 +33,7 @@ function unquoted(value) {
 }
 
 /** @param {string} [value] */
-const asWord = (value = "") =>
+const quoteIfNeeded = (value = "") =>
     /[\s"]/.test(value) || visible(value) !== value ? visible(JSON.stringify(value)) : value;
 
 /** @param {string} text @returns {Filter} */
@@ -51,20 +51,20 @@ export function parse(text) {
 }
 
 /** @param {Filter} filter */
-export const write = filter =>
-    [...KEYS.filter(key => filter[key]).map(key => `${key}:${asWord(filter[key])}`),
+export const formatFilter = filter =>
+    [...KEYS.filter(key => filter[key]).map(key => `${key}:${quoteIfNeeded(filter[key])}`),
         ...filter.words.map(word => QUOTED.test(`"${word}"`) ? `"${word}"` : word)].join(" ");
 
-/** With group and batch as words, which are also found in args and errors.
+/** Turns group and batch into words, which are also found in args and errors.
  * @param {Filter} filter */
-export const widened = ({ group, batch, ...filter }) => write({ ...filter, words: [...filter.words,
-    ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
+export const widened = ({ group, batch, ...filter }) => formatFilter({ ...filter, words: [
+    ...filter.words, ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
 
-/** With its keys spelled as they are: "stat:parked" means "state:parked". @param {string} text */
+/** Corrects misspelled keys: "stat:parked" becomes "state:parked". @param {string} text */
 export const corrected = text => text.replace(/(?<!\S)(\w\w)\w*(?=:\S)/g, (word, begin) =>
     KEYS.find(key => key.startsWith(begin)) ?? word);
 
-/** What may follow: the last word, completed; without one, a few of each sort.
+/** Returns completions of the last word; without one, a few of each sort.
  * @param {string} text @param {Queue[]} queues @param {Worker[]} workers */
 function suggest(text, queues, workers) {
     const last = /\S*$/.exec(text)?.[0] ?? "", lower = last.toLowerCase();
@@ -105,8 +105,8 @@ function Hints({ text, at, take }) {
 /** @type {{text: string}[]} */
 Hints.shown = [];
 
-/** Where the text leads: an id to its job, all else to the list. @param {string} text */
-function open(text) {
+/** Opens the job for an ID, and the list for any other text. @param {string} text */
+function openSearch(text) {
     const q = text.trim();
     go(ID.test(q) ? link("job", { id: q.toLowerCase() }) : link("jobs", { q }));
 }
@@ -127,9 +127,9 @@ export function Find() {
     const take = (/** @type {string} */ word) => {
         setText(`${word} `);
         setAt(-1);
-        open(word);
+        openSearch(word);
     };
-    const write = (/** @type {any} */ event) => { setText(event.target.value); setAt(-1); };
+    const onInput = (/** @type {any} */ event) => { setText(event.target.value); setAt(-1); };
     const leave = () => { setActive(false); setAt(-1); };
     const press = (/** @type {KeyboardEvent} */ event) => {
         const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
@@ -144,7 +144,7 @@ export function Find() {
         event.preventDefault();
         const hint = Hints.shown[at];
         if (active && hint) return take(hint.text);
-        open(text);
+        openSearch(text);
         /** @type {HTMLElement | null} */ (document.activeElement)?.blur();
     };
     return html`<form class="find" role="search" onSubmit=${submit}>
@@ -152,7 +152,8 @@ export function Find() {
             placeholder="/  Find a job: ID, kind, queue, state, words, userId:17"
             role="combobox" aria-controls="hints" aria-expanded=${active}
             aria-activedescendant=${at >= 0 ? `hint-${at}` : undefined} spellcheck="false"
-            onInput=${write} onKeyDown=${press} onFocus=${() => setActive(true)} onBlur=${leave} />
+            onInput=${onInput} onKeyDown=${press} onFocus=${() => setActive(true)}
+                onBlur=${leave} />
         ${active && !store.locked && html`<${Hints} text=${text} at=${at} take=${take} />`}
     </form>`;
 }

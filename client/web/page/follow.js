@@ -1,4 +1,4 @@
-// A job's own events, while it goes on: its state, how far it is, and what it logs.
+// Follows the event stream of a job that has not ended: its state, its progress and its log.
 
 import { listen, path } from "./api.js";
 import { readAgain, useStore } from "./store.js";
@@ -8,9 +8,9 @@ const LINES_MAX = 2000;
 
 /** @typedef {{attempt: number, text: string}} Line */
 
-/** Adds a piece of the log: its first line may be the rest of the last one.
+/** Returns the lines with a piece of the log added. Its first line may continue the last one.
  * @param {Line[]} lines @param {{attempt: number, missed: number, text: string}} piece */
-function grown(lines, { attempt, missed, text }) {
+function appendLog(lines, { attempt, missed, text }) {
     const all = [...lines], last = all.at(-1);
     const pieces = text.split("\n");
     if (missed) all.push({ attempt, text: `… ${missed} bytes were missed` });
@@ -19,23 +19,24 @@ function grown(lines, { attempt, missed, text }) {
     return [...all, ...pieces.map(one => ({ attempt, text: one }))].slice(-LINES_MAX);
 }
 
-/** The job as it was read, with its latest progress, and its log. @param {Job | null} read */
+/** Returns the job with its latest progress, and its live log. `read` is the job as it was last
+ * fetched. @param {Job | null} read */
 export function useFollowed(read) {
     const [progress, setProgress] = useState(/** @type {Progress | null} */ (null));
     const [lines, setLines] = useState(/** @type {Line[]} */ ([]));
-    const goes = read !== null && ["scheduled", "ready", "running"].includes(read.state);
+    const active = read !== null && ["scheduled", "ready", "running"].includes(read.state);
     const held = useStore(from => from.held > 0);
     useEffect(() => {
-        if (!read || !goes || held) return undefined;
+        if (!read || !active || held) return undefined;
         setLines([]);
         const events = listen(`${path("jobs", read.id, "events")}?log=1`, {
             open: () => setLines([]),
             state: job => { setProgress(job.progress); readAgain(); },
             progress: setProgress,
-            log: piece => setLines(old => grown(old, piece)),
+            log: piece => setLines(old => appendLog(old, piece)),
             end: () => { events.close(); readAgain(); },
         });
         return () => { events.close(); setProgress(null); };
-    }, [read?.id, goes, held]);
-    return { job: read && goes && progress ? { ...read, progress } : read, lines };
+    }, [read?.id, active, held]);
+    return { job: read && active && progress ? { ...read, progress } : read, lines };
 }

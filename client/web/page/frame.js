@@ -1,27 +1,27 @@
-// Around every view: where you are, the search field, whether what you see is alive, and settings.
+// The frame around every view: navigation, search field, connection status and settings.
 
 import { call } from "./api.js";
 import { useAttention } from "./attention.js";
 import { Find } from "./find.js";
 import { Keys, useKeys, VIEWS } from "./keys.js";
 import { html, visible } from "./parts.js";
-import { go, link, pageOf, route } from "./router.js";
+import { go, link, navLink, route } from "./router.js";
 import { describeMissing } from "./shards.js";
-import { brokerVersions, databaseAway, hold, store, tryAgain, useStore } from "./store.js";
-import { seconds, setUtc, usesUtc, zone } from "./text.js";
+import { brokerVersions, databaseAway, store, togglePause, tryAgain, useStore } from "./store.js";
+import { seconds, setUtc, usesUtc, zoneName } from "./text.js";
 import { changeTheme, isDark } from "./theme.js";
 import { useEffect, useRef } from "./vendor/hooks.js";
 
 const MARK = html`<svg viewBox="0 0 16 12" width="16" height="12" aria-hidden="true">
     <path fill="currentColor" d="M0 0h16v12h-4V3h-2v9H6V3H4v9H0z" /></svg>`;
 
-function Attention() {
+function AttentionBadge() {
     const { data } = useAttention();
     const number = data?.items.length;
     return number ? html`<b aria-label="${number} need attention">${number}</b>` : null;
 }
 
-function Live() {
+function LiveStatus() {
     const away = useStore(from => from.away), held = useStore(from => from.held);
     const heard = useStore(from => Math.floor(from.heard / 1000) * 1000);
     const live = useStore(from => from.live), locked = useStore(from => from.locked);
@@ -30,26 +30,27 @@ function Live() {
         return html`<button class="quiet" data-state="lost" disabled>As of${" "}
             <time>${seconds(away)}</time></button>`;
     return held
-        ? html`<button class="quiet" data-state="paused" onClick=${hold} title="Resume updates">
-            Paused <time>${seconds(held)}</time></button>`
+        ? html`<button class="quiet" data-state="paused" onClick=${togglePause}
+            title="Resume updates">Paused <time>${seconds(held)}</time></button>`
         : html`<button class="quiet" data-state=${live ? "live" : heard ? "suspect" : "ready"}
-            onClick=${hold} title="Pause updates">${live ? "Live" : heard ? "As of" : "Connecting"}
+            onClick=${togglePause} title="Pause updates">${
+                live ? "Live" : heard ? "As of" : "Connecting"}
             ${" "}<time>${heard ? seconds(heard) : ""}</time></button>`;
 }
 
 /** @param {{view: string}} $ */
-function Top({ view }) {
+function Header({ view }) {
     const current = { job: "jobs", batch: "batches", queue: "" }[view] ?? view;
     return html`<header>
         <a class="brand" href=${link("")}>${MARK}muster</a>
         <nav aria-label="Pages">${VIEWS.map(([name, title]) => html`
-            <a href=${pageOf(name)} aria-current=${name === current ? "page" : undefined}>${title}${
-                !name && html`<${Attention} />`}</a>`)}</nav>
-        <${Find} /><${Live} />
+            <a href=${navLink(name)} aria-current=${name === current ? "page" : undefined}>${
+                title}${!name && html`<${AttentionBadge} />`}</a>`)}</nav>
+        <${Find} /><${LiveStatus} />
     </header>`;
 }
 
-function Away() {
+function OfflineBar() {
     const away = useStore(from => from.away), cut = useStore(from => from.cut);
     const database = useStore(databaseAway), heard = useStore(from => from.heard > 0);
     const fault = useStore(from => from.fault);
@@ -67,8 +68,8 @@ function Away() {
         <button class="go" onClick=${tryAgain}>Try again</button></div>`;
 }
 
-/** Home has this as its first item. */
-function Missing() {
+/** Home shows this warning as its first item instead. */
+function MissingShards() {
     const missing = useStore(from => from.away ? "" : from.missing);
     const { title, text } = describeMissing(missing);
     return missing && html`<p class="partial" role="alert"><b data-state="lost">${title}.</b>${" "}
@@ -76,27 +77,28 @@ function Missing() {
 }
 
 /** @param {{keys: () => void}} $ */
-function Bottom({ keys }) {
+function Footer({ keys }) {
     const { session } = store;
     const versions = useStore(brokerVersions);
     const draw = () => go(location.href, true);
-    const change = () => { setUtc(!usesUtc()); draw(); };
-    const turn = () => { changeTheme(); draw(); };
-    const leave = async () => { await call("DELETE", "session"); location.reload(); };
+    const toggleUtc = () => { setUtc(!usesUtc()); draw(); };
+    const toggleTheme = () => { changeTheme(); draw(); };
+    const signOut = async () => { await call("DELETE", "session"); location.reload(); };
     return html`<footer>
-        <span>${zone()}</span>
-        <button class="quiet" onClick=${change}>${usesUtc() ? "Use local time" : "Use UTC"}</button>
-        <button class="quiet" onClick=${turn}>${isDark() ? "Light" : "Dark"} mode</button>
+        <span>${zoneName()}</span>
+        <button class="quiet" onClick=${toggleUtc}>${
+            usesUtc() ? "Use local time" : "Use UTC"}</button>
+        <button class="quiet" onClick=${toggleTheme}>${isDark() ? "Light" : "Dark"} mode</button>
         <button class="quiet mid" onClick=${keys}>Shortcuts: ?</button>
         <a href=${link("orders")}>Audit log</a>
         ${versions && html`<span>musterd ${versions}</span>`}
         ${session && html`<span>Role: ${session.role}</span>`}
         ${session?.user ? html`<span>${visible(session.user)}</span>` : session?.name &&
-            html`<button class="quiet" onClick=${leave}>Sign out ${session.name}</button>`}
+            html`<button class="quiet" onClick=${signOut}>Sign out ${session.name}</button>`}
     </footer>`;
 }
 
-/** Whoever follows a link goes on from what it led to, not from the top again. */
+/** Moves the focus to the content after a link was followed. */
 function useFocus() {
     const main = useRef(/** @type {HTMLElement | null} */ (null));
     const first = useRef(true);
@@ -116,9 +118,9 @@ export function Frame({ view, children }) {
     const main = useFocus();
     const skip = (/** @type {Event} */ event) => { event.preventDefault(); main.current?.focus(); };
     return html`<a class="skip" href="#main" onClick=${skip}>Skip to content</a>
-        <${Top} view=${view} />
-        <main id="main" tabindex="-1" ref=${main}>${view && html`<${Missing} />`}
+        <${Header} view=${view} />
+        <main id="main" tabindex="-1" ref=${main}>${view && html`<${MissingShards} />`}
             <fieldset class=${away ? "stale" : ""} disabled=${away > 0}>${children}</fieldset>
-            <${Away} />${keys && html`<${Keys} close=${turnKeys} />`}</main>
-        <${Bottom} keys=${turnKeys} />`;
+            <${OfflineBar} />${keys && html`<${Keys} close=${turnKeys} />`}</main>
+        <${Footer} keys=${turnKeys} />`;
 }

@@ -1,4 +1,4 @@
-// Batches that wait for each other, as a graph from left to right.
+// Draws batches that wait for each other as a graph from left to right.
 
 import { get, path } from "./api.js";
 import { Bar, mayWait, stateOf } from "./batches.js";
@@ -12,13 +12,14 @@ const WIDTH = 176, HEIGHT = 60, COLUMN = 224, ROW = 76;  // px
 
 /** @typedef {{x: number, y: number, from: Place[]}} Place */
 
-/** "order-17/" of "order-17/pay" @param {string} name */
-const folder = name => name.slice(0, name.lastIndexOf("/") + 1);
+/** Returns a batch's name up to its last slash: "order-17/" for "order-17/pay".
+ * @param {string} name */
+const prefixOf = name => name.slice(0, name.lastIndexOf("/") + 1);
 
-/** The batch and all that is connected to it. A batch knows only those that it waits for, so later
- * ones are looked for among the names with the same beginning. @param {string} name */
-async function read(name) {
-    const page = folder(name) ? await get("batches", { name: `${folder(name)}*` }) : null;
+/** Reads a batch and all that are connected to it. A batch lists only those that it waits for, so
+ * later ones are searched among the names with the same prefix. @param {string} name */
+async function readConnected(name) {
+    const page = prefixOf(name) ? await get("batches", { name: `${prefixOf(name)}*` }) : null;
     const near = /** @type {Batch[]} */ (page?.batches ?? []);
     const batches = /** @type {Batch[]} */ ([]), names = new Set([name]);
     for (const one of names) {
@@ -34,9 +35,9 @@ async function read(name) {
     return { batches, all: !page?.next };
 }
 
-/** Each batch stands one column after the last that it waits for. A line that skips a column has
+/** Places each batch one column after the last that it waits for. An edge that skips a column gets
  * a place of its own there, so that it never runs behind a batch. @param {Batch[]} batches */
-function arrange(batches) {
+function layOut(batches) {
     const after = new Map(batches.map(batch => [batch.name, batch.after]));
     const columns = /** @type {Map<string, number>} */ (new Map());
     /** @param {string} name @returns {number} */
@@ -70,9 +71,9 @@ function arrange(batches) {
     return { boxes, all, width: last + WIDTH, height: Math.max(...all.map(one => one.y)) + HEIGHT };
 }
 
-/** It ends in an arrow at a batch, and runs on through other places.
- * @param {Place} from @param {Place} to @param {boolean} arrow */
-function line(from, to, arrow) {
+/** Draws an edge between two places. It ends in an arrow at a batch, and runs on through a place
+ * without one. @param {Place} from @param {Place} to @param {boolean} arrow */
+function drawEdge(from, to, arrow) {
     const begin = from.y + HEIGHT / 2, end = to.y + HEIGHT / 2, bend = to.x - (COLUMN - WIDTH) / 2;
     return html`<path d="M${from.x + WIDTH} ${begin}C${bend} ${begin} ${bend - 6} ${end} ${
         to.x - 6} ${end}${arrow ? "h5m-5 -4l5 4l-5 4" : `H${to.x + WIDTH}`}" />`;
@@ -80,16 +81,16 @@ function line(from, to, arrow) {
 
 /** @param {{name: string}} $ */
 export function Graph({ name }) {
-    const { data } = useRead(`graph ${name}`, () => read(name));
+    const { data } = useRead(`graph ${name}`, () => readConnected(name));
     if (!data || data.batches.length < 2) return null;
-    const { boxes, all, width, height } = arrange(data.batches);
+    const { boxes, all, width, height } = layOut(data.batches);
     const short = (/** @type {string} */ one) =>
-        folder(one) === folder(name) && one.slice(folder(name).length) || one;
+        prefixOf(one) === prefixOf(name) && one.slice(prefixOf(name).length) || one;
     return html`<div class="head"><h2>Stages</h2>${
             !data.all && html`<small>not all</small>`}</div>
         <div class="scroll"><svg class="graph" role="group" aria-label="Stages" width=${width}
             height=${height}>${all.map(to => to.from.map(from =>
-                line(from, to, boxes.some(box => box.at === to))))}
+                drawEdge(from, to, boxes.some(box => box.at === to))))}
         ${boxes.map(({ batch, at }) => html`<foreignObject key=${batch.name} x=${at.x} y=${at.y}
                 width=${WIDTH} height=${HEIGHT}>
             <a href=${link("batch", { name: batch.name })} aria-current=${batch.name === name}

@@ -1,4 +1,4 @@
-// Why jobs are parked or failing, in the groups that /v1/errors makes of them.
+// Reads parked and failing jobs from /v1/errors, grouped by their error.
 
 import { get } from "./api.js";
 import { store } from "./store.js";
@@ -39,7 +39,7 @@ export const FIRST = 2000, LOOKED = 10000, FURTHER = 100000;
  */
 
 /** @param {any} group @param {any} all the answer @param {boolean} failing @returns {Group} */
-function read(group, all, failing) {
+function toGroup(group, all, failing) {
     for (const names of [group.kinds, group.queues, group.workers, group.variants])
         names.sort((/** @type {any} */ a, /** @type {any} */ b) => b.count - a.count);
     return { ...group, first: Date.parse(group.first_at), last: Date.parse(group.last_at),
@@ -50,36 +50,33 @@ function read(group, all, failing) {
 /** Parked jobs come first. Failing ones are asked for only if a queue has some: older brokers
  * neither count nor list them.
  * @param {Record<string, any>} filter @returns {Promise<Errors>} */
-async function errors(filter) {
+async function fetchErrors(filter) {
     const some = (await get("queues")).some((/** @type {Queue} */ one) => one.failing);
     const answers = await Promise.all([get("errors", filter),
         ...some ? [get("errors", { ...filter, failing: true })] : []]);
     const sum = (/** @type {string} */ key) => answers.reduce((all, one) => all + one[key], 0);
     return { ...answers.find(one => one.next) ?? answers[0], others: sum("others"),
         looked: Math.max(...answers.map(one => one.looked)), jobs: answers.flatMap((all, i) =>
-            all.groups.map((/** @type {any} */ group) => read(group, all, i > 0))) };
+            all.groups.map((/** @type {any} */ group) => toGroup(group, all, i > 0))) };
 }
 
-/** What was read last, the figures that it belongs to, and until when it will do.
+/** The last answer for each filter, with its counts and its expiry.
  * @type {Map<string, {figures: string, until: number, answer: Promise<Errors>}>} */
-const known = new Map();
+const cache = new Map();
 
-/**
- * Read again only when the number of parked or failing jobs or of failures is another one, and,
- * where that takes long, less often.
- * @param {Record<string, any>} [filter] as /v1/errors takes it
- */
-export function failed(filter = { look: FIRST }) {
-    const key = JSON.stringify(filter), old = known.get(key), begin = Date.now();
+/** Returns the error groups. They are read again only when the counts of failed jobs change, and
+ * less often if that is slow. @param {Record<string, any>} [filter] as /v1/errors takes it */
+export function getErrors(filter = { look: FIRST }) {
+    const key = JSON.stringify(filter), old = cache.get(key), begin = Date.now();
     const { stats } = store;
     const figures = stats ? `${stats.parked} ${stats.failing} ${stats.failed}` : "";
     if (old && (begin < old.until || (figures && old.figures === figures))) return old.answer;
-    const one = { figures, until: Infinity, answer: errors(filter) };
-    known.set(key, one);
+    const one = { figures, until: Infinity, answer: fetchErrors(filter) };
+    cache.set(key, one);
     one.answer.then(() => { one.until = Date.now() + Math.min(50 * (Date.now() - begin), 30000); },
-        () => known.delete(key));
+        () => cache.delete(key));
     return one.answer;
 }
 
-/** After an order, what was read is no longer so. */
-export const forget = () => known.clear();
+/** Call this after an order. */
+export const clearErrorCache = () => cache.clear();

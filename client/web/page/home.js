@@ -3,9 +3,9 @@
 import { path, post } from "./api.js";
 import { outlook, queued, useAttention } from "./attention.js";
 import { LOOKED } from "./groups.js";
-import { opener, RetryGroup } from "./retry.js";
+import { RetryGroup, retryLabel } from "./retry.js";
 import { Act, Choice, Command, Figure, Head, html, Took, visible, Waiting } from "./parts.js";
-import { FIGURES, Picture, SPANS, usePast } from "./past.js";
+import { FIGURES, SPANS, Sparkline, usePast } from "./past.js";
 import { link } from "./router.js";
 import { may, useGet, useStore } from "./store.js";
 import { count, counted, rate, when } from "./text.js";
@@ -21,7 +21,7 @@ const MANY = 40;  // queues, of which only the busy ones are shown at first
 /** @typedef {NonNullable<ReturnType<typeof useAttention>["data"]>} Found */
 
 /** @param {{item: Thing, open: boolean, setOpen: (open: boolean) => void}} $ */
-function Item({ item, open, setOpen }) {
+function ProblemRow({ item, open, setOpen }) {
     const { group, resume, trigger } = item;
     return html`<tr>
         <th scope="row" data-state=${item.state}><a href=${item.to}><b>${item.title}</b></a></th>
@@ -33,7 +33,7 @@ function Item({ item, open, setOpen }) {
                 run=${() => post(path("jobs", group.ids[0], "retry"))} />`}${" "}
             ${group && (group.count > 1 || group.failing) && may("operate") && html`<button
                 aria-expanded=${open} onClick=${() => setOpen(!open)}>
-                ${open ? "Close" : opener(group)}</button>`}
+                ${open ? "Close" : retryLabel(group)}</button>`}
             ${trigger && html`<${Act} need="submit" label="Run now" done="Started"
                 run=${() => post(path("schedules", trigger, "trigger"))} />`}
             ${resume && html`<${Act} label=${`Resume ${resume}`} done="Resumed"
@@ -44,8 +44,8 @@ function Item({ item, open, setOpen }) {
                 filter=${{ look: LOOKED }} /></td></tr>`}`;
 }
 
-/** So that it is seen that somebody looked. @param {{workers: Worker[]}} $ */
-function Calm({ workers }) {
+/** Shown when nothing needs attention. @param {{workers: Worker[]}} $ */
+function WorkerSummary({ workers }) {
     const sum = (/** @type {"slots" | "running"} */ of) =>
         workers.reduce((all, one) => all + one[of], 0);
     const free = Math.max(sum("slots") - sum("running"), 0);
@@ -59,11 +59,11 @@ function Attention({ found: { items, older, reasons, workers } }) {
     const number = items.length, need = number === 1 ? "needs" : "need";
     const away = useStore(from => from.away > 0), cut = useStore(from => from.cut);
     const [open, setOpen] = useState(/** @type {Thing[]} */ ([]));
-    // What is open stays until it is closed: it says what was done.
+    // An open item stays until it is closed, to show what was done.
     const known = new Set(items.map(item => item.key));
     const gone = open.filter(item => !known.has(item.key));
     const shown = [...items, ...gone];
-    const turn = (/** @type {Thing} */ item) => (/** @type {boolean} */ wanted) =>
+    const toggle = (/** @type {Thing} */ item) => (/** @type {boolean} */ wanted) =>
         setOpen([...open.filter(one => one.key !== item.key), ...wanted ? [item] : []]);
     const title = number ? `${counted(number, "thing")} ${need} attention`
         : "Nothing needs attention";
@@ -71,9 +71,9 @@ function Attention({ found: { items, older, reasons, workers } }) {
     return html`<${Head} title=${away ? absent : title}
         tab=${number ? `${number} ${need} attention` : "All good"} />
     ${shown.length > 0 && html`<table class="stack"><tbody>${shown.map(item =>
-        html`<${Item} key=${item.key} item=${item} setOpen=${turn(item)}
+        html`<${ProblemRow} key=${item.key} item=${item} setOpen=${toggle(item)}
             open=${open.some(one => one.key === item.key)} />`)}</tbody></table>`}
-    ${!items.length && !away && workers && html`<${Calm} workers=${workers} />`}
+    ${!items.length && !away && workers && html`<${WorkerSummary} workers=${workers} />`}
     ${older > 0 && html`<p>
         <small>${counted(older, "more failed job")}, with ${
             counted(reasons, "other error")}.</small>${" "}
@@ -84,13 +84,13 @@ function Attention({ found: { items, older, reasons, workers } }) {
 
 /** @param {{queue: Queue, line: import("./past.js").Line, time: Axis,
  *          items: Thing[], blocked: boolean}} $ */
-function Row({ queue, line, time, items, blocked }) {
+function QueueRow({ queue, line, time, items, blocked }) {
     const next = outlook(queue, items), act = queue.paused ? "resume" : "pause";
     return html`<tr>
         <th scope="row"><a href=${link("queue", { name: queue.queue })}>${queue.queue}</a></th>
         <${Figure} of=${queue.ready} />
         ${blocked && html`<${Figure} class="mid" of=${queue.blocked ?? 0} />`}
-        <td class="time"><${Picture} line=${line} time=${time} state=${next.state} /></td>
+        <td class="time"><${Sparkline} line=${line} time=${time} state=${next.state} /></td>
         <td data-state=${next.state}>${next.dim ? html`<small>${next.text}</small>`
             : next.text}</td>
         <${Took} class="mid" ms=${queue.ready ? queue.oldest_ready_s * 1000 : null} />
@@ -111,9 +111,9 @@ function Row({ queue, line, time, items, blocked }) {
 const MARKS = /** @type {Record<string, [string, string]>} */ ({
     "worker.joined": ["alive", "joined"], "worker.lost": ["lost", "was lost"] });
 
-/** When workers came and were lost. Words stand where there is room for them.
+/** Marks when workers joined or were lost, with labels where there is room.
  * @param {{events: FeedEvent[], time: Axis, blocked: boolean}} $ */
-function Events({ events, time, blocked }) {
+function WorkerEvents({ events, time, blocked }) {
     const marks = events.filter(event => event.topic in MARKS &&
         Date.parse(event.time) >= time.begin).map(event => {
         const [state, what] = MARKS[event.topic], at = time.x(Date.parse(event.time));
@@ -135,7 +135,7 @@ function Events({ events, time, blocked }) {
 
 /** @param {{queues: Queue[], line: import("./past.js").Line | null, time: Axis,
  *          events: FeedEvent[], blocked: boolean}} $ */
-function Sum({ queues, line, time, events, blocked }) {
+function TotalsRow({ queues, line, time, events, blocked }) {
     const sum = (/** @type {(queue: Queue) => number} */ of) =>
         queues.reduce((all, one) => all + of(one), 0);
     const rates = [sum(one => one.submitted_per_s), sum(one => one.completed_per_s),
@@ -143,7 +143,7 @@ function Sum({ queues, line, time, events, blocked }) {
     return html`<tfoot><tr><th scope="row">all ${count(queues.length)}</th>
         <${Figure} of=${sum(one => one.ready)} />
         ${blocked && html`<${Figure} class="mid" of=${sum(one => one.blocked ?? 0)} />`}
-        <td class="time">${line && html`<${Picture} line=${line} time=${time} />`}</td>
+        <td class="time">${line && html`<${Sparkline} line=${line} time=${time} />`}</td>
         <td></td><td class="mid"></td><${Figure} class="mid" of=${sum(one => one.running)} />
         ${rates.map(one => html`<${Figure} class="wide" of=${one} text=${rate(one)} />`)}
         <td class="wide"></td><td class="wide"></td>
@@ -151,12 +151,12 @@ function Sum({ queues, line, time, events, blocked }) {
         <${Figure} class="mid" of=${sum(one => one.failing ?? 0)} />
         <${Figure} class="mid" of=${sum(one => one.parked)} />
         <td class="mid"></td></tr>
-        <${Events} events=${events} time=${time} blocked=${blocked} /></tfoot>`;
+        <${WorkerEvents} events=${events} time=${time} blocked=${blocked} /></tfoot>`;
 }
 
-/** Of hundreds, those in which something happens; a row that was shown stays.
+/** Of many queues, picks the busiest. A row that was shown stays.
  * @param {Queue[]} queues @param {Thing[]} items @param {boolean} all */
-function useShown(queues, items, all) {
+function useBusiest(queues, items, all) {
     const { current: shown } = useRef(/** @type {Set<string>} */ (new Set()));
     if (all || queues.length <= MANY) return queues;
     const wanted = new Set(items.flatMap(item => item.queues ?? []));
@@ -173,7 +173,7 @@ function Queues({ queues, found: { items, events } }) {
     const [figure, setFigure] = useState("Ready");
     const [length, setLength] = useState("1 hour");
     const [all, setAll] = useState(false);
-    const shown = useShown(queues, items, all), time = SPANS[length].axis();
+    const shown = useBusiest(queues, items, all), time = SPANS[length].axis();
     const { of, sum } = usePast(figure, length);
     const summed = figure !== "Wait" && figure !== "Run";
     const seen = useRef(false);  // a column that has come stays
@@ -193,10 +193,11 @@ function Queues({ queues, found: { items, events } }) {
             <th class="n mid">Scheduled</th><th class="n mid">Failing</th>
             <th class="n mid">Parked</th>
             <td class="mid"></td></tr></thead>
-        <tbody>${shown.map(queue => html`<${Row} key=${queue.queue} queue=${queue}
+        <tbody>${shown.map(queue => html`<${QueueRow} key=${queue.queue} queue=${queue}
             line=${of(queue)} time=${time} items=${items} blocked=${blocked} />`)}</tbody>
-        ${queues.length > 1 && html`<${Sum} queues=${queues} line=${summed ? sum(queues) : null}
-            time=${time} events=${events} blocked=${blocked} />`}</table>
+        ${queues.length > 1 && html`<${TotalsRow} queues=${queues}
+            line=${summed ? sum(queues) : null} time=${time} events=${events}
+            blocked=${blocked} />`}</table>
         ${shown.length < queues.length && html`<p>
             <button onClick=${() => setAll(true)}>Show all ${count(queues.length)} queues</button>${
             " "}<small>These are the ${count(shown.length)} busiest.</small></p>`}`;
@@ -205,7 +206,7 @@ function Queues({ queues, found: { items, events } }) {
 // ---- nothing yet ----
 
 /** @param {{workers: number}} $ */
-const First = ({ workers }) => html`
+const GetStarted = ({ workers }) => html`
     <${Head} title="muster is ready for its first job" tab="ready" />
     <div class="two"><section>
         <div class="head"><h2>Get started</h2></div>
@@ -224,7 +225,7 @@ export function Home() {
     const { data: found, error: wrong } = useAttention();
     const workers = useStore(from => from.stats?.workers ?? 0);
     if (!queues || !found) return html`<${Waiting} title="Home" error=${error ?? wrong} />`;
-    if (!queues.length && !found.items.length) return html`<${First} workers=${workers} />`;
+    if (!queues.length && !found.items.length) return html`<${GetStarted} workers=${workers} />`;
     const byName = [...queues].sort((a, b) => a.queue < b.queue ? -1 : 1);
     return html`<${Attention} found=${found} /><${Queues} queues=${byName} found=${found} />`;
 }

@@ -1,8 +1,8 @@
-// The keyboard: everything has a place that Tab reaches; these letters are the short ways.
+// Keyboard shortcuts. Everything can also be reached with Tab.
 
 import { html } from "./parts.js";
-import { go, pageOf, route } from "./router.js";
-import { hold } from "./store.js";
+import { go, navLink, route } from "./router.js";
+import { togglePause } from "./store.js";
 import { useLayoutEffect, useState } from "./vendor/hooks.js";
 
 export const VIEWS = [
@@ -15,7 +15,7 @@ const KEYS = [
     ...VIEWS.map(([, name, key]) => [key, key === "j" ? `${name}, outside a list` : name]),
     ["?", "this list"]];
 
-/** Whoever speaks to a screen reader or to the machine may not want single letters to act. */
+/** Users of screen readers or voice control can turn the shortcuts off. */
 const OFF = "muster-keys-off";
 const isOff = () => {
     try {
@@ -25,39 +25,40 @@ const isOff = () => {
     }
 };
 
-/** What can be seen. @param {string} selector */
-const all = selector =>
+/** @param {string} selector */
+const visibleElements = selector =>
     [.../** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(selector))]
         .filter(one => one.offsetParent !== null);
 
-/** To the first thing of a row that leads somewhere. @param {number} step */
-function toRow(step) {
-    const rows = all("main tbody tr").filter(row => row.querySelector("a, button"));
+/** Focuses the next (1) or previous (-1) row. @param {number} step */
+function focusRow(step) {
+    const rows = visibleElements("main tbody tr").filter(row => row.querySelector("a, button"));
     const at = rows.findIndex(row => row.contains(document.activeElement));
     const row = rows[at < 0 ? (step > 0 ? 0 : rows.length - 1) : at + step];
     /** @type {HTMLElement | null | undefined} */ (row?.querySelector("a, button"))?.focus();
 }
 
-function select() {
+function selectRow() {
     const row = document.activeElement?.closest("tr");
     /** @type {HTMLElement | null | undefined} */ (row?.querySelector("[type=checkbox]"))?.click();
 }
 
 /** @type {Record<string, () => void>} */
 const ACTS = {
-    "/": () => all(".find input")[0]?.focus(),
-    n: () => toRow(1),
-    p: () => toRow(-1),
-    k: () => toRow(-1),
-    x: select,
-    a: () => (all("main .bar button:enabled")[0] ?? all("main .head button")[0])?.focus(),
-    l: hold,
-    ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => go(pageOf(view))])),
-    j: () => route().view === "jobs" || document.activeElement?.closest("main tbody") ? toRow(1)
-        : go(pageOf("jobs")),
+    "/": () => visibleElements(".find input")[0]?.focus(),
+    n: () => focusRow(1),
+    p: () => focusRow(-1),
+    k: () => focusRow(-1),
+    x: selectRow,
+    a: () => (visibleElements("main .bar button:enabled")[0] ??
+        visibleElements("main .head button")[0])?.focus(),
+    l: togglePause,
+    ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => go(navLink(view))])),
+    j: () => route().view === "jobs" || document.activeElement?.closest("main tbody") ? focusRow(1)
+        : go(navLink("jobs")),
 };
 
-/** Whether the list of keys is shown, and what shows or hides it. */
+/** Returns whether the list of keys is shown, and a function that toggles it. */
 export function useKeys() {
     const [shown, setShown] = useState(false);
     useLayoutEffect(() => {

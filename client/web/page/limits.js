@@ -1,7 +1,7 @@
-// The limits that apply to a queue, and its groups.
+// Shows and edits the limits that apply to a queue, and lists its groups.
 
 import { call, path } from "./api.js";
-import { write } from "./find.js";
+import { formatFilter } from "./find.js";
 import { Act, Choice, Field, Figure, html, onEscape, visible } from "./parts.js";
 import { link } from "./router.js";
 import { may, seesAll, useGet } from "./store.js";
@@ -12,7 +12,8 @@ const PAGE = 20;  // groups
 
 /** @typedef {Partial<Limit>} Draft what a limit is for, and its settings so far */
 
-/** What a limit is for, as /v1/limits takes it. @param {Draft} limit */
+/** Returns the queue, kind or group that a limit applies to, in the form that /v1/limits takes.
+ * @param {Draft} limit */
 const scopeOf = ({ queue, kind, group_key, each_group }) => kind ? { kind }
     : { queue, ...group_key ? { group_key } : each_group && { each_group } };
 
@@ -20,26 +21,27 @@ const scopeOf = ({ queue, kind, group_key, each_group }) => kind ? { kind }
 const nameOf = ({ queue, kind, each_group }) =>
     kind ? `kind ${kind}` : each_group ? "each group" : `queue ${queue}`;
 
-/** "2 at once, 30/1m" @param {Draft} limit */
-const settings = ({ concurrency, rate, burst, max_waiting: most }) => [
+/** Describes a limit's settings, such as "2 at once, 30/1m". @param {Draft} limit */
+const describeSettings = ({ concurrency, rate, burst, max_waiting: most }) => [
     typeof concurrency === "number" && `${count(concurrency)} at once`, rate,
     burst && `burst ${count(burst)}`, most && `at most ${count(most)} waiting`]
     .filter(Boolean).join(", ");
 
 /** @param {{queue: string, group: string}} $ */
 export const GroupLink = ({ queue, group }) =>
-    html`<a dir="auto" href=${link("jobs", { q: write({ queue, group, words: [] }) })}>${
+    html`<a dir="auto" href=${link("jobs", { q: formatFilter({ queue, group, words: [] }) })}>${
         visible(group)}</a>`;
 
-// ---- setting one ----
+// ---- editing a limit ----
 
 const FIELDS = /** @type {const} */ ([["concurrency", "Jobs at once", "any number; 0 pauses"],
     ["rate", "Rate", "none, or 600/1m"], ["burst", "Burst", "starts at once"],
     ["max_waiting", "Max waiting", "then new jobs are refused"]]);
 
-/** Sends only what was edited: a group's other settings may be those of each group.
+/** The form for a limit. It sends only the edited settings, since a group may inherit the others
+ * from the limit for each group.
  * @param {{queue: string, old?: Draft, close: (kind?: string | null) => void}} $ */
-function Form({ queue, old, close }) {
+function LimitForm({ queue, old, close }) {
     const [scope, setScope] = useState("This queue");
     const [name, setName] = useState("");
     const [edited, setEdited] = useState(/** @type {Record<string, string>} */ ({}));
@@ -47,14 +49,14 @@ function Form({ queue, old, close }) {
         "This queue": { queue }, "Each group": { queue, each_group: true },
         "One group": { queue, group_key: name }, ...seesAll() && { "A kind": { kind: name } } });
     const named = { "One group": "Group", "A kind": "Kind" }[scope];
-    const whose = /** @type {Draft} */ (old ? scopeOf(old) : scopes[scope]);
+    const target = /** @type {Draft} */ (old ? scopeOf(old) : scopes[scope]);
     const fields = FIELDS.filter(([key]) =>
-        key !== "max_waiting" || Object.keys(whose).join() === "queue");
+        key !== "max_waiting" || Object.keys(target).join() === "queue");
     const run = async () => {
         const given = fields.filter(([key]) => old ? key in edited : edited[key]?.trim())
             .map(([key]) => [key, edited[key].trim() || null]);
-        await call("PUT", "limits", {}, { ...whose, ...Object.fromEntries(given) });
-        close(whose.kind);
+        await call("PUT", "limits", {}, { ...target, ...Object.fromEntries(given) });
+        close(target.kind);
     };
     return html`<section class="ask" aria-label="Limit" onKeyDown=${onEscape(close)}>
         ${!old && html`<${Choice} label="Limit for" words=${Object.keys(scopes)} value=${scope}
@@ -69,9 +71,9 @@ function Form({ queue, old, close }) {
             <button class="quiet" onClick=${close}>Close</button></div></form></section>`;
 }
 
-/** A table's row with the limit's hold and buttons at its end, and the form below it.
+/** A table row that ends with a limit's hold and buttons, and can open its form below.
  * @param {{limit: Draft, set: boolean, columns: number, children: any, note?: any}} $ */
-function Row({ limit, set, columns, children, note }) {
+function LimitRow({ limit, set, columns, children, note }) {
     const [open, setOpen] = useState(false);
     const { queue, held_until: until, held_by: by } = limit, scope = scopeOf(limit);
     return html`<tr>${children}
@@ -84,14 +86,15 @@ function Row({ limit, set, columns, children, note }) {
                 onClick=${() => setOpen(!open)}>${set ? "Change…" : "Limit…"}</button>`}
             ${set && html`<${Act} class="quiet" label="Remove limit"
                 run=${() => call("DELETE", "limits", scope)} />`}</td></tr>
-        ${open && html`<tr class="more"><td class="fill" colspan=${columns + 2}><${Form}
+        ${open && html`<tr class="more"><td class="fill" colspan=${columns + 2}><${LimitForm}
             queue=${queue} old=${limit} close=${() => setOpen(false)} /></td></tr>`}`;
 }
 
 // ---- limits ----
 
-/** Those of kinds apply in every queue, so they are shown for the `kinds` that were seen in this
- * one, and the rest on request. @param {{queue: string, kinds: string[]}} $ */
+/** Lists a queue's limits. Limits of kinds apply in every queue, so only those of the `kinds` seen
+ * in this queue are shown, and the others on request.
+ * @param {{queue: string, kinds: string[]}} $ */
 export function Limits({ queue, kinds }) {
     const { data } = useGet("limits");  // null: the broker is too old to have any
     const [open, setOpen] = useState(false);
@@ -107,15 +110,15 @@ export function Limits({ queue, kinds }) {
                 Show ${count(hidden.length)} for other kinds</button>`}
             ${may("operate") && html`<button aria-expanded=${open} onClick=${() => setOpen(!open)}>
                 New limit…</button>`}</div>
-        ${open && html`<${Form} queue=${queue}
+        ${open && html`<${LimitForm} queue=${queue}
             close=${(/** @type {unknown} */ kind) => { seen.add(kind); setOpen(false); }} />`}
         ${limits.length > 0 && html`<table class="stack" aria-label="Limits"><tbody>${
-            limits.map((limit, i) => html`<${Row} key=${nameOf(limit) + i} limit=${limit}
-                columns=${2} set=${settings(limit) !== ""} note=${limit.used !== null &&
+            limits.map((limit, i) => html`<${LimitRow} key=${nameOf(limit) + i} limit=${limit}
+                columns=${2} set=${describeSettings(limit) !== ""} note=${limit.used !== null &&
                     html`<small>${count(limit.used)} running</small>`}>
                 <th scope="row">${nameOf(limit)}${limit.kind &&
                     html`<small>, in all queues</small>`}</th>
-                <td>${settings(limit)}${settings(limit) && limit.shards &&
+                <td>${describeSettings(limit)}${describeSettings(limit) && limit.shards &&
                     html`<small>, at each of ${limit.shards} shards</small>`}</td><//>`)
             }</tbody></table>`}`;
 }
@@ -123,14 +126,15 @@ export function Limits({ queue, kinds }) {
 // ---- groups ----
 
 /** @param {{group: JobGroup}} $ */
-function Group({ group }) {
+function GroupRow({ group }) {
     const { queue, group_key: name, owner, own_limits: own } = group;
-    return html`<${Row} limit=${group} set=${own} columns=${4} note=${owner && html`<small>in order,
+    return html`<${LimitRow} limit=${group} set=${own} columns=${4}
+        note=${owner && html`<small>in order,
             at job <a href=${link("job", { id: owner })}><code>${owner}</code></a></small>`}>
         <th scope="row" class="long"><${GroupLink} queue=${queue} group=${name} /></th>
         <${Figure} of=${group.active} unit="active" /><${Figure} of=${group.blocked}
             unit="blocked" />
-        <td class=${own ? "" : "no"}>${settings(group)}</td><//>`;
+        <td class=${own ? "" : "no"}>${describeSettings(group)}</td><//>`;
 }
 
 /** @param {{queue: string}} $ */
@@ -147,6 +151,6 @@ export function Groups({ queue }) {
         <table class="stack" aria-label="Groups"><thead><tr><th>Group</th>
             <th class="n" title="Ready or running">Active</th><th class="n">Blocked</th>
             <th>Limit</th><td></td><td></td></tr></thead>
-        <tbody>${groups.map(group => html`<${Group} key=${group.group_key} group=${group} />`)
+        <tbody>${groups.map(group => html`<${GroupRow} key=${group.group_key} group=${group} />`)
             }</tbody></table>`;
 }

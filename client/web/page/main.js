@@ -1,10 +1,10 @@
-// The page begins here: the address names the view, and the frame stands around it.
+// The entry point: shows the view that the URL names, inside the frame.
 
 import { Frame } from "./frame.js";
 import { Home } from "./home.js";
 import { Head, html } from "./parts.js";
 import { onRoute, route, startRouter } from "./router.js";
-import { met, startStore, useStore } from "./store.js";
+import { sessionLoaded, startStore, useStore } from "./store.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { render } from "./vendor/preact.js";
 
@@ -25,25 +25,25 @@ const VIEWS = /** @type {Record<string, () => Promise<() => any>>} */ ({
 /** Views that are loaded. */
 const loaded = /** @type {Record<string, () => any>} */ ({ "": Home });
 
-const Nowhere = () => html`<${Head} title="Page not found" />
+const NotFound = () => html`<${Head} title="Page not found" />
     <p>Choose a page above.</p>`;
 
 /** After an update of muster web, this page's files no longer exist, so it must be reloaded. */
-const Missing = () => html`<${Head} title="This page could not be loaded" tab="muster">
+const LoadFailed = () => html`<${Head} title="This page could not be loaded" tab="muster">
         <button class="go" onClick=${() => location.reload()}>Reload</button><//>
     <p>muster web did not answer, or it was updated.</p>`;
 
 const TRIES = 4;
 
-/** Again after a second: the line may have been down for a moment. @param {string} name */
-async function load(name, tries = TRIES) {
+/** Retries after a second, since the network may be down for a moment. @param {string} name */
+async function loadView(name, tries = TRIES) {
     try {
-        const [view] = await Promise.all([VIEWS[name](), met]);  // it may be locked
+        const [view] = await Promise.all([VIEWS[name](), sessionLoaded]);  // it may be locked
         loaded[name] ??= view;
     } catch {
-        if (tries <= 1) return Missing;
+        if (tries <= 1) return LoadFailed;
         await new Promise(later => setTimeout(later, 1000));
-        return load(name, tries - 1);
+        return loadView(name, tries - 1);
     }
     return loaded[name];
 }
@@ -54,12 +54,12 @@ function View({ name }) {
     const known = loaded[name];  // now: it may be loaded by the time that the effect runs
     useEffect(() => {
         let shown = true;
-        const look = async () => {
-            const view = await load(name);
+        const tryLoad = async () => {
+            const view = await loadView(name);
             if (shown) setCome({ name, view });
-            if (shown && view === Missing) void look(); // the line may come back
+            if (shown && view === LoadFailed) void tryLoad(); // the line may come back
         };
-        if (!known) void look();
+        if (!known) void tryLoad();
         return () => void (shown = false);
     }, [name]);
     const view = known ?? (come.name === name ? come.view : null);
@@ -73,12 +73,12 @@ function App() {
     const { view } = route(), name = locked ? "sign in" : view;
     useEffect(() => onRoute(() => draw({})), []);
     return html`<${Frame} view=${view}>
-        <${!name || VIEWS[name] ? View : Nowhere} name=${name} /><//>`;
+        <${!name || VIEWS[name] ? View : NotFound} name=${name} /><//>`;
 }
 
 startRouter();
 render(html`<${App} />`, document.body);
 void startStore();
-// The others come while nobody waits, so that a click finds them, also after an update.
-const rest = () => Object.keys(VIEWS).forEach(name => load(name));
+// Load the other views early, so that they also work after an update.
+const rest = () => Object.keys(VIEWS).forEach(name => loadView(name));
 addEventListener("load", () => setTimeout(rest, 1000));

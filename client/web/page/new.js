@@ -1,6 +1,6 @@
-// A new job, from nothing: what `muster submit` does on a command line.
+// The form that submits a new job, like `muster submit`.
 
-import { readArgs } from "./again.js";
+import { parseArgs } from "./again.js";
 import { post } from "./api.js";
 import { Act, Field, html, onEscape } from "./parts.js";
 import { go, link } from "./router.js";
@@ -26,7 +26,7 @@ export function NewJob({ queue: given = "default", group: shown = "", close }) {
     const run = async () => {
         const { id } = await post("jobs", {}, { kind: kind.trim(), queue: queue.trim() || null,
             delay: delay.trim() || null, group_key: group || null, ordered: ordered || null,
-            unique_key: unique || null, args: readArgs(args) });
+            unique_key: unique || null, args: parseArgs(args) });
         go(link("job", { id }));
     };
     // Enter in a field presses the first button.

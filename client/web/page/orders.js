@@ -1,7 +1,7 @@
-// Orders for many jobs, in requests for up to 100 of them.
+// Retries, cancels, deletes and exports many jobs by ID, in requests for up to 100 of them.
 
 import { countHidden, post, Problem } from "./api.js";
-import { forget } from "./groups.js";
+import { clearErrorCache } from "./groups.js";
 import { base } from "./router.js";
 import { count, counted } from "./text.js";
 
@@ -9,40 +9,39 @@ const AT_ONCE = 100;  // with their args and logs, more may not fit into an answ
 export const DONE = { retry: "retried", delete: "deleted", cancel: "cancelled" };
 
 /** @param {string[]} ids */
-const slices = ids => Array.from({ length: Math.ceil(ids.length / AT_ONCE) },
+const chunkIds = ids => Array.from({ length: Math.ceil(ids.length / AT_ONCE) },
     (_, i) => ids.slice(i * AT_ONCE, (i + 1) * AT_ONCE));
 
-/**
- * Says what has become of them: "312 retried". What was done stays done.
+/** Gives an order for these jobs, and returns a summary such as "312 retried". After an error, the
+ * jobs that were already changed stay so.
  * @param {"retry" | "delete" | "cancel"} what
  * @param {string[]} ids
- * @param {(asked: number) => void} [tell] how far it is
- */
-export async function order(what, ids, tell) {
+ * @param {(asked: number) => void} [onProgress] gets the number of jobs sent so far */
+export async function orderJobs(what, ids, onProgress) {
     let done = 0, asked = 0, why = "";
     try {
-        for (const some of slices(ids)) {
+        for (const some of chunkIds(ids)) {
             const answer = await post(`jobs/${what}`, {}, { ids: some });
             done += answer[DONE[what]];
             asked += some.length;
             why ||= answer.refused[0]?.error.message ?? "";
-            tell?.(asked);
+            onProgress?.(asked);
         }
     } catch (error) {
         if (!done || !(error instanceof Error)) throw error;
         throw new Error(`${count(done)} of ${count(ids.length)} ${DONE[what]}: ${error.message}`);
     } finally {
-        forget();
+        clearErrorCache();
     }
     const left = ids.length - done;
     return `${count(done)} ${DONE[what]}${left ? `, ${count(left)} not: ${why}` : ""}`;
 }
 
-/** Gives the browser a file that `muster submit --file` takes, and says what is in it.
+/** Downloads the jobs as a file for `muster submit --file`, and returns a summary.
  * @param {string[]} ids @param {string} name */
-export async function save(ids, name) {
+export async function exportJobs(ids, name) {
     const parts = /** @type {string[]} */ ([]);
-    for (const some of slices(ids)) {
+    for (const some of chunkIds(ids)) {
         const answer = await fetch(new URL("v1/jobs/export", base), { method: "POST",
             headers: { "Content-Type": "application/json" }, body: JSON.stringify({ ids: some }) });
         if (!answer.ok) throw new Problem(answer.status, "", (await answer.json()).detail);

@@ -2,21 +2,20 @@
 
 import { go, link } from "./router.js";
 import { databaseAway, may, readAgain, useStore } from "./store.js";
-import { count, parts } from "./text.js";
+import { count, durationParts } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import htm from "./vendor/htm.js";
 import { h } from "./vendor/preact.js";
 
-/** Markup as it is written in client/web/page's views; all that is put into it stays text. */
+/** Builds elements from a template; inserted values stay text. */
 export const html = htm.bind(h);
 
-/** What the browser's tab says. @param {string} title */
+/** Sets the title of the browser's tab. @param {string} title */
 function useTitle(title) {
     useEffect(() => void (document.title = `${title} · muster`), [title]);
 }
 
-/** The first heading is the page's answer. Screen readers are told when it changes, unless it has a
- * figure that changes all the time.
+/** A view's heading. Screen readers announce its changes, unless it is `quiet`.
  * @param {{title: string, tab?: string, quiet?: boolean, children?: any}} $ */
 export function Head({ title, tab, quiet, children }) {
     const away = useStore(from => from.away > 0);
@@ -25,7 +24,7 @@ export function Head({ title, tab, quiet, children }) {
         <h1 aria-live=${quiet ? "off" : "polite"}>${title}</h1>${children}</div>`;
 }
 
-/** What stands there until the first answer, or instead of it. That nobody answers is said below.
+/** The placeholder until the first answer, or the error instead of it.
  * @param {{title: string, error: import("./api.js").Problem | null}} $ */
 export function Waiting({ title, error }) {
     const away = useStore(from => from.away > 0 || databaseAway(from) !== "");
@@ -36,9 +35,10 @@ export function Waiting({ title, error }) {
         return () => clearTimeout(timer);
     }, []);
     const text = error && !error.away ? error.message : "";
-    const said = text.charAt(0).toUpperCase() + text.slice(1);
+    const message = text.charAt(0).toUpperCase() + text.slice(1);
     return html`<div aria-busy=${!error}>
-        <${Head} title=${said || title} tab=${title} />${late && !said && !away && html`<p><small>${
+        <${Head} title=${message || title} tab=${title} />${
+            late && !message && !away && html`<p><small>${
             missing ? "This may have to wait for the missing shard…" :
             error ? "The broker is taking longer than usual. Trying again…" : "Loading…"
         }</small></p>`}</div>`;
@@ -52,44 +52,42 @@ export const Figure = ({ of, class: more = "", text = count(of), unit }) =>
     html`<td class="n ${more} ${Number(text) === 0 ? "no" : ""}">${text}${
         unit && html`<span class="narrow"> ${unit}</span>`}</td>`;
 
-/** A duration's cell. @param {{ms: number | null | undefined, class?: string}} $ */
+/** A table cell with a duration. @param {{ms: number | null | undefined, class?: string}} $ */
 export function Took({ ms, class: more = "" }) {
     if (ms === null || ms === undefined) return html`<td class="n no ${more}">–${" "}
         <small /></td>`;
-    const [number, unit] = parts(ms);
+    const [number, unit] = durationParts(ms);
     return html`<td class="n ${more}">${number} <small>${unit}</small></td>`;
 }
 
 // ---- buttons ----
 
-/**
- * Does something when it is pressed. Then `done` stands in its place; without it the button stays.
+/** A button that calls `run`. After that, the text `done` replaces it, if given.
  * @param {{label: string, run: () => Promise<any>, done?: string | ((answer: any) => string),
- *          need?: "submit" | "operate", class?: string, off?: boolean}} $
- */
+ *          need?: "submit" | "operate", class?: string, off?: boolean}} $ */
 export function Act({ label, run, done, need = "operate", class: look, off }) {
-    const [told, setTold] = useState("");
+    const [result, setResult] = useState("");
     const [busy, setBusy] = useState(false);
-    const [wrong, setWrong] = useState("");
+    const [failure, setFailure] = useState("");
     const press = async () => {
         setBusy(true);
-        setWrong("");
+        setFailure("");
         try {
             const answer = await run();
-            if (done) setTold(typeof done === "string" ? done : done(answer));
+            if (done) setResult(typeof done === "string" ? done : done(answer));
             readAgain();
         } catch (error) {
-            setWrong(error instanceof Error ? error.message : String(error));
+            setFailure(error instanceof Error ? error.message : String(error));
         }
         setBusy(false);
     };
     if (!may(need)) return null;
-    if (told) return html`<small role="status">${told}</small>`;
-    return html`${wrong && html`<span role="alert">${wrong}</span>`} <button class=${look}
+    if (result) return html`<small role="status">${result}</small>`;
+    return html`${failure && html`<span role="alert">${failure}</span>`} <button class=${look}
         disabled=${busy || off} onClick=${press}>${label}</button>`;
 }
 
-/** For what a button has opened: Escape closes it and leads back to the button.
+/** Makes a key handler: Escape closes a form and focuses the button that opened it.
  * @param {() => void} close */
 export const onEscape = close => (/** @type {any} */ event) => {
     if (event.key !== "Escape") return;
@@ -97,7 +95,7 @@ export const onEscape = close => (/** @type {any} */ event) => {
     close();
 };
 
-/** What cannot be undone is asked first, beside the button that opened it: never in its place.
+/** Asks before an action that cannot be undone, beside the button that opened it.
  * @param {{label: string, run: () => Promise<any>, close: () => void, children: any,
  *          need?: "submit" | "operate"}} $ */
 export const Confirm = ({ label, run, close, need, children }) => html`
@@ -106,12 +104,12 @@ export const Confirm = ({ label, run, close, need, children }) => html`
         ${label && html`<${Act} label=${label} need=${need} run=${() => run().then(close)} />`}${
         " "}<button class="quiet" onClick=${close}>Keep</button></p>`;
 
-/** What an order does to so many jobs. @param {string} what @param {string} jobs "3 jobs" */
+/** Warns what a delete or cancel does. @param {string} what @param {string} jobs "3 jobs" */
 export const warning = (what, jobs) => what === "delete"
     ? `This deletes ${jobs} for good, with args, results and logs.`
     : `This cancels ${jobs} for good. Running jobs are stopped.`;
 
-/** Where a page has no right to the clipboard, as over plain HTTP, the old way still works.
+/** Falls back to execCommand() where there is no clipboard API, as over plain HTTP.
  * @param {string} text */
 async function toClipboard(text) {
     if (navigator.clipboard) return navigator.clipboard.writeText(text);
@@ -126,22 +124,23 @@ async function toClipboard(text) {
 
 /** @param {{text: string | (() => string), label?: string, class?: string}} $ */
 export function Copy({ text, label = "Copy", class: look }) {
-    const [told, setTold] = useState("");
+    const [result, setResult] = useState("");
     const press = () => toClipboard(typeof text === "string" ? text : text())
-        .then(() => setTold("Copied"), error => setTold(error.message));
+        .then(() => setResult("Copied"), error => setResult(error.message));
     useEffect(() => {
-        const timer = told ? setTimeout(setTold, 2000, "") : 0;
+        const timer = result ? setTimeout(setResult, 2000, "") : 0;
         return () => clearTimeout(timer);
-    }, [told]);
+    }, [result]);
     return html`<button class=${look} data-room=${`${label}\nCopied`} onClick=${press}>${
-        told || label}</button>`;
+        result || label}</button>`;
 }
 
-/** A command to take along. @param {{text: string}} $ */
+/** A command with a button that copies it. @param {{text: string}} $ */
 export const Command = ({ text }) =>
     html`<pre class="cmd"><code>${text}</code><${Copy} text=${text} /></pre>`;
 
-/** One of several words. @param {{label: string, words: string[], value: string,
+/** Buttons to choose one of several words.
+ * @param {{label: string, words: string[], value: string,
  * set: (word: string) => void}} $ */
 export const Choice = ({ label, words, value, set }) => html`
     <div role="group" aria-label=${label}>${words.map(word => html`<button class="quiet"
@@ -157,11 +156,11 @@ export const Field = ({ name, label, value, set, words = [], hint, at }) => html
     <datalist id="known-${name}">${words.map(word => html`<option value=${word} />`)}</datalist>
     </label>`;
 
-/** Those without a value are left out. @param {{rows: [string, any][]}} $ */
+/** A definition list, without the rows that have no value. @param {{rows: [string, any][]}} $ */
 export const Terms = ({ rows }) => html`<dl>${rows.filter(([, value]) => value)
     .map(([name, value]) => html`<dt>${name}</dt><dd dir="auto">${value}</dd>`)}</dl>`;
 
-/** What is typed is in the address, beside the parameters in `keep`.
+/** A filter field whose text goes into the URL, beside the parameters in `keep`.
  * @param {{view: string, value: string, by: string, keep?: Record<string, string>}} $ */
 export const Filter = ({ view, value, by, keep }) => html`<form class="ask" role="search"
         onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
@@ -171,12 +170,11 @@ export const Filter = ({ view, value, by, keep }) => html`<form class="ask" role
 
 // ---- what users wrote ----
 
-/** As a word of a shell. @param {string} text */
-export const quoted = text =>
+/** @param {string} text */
+export const shellQuote = text =>
     /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
-/** Control characters and those that turn the writing direction are shown, not obeyed.
- * @param {string} text */
+/** Escapes control characters and those that change the writing direction. @param {string} text */
 export const visible = text =>
     text.replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
         one => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
@@ -185,8 +183,7 @@ export const visible = text =>
 export const pretty = value =>
     visible(typeof value === "string" ? value : JSON.stringify(value, null, 2) ?? "");
 
-/** Any value in one line: what it says, without its keys.
- * @param {unknown} value @returns {string} */
+/** Summarizes any value in one line. @param {unknown} value @returns {string} */
 export function brief(value) {
     if (value === null || value === undefined) return "";
     if (Array.isArray(value)) return value.slice(0, 20).map(brief).filter(Boolean).join(", ");

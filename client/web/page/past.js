@@ -1,17 +1,17 @@
-// What queues were like, as muster web has kept it, and pictures of that as small as a row.
+// Reads the history of queues from muster web, and draws it as sparklines.
 
 import { get } from "./api.js";
 import { html } from "./parts.js";
 import { store, useRead } from "./store.js";
 import { axis, DAY, dayOfMonth, minutes, now, usesUtc, weekday } from "./text.js";
 
-/** When it was as the page shows it. */
+/** The time of the data on the page. */
 export const lastSeen = () => store.away || now();
 
 const HOUR = 3600000;
 const POINTS = 72;  // as many as a row's picture can show
 
-/** What a picture shows: the word to choose it by, the key in /v1/history, and how it is now. */
+/** For each label of a figure: its key in /v1/history, and its current value. */
 export const FIGURES =
     /** @type {Record<string, {key: keyof Figures, now: (queue: Queue) => number | null}>} */ ({
         Ready: { key: "ready", now: queue => queue.ready },
@@ -24,8 +24,8 @@ export const FIGURES =
 
 // ---- the time axis ----
 
-/** Six half days, for three days; axis() has none. */
-function halfDays() {
+/** An axis of three days in half days, which axis() does not offer. */
+function halfDayAxis() {
     const step = DAY / 2;
     const shift = usesUtc() ? 0 : new Date(now()).getTimezoneOffset() * 60000;
     const end = (Math.floor((now() - shift) / step) + 1) * step + shift, begin = end - 6 * step;
@@ -39,7 +39,7 @@ function halfDays() {
 
 export const SPANS = /** @type {Record<string, {span: string, axis: () => Axis}>} */ ({
     "1 hour": { span: "1h", axis: () => axis(HOUR * 5 / 6) },
-    "3 days": { span: "3d", axis: halfDays },
+    "3 days": { span: "3d", axis: halfDayAxis },
 });
 
 /** @typedef {ReturnType<typeof axis>} Axis */
@@ -47,10 +47,8 @@ export const SPANS = /** @type {Record<string, {span: string, axis: () => Axis}>
 
 // ---- reading ----
 
-/**
- * One figure of all queues. Each line ends with what is now.
- * @param {string} figure of FIGURES @param {string} span of SPANS
- */
+/** Reads one figure of all queues. Each line ends with the current value.
+ * @param {string} figure of FIGURES @param {string} span of SPANS */
 export function usePast(figure, span) {
     const { key, now: present } = FIGURES[figure], params = { figure: key, points: POINTS,
         span: SPANS[span].span };
@@ -84,8 +82,8 @@ const median = values => (Array.isArray(values) ? values : values?.p50) ?? [];
 
 // ---- pictures ----
 
-/** Runs of points that follow each other. @param {Line} line @param {Axis} time */
-function pieces(line, time) {
+/** @param {Line} line @param {Axis} time */
+function splitAtGaps(line, time) {
     /** @type {[number, number][][]} */
     const all = [[]];
     for (const [at, value] of line) {
@@ -96,8 +94,8 @@ function pieces(line, time) {
 }
 
 /** @param {{line: Line, time: Axis, state?: string}} $ */
-export function Picture({ line, time, state }) {
-    const all = pieces(line, time);
+export function Sparkline({ line, time, state }) {
+    const all = splitAtGaps(line, time);
     const most = Math.max(...all.flat().map(([, value]) => value), 1);
     const y = (/** @type {number} */ value) => (22 - 19 * value / most).toFixed(1);
     const paths = all.map(piece => piece.map(([x, value]) => `${x.toFixed(2)},${y(value)}`));

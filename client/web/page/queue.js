@@ -1,22 +1,23 @@
-// One queue: when it will be empty, what waits in it and why, what it was like, its newest jobs.
+// The page of one queue: when it will be empty, which jobs wait and why, its history, and its
+// newest jobs.
 
 import { get, oldestReady, path, post } from "./api.js";
 import { growth, isGrowing, isLimited, outlook, queued } from "./attention.js";
-import { Chart, style, UNITS } from "./charts.js";
+import { Chart, loadStyleSheet, UNITS } from "./charts.js";
 import { Groups, Limits } from "./limits.js";
 import { lastSeen, SPANS } from "./past.js";
 import { Act, brief, Choice, Head, html, Took, Waiting } from "./parts.js";
 import { link, route } from "./router.js";
 import { useGet, useRead } from "./store.js";
-import { count, counted, parts, rate, span, when } from "./text.js";
+import { count, counted, durationParts, rate, span, when } from "./text.js";
 import { stateAtStep, stateOf, waitsFor } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
-const LOOKED = 200;  // of those that wait, the oldest
+const LOOKED = 200;  // how many of the oldest waiting jobs are examined
 const NEWEST = 20;
-const BRIEF_S = 1;   // jobs that wait less come and go, and must not move the page
+const BRIEF_S = 1;   // shorter waits are not listed, or the page would keep moving
 
-await style("charts.css");
+await loadStyleSheet("charts.css");
 
 // ---- what waits ----
 
@@ -38,7 +39,7 @@ async function readWaiting(queue) {
 }
 
 /** @param {{queue: Queue, groups: Waits[], looked: number}} $ */
-const WhatWaits = ({ queue, groups, looked }) => html`
+const WaitingJobs = ({ queue, groups, looked }) => html`
     <div class="head"><h2>Waiting jobs</h2>${looked < queue.ready &&
         html`<small>the oldest ${count(looked)}</small>`}</div>
     <table class="stack"><tbody>${groups.map(({ key, reason, jobs }) => html`<tr key=${key}>
@@ -53,7 +54,7 @@ const WhatWaits = ({ queue, groups, looked }) => html`
 // ---- figures ----
 
 /** @param {Queue} queue @param {Waits[]} groups */
-function title(queue, groups) {
+function queueTitle(queue, groups) {
     const name = queue.queue, stuck = groups.find(group => group.reason === "no_worker");
     const { ms } = outlook(queue, []);
     if (queue.paused) return `${name} is paused`;
@@ -77,40 +78,41 @@ const Fact = ({ name, children, to }) => html`<div><dt>${name}</dt>
     <dd>${to ? html`<a href=${to}>${children}</a>` : children}</dd></div>`;
 
 /** @param {number | null | undefined} ms */
-const took = ms => {
+const durationText = ms => {
     if (ms === null || ms === undefined) return "–";
-    const [number, unit] = parts(ms);
+    const [number, unit] = durationParts(ms);
     return html`${number} <small>${unit}</small>`;
 };
 
 /** @param {{queue: Queue}} $ */
-function Facts({ queue }) {
+function QueueFacts({ queue }) {
     const { data: workers } = useGet("workers", {}, 5000);  // null: they may not be seen
     const serve = /** @type {Worker[] | null} */ (workers)
         ?.filter(one => one.queues.includes(queue.queue)).length;
     /** @param {"ready" | "running" | "blocked" | "scheduled" | "failing" | "parked"} state */
-    const list = state =>
+    const stateFact = state =>
         html`<${Fact} name=${state[0].toUpperCase() + state.slice(1)}
             to=${queue[state] ? link("jobs", { q: `state:${state} queue:${queue.queue}` }) : ""}>
             ${count(queue[state] ?? 0)}<//>`;
-    return html`<dl class="facts">${list("ready")}
-        <${Fact} name="Oldest">${took(queue.ready ? queue.oldest_ready_s * 1000 : null)}<//>
-        ${list("running")}${queue.blocked ? list("blocked") : ""}
-        ${list("scheduled")}${queue.failing ? list("failing") : ""}${list("parked")}
+    return html`<dl class="facts">${stateFact("ready")}
+        <${Fact} name="Oldest">${durationText(queue.ready ? queue.oldest_ready_s * 1000 : null)}<//>
+        ${stateFact("running")}${queue.blocked ? stateFact("blocked") : ""}
+        ${stateFact("scheduled")}${queue.failing ? stateFact("failing") : ""}${stateFact("parked")}
         <${Fact} name="In /s">${rate(queue.submitted_per_s)}<//>
         <${Fact} name="Done /s">${rate(queue.completed_per_s)}<//>
         <${Fact} name="Failed /s">${rate(queue.failed_per_s)}<//>
-        <${Fact} name="Time to start">${took(queue.wait_ms?.p50)}<//>
-        <${Fact} name="Run time">${took(queue.run_ms?.p50)}<//>
+        <${Fact} name="Time to start">${durationText(queue.wait_ms?.p50)}<//>
+        <${Fact} name="Run time">${durationText(queue.run_ms?.p50)}<//>
         ${serve !== undefined && html`<${Fact} name="Workers"
             to=${serve ? link("workers", { q: queue.queue }) : ""}>${count(serve)}<//>`}</dl>`;
 }
 
 // ---- charts ----
 
-/** A figure's past, with what is now at its end. @param {Points | undefined} past
+/** Returns a figure's past values, with its current value at the end.
+ * @param {Points | undefined} past
  * @param {number | null | undefined} present @param {number} length @returns {Points} */
-const upToNow = (past, present, length) =>
+const withCurrent = (past, present, length) =>
     [...past ?? Array.from({ length }, () => null), present ?? null];
 
 /** @param {{queue: Queue}} $ */
@@ -127,7 +129,7 @@ function Charts({ queue }) {
     /** @param {string} name @param {string} color @param {Points | undefined} values
      * @param {number | null | undefined} present @param {boolean} [filled] */
     const line = (name, color, values, present, filled) =>
-        ({ name, color, filled, values: upToNow(values, present, points) });
+        ({ name, color, filled, values: withCurrent(values, present, points) });
     const { wait_ms: wait, run_ms: run } = queue;
     const all = /** @type {const} */ ([
         ["Jobs", "jobs", [line("ready", "go", kept?.ready, queue.ready, true),
@@ -155,7 +157,7 @@ function Charts({ queue }) {
 // ---- jobs ----
 
 /** @param {{job: Job}} $ */
-function Row({ job }) {
+function JobRow({ job }) {
     const took = job.started_at && job.finished_at
         ? Date.parse(job.finished_at) - Date.parse(job.started_at) : null;
     const failed = job.state !== "completed" && job.error;
@@ -170,13 +172,13 @@ function Row({ job }) {
 }
 
 /** @param {{queue: string, jobs: Job[]}} $ */
-function Newest({ queue, jobs }) {
+function NewestJobs({ queue, jobs }) {
     return jobs.length > 0 && html`<div class="head"><h2>Newest jobs</h2>
             <a href=${link("jobs", { q: `queue:${queue}` })}>All jobs in ${queue}</a></div>
         <table class="stack"><thead><tr><th>State</th><th class="n mid">Took <small></small></th>
             <th>Kind</th><th>Details</th><th class="n">Submitted</th></tr></thead>
         <tbody>${jobs.map(job =>
-            html`<${Row} key=${job.id} job=${job} />`)}</tbody></table>`;
+            html`<${JobRow} key=${job.id} job=${job} />`)}</tbody></table>`;
 }
 
 export function QueuePage() {
@@ -193,16 +195,16 @@ export function QueuePage() {
                 <a href=${link("")}>All queues</a></p>`;
     const groups = queue.oldest_ready_s >= BRIEF_S ? waiting?.groups ?? [] : [];
     const act = queue.paused ? "resume" : "pause";
-    return html`<${Head} title=${title(queue, groups)}><${Act} key=${act}
+    return html`<${Head} title=${queueTitle(queue, groups)}><${Act} key=${act}
             class=${queue.paused ? "go" : ""} label=${queue.paused ? `Resume ${name}`
                 : `Pause ${name}`} run=${() => post(path("queues", name, act))} />
             ${queue.partly_paused && html`<${Act} label="Resume ${name}"
                 run=${() => post(path("queues", name, "resume"))} />`}<//>
-        <${Facts} queue=${queue} />
-        ${groups.length > 0 && html`<${WhatWaits} queue=${queue} groups=${groups}
+        <${QueueFacts} queue=${queue} />
+        ${groups.length > 0 && html`<${WaitingJobs} queue=${queue} groups=${groups}
             looked=${waiting?.looked ?? 0} />`}
         <${Limits} key="limits ${name}" queue=${name}
             kinds=${[...jobs, ...groups.map(group => group.jobs[0])].map(job => job.kind)} />
         <${Groups} key="groups ${name}" queue=${name} />
-        <${Charts} key=${name} queue=${queue} /><${Newest} queue=${name} jobs=${jobs} />`;
+        <${Charts} key=${name} queue=${queue} /><${NewestJobs} queue=${name} jobs=${jobs} />`;
 }

@@ -1,9 +1,9 @@
-// A group of failed jobs, opened: what the newest said, and what can be done. The buttons touch the
-// jobs that were there when it was opened, not those that came since.
+// The opened row of a group of failed jobs: its newest jobs and its actions. The buttons affect
+// only the jobs that were in the group when it was opened.
 
 import { get } from "./api.js";
 import { FIRST } from "./groups.js";
-import { order, save } from "./orders.js";
+import { exportJobs, orderJobs } from "./orders.js";
 import { Act, brief, Confirm, Copy, html, visible, warning } from "./parts.js";
 import { link } from "./router.js";
 import { may, useGet } from "./store.js";
@@ -16,8 +16,8 @@ const SHOWN = 5;  // jobs
 /** @typedef {{ids: string[], jobs: Job[], queues: {name: string}[], kinds: {name: string}[],
  *     variants: Group["variants"]}} Opened */
 
-/** What has become of the one that was tried. @param {{id: string}} $ */
-function Tried({ id }) {
+/** Shows what became of the one job that was retried as a test. @param {{id: string}} $ */
+function RetryOutcome({ id }) {
     const { data: job, error } = useGet(`jobs/${id}`, {}, 1000);
     if (error?.gone) return html`<span role="status">Retried one: it finished and is no longer kept,
         or it was deleted</span>`;
@@ -29,14 +29,15 @@ function Tried({ id }) {
     return html`<a href=${link("job", { id })} data-state=${state} role="status">${text}</a>`;
 }
 
-/** A search that finds them all: by the words that do not differ. @param {Group} group */
-const search = ({ kinds, message, failing }) => [
+/** Builds a search for a group's jobs, from the words of the message that they share.
+ * @param {Group} group */
+const searchQuery = ({ kinds, message, failing }) => [
     ...message.split(/[\s.,:;]+/).filter(word => /^[a-z]{3,}$/i.test(word)).slice(0, 4),
     kinds.length === 1 && `kind:${kinds[0].name}`, failing ? "state:failing" : "state:parked",
 ].filter(Boolean).join(" ");
 
 /** @param {{jobs: Job[], more: number, group: Group}} $ */
-const Newest = ({ jobs, more, group }) => html`
+const NewestJobs = ({ jobs, more, group }) => html`
     <div class="under"><table><tbody>${jobs.map(job => html`<tr>
         <td><a href=${link("job", { id: job.id })}>${
             when(job.finished_at ?? job.attempts.at(-1)?.ended_at ?? job.created_at)}</a></td>
@@ -44,23 +45,24 @@ const Newest = ({ jobs, more, group }) => html`
         ${group.failing && html`<td>${job.failures} of ${job.max_attempts} attempts failed${
             job.state === "scheduled" && job.run_at && `, next ${when(job.run_at, true)}`}</td>`}
         <td class="cut fill">${brief(job.args)}</td></tr>`)}</tbody></table></div>
-    ${more > 0 && html`<p><a href=${link("jobs", { q: search(group) })}>
+    ${more > 0 && html`<p><a href=${link("jobs", { q: searchQuery(group) })}>
         ${count(more)} more</a></p>`}`;
 
 /** @param {{ids: string[], name: string}} $ */
-function Export({ ids, name }) {
-    const [told, setTold] = useState("");
+function ExportButton({ ids, name }) {
+    const [result, setResult] = useState("");
     const press = () => {
-        setTold("…");
-        save(ids, name).then(setTold, error => setTold(error.message));
+        setResult("…");
+        exportJobs(ids, name).then(setResult, error => setResult(error.message));
     };
-    return html`<button onClick=${press} disabled=${told === "…"}
+    return html`<button onClick=${press} disabled=${result === "…"}
         data-room="${count(ids.length)} exported">${
-        told || `Export ${count(ids.length)}`}</button>`;
+        result || `Export ${count(ids.length)}`}</button>`;
 }
 
-/** Where they go, and who is before them. @param {Opened} opened @param {Queue[] | null} queues */
-function whither({ queues: [queue, other], ids }, queues) {
+/** Says to which queue retried jobs go, and how many jobs are ahead of them.
+ * @param {Opened} opened @param {Queue[] | null} queues */
+function describeRetry({ queues: [queue, other], ids }, queues) {
     const one = ids.length === 1, they = one ? "It goes" : "They go";
     const reset = `and ${one ? "its" : "their"} attempts start over`;
     if (other) return `${they} back to their queues, ${reset}.`;
@@ -70,26 +72,26 @@ function whither({ queues: [queue, other], ids }, queues) {
 }
 
 /** @param {{opened: Opened, group: Group, over: () => void, children?: any}} $ */
-function Acts({ opened, group, over, children }) {
+function GroupActions({ opened, group, over, children }) {
     const [tried, setTried] = useState("");
     const [asks, setAsks] = useState(false);
-    const [far, setFar] = useState(0);
-    const [told, setTold] = useState("");
+    const [sent, setSent] = useState(0);
+    const [result, setResult] = useState("");
     const { data: queues } = useGet("queues");
     const ids = opened.ids.filter(id => id !== tried), number = count(ids.length);
     const all = (/** @type {"retry" | "delete"} */ what) => async () => {
         try {
-            setTold(await order(what, ids, ids.length > 1000 ? setFar : undefined));
+            setResult(await orderJobs(what, ids, ids.length > 1000 ? setSent : undefined));
             over();
         } finally {
-            setFar(0);
+            setSent(0);
         }
     };
-    if (told) return html`<div class="head under"><b role="status">${told}</b>
+    if (result) return html`<div class="head under"><b role="status">${result}</b>
         ${group.kind && html`<a href=${link("jobs", { q: `kind:${group.kind}` })}>View them</a>`}
         </div>`;
     const one = async () => {
-        await order("retry", [opened.ids[0]]);
+        await orderJobs("retry", [opened.ids[0]]);
         setTried(opened.ids[0]);
     };
     return html`<div class="head under">
@@ -98,21 +100,21 @@ function Acts({ opened, group, over, children }) {
         ${opened.ids.length > 1 && html`<${Act} run=${all("retry")} label="Retry all ${number}" />`}
         ${ids.length > 0 && may("operate") && html`<button aria-expanded=${asks}
             onClick=${() => setAsks(!asks)}>Delete ${number}…</button>`}
-        ${ids.length > 0 && html`<${Export} ids=${ids} name="${group.kind} ${group.code}" />
+        ${ids.length > 0 && html`<${ExportButton} ids=${ids} name="${group.kind} ${group.code}" />
             <${Copy} class="mid" label="Copy IDs" text=${ids.join("\n")} />`}${children}
-        ${may("operate") && html`<small>${whither(opened, queues)}</small>`}</div>
+        ${may("operate") && html`<small>${describeRetry(opened, queues)}</small>`}</div>
         ${asks && html`<${Confirm} label="Delete ${number}" run=${all("delete")}
             close=${() => setAsks(false)}>${warning("delete", counted(ids.length, "job"))}<//>`}
-        ${tried && html`<p class="ask"><${Tried} id=${tried} /></p>`}
-        ${far > 0 && html`<p class="ask"><small>${count(far)} of ${number}</small></p>`}`;
+        ${tried && html`<p class="ask"><${RetryOutcome} id=${tried} /></p>`}
+        ${sent > 0 && html`<p class="ask"><small>${count(sent)} of ${number}</small></p>`}`;
 }
 
-/** They need no retry, but need not wait once the cause is gone.
- * @param {{opened: Opened, group: Group}} $ */
-const Hasten = ({ opened: { ids }, group }) => html`<div class="head under">
-    <${Act} class="go" label="Retry ${count(ids.length)} now" run=${() => order("retry", ids)}
-        done=${(/** @type {string} */ told) => told} />
-    <a href=${link("jobs", { q: search(group) })}>View them</a>
+/** The action for failing jobs. They are retried anyway, but need not wait once the cause is
+ * mended. @param {{opened: Opened, group: Group}} $ */
+const RetryNow = ({ opened: { ids }, group }) => html`<div class="head under">
+    <${Act} class="go" label="Retry ${count(ids.length)} now" run=${() => orderJobs("retry", ids)}
+        done=${(/** @type {string} */ result) => result} />
+    <a href=${link("jobs", { q: searchQuery(group) })}>View them</a>
     <small>Each is tried again by itself until its attempts are used up.</small></div>`;
 
 /** @param {{opened: Opened}} $ */
@@ -126,30 +128,31 @@ function Variants({ opened: { variants, ids } }) {
             <td><small>other variants</small></td></tr>`}</tbody></table></div>`;
 }
 
-/** The button that opens a group. @param {Group} group */
-export const opener = group =>
+/** Returns the label of the button that opens a group. @param {Group} group */
+export const retryLabel = group =>
     `Retry${group.count > 1 ? ` ${count(group.count)}` : ""}${group.failing ? " now" : ""}…`;
 
 /** @param {{group: Group, filter?: Record<string, any>, children?: any}} $ */
 export function RetryGroup({ group, filter = { look: FIRST }, children }) {
     const [opened, setOpened] = useState(/** @type {Opened | null} */ (null));
-    const [wrong, setWrong] = useState("");
+    const [failure, setFailure] = useState("");
     const [over, setOver] = useState(false);
     const [tries, setTries] = useState(1);
     useEffect(() => {
         const asked = { ...filter, group: group.group, failing: group.failing || null };
         get("errors", asked).then(({ groups }) => groups.length ? setOpened(groups[0])
-            : setWrong(group.failing ? "These jobs are no longer failing."
+            : setFailure(group.failing ? "These jobs are no longer failing."
                 : "These jobs have been retried or deleted."),
-        error => error.away ? setTimeout(setTries, 1000, tries + 1) : setWrong(error.message));
+        error => error.away ? setTimeout(setTries, 1000, tries + 1) : setFailure(error.message));
     }, [group.group, tries]);
-    if (!opened) return html`<p role="status">${wrong || "…"}</p>`;
+    if (!opened) return html`<p role="status">${failure || "…"}</p>`;
     const { jobs, ids } = opened, long = group.message.length > 200 && group.message;
-    const said = jobs[0]?.attempts.at(-1)?.log?.trimEnd() || long;
-    return html`${said && html`<pre tabindex="0">${visible(said)}</pre>`}
+    const output = jobs[0]?.attempts.at(-1)?.log?.trimEnd() || long;
+    return html`${output && html`<pre tabindex="0">${visible(output)}</pre>`}
         <${Variants} opened=${opened} />
-        ${group.failing ? html`<${Hasten} opened=${opened} group=${group} />` : html`<${Acts}
-            opened=${opened} group=${group} over=${() => setOver(true)}>${children}<//>`}
-        ${!over && html`<${Newest} jobs=${jobs.slice(0, SHOWN)} more=${ids.length - SHOWN}
+        ${group.failing ? html`<${RetryNow} opened=${opened} group=${group} />`
+            : html`<${GroupActions} opened=${opened} group=${group}
+                over=${() => setOver(true)}>${children}<//>`}
+        ${!over && html`<${NewestJobs} jobs=${jobs.slice(0, SHOWN)} more=${ids.length - SHOWN}
             group=${group} />`}`;
 }

@@ -1,5 +1,5 @@
-// How busy workers were in the last half hour: muster web has kept it, so that it is there when the
-// page is opened. One row of the picture is a slot; of more slots than rows, several share one.
+// Draws how busy workers were in the last half hour, from muster web's history. Each lane of the
+// picture is a slot; if there are more slots than lanes, several share one.
 
 import { html } from "./parts.js";
 import { now, when } from "./text.js";
@@ -13,8 +13,9 @@ const LONG_MS = 30000;  // such runs are drawn one by one
  *             lasting: number[], long: Piece[], fails: number, lanes: number}} Busy
  * lasting: how many of those running were long; fails: since when all runs do */
 
-/** Several as one: a host. @param {Busy[]} all @returns {Busy} */
-export function together(all) {
+/** Adds up the activity of several workers, for the row of their host.
+ * @param {Busy[]} all @returns {Busy} */
+export function mergeBusy(all) {
     const most = Math.max(0, ...all.map(one => one.running.length));
     const sums = (/** @type {"running" | "lasting"} */ of) => Array.from({ length: most },
         (_, at) => all.reduce((total, one) => total + (one[of][at] ?? 0), 0));
@@ -22,9 +23,10 @@ export function together(all) {
         fails: Infinity, lanes: LANES_OF_MANY, running: sums("running"), lasting: sums("lasting") };
 }
 
-/** Long runs, each in a lane of its own while it lasts. @param {Piece[]} pieces
+/** Makes a bar for each long run, in a lane that it keeps while it lasts.
+ * @param {Piece[]} pieces
  * @param {number} lanes @returns {Bar[]} */
-function single(pieces, lanes) {
+function longRunBars(pieces, lanes) {
     const ends = new Array(lanes).fill(0);
     return pieces.filter(one => Math.min(one.end, now()) - one.begin >= LONG_MS)
         .sort((a, b) => a.begin - b.begin).flatMap(({ begin, end }) => {
@@ -38,10 +40,11 @@ function single(pieces, lanes) {
 /** @param {number} slots */
 export const lanesOf = slots => Math.min(Math.max(slots, 1), LANES);
 
-/** What else was running fills the lanes that are left. @param {Busy} busy @returns {Bar[]} */
-function bars({ slots, begin, step, running, lasting, long, fails, lanes }) {
+/** Makes the bars of a worker's picture: first its long runs, then the other running jobs in the
+ * lanes that are left. @param {Busy} busy @returns {Bar[]} */
+function computeBars({ slots, begin, step, running, lasting, long, fails, lanes }) {
     const each = Math.max(slots, 1) / lanes;
-    const found = slots > LANES ? [] : single(long, lanes), known = found.length;
+    const found = slots > LANES ? [] : longRunBars(long, lanes), known = found.length;
     const open = /** @type {(Bar | null)[]} */ (new Array(lanes).fill(null));
     running.forEach((number, at) => {
         const from = begin + at * step, to = Math.min(from + step, now());
@@ -67,11 +70,12 @@ function bars({ slots, begin, step, running, lasting, long, fails, lanes }) {
 /** @typedef {{time: number, state: string, text: string}} Mark */
 
 /** @param {{busy: Busy, time: ReturnType<typeof import("./text.js").axis>, marks?: Mark[]}} $ */
-export function Picture({ busy, time, marks = [] }) {
+export function BusyChart({ busy, time, marks = [] }) {
     const height = Math.max(busy.lanes * 7 + 6, 20);
     const x = (/** @type {number} */ at) => `${time.x(at).toFixed(2)}%`;
+    const bars = computeBars(busy).filter(one => one.end > time.begin);
     return html`<svg height=${height} aria-hidden="true">
-        ${bars(busy).filter(one => one.end > time.begin).map(({ lane, begin, end, look }) => {
+        ${bars.map(({ lane, begin, end, look }) => {
             const y = 4 + 7 * lane, width = `${Math.max(time.x(end) - time.x(begin), .2)}%`;
             return look === "fails"
                 ? html`<line class="fails" x1=${x(begin)} x2=${x(end)} y1=${y + 2.5}
@@ -89,11 +93,11 @@ export function Picture({ busy, time, marks = [] }) {
 }
 
 /** @param {any} shape */
-const sample = shape => html`<svg width="24" height="5" aria-hidden="true">${shape}</svg>`;
+const swatch = shape => html`<svg width="24" height="5" aria-hidden="true">${shape}</svg>`;
 
 /** @param {{since: number | null}} $ null: since before the picture begins */
-export const Key = ({ since }) => html`<p class="key">
-    <span>${sample(html`<rect data-state="running" width="24" height="5" />`)} long jobs</span>
-    <span>${sample(html`<rect class="busy" width="24" height="5" />`)} short ones</span>
-    <span>${sample(html`<line class="fails" x2="24" y1="2.5" y2="2.5" />`)} all failing</span>
+export const Legend = ({ since }) => html`<p class="key">
+    <span>${swatch(html`<rect data-state="running" width="24" height="5" />`)} long jobs</span>
+    <span>${swatch(html`<rect class="busy" width="24" height="5" />`)} short ones</span>
+    <span>${swatch(html`<line class="fails" x2="24" y1="2.5" y2="2.5" />`)} all failing</span>
     ${since && html`<small>Recorded since ${when(since, true)}.</small>`}</p>`;

@@ -1,5 +1,4 @@
-// Which view the address names. All of them are at one depth, so that the page works under any
-// path:
+// Maps URLs to views. All views are at one depth, so that the page works under any path:
 // PREFIX/jobs?q=state:parked, PREFIX/job?id=6h8jeybb000r0.
 
 /** Where the page is, with a slash at its end: this file is PREFIX/page/HASH/router.js. */
@@ -11,10 +10,10 @@ export const came = { back: false };
 /** @type {Set<() => void>} */
 const watchers = new Set();
 
-/** @param {() => void} tell called when the address has changed */
-export function onRoute(tell) {
-    watchers.add(tell);
-    return () => watchers.delete(tell);
+/** @param {() => void} callback called when the address has changed */
+export function onRoute(callback) {
+    watchers.add(callback);
+    return () => watchers.delete(callback);
 }
 
 export function route() {
@@ -23,11 +22,9 @@ export function route() {
     return { view: view === "home" ? "" : view, params: address.searchParams };
 }
 
-/**
- * An address of the page, relative to each of its views.
+/** Builds the URL of a view, relative to any other.
  * @param {string} view
- * @param {Record<string, string | null | undefined>} [params]
- */
+ * @param {Record<string, string | null | undefined>} [params] */
 export function link(view, params = {}) {
     const given = Object.entries(params).filter(([, value]) => value);
     const query = new URLSearchParams(/** @type {[string, string][]} */ (given));
@@ -37,9 +34,9 @@ export function link(view, params = {}) {
 /** The list of jobs with the filter that it had last. */
 let jobs = "jobs";
 
-/** Where a page of the top leads to: from a job back to the list that it was found in.
+/** The URL of a view in the navigation. From a job, Jobs leads back to its list.
  * @param {string} view */
-export function pageOf(view) {
+export function navLink(view) {
     const here = route();
     if (here.view === "jobs") jobs = link("jobs", Object.fromEntries(here.params));
     return view === "jobs" && here.view === "job" ? jobs : link(view);
@@ -51,11 +48,11 @@ export function go(address, replace = false) {
     came.back = false;
     history[replace || same ? "replaceState" : "pushState"](null, "", to);
     if (!replace) scrollTo(0, 0);
-    for (const tell of watchers) tell();
+    for (const callback of watchers) callback();
 }
 
-/** Links within the page load nothing anew. @param {MouseEvent} event */
-function follow(event) {
+/** Follows links within the page without a reload. @param {MouseEvent} event */
+function onLinkClick(event) {
     const at = event.target instanceof Element ? event.target.closest("a") : null;
     const plain = !event.button && !event.ctrlKey && !event.metaKey && !event.shiftKey;
     if (!at || !plain || at.target || at.hasAttribute("download") || event.defaultPrevented) return;
@@ -68,9 +65,9 @@ function follow(event) {
 }
 
 export function startRouter() {
-    document.addEventListener("click", follow);
+    document.addEventListener("click", onLinkClick);
     addEventListener("popstate", () => {
         came.back = true;
-        watchers.forEach(tell => tell());
+        watchers.forEach(callback => callback());
     });
 }

@@ -1,6 +1,6 @@
-// Schedules: what became of their times by day, and when they run next.
+// The page of schedules: a calendar of what became of their runs, and when they run next.
 
-import { get, newest, path, post } from "./api.js";
+import { get, getNewestJobs, path, post } from "./api.js";
 import { isLate } from "./attention.js";
 import { Backfill, ownZone, Preview, Time } from "./backfill.js";
 import { Act, Command, Filter, Head, html, visible, Waiting } from "./parts.js";
@@ -12,26 +12,28 @@ import { useState } from "./vendor/hooks.js";
 
 const COLUMNS = 14, AHEAD = 4;
 const SHOWN = 100;     // schedules at once
-const MANY = 10;       // then there is a field that finds them
-const LOOKED = 20;     // schedules whose gaps and unfinished runs are told
-const RUNS = 8;        // of one, when somebody looks closer
+const MANY = 10;       // with more schedules, there is a filter field
+const LOOKED = 20;     // schedules whose ledger is read for gaps and unfinished runs
+const RUNS = 8;        // past runs in the details of a schedule
 
 /** @typedef {{schedule: Schedule, days: Map<string, CalendarDay>, due: Set<string>, since: string,
  *             runs: Run[]}} Past */
 /** @typedef {Map<string, {date: string, state: string}>} Outcomes of runs, by their job's ID */
 
-/** What a day may have, the worst first. "fired": what became of its job is no longer known. */
+/** The states that a day can show, the worst first. "fired" means that the outcome of the job is
+ * no longer known. */
 const MARKS = ["missed", "parked", "no_worker", "failing", "paused", "skipped", "expired",
     "cancelled", "running", "waiting", "ready", "scheduled", "fired", "completed"];
 const STUCK = ["no_worker", "failing", "paused"];
 
-// ---- what is known of them ----
+// ---- reading ----
 
-/** Parked and failing runs by schedule: they may be older than what the ledger keeps. */
-async function failures() {
+/** Reads the parked and failing runs of each schedule from the lists of jobs, since they may be
+ * older than what the ledger keeps. */
+async function readFailedRuns() {
     const some = (await get("queues")).some((/** @type {Queue} */ one) => one.failing);
-    const lists = await Promise.all([newest({ state: "parked" }, 1000),
-        ...some ? [newest({ failing: true }, 1000)] : []]);
+    const lists = await Promise.all([getNewestJobs({ state: "parked" }, 1000),
+        ...some ? [getNewestJobs({ failing: true }, 1000)] : []]);
     const found = /** @type {Map<string, Outcomes>} */ (new Map());
     for (const { id, schedule, nominal_time: time, state } of lists.flatMap(list => list.jobs))
         if (schedule && time)
@@ -41,7 +43,7 @@ async function failures() {
 }
 
 /** @param {Past} past @param {Outcomes | undefined} failed @returns {Outcomes} */
-function outcomes({ runs, days }, failed) {
+function runOutcomes({ runs, days }, failed) {
     const all = new Map([...failed ?? []].filter(([, { date }]) =>
         !days.has(date) || !isComplete(days.get(date))));
     for (const { job, job_state: state, nominal_time: time } of runs)
@@ -49,16 +51,18 @@ function outcomes({ runs, days }, failed) {
     return all;
 }
 
-/** Whether all of its jobs completed. @param {CalendarDay | undefined} one */
+/** Whether all jobs that were fired on this day have completed.
+ * @param {CalendarDay | undefined} one */
 const isComplete = one => Boolean(one && one.completed >= one.fired);
 
-/** By the clocks that are shown, if the server knows them. @returns {Promise<Calendar>} */
-const calendar = () => get("calendar", { timezone: usesUtc() ? "UTC" : ownZone() })
+/** Reads the calendar in the displayed time zone, or in UTC if the server does not know that zone.
+ * @returns {Promise<Calendar>} */
+const readCalendar = () => get("calendar", { timezone: usesUtc() ? "UTC" : ownZone() })
     .catch(error => error.status === 400 ? get("calendar") : Promise.reject(error));
 
-async function read() {
+async function readSchedules() {
     const [all, { schedules }] = await Promise.all([
-        /** @type {Promise<Schedule[]>} */ (get("schedules")), calendar()]);
+        /** @type {Promise<Schedule[]>} */ (get("schedules")), readCalendar()]);
     const byName = new Map(schedules.map(one => [one.name, one]));
     const past = all.map(schedule => {
         const { days = [], due = [], known_since: since = "" } = byName.get(schedule.name) ?? {};
@@ -86,8 +90,9 @@ async function read() {
 const UNITS = /** @type {Record<string, string>} */ ({ d: "day", h: "hour", m: "minute",
     s: "second" });
 
-/** "daily 02:00"; what is not as simple stays as it was written. @param {Schedule} schedule */
-function rhythm({ entry }) {
+/** Describes when a schedule runs, such as "daily 02:00". A complex cron expression stays as it is.
+ * @param {Schedule} schedule */
+function describeRule({ entry }) {
     if (!entry) return "";
     if (entry.every) {
         const [, number, unit] = /^(\d+)([dhms])$/.exec(entry.every) ?? [];
@@ -118,38 +123,40 @@ const REASONS = /** @type {Record<string, string>} */ ({
 });
 
 /** @param {string} state */
-const spoken = state =>
+const stateText = state =>
     ({ paused: "in a paused queue", no_worker: "without a worker" })[state] ?? state;
 
 /** @param {Run} run */
-const reason = run => REASONS[run.reason] ?? run.reason;
+const reasonText = run => REASONS[run.reason] ?? run.reason;
 
 // ---- the calendar ----
 
-/** Dates, not times: a day may have 23 hours. @param {string} date @param {number} more */
-const plus = (date, more) =>
+/** Adds days to a date such as "2026-12-22". It computes in UTC, since a local day may have 23
+ * hours. @param {string} date @param {number} more */
+const addDays = (date, more) =>
     new Date(Date.parse(date) + more * DAY).toISOString().slice(0, 10);
 
 /** @typedef {{date: string, class: string, name: string, number: number}} Column */
 
-/** As far back as anything is known. @param {Past[]} past @returns {Column[]} */
-function columns(past) {
+/** Returns the calendar's days: some ahead, and as far back as anything is known and fits.
+ * @param {Past[]} past @returns {Column[]} */
+function calendarColumns(past) {
     const today = day(now());
     const dates = past.flatMap(({ since, days }) => [since && day(since), ...days.keys()]);
     const first = dates.filter(Boolean).sort()[0] ?? today;
     const known = Math.round((Date.parse(today) - Date.parse(first)) / DAY);
     const back = Math.min(Math.max(known, 2), COLUMNS - 1 - AHEAD);
     return Array.from({ length: Math.min(COLUMNS, back + 8) }, (_, i) => {
-        const date = plus(today, i - back), far = i < back - 3 || i > back + 2;
+        const date = addDays(today, i - back), far = i < back - 3 || i > back + 2;
         const look = `day ${far ? "wide" : ""} ${i === back ? "today" : ""}`;
         const at = new Date(Date.parse(date));
         return { date, class: look, name: WEEKDAYS[at.getUTCDay()], number: at.getUTCDate() };
     });
 }
 
-/** The worst that happened that day, and how often.
- * @param {Past} past @param {Outcomes} jobs @param {string} date */
-function verdict({ days, due, since }, jobs, date) {
+/** Returns the worst outcome of a schedule's runs on a date, how often it occurred, and a text with
+ * all outcomes. @param {Past} past @param {Outcomes} jobs @param {string} date */
+function summarizeDay({ days, due, since }, jobs, date) {
     const counts = /** @type {Record<string, any>} */ ({ ...days.get(date) });
     counts.fired -= counts.completed;
     for (const job of jobs.values()) {
@@ -159,14 +166,14 @@ function verdict({ days, due, since }, jobs, date) {
     }
     const all = MARKS.filter(mark => counts[mark] > 0), [state] = all;
     if (state) return { state, number: counts[state],
-        said: all.map(mark => `${count(counts[mark])} ${spoken(mark)}`).join(", ") };
+        said: all.map(mark => `${count(counts[mark])} ${stateText(mark)}`).join(", ") };
     if (due.has(date)) return { state: "due", number: 0, said: "due" };
     return { state: "", number: 0, said: since && date < day(since) ? "not known" : "" };
 }
 
 /** @param {{past: Past, jobs: Outcomes, column: Column}} $ */
-function Day({ past, jobs, column }) {
-    const { state, number, said } = verdict(past, jobs, column.date);
+function DayCell({ past, jobs, column }) {
+    const { state, number, said } = summarizeDay(past, jobs, column.date);
     const usual = state === "fired" || state === "completed";
     return html`<td class=${column.class} title=${said}>${state && html`<i data-state=${state}
         role="img" aria-label=${said}></i>`}${!usual && number > 1 && html`${" "}
@@ -174,7 +181,7 @@ function Day({ past, jobs, column }) {
 }
 
 /** @param {{schedule: Schedule}} $ */
-function Acts({ schedule: { name, paused } }) {
+function ScheduleActions({ schedule: { name, paused } }) {
     const act = paused ? "resume" : "pause";
     return html`<${Act} class="quiet" need="submit" label="Run now" done="Started"
             run=${() => post(path("schedules", name, "trigger"))} />
@@ -182,15 +189,15 @@ function Acts({ schedule: { name, paused } }) {
             run=${() => post(path("schedules", name, act))} />`;
 }
 
-// ---- one ----
+// ---- one schedule ----
 
 /** @param {{run: Run}} $ */
-const Ran = ({ run }) => html`<li>
+const PastRun = ({ run }) => html`<li>
     <span data-state=${run.job_state ?? run.verdict}>${run.count && run.first_time
         ? `${when(run.first_time)} to ` : ""}${when(run.nominal_time)} ${
-        spoken(run.job_state ?? run.verdict)}${
+        stateText(run.job_state ?? run.verdict)}${
         run.count ? ` ${counted(run.count, "time")}` : ""}</span>${" "}
-    <small>${reason(run)}</small>${" "}
+    <small>${reasonText(run)}</small>${" "}
     ${run.job && html`<a href=${link("job", { id: run.job })}><code>${run.job}</code></a>`}</li>`;
 
 /** @param {{name: string}} $ */
@@ -201,15 +208,15 @@ function Details({ name }) {
     if (!schedule) return html`<p><small>${error?.message ?? "Looking…"}</small></p>`;
     const { entry, next, source } = /** @type {Schedule} */ (schedule);
     const zone = entry?.timezone ?? "UTC";
-    return html`<p class="narrow"><${Acts} schedule=${schedule} /></p>
+    return html`<p class="narrow"><${ScheduleActions} schedule=${schedule} /></p>
         ${schedule.error && html`<p role="alert">${schedule.error}</p>`}
         ${entry?.description && html`<p>${visible(entry.description)}</p>`}
         <p><small>Runs</small> <a href=${link("jobs", { q: `kind:${entry?.kind}` })}>
-            ${entry?.kind}</a>${" "}<small>in queue ${entry?.queue}, ${rhythm(schedule)}.
+            ${entry?.kind}</a>${" "}<small>in queue ${entry?.queue}, ${describeRule(schedule)}.
             ${` Source: ${source}`}</small></p>
         <div class="two"><section class="ask"><small>Last runs</small>
             ${past?.runs.length ? html`<ul>${past.runs.map((/** @type {Run} */ run) =>
-                html`<${Ran} key=${run.nominal_time} run=${run} />`)}</ul>`
+                html`<${PastRun} key=${run.nominal_time} run=${run} />`)}</ul>`
                 : html`<p>None yet, or the broker no longer keeps them.</p>`}
         </section><section class="ask"><small>Next runs</small>
             ${next.length ? html`<ul>${next.map(time => html`<${Time} key=${time.utc} time=${time}
@@ -221,20 +228,20 @@ function Details({ name }) {
         ${filling && html`<${Backfill} name=${name} zone=${zone} now=${now()} />`}`;
 }
 
-/** What became of the last one, or of the job that kept it from running.
+/** Shows the outcome of the last run, or the state of the job that kept it from running.
  * @param {{past: Past, jobs: Outcomes}} $ */
-function Last({ past: { schedule: { last: run }, days }, jobs }) {
+function LastRun({ past: { schedule: { last: run }, days }, jobs }) {
     if (!run) return null;
     const time = when(run.nominal_time, true), job = jobs.get(run.job ?? "")?.state;
     const completed = run.verdict === "fired" && isComplete(days.get(day(run.nominal_time)));
     const state = completed ? "completed"
         : job && (run.verdict === "fired" || STUCK.includes(job)) ? job : run.verdict;
-    return html`<span data-state=${state} title=${spoken(state)}>${run.job
+    return html`<span data-state=${state} title=${stateText(state)}>${run.job
         ? html`<a href=${link("job", { id: run.job })}>${time}</a>` : time}</span>`;
 }
 
-/** When it runs next, or why it does not. @param {Schedule} schedule */
-function nextOf(schedule) {
+/** Says when a schedule runs next, or why it does not. @param {Schedule} schedule */
+function describeNext(schedule) {
     const [next] = schedule.next;
     if (isLate(schedule))
         return { state: "missed", text: `late since ${when(schedule.owed_since ?? "", true)}` };
@@ -243,18 +250,18 @@ function nextOf(schedule) {
 }
 
 /** @param {{past: Past, failed?: Outcomes, days: Column[]}} $ */
-function Row({ past, failed, days }) {
+function ScheduleRow({ past, failed, days }) {
     const [open, setOpen] = useState(false);
-    const { schedule } = past, next = nextOf(schedule), jobs = outcomes(past, failed);
+    const { schedule } = past, next = describeNext(schedule), jobs = runOutcomes(past, failed);
     return html`<tr>
         <th scope="row"><button class="name" aria-expanded=${open} onClick=${() => setOpen(!open)}>
         ${schedule.name}</button><small class="narrow"><br />${next.text}</small></th>
-        <td class="wide"><small>${rhythm(schedule)}</small></td>
-        ${days.map(one => html`<${Day} key=${one.date} past=${past} jobs=${jobs}
+        <td class="wide"><small>${describeRule(schedule)}</small></td>
+        ${days.map(one => html`<${DayCell} key=${one.date} past=${past} jobs=${jobs}
             column=${one} />`)}
-        <td class="wide"><${Last} past=${past} jobs=${jobs} /></td>
+        <td class="wide"><${LastRun} past=${past} jobs=${jobs} /></td>
         <td class="mid" data-state=${next.state}>${next.text}</td>
-        <td class="acts mid"><${Acts} schedule=${schedule} /></td></tr>
+        <td class="acts mid"><${ScheduleActions} schedule=${schedule} /></td></tr>
         ${open && html`<tr class="more"><td class="fill" colspan=${days.length + 5}>
         <${Details} name=${schedule.name} /></td></tr>`}`;
 }
@@ -263,9 +270,9 @@ function Row({ past, failed, days }) {
 
 /** @typedef {{name: string, zone: string, run: Run, first: string, number: number}} Gap */
 
-/** Times that have the same reason are one row; those that were made up for are none.
- * @param {Past[]} all */
-function gaps(all) {
+/** Groups missed and skipped runs into one row for each schedule and reason. Times that were
+ * backfilled are left out. @param {Past[]} all */
+function findGaps(all) {
     const found = /** @type {Map<string, Gap>} */ (new Map());
     for (const { schedule, runs } of all) {
         const after = runs.filter(run => run.reason === "backfill")
@@ -292,7 +299,7 @@ function GapRow({ name, zone, run, first, number }) {
     return html`<tr>
         <th scope="row" data-state=${run.verdict}><b>${name}</b></th>
         <td><small>${begin === last ? last : `${begin} to ${last}`}</small></td>
-        <td class="fill">${number > 1 && `${count(number)} times. `}${reason(run)}</td>
+        <td class="fill">${number > 1 && `${count(number)} times. `}${reasonText(run)}</td>
         <td class="acts">${run.verdict === "missed" ? html`<button aria-expanded=${open}
                 onClick=${() => setOpen(!open)}>${open ? "Close"
                     : `Backfill ${count(number)}…`}</button>`
@@ -304,26 +311,26 @@ function GapRow({ name, zone, run, first, number }) {
 }
 
 /** @param {{all: Past[]}} $ */
-function NotRun({ all }) {
-    const rows = gaps(all);
+function MissedRuns({ all }) {
+    const rows = findGaps(all);
     return rows.length > 0 && html`<div class="head"><h2>Missed and skipped runs</h2></div>
         <table class="stack"><tbody>${rows.map(row =>
             html`<${GapRow} key=${row.name + row.run.verdict + row.run.reason} ...${row} />`)}
         </tbody></table>`;
 }
 
-// ---- all ----
+// ---- the page ----
 
 /** @param {Past} past @param {string} words */
-const fits = ({ schedule: { name, state, source, entry } }, words) =>
+const matchesFilter = ({ schedule: { name, state, source, entry } }, words) =>
     matches(`${name} ${state} ${source} ${entry?.kind} ${entry?.queue}`, words);
 
 /** @param {Past[]} past @param {string} date */
-const missing = (past, date) => past.filter(({ days }) => days.get(date)?.missed).length;
+const countMissed = (past, date) => past.filter(({ days }) => days.get(date)?.missed).length;
 
 export function Schedules() {
-    const { data: past, error } = useRead(`calendar ${usesUtc()}`, read, 5000);
-    const { data: failed } = useRead(`failed runs ${usesUtc()}`, failures, 30000);
+    const { data: past, error } = useRead(`calendar ${usesUtc()}`, readSchedules, 5000);
+    const { data: failed } = useRead(`failed runs ${usesUtc()}`, readFailedRuns, 30000);
     const [most, setMost] = useState(SHOWN);
     const typed = route().params.get("q") ?? "", words = typed.trim();
     if (!past) return html`<${Waiting} title="Schedules" error=${error} />`;
@@ -331,32 +338,32 @@ export function Schedules() {
         <p>Create one that runs every night, and start the scheduler:</p>
         <${Command} text="muster schedule put nightly --cron '0 2 * * *' --kind report" />
         <${Command} text="muster scheduler" />`;
-    const missed = missing(past, day(now())), days = columns(past);
+    const missed = countMissed(past, day(now())), days = calendarColumns(past);
     const late = past.filter(({ schedule }) => isLate(schedule)).length;
-    const found = past.filter(one => fits(one, words)), many = past.length > MANY;
+    const found = past.filter(one => matchesFilter(one, words)), many = past.length > MANY;
     const number = counted(past.length, "schedule");
     const paused = past.filter(({ schedule }) => schedule.paused).length;
-    const stuck = past.filter(one => [...outcomes(one, failed?.get(one.schedule.name)).values()]
+    const stuck = past.filter(one => [...runOutcomes(one, failed?.get(one.schedule.name)).values()]
         .some(job => STUCK.includes(job.state))).length;
-    const wrong = late ? `${counted(late, "schedule is", "schedules are")} late`
+    const trouble = late ? `${counted(late, "schedule is", "schedules are")} late`
         : missed ? `${counted(missed, "schedule")} missed runs today`
             : stuck ? `${counted(stuck, "schedule has a run", "schedules have runs")
             } failing or stuck` : "";
-    return html`<${Head} title=${wrong || `${number}, no missed runs today`}
-            tab=${wrong || "Schedules"}>
-            <small>${[wrong && number, paused && `${count(paused)} paused`].filter(Boolean)
+    return html`<${Head} title=${trouble || `${number}, no missed runs today`}
+            tab=${trouble || "Schedules"}>
+            <small>${[trouble && number, paused && `${count(paused)} paused`].filter(Boolean)
                 .join(", ")}</small><//>
-        ${many && html`<${NotRun} all=${past} />`}
+        ${many && html`<${MissedRuns} all=${past} />`}
         ${(many || words) && html`<${Filter} view="schedules" value=${typed}
             by="name, state, source, kind or queue" />`}
         ${found.length ? html`<table><thead><tr><th>Schedule</th><th class="wide">Runs</th>
             ${days.map(one => html`<th class=${one.class}>${one.name}<br />${one.number}</th>`)}
             <th class="wide">Last run</th><th class="mid">Next</th><td class="mid"></td></tr>
         </thead>
-        <tbody>${found.slice(0, most).map(one => html`<${Row} key=${one.schedule.name} past=${one}
-            failed=${failed?.get(one.schedule.name)} days=${days} />`)}</tbody></table>`
+        <tbody>${found.slice(0, most).map(one => html`<${ScheduleRow} key=${one.schedule.name}
+            past=${one} failed=${failed?.get(one.schedule.name)} days=${days} />`)}</tbody></table>`
             : html`<p>None of ${number} matches <q>${words}</q>.</p>`}
         ${found.length > most && html`<p><button onClick=${() => setMost(most + SHOWN)}>
             Show more</button> <small>${count(most)} of ${count(found.length)}</small></p>`}
-        ${!many && html`<${NotRun} all=${past} />`}`;
+        ${!many && html`<${MissedRuns} all=${past} />`}`;
 }

@@ -1,6 +1,6 @@
-// How the list of jobs is read: the newest first, one request after the other, as each looks at a
-// bounded number of jobs: for a moment, or, when the reader wants it to look further back, until
-// there are enough, or no more, or the reader stops it.
+// Reads the list of jobs, newest first. Each request examines a bounded number of jobs, so a search
+// makes several: for a few seconds at first or, if the user asks to look further back, until there
+// are enough jobs or no more, or the user stops it.
 
 import { get, Problem } from "./api.js";
 import { parse } from "./find.js";
@@ -10,13 +10,14 @@ import { DAY, day, now, usesUtc } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 100;
-const PATIENCE = 3000;  // ms; then the reader says whether to go on, to the end if need be
+const PATIENCE = 3000;  // ms of searching before the user must ask for more
 const AT_ONCE = 10;      // jobs that are read one by one
 const ENDED = ["completed", "cancelled", "expired", "gone"];
 const UNITS = /** @type {Record<string, number>} */ ({ m: DAY / 1440, h: DAY / 24, d: DAY });
 
-/** When "13:00", "yesterday", "2026-12-22" or "90m" was. @param {string | undefined} text */
-export function timeOf(text) {
+/** Converts "13:00", "yesterday", "2026-12-22" or "90m" to an ISO time, or throws a Problem.
+ * @param {string | undefined} text */
+export function parseTime(text) {
     if (!text) return undefined;
     const [, ago, unit] = /^(\d+)([mhd])$/.exec(text) ?? [];
     if (unit) return new Date(now() - Number(ago) * UNITS[unit]).toISOString();
@@ -32,60 +33,58 @@ export function timeOf(text) {
     return new Date(clock && at > now() ? at - DAY : at).toISOString();
 }
 
-/** One request. To the broker, a blocked job is a scheduled one.
- * @param {import("./find.js").Filter} filter @param {string | null} [before] */
-async function read({ words, since, until, ended, group, state, ...filter }, before) {
+/** Reads one page of jobs. The broker counts blocked jobs as scheduled, so these two states are
+ * told apart here. @param {import("./find.js").Filter} filter @param {string | null} [before] */
+async function readPage({ words, since, until, ended, group, state, ...filter }, before) {
     const blocked = state === "blocked", failing = state === "failing" || null;
     /** @type {Jobs} */
     const page = await get("jobs", { ...filter, text: words.join(" "), ended: ended && "true",
         state: blocked ? "scheduled" : failing ? null : state, failing, group_key: group,
-        since: timeOf(ended ?? since), until: timeOf(until), before, limit: PAGE });
+        since: parseTime(ended ?? since), until: parseTime(until), before, limit: PAGE });
     for (const { kind } of page.jobs) kinds.add(kind);
     return !blocked && state !== "scheduled" ? page
         : { ...page, jobs: page.jobs.filter(job => Boolean(job.blocked) === blocked) };
 }
 
-/** What has become of jobs that are no longer among the newest. @param {Job[]} jobs */
-const become = jobs => Promise.all(jobs.map(job => get(`jobs/${job.id}`)
+/** Reads the current state of jobs that are no longer on the first page. @param {Job[]} jobs */
+const refetchJobs = jobs => Promise.all(jobs.map(job => get(`jobs/${job.id}`)
     .catch(error => error.gone ? { ...job, state: "gone" } : job)));
 
-/** The same rows, with what is new about them. @param {Jobs} old @param {Job[]} jobs */
-function renewed(old, jobs) {
+/** Returns the same rows, each replaced with its newer version in `jobs` if there is one.
+ * @param {Jobs} old @param {Job[]} jobs */
+function withUpdates(old, jobs) {
     const fresh = new Map(jobs.map(job => [job.id, job]));
     return { ...old, jobs: old.jobs.map(job => fresh.get(job.id) ?? job) };
 }
 
 const KEEP_MS = 60000;
 
-/** The list that was shown last, for whoever comes back to it from a job. */
+/** The list that was shown last, to restore it when the user comes back from a job. */
 let kept = { q: "", until: 0, shown: /** @type {Jobs | null} */ (null) };
 
-/**
- * What is shown of a search, and what waits to be. Jobs that were shown are replaced where they
- * stand, also when they have another state than the one looked for.
- * @param {string} q
- */
+/** Returns the jobs shown for a search, and newer ones that are not shown yet. A shown job is
+ * updated in place, even if it no longer matches. @param {string} q */
 export function useSearch(q) {
     const filter = parse(q);
-    const { data, error } = useRead(`list ${q}`, () => read(filter),
+    const { data, error } = useRead(`list ${q}`, () => readPage(filter),
         filter.words.length ? 5000 : 2000);
     const [shown, setShown] = useState(() =>
         came.back && kept.q === q && Date.now() < kept.until ? kept.shown : null);
     const [looking, setLooking] = useState(false);
-    const run = useRef({});  // whoever looks stops when there is another one
+    const run = useRef({});  // identifies the current search; an older one stops
     const begun = useRef(shown ? "yes" : "");
-    const turn = useRef(0);  // which of the others are read next
+    const turn = useRef(0);  // position of the next older rows to refresh
 
     const stop = () => { run.current = {}; setLooking(false); };
 
-    /** Looks for so many older ones. @param {Jobs} from @param {number} most
+    /** Searches for up to `most` older jobs. @param {Jobs} from @param {number} most
      * @param {number} [patience] */
     const look = async (from, most, patience = Infinity) => {
         const mine = run.current = {}, end = Date.now() + patience;
         setLooking(true);
         try {
             for (let at = from, found = 0; at.next && found < most && Date.now() < end;) {
-                at = await read(filter, at.next);
+                at = await readPage(filter, at.next);
                 if (run.current !== mine) return;
                 found += at.jobs.length;
                 const more = at;
@@ -95,12 +94,12 @@ export function useSearch(q) {
         if (run.current === mine) setLooking(false);
     };
 
-    /** What has become of these, all at once. @param {Job[]} jobs */
+    /** Reads these jobs again, and updates their rows together. @param {Job[]} jobs */
     const renew = async jobs => {
         const now = /** @type {Job[]} */ ([]);
         for (let at = 0; at < jobs.length; at += AT_ONCE)
-            now.push(...await become(jobs.slice(at, at + AT_ONCE)));
-        setShown(old => old && renewed(old, now));
+            now.push(...await refetchJobs(jobs.slice(at, at + AT_ONCE)));
+        setShown(old => old && withUpdates(old, now));
     };
 
     useEffect(() => stop, []);
@@ -108,7 +107,7 @@ export function useSearch(q) {
     useEffect(() => {
         if (!data) return;
         // An empty list stays as it is while there is nothing new: it knows how far was looked.
-        setShown(old => old && (old.jobs.length || !data.jobs.length) ? renewed(old, data.jobs)
+        setShown(old => old && (old.jobs.length || !data.jobs.length) ? withUpdates(old, data.jobs)
             : data);
         const fresh = new Set(data.jobs.map(job => job.id));
         const others = shown?.jobs.filter(job =>
@@ -116,7 +115,7 @@ export function useSearch(q) {
         turn.current = turn.current < others.length ? turn.current : 0;
         const some = others.slice(turn.current, turn.current += AT_ONCE);
         if (some.length)
-            void become(some).then(jobs => setShown(old => old && renewed(old, jobs)));
+            void refetchJobs(some).then(jobs => setShown(old => old && withUpdates(old, jobs)));
         if (begun.current) return;
         begun.current = "yes";
         const missing = PAGE - data.jobs.length;

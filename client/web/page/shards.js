@@ -1,6 +1,6 @@
-// Several brokers as one system: /v1 has a row for each broker's part of a queue, worker or limit.
+// Merges the rows that /v1 has for each broker's part of a queue, worker or limit.
 
-/** For how many seconds a job has been waiting only for a worker. Older brokers have no limits.
+/** For how many seconds a queue's oldest job has been waiting only for a worker.
  * @param {Queue} queue */
 export const waited = queue => queue.oldest_waiting_s ?? queue.oldest_ready_s;
 
@@ -50,7 +50,7 @@ export const MERGES = new Map(Object.entries({
     workers: mergeBy(one => one.session, mergeWorkers),
     limits: mergeBy(limitKey, mergeLimits) }));
 
-/** What to say of the shards that are away. @param {string} header Muster-Missing-Shards */
+/** Describes the missing shards. @param {string} header Muster-Missing-Shards */
 export function describeMissing(header) {
     const all = header.split(", ").map(one => one.split(";shard="));
     const names = all.map(([endpoint, shard]) => shard ? `shard ${shard} (${endpoint})` : endpoint);

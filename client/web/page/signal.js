@@ -1,4 +1,4 @@
-// Signals to a job: one with a value for its open wait, or one that skips its sleep.
+// Sends signals to a job: a value for its open wait, or a signal that skips its sleep.
 
 import { parseTyped, path, post } from "./api.js";
 import { Act, html, onEscape, visible } from "./parts.js";

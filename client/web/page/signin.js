@@ -1,11 +1,11 @@
-// muster web has a file of tokens: then a browser gives one, once, and has a cookie from then on.
+// The sign-in form, for a muster web with tokens. It exchanges a token for a session cookie.
 
 import { call } from "./api.js";
 import { Head, html } from "./parts.js";
 import { useState } from "./vendor/hooks.js";
 
 export function SignIn() {
-    const [wrong, setWrong] = useState("");
+    const [failure, setFailure] = useState("");
     const submit = async (/** @type {any} */ event) => {
         event.preventDefault();
         const token = event.target.token.value.trim();
@@ -13,7 +13,7 @@ export function SignIn() {
             await call("POST", "session", {}, undefined, { Authorization: `Bearer ${token}` });
             location.reload();
         } catch (error) {
-            setWrong(error instanceof Error ? error.message : String(error));
+            setFailure(error instanceof Error ? error.message : String(error));
         }
     };
     return html`<${Head} title="Sign in with a token" tab="Sign in" />
@@ -23,5 +23,5 @@ export function SignIn() {
             <input type="password" name="token" aria-label="Token" placeholder="muster_..." required
                 autocomplete="current-password" />
             <button class="go">Sign in</button>
-            ${wrong && html`<span role="alert">${wrong}</span>`}</form>`;
+            ${failure && html`<span role="alert">${failure}</span>`}</form>`;
 }

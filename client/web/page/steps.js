@@ -3,7 +3,7 @@
 import { BatchLink } from "./batches.js";
 import { brief, Choice, Copy, html, pretty, Terms, Took, visible } from "./parts.js";
 import { useStore } from "./store.js";
-import { count, counted, exactly, now, when } from "./text.js";
+import { count, counted, exactTime, now, when } from "./text.js";
 import { batchOf, isOver } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
@@ -12,8 +12,9 @@ const PAGE = 100;      // steps
 const LINEAR_MS = 10;  // times up to about this long are drawn to scale
 const THINNEST = .6;   // of a bar, in percent of the time line
 
-/** When a step began and ended, or for an open one how far it has got, and where its bar ends:
- * at its deadline, so that nothing moves while it waits. @param {Job} job @param {Step} step */
+/** Returns a step's `begin` and `end` (now, if it is open), and the `limit` at which its bar ends.
+ * For an open step that is its deadline, so that nothing moves while it waits.
+ * @param {Job} job @param {Step} step */
 function timesOf(job, step) {
     const ended = step.ended_at ?? job.finished_at;
     const begin = Date.parse(step.started_at);
@@ -25,7 +26,7 @@ function timesOf(job, step) {
 /** Where each of these times is drawn, in percent. The distance between neighbours grows with the
  * logarithm of their difference: order and overlap are true, and 20 ms are visible beside a week.
  * @param {number[]} times */
-function scale(times) {
+function logScale(times) {
     const sorted = [...new Set(times)].sort((a, b) => a - b);
     let total = 0;
     const places = new Map(sorted.map((time, i) =>
@@ -34,7 +35,8 @@ function scale(times) {
         (places.get(time) ?? 0) / (total || 1) * (100 - THINNEST);
 }
 
-/** The word for a step's state, and its shape. @param {Job} job @param {Step} step */
+/** Returns the state to show for a step, which also selects its symbol.
+ * @param {Job} job @param {Step} step */
 function stateOf(job, { type, state, ended_at: ended, until }) {
     if (state === "done" && type === "sleep" && ended && until && ended < until) return "skipped";
     if (state !== "open") return state;
@@ -42,8 +44,9 @@ function stateOf(job, { type, state, ended_at: ended, until }) {
     return type === "run" ? "failing" : type === "sleep" ? "sleeping" : "waiting";
 }
 
-/** Large results are not sent with the job, and null itself has one byte. @param {Step} step */
-const omitted = ({ result, result_bytes: bytes }) =>
+/** Returns a note if a step's result was too large to be sent with the job, or else "". A result
+ * that really is null has one byte. @param {Step} step */
+const omittedNote = ({ result, result_bytes: bytes }) =>
     result === null && bytes > 1 ? `${counted(bytes, "byte")}, not shown` : "";
 
 /** @param {{job: Job, step: Step}} $ */
@@ -53,32 +56,33 @@ function Summary({ job, step }) {
         error ? brief(error.message || error.code)
         : result !== null ? html`<code>${brief(JSON.stringify(result))}</code>`
         : open && step.type === "call" ? html`<${BatchLink} name=${batchOf(job, step)} />`
-        : html`<small>${open && until ? `until ${when(until)}` : omitted(step)}</small>`}`;
+        : html`<small>${open && until ? `until ${when(until)}` : omittedNote(step)}</small>`}`;
 }
 
 /** @param {{job: Job, step: Step}} $ */
 const Details = ({ job, step }) => html`<tr class="more"><td class="fill" colspan="7">
     <${Terms} rows=${[
-        ["Started", exactly(step.started_at)],
-        ["Ended", step.ended_at && exactly(step.ended_at)],
-        ["Deadline", step.until && exactly(step.until)],
+        ["Started", exactTime(step.started_at)],
+        ["Ended", step.ended_at && exactTime(step.ended_at)],
+        ["Deadline", step.until && exactTime(step.until)],
         ["Tries", step.tries > 0 && count(step.tries)],
         ["Batch", step.type === "call" && html`<${BatchLink} name=${batchOf(job, step)} />`],
         [step.state === "open" ? "Last error" : "Error",
             step.error && visible(`${step.error.code}: ${step.error.message ?? ""}`)],
-        ["Result", step.result === null ? omitted(step)
+        ["Result", step.result === null ? omittedNote(step)
             : html`<pre class="cmd" tabindex="0"><code>${pretty(step.result)}</code><${Copy}
                 text=${JSON.stringify(step.result)} /></pre>`],
     ]} /></td></tr>`;
 
-/** It counts on by itself, since a job that sleeps is not read again. @param {{since: number}} $ */
+/** Shows the time since a step began. It updates by itself, since a sleeping job is not read again.
+ * @param {{since: number}} $ */
 function Elapsed({ since }) {
     useStore(from => from.held || from.heard);
     return html`<${Took} ms=${now() - since} />`;
 }
 
 /** @param {{job: Job, step: Step, times: ReturnType<typeof timesOf>,
- *          x: ReturnType<typeof scale>, open: boolean, toggle: () => void}} $ */
+ *          x: ReturnType<typeof logScale>, open: boolean, toggle: () => void}} $ */
 function Row({ job, step, times: { begin, end, limit, ongoing }, x, open, toggle }) {
     const state = stateOf(job, step), width = Math.max(x(limit) - x(begin), THINNEST);
     const passed = limit > end ? width * (end - begin) / (limit - begin) : width;
@@ -97,12 +101,12 @@ function Row({ job, step, times: { begin, end, limit, ongoing }, x, open, toggle
         ${open && html`<${Details} job=${job} step=${step} />`}`;
 }
 
-/** "1–100", "101–200", "201–250". @param {number} total */
+/** Returns the labels of the pages: "1–100", "101–200", "201–250". @param {number} total */
 const pageNames = total => Array.from({ length: Math.ceil(total / PAGE) },
     (_, page) => `${page * PAGE + 1}–${Math.min((page + 1) * PAGE, total)}`);
 
-/** A page of them, or the latest with all that are open or have failed.
- * @param {{job: Job, steps: Step[]}} $ */
+/** The table of a job's steps: one page of them, or the latest ones and all that are open or have
+ * failed. @param {{job: Job, steps: Step[]}} $ */
 export function Steps({ job, steps }) {
     const [page, setPage] = useState(-1);
     const [opened, setOpened] = useState("");
@@ -111,7 +115,7 @@ export function Steps({ job, steps }) {
         : steps.filter(({ name, state }, i) => i >= steps.length - LATEST || name === opened ||
             state === "open" || state === "failed");
     const times = shown.map(step => timesOf(job, step));
-    const x = scale(times.flatMap(({ begin, limit }) => [begin, limit]));
+    const x = logScale(times.flatMap(({ begin, limit }) => [begin, limit]));
     return html`<div class="head"><h2>Steps</h2>${pages.length > 0 && html`
             <small>${count(shown.length)} of ${count(steps.length)}</small>
             <${Choice} label="Steps to show" words=${["Latest", ...pages]}

@@ -1,10 +1,10 @@
-// What the page has read, and how it stays true.
+// Caches what the page has read, and keeps it up to date.
 //
 // /v1/events brings the broker's figures each second: that is the pulse. What is on the page is
 // read again when the pulse says that something has happened, and after a gap. Without events, the
 // same figures are asked for. So the page's work does not grow with the number of jobs.
 
-import { get, hangUp, hooks, listen, Problem, restartStreams } from "./api.js";
+import { abortReads, get, hooks, listen, Problem, restartStreams } from "./api.js";
 import { describeVersion, now, setClock } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
@@ -44,8 +44,7 @@ export const store = {
     events: /** @type {FeedEvent[]} */ ([]),    // of workers, since the page was opened
 };
 
-/** Why the broker cannot use its database, or "". It answers nothing but its figures then.
- * @param {typeof store} from */
+/** Why the broker cannot use its database, or "". @param {typeof store} from */
 export const databaseAway = from =>
     from.stats?.health.reasons.find(one => one.code === "database_away")?.text ?? "";
 
@@ -54,20 +53,18 @@ export const kinds = new Set();
 
 /** @type {Set<() => void>} */
 const watchers = new Set();
-const changed = () => watchers.forEach(tell => tell());
+const notify = () => watchers.forEach(callback => callback());
 
-/**
- * Something of the store; the part is drawn again when it has changed.
+/** Returns a value from the store, and redraws the component when it changes.
  * @template T
- * @param {(from: typeof store) => T} pick
- */
+ * @param {(from: typeof store) => T} pick */
 export function useStore(pick) {
     const [value, set] = useState(() => pick(store));
     useEffect(() => {
-        const tell = () => set(() => pick(store));
-        watchers.add(tell);
-        tell();
-        return () => void watchers.delete(tell);
+        const callback = () => set(() => pick(store));
+        watchers.add(callback);
+        callback();
+        return () => void watchers.delete(callback);
     }, []);
     return value;
 }
@@ -75,10 +72,10 @@ export function useStore(pick) {
 // ---- sources ----
 
 /** @param {Source} source */
-async function read(source) {
+async function refresh(source) {
     source.busy = true;
     source.stale = false;
-    await met;
+    await sessionLoaded;
     if (store.locked) return;  // each call would be refused, and logged; signing in reloads
     try {
         source.data = await source.read();
@@ -91,50 +88,48 @@ async function read(source) {
     }
     source.busy = false;
     source.at = Date.now();
-    source.shown.forEach(tell => tell());
+    source.shown.forEach(callback => callback());
 }
 
-function readAll() {
+function refreshStale() {
     if (document.hidden || store.held) return;
     for (const [key, source] of sources) {
         const age = Date.now() - source.at;
         if (!source.shown.size && age > KEEP_MS) sources.delete(key);
         else if (source.shown.size && source.stale && !source.busy && age >= source.every)
-            void read(source);
+            void refresh(source);
     }
 }
 
-/** After a gap, an absence, or what the reader has done. */
+/** Reads everything again, as after a gap or an action of the user. */
 export function readAgain() {
     for (const source of sources.values()) {
         source.stale = true;
         source.at = 0;
     }
-    readAll();
+    refreshStale();
 }
 
-/**
- * What a function reads, kept up to date while it is shown.
+/** Returns the result of `how`, kept up to date while it is shown.
  * @template T
  * @param {string} key the same for the same data
  * @param {() => Promise<T>} how
  * @param {number} every
- * @returns {{data: T | null, error: Problem | null}}
- */
+ * @returns {{data: T | null, error: Problem | null}} */
 export function useRead(key, how, every = 2000) {
     const [, draw] = useState({});
     useEffect(() => {
-        const tell = () => draw({});
+        const callback = () => draw({});
         const source = sources.get(key) ?? {
             read: how, every, data: null, error: null, at: 0, stale: true, busy: false,
             shown: new Set(),
         };
         sources.set(key, source);
         source.every = every;
-        source.shown.add(tell);
-        if (!source.busy && Date.now() - source.at >= every) void read(source);
+        source.shown.add(callback);
+        if (!source.busy && Date.now() - source.at >= every) void refresh(source);
         draw({});
-        return () => void source.shown.delete(tell);
+        return () => void source.shown.delete(callback);
     }, [key, every]);
     const source = sources.get(key);
     return { data: source?.data ?? null, error: source?.data ? null : source?.error ?? null };
@@ -152,7 +147,7 @@ export const useGet = (where, params = {}, every) =>
 
 let busyUntil = 0;
 let lateTimer = 0;
-let askedAt = 0;              // since when an answer to ask() is waited for
+let askedAt = 0;              // since when pollStats() is waited for
 let lostAfter = 4 * LOST_MS;  // then the line may be lost; one that is new can only be slow
 /** @type {ReturnType<typeof listen> | null} */
 let stream = null;
@@ -164,8 +159,8 @@ const brokers = new Map();
 export const brokerVersions = () =>
     [...new Set([...brokers.values()].map(one => describeVersion(one.stats)))].sort().join(", ");
 
-/** The figures of all brokers that still tell theirs, as those of one. @param {Stats} newest */
-function together(newest) {
+/** Adds up the latest statistics of all brokers. @param {Stats} newest */
+function mergeStats(newest) {
     brokers.set(newest.shard, { stats: newest, at: Date.now() });
     for (const [shard, { at }] of brokers) {
         if (Date.now() - at > LATE_MS) busyUntil = Date.now() + FADE_MS;  // it may be missing
@@ -188,7 +183,7 @@ function together(newest) {
 }
 
 /** @param {Stats | null} stats of one broker; null: this token does not see them */
-function pulse(stats) {
+function onPulse(stats) {
     const before = stats && brokers.get(stats.shard)?.stats;
     if (stats) setClock(stats.time);
     if (!stats || stats.running || !before || stats.commits !== before.commits)
@@ -196,33 +191,33 @@ function pulse(stats) {
     store.heard = now();
     store.live = true;
     clearTimeout(lateTimer);
-    lateTimer = setTimeout(() => { store.live = false; changed(); },
+    lateTimer = setTimeout(() => { store.live = false; notify(); },
         stream?.open() ? LATE_MS : SILENT_MS);
-    const all = stats && together(stats);
+    const all = stats && mergeStats(stats);
     if (!store.held) store.stats = all;
     const { cut, away } = store;
     store.cut = false;
     store.away = 0;
     if (cut) tryAgain();  // others may still wait on lines that were lost
     else if (away || (before && before.epoch !== stats.epoch)) readAgain();
-    if (!store.session) void meet();
+    if (!store.session) void loadSession();
     if (Date.now() < busyUntil || store.missing)
         for (const source of sources.values()) source.stale ||= source.error?.status !== 403;
-    readAll();
-    changed();
+    refreshStale();
+    notify();
 }
 
 hooks.missing = shards => {
     if (shards === store.missing) return;
     store.missing = shards;
     readAgain();
-    changed();
+    notify();
 };
 
 const isSilent = () => now() - store.heard > SILENT_MS;
 
-/** Whether the broker is there, and its figures. */
-export async function ask() {
+/** Asks for the statistics, and notes if the broker does not answer. */
+export async function pollStats() {
     if (askedAt) return;
     askedAt = Date.now();
     try {
@@ -234,7 +229,7 @@ export async function ask() {
             throw error;
         });
         const stats = what === "stats" ? answer : null;
-        for (const one of stats ?? [null]) pulse(one);
+        for (const one of stats ?? [null]) onPulse(one);
         // A stream that is alive brings them each second.
         if (stats && stream && stream.silent() > 2 * lostAfter) restartStreams();
     } catch (error) {
@@ -244,10 +239,10 @@ export async function ask() {
         else if (isSilent()) {
             store.fault = error instanceof Problem && error.status === 502 && error.code
                 ? error.message : "";
-            // A proxy's has no code of muster's.
+            // A proxy's error has no code of muster's.
             store.cut = error instanceof Problem && ["", "no_server"].includes(error.code);
             store.away ||= store.heard || now();
-            changed();
+            notify();
         }
     }
     // The next one has twice the time that this one took, given up or not: the line may be slow.
@@ -257,8 +252,8 @@ export async function ask() {
 
 /** Asks for everything anew. */
 export function tryAgain() {
-    hangUp();
-    setTimeout(() => { void ask(); readAgain(); });  // after what was given up has ended
+    abortReads();
+    setTimeout(() => { void pollStats(); readAgain(); });  // after what was given up has ended
 }
 
 function lock() {
@@ -266,12 +261,12 @@ function lock() {
     store.away = 0;
     store.cut = false;
     stream?.close();
-    changed();
+    notify();
 }
 
 /** @param {any} event */
-function take(event) {
-    if (event.topic === "broker.stats") pulse(event);
+function onEvent(event) {
+    if (event.topic === "broker.stats") onPulse(event);
     else if (event.topic.startsWith("worker."))
         store.events = [event, ...store.events].slice(0, EVENTS_MAX);
 }
@@ -281,47 +276,46 @@ let polls = 0;
 function tick() {
     if (document.hidden || store.locked) return;
     if (askedAt && Date.now() - askedAt > lostAfter) tryAgain();
-    else if (isSilent() || (!stream?.open() && ++polls % 2)) void ask();
+    else if (isSilent() || (!stream?.open() && ++polls % 2)) void pollStats();
 }
 
-/** Who reads the page: that says which buttons there are. */
-async function meet() {
+/** The session's role determines which buttons there are. */
+async function loadSession() {
     try {
         store.session = await get("session");
-        changed();
+        notify();
     } catch (error) {
         if (error instanceof Problem && error.status === 401) lock();
     }
 }
 
-/** What the reader may see is known, or nobody says. */
-export const met = meet();
+export const sessionLoaded = loadSession();
 
 export async function startStore() {
-    await met;
+    await sessionLoaded;
     if (store.locked) return;
     if (!store.session || seesAll())
         stream = listen("events?topic=broker.stats&topic=worker",
-            { message: take, gap: readAgain });
-    void ask();
+            { message: onEvent, gap: readAgain });
+    void pollStats();
     setInterval(tick, 1000);
     document.addEventListener("visibilitychange", () => {
         if (document.hidden) return;
         readAgain();
-        void meet();  // the token may have got another role
+        void loadSession();  // the token may have got another role
     });
 }
 
 // ---- what the reader may do ----
 
-/** Whether the token is for all queues and schedules: others are told nothing of the broker and its
- * workers, and each question for that would be in the log. */
+/** Whether the token is for all queues and schedules. Others may not ask about brokers and
+ * workers, and each refusal would be logged. */
 export const seesAll = () => store.session !== null && !store.session.queues.length &&
     !store.session.schedules.length;
 
-export function hold() {
+export function togglePause() {
     store.held = store.held ? 0 : store.heard || now();
-    changed();
+    notify();
     if (!store.held) readAgain();
 }
 

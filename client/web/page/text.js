@@ -1,4 +1,4 @@
-// How numbers, durations and times are written.
+// Formats numbers, durations and times.
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
@@ -7,18 +7,18 @@ export const DAY = 24 * HOUR;
 
 // Without Intl: its first use would hold up the first screen longer than all else on it.
 
-/** "12,345", of a whole number. @param {number} number */
+/** Formats a whole number: "12,345". @param {number} number */
 export const count = number => String(number).replace(/\B(?=(\d{3})+$)/g, ",");
 
-/** Of things a second. @param {number} number */
+/** Formats a rate per second. @param {number} number */
 export const rate = number => number >= 100 ? count(Math.round(number)) : number.toFixed(1);
 
 /** "1 job", "2 jobs". @param {number} number @param {string} one @param {string} [many] */
 export const counted = (number, one, many = `${one}s`) =>
     `${count(number)} ${number === 1 ? one : many}`;
 
-/** One unit a duration, two digits at least: ["4.3", "min"]. @param {number} ms */
-export function parts(ms) {
+/** Splits a duration into number and unit: ["4.3", "min"]. @param {number} ms */
+export function durationParts(ms) {
     const units = /** @type {[number, number, string][]} */ ([
         [SECOND, 1, "ms"], [MINUTE, SECOND, "s"], [HOUR, MINUTE, "min"], [2 * DAY, HOUR, "h"],
         [Infinity, DAY, "d"]]);
@@ -28,8 +28,8 @@ export function parts(ms) {
     return [number < 1 ? "<1" : number.toFixed(digits).replace(/\.0$/, ""), unit];
 }
 
-/** "4.3 min". @param {number} ms */
-export const span = ms => parts(ms).join(" ");
+/** Formats a duration: "4.3 min". @param {number} ms */
+export const span = ms => durationParts(ms).join(" ");
 
 /** "14,650 of 20,000 rows", "14,650 rows" or "73 %". @param {Progress | null} progress */
 export function howFar(progress) {
@@ -49,7 +49,7 @@ export function matches(text, words) {
 
 // ---- clocks ----
 
-/** The broker's clock counts, not this machine's. */
+/** The page shows the broker's time, not this machine's. */
 const clock = { ahead: 0, utc: false };
 
 try {
@@ -58,7 +58,7 @@ try {
 
 export const now = () => Date.now() + clock.ahead;
 
-/** What time the broker says it is. @param {string} time */
+/** Adjusts now() to the broker's time. @param {string} time */
 export function setClock(time) {
     const ahead = Date.parse(time) - Date.now();
     if (Math.abs(ahead - clock.ahead) > SECOND) clock.ahead = ahead;
@@ -77,29 +77,30 @@ export function setUtc(utc) {
 export const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/** A date whose UTC parts are those of the clocks that are shown. @param {string | number} time */
-function shown(time) {
+/** Shifts a time so that its UTC fields are those of the displayed zone.
+ * @param {string | number} time */
+function toDisplayZone(time) {
     const at = new Date(time);
     return clock.utc ? at : new Date(at.getTime() - at.getTimezoneOffset() * MINUTE);
 }
 
-/** "2026-12-22": which day it is. @param {string | number} time */
-export const day = time => shown(time).toISOString().slice(0, 10);
+/** Formats a date: "2026-12-22". @param {string | number} time */
+export const day = time => toDisplayZone(time).toISOString().slice(0, 10);
 
 /** @param {string | number} time */
-export const weekday = time => WEEKDAYS[shown(time).getUTCDay()];
+export const weekday = time => WEEKDAYS[toDisplayZone(time).getUTCDay()];
 
 /** @param {string | number} time */
-export const dayOfMonth = time => String(shown(time).getUTCDate());
+export const dayOfMonth = time => String(toDisplayZone(time).getUTCDate());
 
 /** "22 Dec". @param {string | number} time */
-const dayOfYear = time => `${dayOfMonth(time)} ${MONTHS[shown(time).getUTCMonth()]}`;
+const dayOfYear = time => `${dayOfMonth(time)} ${MONTHS[toDisplayZone(time).getUTCMonth()]}`;
 
 /** "14:06". @param {string | number} time */
-export const minutes = time => shown(time).toISOString().slice(11, 16);
+export const minutes = time => toDisplayZone(time).toISOString().slice(11, 16);
 
 /** "14:06:32". @param {string | number} time */
-export const seconds = time => shown(time).toISOString().slice(11, 19);
+export const seconds = time => toDisplayZone(time).toISOString().slice(11, 19);
 
 /** "14:06:32" today, "Thu 14:06" in the days around it, else "2 Dec 14:06", with the year if it is
  * more than half a year away.
@@ -109,16 +110,16 @@ export function when(time, short = false) {
     if (day(at) === day(now())) return short ? minutes(at) : seconds(at);
     const near = Math.abs(at - now()) < 6 * DAY;
     const date = near ? weekday(at) : dayOfYear(at);
-    const year = Math.abs(at - now()) > 183 * DAY ? ` ${shown(at).getUTCFullYear()}` : "";
+    const year = Math.abs(at - now()) > 183 * DAY ? ` ${toDisplayZone(at).getUTCFullYear()}` : "";
     return `${date}${year} ${minutes(at)}`;
 }
 
 /** To be compared with logs: "14:06:32" today, else "Tue 22 Dec 14:06:32". @param {string} time */
-export const exactly = time => day(time) === day(now()) ? seconds(time)
+export const exactTime = time => day(time) === day(now()) ? seconds(time)
     : `${weekday(time)} ${dayOfYear(time)} ${seconds(time)}`;
 
 /** "Local time, UTC+5:30" */
-export function zone() {
+export function zoneName() {
     const offset = -new Date().getTimezoneOffset(), far = Math.abs(offset), rest = far % 60;
     return clock.utc ? "UTC" : `Local time, UTC${offset < 0 ? "−" : "+"}${Math.floor(far / 60)}${
         rest ? `:${rest}` : ""}`;
@@ -129,13 +130,11 @@ export function zone() {
 const STEPS = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 14400, 28800, 86400]
     .map(step => step * SECOND);
 
-/**
- * Six equal parts that begin at round times, and show the `ms` before `last` at least. A part is no
- * shorter than `least`: what is live would move all the time.
+/** Makes a time axis of six equal parts that begin at round times and cover the `ms` before `last`.
+ * A part is at least `least` long, or a live chart would move all the time.
  * @param {number} ms
  * @param {number} [last]
- * @param {number} [least]
- */
+ * @param {number} [least] */
 export function axis(ms, last = now(), least = MINUTE) {
     const step = STEPS.find(one => one >= least && one * 5 >= ms) ?? Math.ceil(ms / 5 / DAY) * DAY;
     const shift = clock.utc || step < HOUR ? 0 : new Date().getTimezoneOffset() * MINUTE;

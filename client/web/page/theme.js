@@ -1,4 +1,4 @@
-// Light or dark: as the system has it, unless the reader has chosen the other one.
+// Light or dark mode: the system's, unless the user has chosen the other.
 
 const KEY = "muster-theme";
 const dark = matchMedia("(prefers-color-scheme: dark)");
@@ -9,16 +9,16 @@ export const isDark = () => {
 };
 
 /** @param {string | null} theme */
-function show(theme) {
+function applyTheme(theme) {
     if (theme === "light" || theme === "dark") document.documentElement.dataset.theme = theme;
     else delete document.documentElement.dataset.theme;
 }
 
-/** The other one. What the system has anyway need not be remembered. */
+/** Switches the theme, and stores it unless it is the system's. */
 export function changeTheme() {
     const wanted = isDark() ? "light" : "dark";
     const own = (wanted === "dark") !== dark.matches ? wanted : null;
-    show(own);
+    applyTheme(own);
     try {
         if (own) localStorage.setItem(KEY, own);
         else localStorage.removeItem(KEY);
@@ -26,5 +26,5 @@ export function changeTheme() {
 }
 
 try {
-    show(localStorage.getItem(KEY));
+    applyTheme(localStorage.getItem(KEY));
 } catch { /* as above */ }

@@ -1,4 +1,4 @@
-/** What /v1 tells; openapi.json has the whole of it. */
+/** The types of the answers of /v1, as far as the page uses them. openapi.json has all fields. */
 type State =
     | "scheduled" | "ready" | "running" | "completed" | "cancelled" | "expired" | "parked";
 
@@ -83,7 +83,7 @@ interface Job {
     set_by?: Record<string, string>;
     worker: string | null;
     attempts: Attempt[];
-    /** Only of a job that has some, and never in lists. */
+    /** Present only if the job has steps, and never in lists. */
     steps?: Step[];
 }
 
@@ -198,7 +198,7 @@ interface Stats {
     epoch: number;
     host: string;
     uptime_s: number;
-    /** `host`: with several brokers, whose it is. */
+    /** With several brokers, a finding's `host` says which one reported it. */
     health: { healthy: boolean; reasons: Finding[]; warnings?: Finding[] };
     ready: number | null;
     running: number;
@@ -221,7 +221,7 @@ interface Run {
     count: number | null;
 }
 
-/** How often in a day. */
+/** How many of a schedule's runs had each outcome on one day. */
 interface CalendarDay {
     date: string;
     fired: number;

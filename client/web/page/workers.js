@@ -1,34 +1,33 @@
-// Workers: what each runs, and how busy it was. Of many, those that somebody should look at come
-// first, then the hosts.
+// The page of workers: what each one runs, and how busy it was. If there are many, those with
+// problems come first, and the others are grouped by host.
 
-import { get, newest, path, post } from "./api.js";
+import { get, getNewestJobs, path, post } from "./api.js";
 import { Act, Command, Filter, Head, html, visible, Waiting } from "./parts.js";
-import { Key, lanesOf, Picture, together } from "./roster.js";
+import { BusyChart, lanesOf, Legend, mergeBusy } from "./roster.js";
 import { link, route } from "./router.js";
 import { useGet, useRead } from "./store.js";
 import { axis, count, counted, describeVersion, howFar, matches, now, span, when } from "./text.js";
 import { useState } from "./vendor/hooks.js";
 
 const SHOWN_MS = 25 * 60000;
-const LOOKED = 200;   // jobs that tell whether all runs fail
+const LOOKED = 200;   // newest jobs examined for workers whose runs all fail
 const MANY = 30;      // workers; more are grouped by host
-const FAILS = 3;      // runs in a row
-const SLOTS = 50;     // that are shown of one worker
-const GONE = 20;      // workers that were lost
+const FAILS = 3;      // failed runs in a row that mark a worker as failing
+const SLOTS = 50;     // running jobs shown for one worker
+const GONE = 20;      // lost workers shown
 
 /** @typedef {import("./roster.js").Piece} Piece */
 /** @typedef {import("./roster.js").Busy} Busy */
 /** @typedef {import("./roster.js").Mark} Mark */
 /** @typedef {ReturnType<typeof axis>} Axis */
 
-// ---- what is known of them ----
+// ---- reading ----
 
-/** Among a million jobs that wait, those that run are hard to find: then less often.
- * @type {{until: number, jobs: Job[]}} */
+/** The cached list of running jobs. Finding them among a million waiting ones is slow, so it is
+ * kept longer the longer it took to read. @type {{until: number, jobs: Job[]}} */
 const kept = { until: 0, jobs: [] };
 
-/** What runs now. */
-async function running() {
+async function readRunningJobs() {
     const begin = Date.now();
     if (begin < kept.until) return kept.jobs;
     const { jobs } = await get("jobs", { state: "running", limit: 1000 })
@@ -37,9 +36,10 @@ async function running() {
     return Object.assign(kept, { jobs, until: Date.now() + Math.min(20 * took, 60000) }).jobs;
 }
 
-/** What runs now, and which workers have failed with all that they had lately. */
-async function recent() {
-    const [now, last] = await Promise.all([running(), newest({}, LOOKED)]);
+/** Returns the running jobs of each worker, and since when each failing worker has failed all
+ * its runs. */
+async function readRecentRuns() {
+    const [now, last] = await Promise.all([readRunningJobs(), getNewestJobs({}, LOOKED)]);
     /** @type {Map<string, Piece[]>} */
     const runs = new Map();
     for (const { id, kind, worker, started_at: begin } of now)
@@ -76,9 +76,9 @@ const stateOf = (worker, fails) => worker.drained ? "draining"
 
 /**
  * @param {Worker[]} workers @param {WorkersHistory | null} past
- * @param {Awaited<ReturnType<typeof recent>> | null} known @returns {Row[]}
+ * @param {Awaited<ReturnType<typeof readRecentRuns>> | null} known @returns {Row[]}
  */
-function rowsOf(workers, past, known) {
+function buildRows(workers, past, known) {
     const names = new Map(workers.map(one => [one.name, 0]));
     for (const { name } of workers) names.set(name, (names.get(name) ?? 0) + 1);
     const kept = new Map((past?.workers ?? []).map(one => [one.session, one]));
@@ -90,7 +90,7 @@ function rowsOf(workers, past, known) {
         (past?.workers ?? []).filter(one => one.name === name && one.session !== session);
     const busy = (/** @type {string} */ name, /** @type {string} */ session,
         /** @type {number} */ slots, /** @type {number} */ fails) => {
-        // One that was started anew goes on in the same row.
+        // A worker that was restarted continues in the same row.
         const before = (names.get(name) ?? 0) > 1 ? [] : others(name, session);
         const own = kept.get(session)?.running ?? [];
         const length = Math.max(own.length, ...before.map(one => one.running.length));
@@ -123,10 +123,11 @@ function rowsOf(workers, past, known) {
     return [...here, ...lost.values()];
 }
 
-// ---- one ----
+// ---- one worker ----
 
-/** "image.resize 3, data.sync 6 min". @param {{row: Row}} $ */
-function RunsNow({ row: { runs, state, worker } }) {
+/** Summarizes a worker's running jobs by kind, such as "image.resize 3, data.sync 6 min".
+ * @param {{row: Row}} $ */
+function RunningKinds({ row: { runs, state, worker } }) {
     const kinds = new Map(runs.map(piece => [piece.kind, /** @type {Piece[]} */ ([])]));
     for (const piece of runs) kinds.get(piece.kind)?.push(piece);
     const words = [...kinds].slice(0, 3).map(([kind, some], i) => {
@@ -142,7 +143,7 @@ function RunsNow({ row: { runs, state, worker } }) {
 }
 
 /** @param {{worker: Worker, class?: string}} $ */
-function Drain({ worker: { session, drained, running }, class: look = "quiet" }) {
+function DrainButton({ worker: { session, drained, running }, class: look = "quiet" }) {
     const act = drained ? "resume" : "drain";
     return html`${drained && html`<small>${running ? `${counted(running, "job")} left` : "idle"}
         </small> `}<${Act} class=${look} key=${act} label=${drained ? "Resume" : "Drain"}
@@ -150,7 +151,7 @@ function Drain({ worker: { session, drained, running }, class: look = "quiet" })
 }
 
 /** @param {{job: Job}} $ */
-const Slot = ({ job }) => html`<tr>
+const SlotRow = ({ job }) => html`<tr>
     <th scope="row" data-state="running"><a href=${link("job", { id: job.id })}>${job.kind}</a></th>
     <td><small>since ${when(job.started_at ?? now())}</small></td>
     <td class="n">${span(now() - Date.parse(job.started_at ?? ""))}</td>
@@ -158,8 +159,9 @@ const Slot = ({ job }) => html`<tr>
         value=${job.progress.percent} aria-label="How far it is"></progress>`}</td>
     <td><small>${howFar(job.progress)}</small></td></tr>`;
 
-/** What each of its slots has. @param {{worker: Worker}} $ */
-function Slots({ worker }) {
+/** Shows the job in each of a worker's slots, and what the worker handles.
+ * @param {{worker: Worker}} $ */
+function WorkerDetails({ worker }) {
     const ids = worker.jobs.slice(0, SLOTS);
     const { data } = useRead(`slots ${worker.session}`, () => get("workers").then(async all => {
         const now = /** @type {Worker | undefined} */ (
@@ -170,42 +172,42 @@ function Slots({ worker }) {
             ? [one.value] : []);
     }), 2000);
     const jobs = /** @type {Job[]} */ (data ?? []), free = worker.slots - worker.running;
-    return html`<p class="narrow"><${Drain} worker=${worker} class="" /></p>
+    return html`<p class="narrow"><${DrainButton} worker=${worker} class="" /></p>
         ${worker.failing.map(fault => html`<p data-state="failed">It can't start ${fault.kind}
             since ${when(fault.since, true)}: ${visible(fault.message ?? fault.code)}</p>`)}
         <table class="stack"><tbody>${jobs.map(job =>
-            html`<${Slot} key=${job.id} job=${job} />`)}</tbody></table>
+            html`<${SlotRow} key=${job.id} job=${job} />`)}</tbody></table>
         <p>${ids.length < worker.running && html`<small>${count(worker.running - ids.length)} more
             running. </small>`}${free > 0 && `${counted(free, "free slot")}. `}
-        <small>${worker.kinds.length > 0 && `It handles ${list(worker.kinds)}${
-            worker.queues.length > 0 ? ` from ${list(worker.queues)}` : ""}. `}Process ${
+        <small>${worker.kinds.length > 0 && `It handles ${listWords(worker.kinds)}${
+            worker.queues.length > 0 ? ` from ${listWords(worker.queues)}` : ""}. `}Process ${
             worker.pid} on ${worker.host}${worker.version ? `, version ${describeVersion(worker)}`
             : ""}.</small></p>`;
 }
 
 /** @param {string[]} words */
-const list = words => words.length > 6
+const listWords = words => words.length > 6
     ? `${words.slice(0, 5).join(", ")} and ${words.length - 5} more` : words.join(", ");
 
 /** @param {{row: Row, time: Axis}} $ */
 function WorkerRow({ row, time }) {
     const [open, setOpen] = useState(false);
     const { name, host, worker, state } = row;
-    const said = state === "alive" || state === "failed" ? "" : `, ${state}`;
+    const text = state === "alive" || state === "failed" ? "" : `, ${state}`;
     return html`<tr>
         <th scope="row" data-state=${state}>${worker ? html`<button class="name"
             aria-expanded=${open} onClick=${() => setOpen(!open)}>${name}</button>` : name}${" "}
-            <small>${host}${said}</small></th>
+            <small>${host}${text}</small></th>
         <td class="n">${worker && `${count(worker.running)} of ${count(worker.slots)}`}</td>
-        <td class="time"><${Picture} busy=${row.busy} marks=${row.marks} time=${time} /></td>
-        <td class="mid"><${RunsNow} row=${row} /></td>
+        <td class="time"><${BusyChart} busy=${row.busy} marks=${row.marks} time=${time} /></td>
+        <td class="mid"><${RunningKinds} row=${row} /></td>
         <td class="mid"><small>${worker && describeVersion(worker)}</small></td>
-        <td class="acts mid">${worker && html`<${Drain} worker=${worker} />`}</td></tr>
+        <td class="acts mid">${worker && html`<${DrainButton} worker=${worker} />`}</td></tr>
         ${open && worker && html`<tr class="more"><td class="fill" colspan="6">
-            <${Slots} worker=${worker} /></td></tr>`}`;
+            <${WorkerDetails} worker=${worker} /></td></tr>`}`;
 }
 
-// ---- many ----
+// ---- many workers ----
 
 /** @param {{host: string, rows: Row[], time: Axis}} $ */
 function HostRow({ host, rows, time }) {
@@ -221,7 +223,7 @@ function HostRow({ host, rows, time }) {
             onClick=${() => setOpen(!open)}>${host}</button>${" "}
             <small>${counted(rows.length, "worker")}</small></th>
         <td class="n">${count(sum(one => one.running))} of ${count(sum(one => one.slots))}</td>
-        <td class="time"><${Picture} busy=${together(rows.map(row => row.busy))}
+        <td class="time"><${BusyChart} busy=${mergeBusy(rows.map(row => row.busy))}
             time=${time} /></td>
         <td class="mid">${busiest.map(([kind, number]) => `${kind} ${count(number)}`)
             .join(", ")}</td>
@@ -231,12 +233,12 @@ function HostRow({ host, rows, time }) {
 }
 
 /** @param {Row} row @param {string} words */
-const fits = ({ name, host, state, worker }, words) => matches([name, host, state, worker?.session,
-    worker?.version, worker?.commit, ...worker?.queues ?? [], ...worker?.kinds ?? []].join(" "),
-    words);
+const matchesFilter = ({ name, host, state, worker }, words) => matches([name, host, state,
+    worker?.session, worker?.version, worker?.commit, ...worker?.queues ?? [],
+    ...worker?.kinds ?? []].join(" "), words);
 
 /** @param {{rows: Row[], time: Axis, title?: any, children: any}} $ */
-const Table = ({ time, title, children }) => html`<table class="stack"><thead><tr>
+const WorkersTable = ({ time, title, children }) => html`<table class="stack"><thead><tr>
         <th>${title ?? "Worker"}</th><th class="n">Busy</th>
         <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
         <th class="mid">Running</th><th class="mid">Version</th><td class="mid"></td></tr></thead>
@@ -252,48 +254,48 @@ function Hosts({ rows, time }) {
     const hosts = new Map();
     for (const row of good) hosts.set(row.host, [...hosts.get(row.host) ?? [], row]);
     const shown = bad.slice(0, MANY);
-    return html`${bad.length > 0 && html`<${Table} time=${time} title="Needs attention">
+    return html`${bad.length > 0 && html`<${WorkersTable} time=${time} title="Needs attention">
             ${shown.map(row => html`<${WorkerRow} key=${row.worker?.session ?? row.name}
                 row=${row} time=${time} />`)}<//>
         ${bad.length > shown.length && html`<p><small>${count(bad.length - shown.length)} more:
             filter by state to see them.</small></p>`}
         <div class="head"><h2>Other workers, by host</h2></div>`}
-        <${Table} time=${time} title="Host">${[...hosts].map(([host, some]) =>
+        <${WorkersTable} time=${time} title="Host">${[...hosts].map(([host, some]) =>
             html`<${HostRow} key=${host} host=${host} rows=${some} time=${time} />`)}<//>`;
 }
 
 /** @param {number} here @param {number} lost */
-function title(here, lost) {
-    const said = here ? `${counted(here, "worker")} connected` : "No workers connected";
-    return lost ? `${said}, ${count(lost)} lost` : said;
+function workersTitle(here, lost) {
+    const text = here ? `${counted(here, "worker")} connected` : "No workers connected";
+    return lost ? `${text}, ${count(lost)} lost` : text;
 }
 
 export function Workers() {
     const { data: workers, error } = useGet("workers");
     const { data: past } = useGet("workers/history", {}, 10000);
-    const { data: known } = useRead("runs", recent, 5000);
+    const { data: known } = useRead("runs", readRecentRuns, 5000);
     const typed = route().params.get("q") ?? "", words = typed.trim();
     if (!workers) return html`<${Waiting} title="Workers" error=${error} />`;
     const time = axis(SHOWN_MS), order = new Intl.Collator("en", { numeric: true });
-    const all = rowsOf(workers, past, known).sort((a, b) => order.compare(a.name, b.name));
+    const all = buildRows(workers, past, known).sort((a, b) => order.compare(a.name, b.name));
     const lost = all.filter(row => !row.worker);
-    const rows = all.filter(row => fits(row, words) && lost.indexOf(row) < GONE);
+    const rows = all.filter(row => matchesFilter(row, words) && lost.indexOf(row) < GONE);
     const sum = (/** @type {(one: Worker) => number} */ what) =>
         workers.reduce((/** @type {number} */ total, /** @type {Worker} */ one) =>
             total + what(one), 0);
     const since = Date.parse(past?.from ?? "") || 0;
     const busy = count(sum(one => one.running)), slots = counted(sum(one => one.slots), "slot");
-    return html`<${Head} title=${title(workers.length, lost.length)}>
+    return html`<${Head} title=${workersTitle(workers.length, lost.length)}>
             <small>${workers.length > 0 && `${busy} of ${slots} busy`}</small><//>
         ${!workers.length && html`<p>Jobs wait until you start one, with a command for each
             kind of job:</p><${Command} text="muster-worker --exec 'word.count=wc -w'" />`}
         ${(all.length > 20 || words) && html`<${Filter} view="workers" value=${typed}
             by="name, host, state, kind, queue or version" />`}
         ${rows.length > MANY && html`<${Hosts} rows=${rows} time=${time} />`}
-        ${rows.length > 0 && rows.length <= MANY && html`<${Table} time=${time}>
+        ${rows.length > 0 && rows.length <= MANY && html`<${WorkersTable} time=${time}>
             ${rows.map(row => html`<${WorkerRow} key=${row.worker?.session ?? row.name} row=${row}
                 time=${time} />`)}<//>`}
         ${all.length > 0 && !rows.length && html`<p>None of ${counted(all.length, "worker")} matches
             ${" "}<q>${words}</q>.</p>`}
-        ${rows.length > 0 && html`<${Key} since=${since > time.begin ? since : null} />`}`;
+        ${rows.length > 0 && html`<${Legend} since=${since > time.begin ? since : null} />`}`;
 }
