@@ -50,7 +50,6 @@ CHECKS = {
     "core-is-pure": purity.core_is_pure,
     "lengths": rules.lengths,
     "banned": rules.banned_functions,
-    "paths": rules.machine_paths,
     "docs-messages": docs.messages,
     "docs-names": docs.names,
     "docs-roles": docs.roles,

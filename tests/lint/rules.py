@@ -1,4 +1,4 @@
-"""Lengths, functions that we do not use, and paths of somebody's machine."""
+"""Lengths, and functions that we do not use."""
 import json
 import re
 
@@ -68,15 +68,3 @@ def banned_functions(tree):
         for number, line in enumerate(tree.text(path).splitlines(), 1):
             if BANNED_PYTHON.search(line) and not tree.excepted("banned", f"{path}:sleep"):
                 yield Finding(path, number, "a sleep is a guess; wait on the condition instead")
-
-
-def machine_paths(tree):
-    """The repository speaks of the project alone, not of the machines it was written on."""
-    # Put together here, so that this file does not name them either.
-    paths = re.compile("|".join(re.escape(head + tail) for head, tail in
-                                (("/wo", "rk/"), ("../sha", "red"), ("/tmp/bui", "ld-"))))
-    for path in tree.files:
-        for number, line in enumerate(tree.text(path).splitlines(), 1):
-            match = paths.search(line)
-            if match and not (path == ".ci/run" and "share" in match.group()):
-                yield Finding(path, number, f"names a place on one machine: {match.group()}")

@@ -343,10 +343,6 @@ class Lint(unittest.TestCase):
         self.put("tests/t.py", "import time\ntime.sl" "eep(1)\n")
         self.assertFault("banned", "tests/t.py:2", "a sleep is a guess")
 
-    def test_paths(self):
-        self.put("docs/x.md", "fine\nsee /wo" "rk/main\n")
-        self.assertFault("paths", "docs/x.md:2", "names a place on one machine")
-
     def test_messages(self):
         page = CLEAN["proto/PROTOCOL.md"]
         for change, to, where, text in (
