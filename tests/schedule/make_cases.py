@@ -13,7 +13,7 @@ Where an expectation comes from, and who agrees:
   same as the reference's). A case that none of them confirms is thrown out, and the run fails.
 - Where those times are in UTC is computed by reference.py from the rule in docs/scheduler.md, with
   Python's zoneinfo; no library has just this rule. Column `zoned`: those that give the very same
-  instants when they are asked with the time zone. docs/scheduler-differences.md has the others.
+  instants when they are asked with the time zone. tests/schedule/differences.md has the others.
 Zones are compiled from zones.zi, an extract of Debian's tzdata.zi, so that the table stays true
 when a government changes its mind.
 """

@@ -20,7 +20,7 @@ PAGES = ("docs/tutorial.md", "docs/scheduler.md", "docs/man/muster.1.md",
          "docs/typescript.md", "docs/ruby.md", "docs/rails.md", "docs/python.md",
          *(f"docs/moving/{page.name}" for page in (TOP / "docs/moving").iterdir()))
 AUDIT = TOP / "docs/examples/package-audit"
-# (expression, zone, from, what docs/scheduler-differences.md says of muster)
+# (expression, zone, from, what tests/schedule/differences.md says of muster)
 DIFFERENCES = (
     ("30 2 * * *", "Europe/Berlin", "2026-03-28T12:00:00Z", "03-29T01:00:00"),
     ("15 2 * * *", "Australia/Lord_Howe", "2026-10-03T12:00:00Z", "10-03T15:30:00"),
@@ -82,7 +82,7 @@ class Pages(unittest.TestCase):
         self.assertGreaterEqual(seen, 2)
 
     def test_differences_are_real(self):
-        page = (TOP / "docs/scheduler-differences.md").read_text(encoding="utf-8")
+        page = (TOP / "tests/schedule/differences.md").read_text(encoding="utf-8")
         for expression, zone, after, answer in DIFFERENCES:
             done = muster("schedule", "next", expression, "--timezone", zone, "--from", after,
                           "--count", "1", "--json")
