@@ -78,6 +78,8 @@ static void take_answer(struct core *core, struct op *op)
 void core_on_stored(struct core *core, const struct event *event)
 {
     struct batch *b = event->stored.batch;
+    CORE_CHECK(core, core->in_flight_count > 0 && core->in_flight[0] == b,
+               "the store has returned a batch out of order");
     take_batch(core, b);
     core->batch_stored = b->number;
     core->overdue_ms = b->overdue_ms;

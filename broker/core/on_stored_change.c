@@ -48,6 +48,20 @@ static void was_gone(struct core *core, struct job *job)
     job_forget(core, job);
 }
 
+/* Counts one of the job's changes as stored. `ended_run`: the change has ended a run. */
+static void count_stored_change(struct core *core, struct job *job, uint32_t lane, bool ended_run)
+{
+    CORE_CHECK(core, job->changes > 0, "the store has answered a change that its job never had");
+    job->changes--;
+    if (!ended_run)
+        return;
+    struct queue *queue = lane_at(core, lane)->queue;
+    queue->uncommitted_ends--;
+    /* Starts that wait for a commit make it negative, but each of those is included in `out`. */
+    CORE_CHECK(core, (int64_t)queue->out + queue->uncommitted_ends >= 0,
+               "a queue has counted fewer ended runs than were stored");
+}
+
 void on_stored_update(struct core *core, struct op *op)
 {
     struct job *job = op->update.job;
@@ -56,8 +70,7 @@ void on_stored_update(struct core *core, struct op *op)
         job_set_args(job, op->memory, r->args, r->checkpoint);
     if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
         (void)job_leave(core, job); /* the store has postponed or blocked this start */
-    job->changes--;
-    lane_at(core, job->head.lane)->queue->uncommitted_ends -= op->update.ran;
+    count_stored_change(core, job, job->head.lane, op->update.ran);
     if (job->changes == 0 && job->place == PLACE_NONE) {
         if (op->result == MUSTER_ENOTFOUND)
             was_gone(core, job);
@@ -87,7 +100,7 @@ void on_stored_end(struct core *core, struct op *op)
     for (uint32_t i = 0; i < op->end.count; i++) {
         struct end_row *row = &op->end.rows[i];
         struct job *job = row->job;
-        lane_at(core, row->lane)->queue->uncommitted_ends -= row->ran;
+        CORE_CHECK(core, row->id == job->head.id, "a stored end belongs to another job");
         count_end(core, row, job);
         job_ended(core, job,
                   &(struct done_row){.number = row->done_number,
@@ -96,7 +109,8 @@ void on_stored_end(struct core *core, struct op *op)
                                      .result = row->result,
                                      .code = row->code,
                                      .message = row->message});
-        if (--job->changes == 0 && job->place == PLACE_NONE)
+        count_stored_change(core, job, row->lane, row->ran);
+        if (job->changes == 0 && job->place == PLACE_NONE)
             job_forget(core, job);
     }
 }

@@ -450,6 +450,8 @@ void on_stored_submit(struct core *core, struct op *op)
     struct band *band = band_get(core, lane_at(core, op->submit.lane), op->submit.priority);
     core->uncommitted -= submit_bytes(op);
     if (band) {
+        CORE_CHECK(core, band->marked_coming >= note->covered,
+                   "a band has counted fewer submitted jobs than its mark covers");
         band->marked_coming -= note->covered;
         if (op->result == 0 || op->submit.debounced) /* even a full queue merges jobs */
             place_all(core, band, op);

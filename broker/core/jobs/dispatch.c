@@ -35,7 +35,10 @@ void grant(struct core *core, struct job *job, struct session *s)
 
 void grant_stopping(struct core *core, struct job *job)
 {
-    lane_at(core, job->head.lane)->queue->out--;
+    struct queue *queue = lane_at(core, job->head.lane)->queue;
+    CORE_CHECK(core, job->place == PLACE_OUT, "a job that does not run was to be stopped");
+    CORE_CHECK(core, queue->out > 0, "a queue has counted fewer running jobs than it has");
+    queue->out--;
     job->place = PLACE_STOPPING;
 }
 
@@ -50,6 +53,12 @@ static void end_unsent(struct core *core, struct job *job, enum limited_step ste
 void ungrant(struct core *core, struct job *job)
 {
     const struct lane *lane = lane_at(core, job->head.lane);
+    CORE_CHECK(core, job->session->out > 0 && core->out > 0,
+               "fewer jobs were counted at workers than there are");
+    CORE_CHECK(core, job->place == PLACE_STOPPING || lane->queue->out > 0,
+               "a queue has counted fewer running jobs than it has");
+    CORE_CHECK(core, !job->suspect || job->session->suspects > 0,
+               "a session has counted fewer suspects than it has");
     list_remove(&job->link);
     list_remove(&job->clock);
     if (job->suspect)

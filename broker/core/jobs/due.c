@@ -99,6 +99,7 @@ static void shrink(struct core *core)
 void due_place(struct core *core, struct job *job)
 {
     size_t most = core->options.due_resident;
+    CORE_CHECK(core, job->place == PLACE_NONE, "a job was to be scheduled from another place");
     job_drop_args(job);
     if (beyond_edge(core, &job->head) && (!core->due_complete || resident(core) >= most)) {
         core->due_complete = false;
@@ -123,6 +124,7 @@ static void cap_delay(const struct core *core, struct job_head *h)
 
 void on_stored_due(struct core *core, struct op *op)
 {
+    CORE_CHECK(core, core->due_loading, "the store has read scheduled jobs unasked");
     core->due_loading = false;
     bool fits = op->due.after_ms == core->due_edge_ms && op->due.after_id == core->due_edge_id;
     for (uint32_t i = 0; fits && i < op->due.count; i++) {
@@ -212,6 +214,7 @@ uint64_t overdue_deadline(const struct core *core)
 /* A job in memory is newer than its row. */
 void on_stored_overdue(struct core *core, struct op *op)
 {
+    CORE_CHECK(core, core->overdue_loading, "the store has read overdue jobs unasked");
     core->overdue_loading = false;
     for (uint32_t i = 0; i < op->overdue.count && !core->failed; i++) {
         const struct record *r = &op->overdue.records[i];

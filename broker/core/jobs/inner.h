@@ -3,6 +3,7 @@
 #define BROKER_CORE_JOBS_INNER_H
 
 #include "broker/core/state.h"
+#include "broker/model/bug.h"
 
 /* ---- ignore_reasons.c ---- */
 void tell_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
@@ -61,6 +62,9 @@ uint64_t core_seal_ms(const struct core *core);
 bool core_sealable(const struct core *core);
 /* The broker has to stop. The step may go on with what it has, since nothing of it is sent. */
 void core_fail(struct core *core, const char *text);
+/* Calls core_fail() unless an invariant holds. `what` is a string literal that says what is wrong.
+ * No input from peers, the disk or the clocks may be able to make `holds` false. */
+#define CORE_CHECK(core, holds, what) ((holds) ? (void)0 : core_fail(core, BUG_TEXT(what)))
 /* Replaces the actions after the first `kept`, which may be incomplete, with ACT_FATAL, once. */
 void core_tell_failure(struct core *core, uint32_t kept);
 /* Draws `count` consecutive IDs and returns the first. */

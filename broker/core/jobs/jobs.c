@@ -96,6 +96,7 @@ struct job *job_find(const struct core *core, uint64_t id)
 
 void job_forget(struct core *core, struct job *job)
 {
+    CORE_CHECK(core, job->changes == 0, "a job was to leave memory before its change is stored");
     job_unplace(core, job);
     job_drop_args(job);
     progress_forget(job);
@@ -136,6 +137,9 @@ static void leave_band(struct core *core, struct job *job)
     } else {
         heap_remove(&band->returned, &job->node);
     }
+    CORE_CHECK(core, band->resident > 0, "a band has counted fewer jobs than it has");
+    CORE_CHECK(core, core->window_bytes >= job_cost(job),
+               "the windows have counted fewer bytes than they hold");
     mark_leave(band, job);
     core->window_bytes -= job_cost(job);
     if (--band->resident == 0)
@@ -159,6 +163,7 @@ void job_unplace(struct core *core, struct job *job)
         ungrant(core, job);
         break;
     case PLACE_DOUBT:
+        CORE_CHECK(core, core->doubt_count > 0, "fewer jobs were counted in doubt than there are");
         list_remove(&job->link);
         core->doubt_count--;
         break;

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "broker/core/jobs/inner.h"
-#include "broker/model/bug.h"
 #include "proto/base/text/text.h"
 
 struct limiter *limiter_find(const struct core *core, enum limit_scope scope, struct slice name)
@@ -76,13 +75,25 @@ static void refresh(struct core *core, struct limiter *l)
  * many at once. */
 void limiter_count(struct core *core, struct limiter *l, enum limited_step step)
 {
-    bool committed = step == LIMITED_STARTS_AFTER_COMMIT || step == LIMITED_WITHDRAWN;
-    if ((step == LIMITED_FREES_SLOT && l->used == 0) || (committed && l->unsent == 0)) {
-        core_fail(core, BUG_TEXT("a limit has counted fewer jobs than it has"));
-        return;
+    switch (step) {
+    case LIMITED_TAKES_SLOT:
+        l->used++;
+        break;
+    case LIMITED_FREES_SLOT:
+        CORE_CHECK(core, l->used > 0, "a limit has counted fewer jobs than it has");
+        l->used--;
+        break;
+    case LIMITED_AWAITS_COMMIT:
+        l->unsent++;
+        break;
+    case LIMITED_STARTS_AFTER_COMMIT:
+    case LIMITED_WITHDRAWN:
+        CORE_CHECK(core, l->unsent > 0, "a limit has counted fewer jobs than it has");
+        l->unsent--;
+        break;
+    case LIMITED_STARTS:
+        break;
     }
-    l->used += (uint32_t)((step == LIMITED_TAKES_SLOT) - (step == LIMITED_FREES_SLOT));
-    l->unsent += (uint32_t)((step == LIMITED_AWAITS_COMMIT) - committed);
     if (l->row.limit.rate_count && (step == LIMITED_STARTS || step == LIMITED_STARTS_AFTER_COMMIT))
         l->paid_ns = rate_charge(&l->row.limit, l->paid_ns, core_smooth_ms(core));
     refresh(core, l);
@@ -144,6 +155,7 @@ static struct limiter *limiter_new(struct core *core, enum limit_scope scope, st
 /* It must be open. */
 static void limiter_drop(struct core *core, struct limiter *l)
 {
+    CORE_CHECK(core, !l->closed && !heap_has(&l->node), "a limit in force was to be dropped");
     struct queue *q = queue_find(core, l->row.name);
     if (q && q->limiter == l)
         q->limiter = NULL;

@@ -195,12 +195,15 @@ void unblock_ask(struct core *core)
 
 void on_stored_unblock(struct core *core, struct op *op)
 {
+    CORE_CHECK(core, core->unblock.asking > 0, "the store has unblocked jobs unasked");
     core->unblock.asking--;
     core->unblock.listing = core->unblock.listing && !op->unblock.runs;
     core->unblock.behind = op->unblock.more || op->unblock.unsettled;
     core->unblock.unsettled = core->unblock.unsettled || op->unblock.unsettled;
     for (uint32_t i = 0; i < op->unblock.band_count; i++) {
         struct band *band = band_of(core, &op->unblock.bands[i]);
+        CORE_CHECK(core, band->unblocking >= op->unblock.bands[i].want,
+                   "a band has counted fewer jobs than it has asked for");
         band->unblocking -= op->unblock.bands[i].want;
         band_refresh(core, band);
     }

@@ -20,6 +20,7 @@ bool window_takes(const struct core *core, const struct band *band)
 
 static void enter_band(struct core *core, struct band *band, struct job *job, enum place place)
 {
+    CORE_CHECK(core, job->place == PLACE_NONE, "a job was to enter a window from another place");
     job->place = (uint8_t)place;
     if (band->resident++ == 0)
         core->bands_active++;

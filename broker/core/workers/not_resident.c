@@ -166,6 +166,7 @@ void not_resident_found(struct core *core, struct op *op)
     const struct request *request = op->owner;
     const struct not_resident *jobs = request->not_resident;
     struct session *s = session_find(core, jobs->session);
+    CORE_CHECK(core, core->not_resident >= jobs->count, "the store has looked up jobs unasked");
     core->not_resident -= jobs->count;
     for (uint32_t i = 0; i < jobs->count; i++) {
         const struct not_resident_job *one = &jobs->ones[i];
