@@ -1,7 +1,7 @@
-/* boot.c: builds the state from what the store has read at the start. */
+/* boot.c: builds the core's state from what the store has read at the start. */
 #include "broker/core/clients/inner.h"
 
-static void boot_worker(struct core *core, const struct boot_worker *w)
+static void load_worker_session(struct core *core, const struct boot_worker *w)
 {
     if (session_is_unknown(w->session)) {
         core->restored = core->may_have_run = true;
@@ -21,7 +21,7 @@ static void boot_worker(struct core *core, const struct boot_worker *w)
     }
 }
 
-static void boot_doubt(struct core *core, const struct boot *boot)
+static void load_jobs_in_doubt(struct core *core, const struct boot *boot)
 {
     for (uint32_t i = 0; i < boot->doubt_count; i++) {
         const struct record *r = &boot->doubt[i];
@@ -34,7 +34,7 @@ static void boot_doubt(struct core *core, const struct boot *boot)
     }
 }
 
-static void boot_queues(struct core *core, const struct boot *boot)
+static void load_queues(struct core *core, const struct boot *boot)
 {
     for (uint32_t i = 0; i < boot->queue_count && !core->failed; i++) {
         struct queue *q = queue_get(core, boot->queues[i].name);
@@ -45,7 +45,7 @@ static void boot_queues(struct core *core, const struct boot *boot)
     }
 }
 
-static void boot_lanes(struct core *core, const struct boot *boot)
+static void load_lanes_and_marks(struct core *core, const struct boot *boot)
 {
     for (uint32_t i = 0; i < boot->lane_count && !core->failed; i++) {
         struct queue *q = queue_get(core, boot->lanes[i].queue);
@@ -73,15 +73,15 @@ void core_on_boot(struct core *core, const struct event *event)
     core->smooth_offset = (int64_t)event->wall_ms - (int64_t)event->now_ms;
     core->clock_second = core_serving_ms(core) / 1000;
     limiters_boot(core, boot);
-    boot_queues(core, boot);
-    boot_lanes(core, boot);
+    load_queues(core, boot);
+    load_lanes_and_marks(core, boot);
     for (uint32_t i = 0; i < boot->worker_count; i++)
-        boot_worker(core, &boot->workers[i]);
+        load_worker_session(core, &boot->workers[i]);
     defaults_boot(core, boot);
     schedules_boot(core, boot);
-    boot_doubt(core, boot);
-    unblock_report(core, &boot->flow);
-    unblock_outdate(core);
+    load_jobs_in_doubt(core, boot);
+    unblock_on_store_report(core, &boot->flow);
+    unblock_mark_ready_stale(core);
     core->unblock.unsettled = boot->stopping;
     core->grace_until = core_serving_ms(core) + core->options.restart_grace_ms;
     due_tick(core); /* requests the first page of scheduled jobs */

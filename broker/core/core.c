@@ -273,7 +273,7 @@ void core_on_turn(struct core *core, const struct event *event)
     slide_granted(core);
     dispatch(core);
     marks_advance(core);
-    unblock_ask(core);
+    unblock_add_op(core);
     core_seal(core);
 }
 
@@ -319,5 +319,5 @@ bool core_frontend_open(const struct core *core)
 
 bool core_wants_turn(const struct core *core)
 {
-    return core->dispatch_wanted || core_sealable(core) || unblock_wanted(core);
+    return core->dispatch_wanted || core_sealable(core) || unblock_is_needed(core);
 }

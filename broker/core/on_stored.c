@@ -88,7 +88,7 @@ void core_on_stored(struct core *core, const struct event *event)
     for (; at < b->op_count && b->ops[at].type != OP_QUEUES && !core->failed; at++)
         take_answer(core, &b->ops[at]);
     if (b->flow)
-        unblock_report(core, b->flow);
+        unblock_on_store_report(core, b->flow);
     send_regrants(core, b);
     release_held(core, b);
     for (; at < b->op_count && !core->failed; at++)

@@ -1,10 +1,10 @@
-/* on_stored_change.c: a change of jobs/change.c is durable. The job takes its new place, or those
- * who wait for its end are told. */
+/* on_stored_change.c: continues when a change of jobs/change.c is durable. The job moves to its new
+ * place, or those who wait for its end are notified. */
 #include "broker/core/requests/inner.h"
 
-/* A job has ended, and this is durable. Everything that waits for the end of a job depends on this
- * function. Parking counts as an end; the job comes here again after another run, and with
- * JOB_STATE_COUNT when it is deleted. */
+/* Notifies everything that waits for the end of a job, once that end is durable. Parking counts as
+ * an end; a parked job comes here again after another run, and with JOB_STATE_COUNT when it is
+ * deleted. */
 static void job_ended(struct core *core, const struct job *job, const struct done_row *end)
 {
     if (job->head.flags & JOB_NOTIFY)
@@ -15,7 +15,7 @@ static void job_ended(struct core *core, const struct job *job, const struct don
         run_ended(core, end->id);
 }
 
-static void place_stored(struct core *core, struct job *job, const struct op *op)
+static void place_stored_job(struct core *core, struct job *job, const struct op *op)
 {
     const struct record *r = op->update.record;
     if (op->update.stored.id)
@@ -40,8 +40,8 @@ static void place_stored(struct core *core, struct job *job, const struct op *op
     }
 }
 
-/* The store had already deleted it, for space or because of its age. */
-static void was_gone(struct core *core, struct job *job)
+/* The store had already deleted the job, for space or because of its age. */
+static void forget_deleted_job(struct core *core, struct job *job)
 {
     if (job->head.flags & JOB_SCHEDULE)
         run_ended(core, job->head.id);
@@ -57,7 +57,8 @@ static void count_stored_change(struct core *core, struct job *job, uint32_t lan
         return;
     struct queue *queue = lane_at(core, lane)->queue;
     queue->uncommitted_ends--;
-    /* Starts that wait for a commit make it negative, but each of those is included in `out`. */
+    /* Starts that wait for a commit can make uncommitted_ends negative, but `out` includes each of
+     * them. */
     CORE_CHECK(core, (int64_t)queue->out + queue->uncommitted_ends >= 0,
                "a queue has counted fewer ended runs than were stored");
 }
@@ -73,13 +74,14 @@ void on_stored_update(struct core *core, struct op *op)
     count_stored_change(core, job, job->head.lane, op->update.ran);
     if (job->changes == 0 && job->place == PLACE_NONE) {
         if (op->result == MUSTER_ENOTFOUND)
-            was_gone(core, job);
+            forget_deleted_job(core, job);
         else
-            place_stored(core, job, op);
+            place_stored_job(core, job, op);
     }
 }
 
-static void count_end(struct core *core, const struct end_row *row, const struct job *job)
+static void count_and_publish_end(struct core *core, const struct end_row *row,
+                                  const struct job *job)
 {
     static const uint8_t topics[JOB_STATE_COUNT] = {[JOB_COMPLETED] = TOPIC_JOB_COMPLETED,
                                                     [JOB_CANCELLED] = TOPIC_JOB_CANCELLED,
@@ -101,7 +103,7 @@ void on_stored_end(struct core *core, struct op *op)
         struct end_row *row = &op->end.rows[i];
         struct job *job = row->job;
         CORE_CHECK(core, row->id == job->head.id, "a stored end belongs to another job");
-        count_end(core, row, job);
+        count_and_publish_end(core, row, job);
         job_ended(core, job,
                   &(struct done_row){.number = row->done_number,
                                      .id = row->id,

@@ -9,16 +9,17 @@
 /* Times are by the clock for delays. */
 struct group_state {
     uint64_t active;   /* jobs that are stored as ready, or are stopping */
-    uint64_t reserved; /* those of them with JOB_RESERVED */
-    uint64_t idle;     /* those of them that no worker has, as far as is known; not stored */
+    uint64_t reserved; /* active jobs with JOB_RESERVED */
+    uint64_t idle;     /* active jobs that no worker has, as far as is known; not stored */
     uint64_t blocked;  /* jobs in its line */
     uint64_t owner;    /* ID of the ordered job, maybe stopping, that all others wait for; or 0 */
     uint64_t paid_ns;  /* the state of its rate: see limit.h */
     struct hold hold;
-    struct limit own; /* its exception from the queue's limit for each group */
+    struct limit own; /* overrides the queue's limit for each group */
 };
 
-/* The limit in force. Concurrency and rate are each the group's own, if it has one. */
+/* Returns the limit that applies to the group. The group's own concurrency and its own rate each
+ * override those of `each_group`. */
 static inline struct limit group_limit(const struct group_state *g, const struct limit *each_group)
 {
     struct limit l = g->own.rate_count ? g->own : *each_group;
@@ -29,19 +30,19 @@ static inline struct limit group_limit(const struct group_state *g, const struct
 }
 
 enum group_obstacle {
-    GROUP_FREE,  /* none */
+    GROUP_FREE,  /* no obstacle */
     GROUP_OWNED, /* another ordered job has not ended */
-    GROUP_FULL,  /* its concurrency is used up; an ordered job needs the group for itself */
+    GROUP_FULL,  /* the concurrency is used up, or an ordered job cannot run alone yet */
     GROUP_HELD,
     GROUP_RATE,
 };
 
 struct group_verdict {
     enum group_obstacle obstacle;
-    uint64_t until_ms; /* when it may go; UINT64_MAX: not before the group changes */
+    uint64_t until_ms; /* when the obstacle ends; UINT64_MAX: not before the group changes */
 };
 
-/* What keeps a job from becoming ready if it is the first in its group's line. */
+/* Returns what keeps the job `id` from becoming ready if it is the first in its group's line. */
 static inline struct group_verdict group_judge(const struct group_state *g, const struct limit *l,
                                                uint64_t id, bool ordered, uint64_t now_ms)
 {
@@ -56,7 +57,7 @@ static inline struct group_verdict group_judge(const struct group_state *g, cons
     return (struct group_verdict){rate_ms > now_ms ? GROUP_RATE : GROUP_FREE, rate_ms};
 }
 
-/* Stands for a group in the list of what runs. */
+/* Identifies a group in the list of running jobs that the core sends to the store. */
 static inline uint64_t group_hash(struct slice queue, struct slice name)
 {
     return hash_bytes(queue) * 31 + hash_bytes(name);
@@ -66,10 +67,10 @@ static inline uint64_t group_hash(struct slice queue, struct slice name)
 struct group_view {
     struct slice name;
     struct group_state state; /* a hold that is over is 0 */
-    struct limit limit;       /* in force */
+    struct limit limit;       /* the result of group_limit() */
     /* Only for the group of a blocked job: */
-    struct job_head first;        /* its owner, or else the first in its line */
-    struct group_verdict verdict; /* what that one waits for; GROUP_OWNED: it is not in the line */
+    struct job_head first;        /* the group's owner, or else the first job in its line */
+    struct group_verdict verdict; /* what `first` waits for; GROUP_OWNED: it is not in the line */
 };
 
 /* Whether a filter for the group `wanted` (empty: any, or none) includes the jobs of `group`. */

@@ -11,24 +11,25 @@
 /* Times are Unix ms, or 0 if it has not happened. */
 struct job_batch {
     uint64_t number; /* first ID of the SUBMIT that began it; no member has a lower one */
-    uint64_t low;    /* the lowest number among it and all that its members wait for, however far */
-    uint64_t created_ms, sealed_ms, ended_ms; /* it has ended while it is failed or completed */
-    uint64_t members;                         /* ever accepted */
-    uint64_t pending;                         /* they wait, run or are stopping */
+    uint64_t low; /* the lowest number of this batch and all that it waits for, even indirectly */
+    /* ended_ms is set while the batch is failed or completed */
+    uint64_t created_ms, sealed_ms, ended_ms;
+    uint64_t members; /* jobs that were ever accepted */
+    uint64_t pending; /* members that wait, run or are stopping */
     uint64_t parked, completed;
-    uint64_t lost;    /* cancelled, expired or deleted; also those that are still stopping */
-    uint64_t waiters; /* jobs that name it in `after` and have not ended */
+    uint64_t lost;    /* members that were cancelled (even if still stopping), expired or deleted */
+    uint64_t waiters; /* jobs that name the batch in `after` and have not ended */
     uint64_t failed_job, failed_ms;    /* the first member that was parked or lost, and when */
     uint64_t results, results_dropped; /* kept; not kept for lack of space */
-    uint64_t source, position; /* as in SUBMIT; the number of jobs that it has had from it */
-    uint64_t agenda_ms;        /* the time of its row on the agenda; 0: it has none */
-    uint64_t sweep_from;       /* the ID from which its line is to be judged; 0: all is */
+    uint64_t source, position;         /* SUBMIT's `source`, and how many jobs came from it */
+    uint64_t agenda_ms;                /* the time of its row on the agenda; 0: it has none */
+    uint64_t sweep_from; /* the ID from which waiters are to be judged again; 0: none are */
     bool cancelled;
     struct slice queue; /* of its first member */
     struct slice after; /* up to 32 batches that its members wait for, with commas between */
 };
 
-/* What a SUBMIT asks of its batches, and its jobs do not keep. */
+/* The fields of a SUBMIT that concern its batch of jobs, and that the jobs do not keep. */
 struct job_batch_terms {
     uint64_t expect, source, position;
     bool seal;
@@ -36,7 +37,7 @@ struct job_batch_terms {
 
 struct job_batch_totals {
     uint64_t in_state[JOB_BATCH_STATE_COUNT];
-    uint64_t oldest_ms; /* when the oldest one that has not ended was created; 0: there is none */
+    uint64_t oldest_ms; /* creation time of the oldest batch that has not ended; 0: none */
 };
 
 struct job_batch_view {
@@ -44,7 +45,7 @@ struct job_batch_view {
     struct job_batch batch;
 };
 
-/* A member that has not completed. */
+/* A member that has not completed, and so holds up its batch. */
 #define HOLDERS_MAX 10
 struct job_batch_holder {
     uint64_t id;
@@ -86,28 +87,30 @@ static inline bool job_batch_selects(struct slice wanted, struct slice batch)
     return !wanted.len || (batch.len && access_covers(&pattern, batch));
 }
 
-/* Whether it has completed, or would by being sealed. */
+/* Whether the batch has completed, or would complete if it were sealed. */
 static inline bool job_batch_is_complete(const struct job_batch *b)
 {
     return b->completed == b->members && !b->cancelled;
 }
 
-/* Whether no job refers to it any more. */
+/* Whether no job refers to the batch any more. */
 static inline bool job_batch_is_idle(const struct job_batch *b)
 {
     return !b->pending && !b->parked && !b->waiters;
 }
 
-/* How many batches a job is in or waits for. */
+/* Returns how many batches a job is in or waits for. */
 static inline uint8_t job_batches_named(const struct job_spec *spec)
 {
-    return (uint8_t)((spec->batch.len > 0) + job_batch_names_count(spec->after));
+    uint8_t awaited = (uint8_t)job_batch_names_count(spec->after);
+    return spec->batch.len ? (uint8_t)(awaited + 1) : awaited;
 }
 
-/* What one batch says about a waiter. The highest answer of all its batches counts. */
+/* What one batch means for a job that waits for it. Of all the job's batches, the highest value
+ * counts. */
 enum waiter_verdict {
     WAITER_MAY_GO,     /* unless another batch objects */
-    WAITER_NOT_NEEDED, /* the same */
+    WAITER_NOT_NEEDED, /* the job is cancelled, unless another batch objects */
     WAITER_WAITS,
     WAITER_GOES,
     WAITER_BATCH_FAILED,

@@ -7,7 +7,7 @@
 
 struct job_keys {
     struct slice group_lengths, group_keys;   /* COL32 and bytes; empty: no job has a group */
-    struct slice unique_lengths, unique_keys; /* the same for unique keys */
+    struct slice unique_lengths, unique_keys; /* COL32 and bytes; empty: no unique keys */
 };
 
 static inline bool job_keys_any(const struct job_keys *keys)
@@ -42,7 +42,7 @@ static inline struct job_spec job_keys_shift(struct job_keys *rest, const struct
     return spec;
 }
 
-/* Whether only its unique key makes its group. */
+/* Whether the job's group is only the one that job_keys_shift() derives from its unique key. */
 static inline bool job_group_is_key(const struct job_spec *spec)
 {
     return spec->ordered && spec->skip_parked && spec->unique_key.len &&

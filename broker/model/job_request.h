@@ -6,10 +6,9 @@
 #include "broker/model/job_spec.h"
 #include "proto/model/job_options.h"
 
-/* For a row of job_options.def, REQUEST_<place>(KIND, ...) is `...` if struct job_request itself
- * has the member, which is then a number. What the job keeps is in its spec, and the queue next to
- * it.
- */
+/* For a row of job_options.def, REQUEST_<place>(KIND, ...) expands to `...` if the option is a
+ * numeric member of struct job_request itself. Options that the job keeps are in `spec`, and the
+ * queue is passed separately. */
 #define REQUEST_KEPT(KIND, ...)
 #define REQUEST_SUBMIT(KIND, ...)
 #define REQUEST_ALONE(KIND, ...)
@@ -19,7 +18,7 @@
 #define REQUEST_DURATION(...) __VA_ARGS__
 
 struct job_request {
-    /* JOB_OPTION_BIT() of those that were given; for a submit, also of those that get no default */
+    /* JOB_OPTION_BIT() of the options that were given, or for which a submit wants no default */
     uint32_t said;
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     REQUEST_##place(KIND, uint64_t member;)
@@ -34,8 +33,8 @@ struct defaults {
     struct job_request asked;
 };
 
-/* All options have their usual values. */
-static inline struct job_request job_request_nothing(void)
+/* Returns a request in which no option is given. */
+static inline struct job_request job_request_empty(void)
 {
     return (struct job_request){
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
@@ -44,7 +43,7 @@ static inline struct job_request job_request_nothing(void)
         .spec = job_spec_default};
 }
 
-/* JOB_OPTION_BIT() of the options with unusual values. */
+/* Returns JOB_OPTION_BIT() of each option whose value is not the built-in default. */
 static inline uint32_t job_request_unusual(const struct job_request *a)
 {
     uint32_t options = 0, kept = job_spec_unusual(&a->spec);

@@ -1,4 +1,5 @@
-/* job_spec.h: what a job keeps of its submit. Jobs of the same SUBMIT share it. */
+/* job_spec.h: the options that a job keeps from its submit. Jobs of the same SUBMIT share one
+ * spec. */
 #ifndef BROKER_MODEL_JOB_SPEC_H
 #define BROKER_MODEL_JOB_SPEC_H
 
@@ -17,7 +18,7 @@ struct job_spec {
 #include "broker/model/job_spec.def"
 };
 
-/* Everything has its usual value. */
+/* The spec of a job that was submitted without options. */
 static const struct job_spec job_spec_default = {
 #define SPEC_NUMBER(bit, type, member, usual) .member = (usual),
 #define SPEC_BACKOFF(bit, member)             .member = BACKOFF_DEFAULT,
@@ -35,7 +36,7 @@ enum {
 #include "broker/model/job_spec.def"
 };
 
-/* Bits of the rows with unusual values; 0: none. */
+/* Returns the bits of the members that differ from job_spec_default. */
 static inline uint32_t job_spec_unusual(const struct job_spec *spec)
 {
     const struct job_spec *all = &job_spec_default;
@@ -50,7 +51,7 @@ static inline uint32_t job_spec_unusual(const struct job_spec *spec)
     return bits;
 }
 
-/* Offsets of its slices, to count, copy or move their data. */
+/* The number of slices in a spec. */
 enum {
     JOB_SPEC_SLICES = 0
 #define SPEC_NUMBER(bit, type, member, usual)
@@ -60,6 +61,7 @@ enum {
 #include "broker/model/job_spec.def"
 };
 
+/* Fills `ret` with pointers to the spec's slices, so that a caller can copy or move their data. */
 static inline void job_spec_slices(struct job_spec *spec, struct slice *ret[JOB_SPEC_SLICES])
 {
 #define SPEC_NUMBER(bit, type, member, usual)
@@ -69,6 +71,7 @@ static inline void job_spec_slices(struct job_spec *spec, struct slice *ret[JOB_
 #include "broker/model/job_spec.def"
 }
 
+/* Returns the total length of the spec's slices. */
 static inline size_t job_spec_bytes(const struct job_spec *spec)
 {
     size_t bytes = 0;

@@ -6,12 +6,12 @@
 
 #include "proto/base/slice.h"
 
-#define LIMITS_MAX  1000      /* of queues, kinds and "each group" together */
+#define LIMITS_MAX  1000      /* limits of queues, kinds and "each group" together */
 #define HOLD_MAX_MS 86400000u /* a day */
 
 /* All 0: no limit. */
 struct limit {
-    bool capped; /* it has a concurrency, which may be 0 */
+    bool capped; /* `concurrency` applies, and may be 0 */
     uint32_t concurrency;
     uint32_t rate_count;  /* starts in each period; 0: no rate */
     uint32_t burst;       /* 0: see limit_burst() */
@@ -26,7 +26,8 @@ struct hold {
 
 enum limit_scope { LIMIT_OF_KIND, LIMIT_OF_QUEUE, LIMIT_OF_EACH_GROUP, LIMIT_OF_GROUP };
 
-/* Whom a limit is for, and what it says. Table LIMIT has those that are not for a single group. */
+/* A limit and a hold, with the queue, kind or group that they apply to. The table LIMIT stores all
+ * but those of single groups. */
 struct limit_row {
     uint8_t scope;      /* enum limit_scope */
     struct slice name;  /* of the kind or queue */
@@ -35,7 +36,7 @@ struct limit_row {
     struct hold hold;
 };
 
-/* For people. */
+/* A limit as clients see it. */
 struct limit_view {
     struct limit_row row; /* a hold that is over is 0 */
     uint64_t used;        /* jobs that count against the concurrency */
@@ -51,7 +52,7 @@ enum limit_part {
 
 /* A LIMIT_SET, or the hold of a handler. */
 struct limit_change {
-    uint8_t parts; /* bits of enum limit_part: those that `to` replaces; 0 there removes them */
+    uint8_t parts; /* bits of enum limit_part that `to` replaces; a value of 0 unsets the part */
     struct limit_row to;
 };
 
@@ -60,8 +61,8 @@ static inline bool limit_any(const struct limit *l)
     return l->capped || l->rate_count > 0 || l->max_waiting > 0;
 }
 
-/* Returns false and changes nothing if a burst would be left without a rate. A job can only
- * lengthen a hold; a person's hold replaces it. */
+/* Applies the change to *l and *h. Returns false and changes nothing if a burst would be left
+ * without a rate. A job can only lengthen a hold; a person's hold replaces it. */
 static inline bool limit_apply(const struct limit_change *change, struct limit *l, struct hold *h)
 {
     const struct limit *to = &change->to.limit;
@@ -94,24 +95,27 @@ static inline bool limit_apply(const struct limit_change *change, struct limit *
 #define NS_PER_MS     1000000u
 #define RATE_AHEAD_NS (UINT64_C(1) << 62) /* 146 years, so that no sum overflows */
 
-/* The time that so many starts take, at most a burst. Rounded up, so that the rate is never
- * exceeded. */
+/* Returns the time that `starts` starts take at this rate; `starts` is at most a burst. The time is
+ * rounded up, so that the rate is never exceeded. */
 static inline uint64_t rate_span_ns(const struct limit *l, uint64_t starts)
 {
     return starts * ((l->rate_period_ms * NS_PER_MS + l->rate_count - 1) / l->rate_count);
 }
 
-/* How many jobs may start at once: by default a tenth of a second's worth, at least 1. */
+/* Returns how many jobs may start at once: by default a tenth of a second's worth, and at least
+ * 1. */
 static inline uint32_t limit_burst(const struct limit *l)
 {
     uint64_t burst = l->burst ? l->burst : (uint64_t)l->rate_count * 100 / l->rate_period_ms;
     uint64_t most = RATE_AHEAD_NS / rate_span_ns(l, 1);
     burst = burst < most ? burst : most;
-    return burst > UINT32_MAX ? UINT32_MAX : burst ? (uint32_t)burst : 1;
+    if (burst > UINT32_MAX)
+        return UINT32_MAX;
+    return burst ? (uint32_t)burst : 1;
 }
 
-/* When the next job may start, if `reserved` others may start before it and are not charged yet.
- * UINT64_MAX: not before one of those is charged. */
+/* Returns when the next job may start, if `reserved` others may start before it and are not charged
+ * yet. UINT64_MAX: not before one of those is charged. */
 static inline uint64_t rate_next_ms(const struct limit *l, uint64_t paid_ns, uint64_t reserved)
 {
     uint32_t burst = limit_burst(l);
@@ -127,8 +131,8 @@ static inline uint64_t rate_charge(const struct limit *l, uint64_t paid_ns, uint
     return (paid_ns > now_ms * NS_PER_MS ? paid_ns : now_ms * NS_PER_MS) + rate_span_ns(l, 1);
 }
 
-/* `paid_ns` with nothing saved up. A later one stems from a slower rate, or from a clock that was
- * set back: lower it to this. */
+/* Returns the `paid_ns` at which no starts are saved up. A stored value beyond this stems from a
+ * slower rate, or from a clock that was set back, and should be lowered to it. */
 static inline uint64_t rate_spent_ns(const struct limit *l, uint64_t now_ms)
 {
     return now_ms * NS_PER_MS + rate_span_ns(l, limit_burst(l));

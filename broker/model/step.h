@@ -13,14 +13,14 @@ struct step {
     uint8_t type;         /* enum step_type */
     uint8_t state;        /* enum step_state */
     uint32_t number;      /* 1, 2, ... in the order in which the job's steps were made */
-    uint32_t first_run;   /* the run that made it; 0: a signal did */
+    uint32_t first_run;   /* the run that created the step; 0: a signal did */
     uint32_t last_run;    /* the last run that tried it, or waited for it */
     uint32_t tries;       /* runs that have tried a STEP_RUN */
     uint64_t started_ms;  /* Unix ms */
     uint64_t ended_ms;    /* Unix ms; 0: it is open */
     uint64_t deadline_ms; /* by the clock for delays; 0: none */
     uint64_t left_ms;     /* from the read until the deadline; not stored */
-    uint64_t signal_hash; /* of the signal that closed it, to recognize a repeat; 0: none did */
+    uint64_t signal_hash; /* of the signal that closed the step, to recognize a repeat; or 0 */
     uint32_t value_bytes; /* size of the value, even if that is left out here */
     struct slice value;   /* one msgpack value; empty: nil, or left out */
     struct slice code, message; /* why it failed, or why its last try did */
@@ -31,18 +31,18 @@ struct step_list {
     uint32_t count;
 };
 
-/* STEPS, STEP or SIGNAL. STEPS has only `id` and `run`. */
+/* The content of a STEPS, STEP or SIGNAL message. STEPS has only `id` and `run`. */
 struct step_request {
     uint64_t id;
     uint32_t run; /* 0: a signal */
     struct slice name, value, code, message;
-    uint8_t type, state; /* that the step is to have; a signal may also close other types */
+    uint8_t type, state; /* the step's new type and state; a signal may also close other types */
     uint64_t timeout_ms; /* or STEP_NO_TIMEOUT */
     uint64_t took_ms;
-    uint32_t max_bytes; /* of all the values of the job's steps */
+    uint32_t max_bytes; /* limit for the values of all the job's steps together */
 };
 
-/* Whether the job can sleep until it closes. */
+/* Whether the job can sleep until this step closes. */
 static inline bool step_is_awaitable(const struct step *step)
 {
     return step->state == STEP_OPEN && step->type != STEP_RUN;

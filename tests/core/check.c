@@ -194,7 +194,7 @@ static uint32_t servers_of(const struct core *core, const struct lane *lane, uin
         if (!s->serving || !session_handles(s, lane))
             continue;
         n++;
-        *ret_shunners += start_failures_shuns(s, lane->kind);
+        *ret_shunners += start_failures_is_shunned(s, lane->kind);
     }
     return n;
 }

@@ -30,7 +30,7 @@ static void add_jobs(struct fixture *fx)
     op->mark.priority = PRIORITY_DEFAULT;
     op->mark.seq = id + 4 * STEP;
     fx_op(fx, OP_WORKER)->worker.name = slice_str("w");
-    struct defaults defaults = {.name = slice_str("k"), .asked = job_request_nothing()};
+    struct defaults defaults = {.name = slice_str("k"), .asked = job_request_empty()};
     defaults.asked.said = JOB_OPTION_BIT(JOB_OPTION_priority);
     fx_defaults(fx, &defaults);
     fx_commit(fx);

@@ -1,5 +1,5 @@
-/* failure_handlers.c: the job that handles another one's failure. It is stored in the same commit
- * as that failure, so there is exactly one, whatever crashes. */
+/* failure_handlers.c: submits the on_failure handler of a job that has failed for good. The handler
+ * is stored in the same commit as the failure, so there is exactly one, whatever crashes. */
 #include <stdio.h>
 
 #include "broker/core/clients/inner.h"
@@ -8,10 +8,10 @@
 #include "proto/base/text/utf8.h"
 
 #define ESCAPE_BYTES 6   /* \u001b */
-#define CODE_BYTES   256 /* of a meta, which leaves most of it to the message */
+#define CODE_BYTES   256 /* the code's share of a meta; the message gets the rest */
 
 /* Escapes as much of the text for JSON as fits into `room` bytes, and returns how many it used. */
-static size_t escape(struct slice text, char *out, size_t room)
+static size_t json_escape_truncated(struct slice text, char *out, size_t room)
 {
     size_t used = 0;
     for (size_t len; text.len > 0; text = slice_of(text.data + len, text.len - len)) {
@@ -24,7 +24,8 @@ static size_t escape(struct slice text, char *out, size_t room)
             (void)snprintf(one, sizeof one, "\\u%04x", c);
         else if (len)
             (void)snprintf(one, sizeof one, "%.*s", (int)len, (const char *)text.data);
-        len += !len;
+        if (len == 0)
+            len = 1; /* skips the invalid byte */
         size_t bytes = strlen(one);
         if (used + bytes > room)
             break;
@@ -34,16 +35,17 @@ static size_t escape(struct slice text, char *out, size_t room)
     return used;
 }
 
-/* `out` has room for META_MAX_BYTES and a NUL. */
-static struct slice print_failure(uint64_t id, struct slice code, struct slice message, char *out)
+/* Writes the handler's meta as JSON. `out` has room for META_MAX_BYTES and a NUL. */
+static struct slice format_failure_meta(uint64_t id, struct slice code, struct slice message,
+                                        char *out)
 {
     static const char between[] = "\",\"message\":\"", end[] = "\"}";
     char id_text[JOB_ID_TEXT_BYTES];
     job_id_format(id, id_text);
     size_t used = (size_t)snprintf(out, META_MAX_BYTES, "{\"id\":\"%s\",\"code\":\"", id_text);
-    used += escape(code, out + used, CODE_BYTES);
+    used += json_escape_truncated(code, out + used, CODE_BYTES);
     used += (size_t)snprintf(out + used, sizeof between, "%s", between);
-    used += escape(message, out + used, META_MAX_BYTES - used - strlen(end));
+    used += json_escape_truncated(message, out + used, META_MAX_BYTES - used - strlen(end));
     used += (size_t)snprintf(out + used, sizeof end, "%s", end);
     return slice_of(out, used);
 }
@@ -53,15 +55,15 @@ bool failure_handler_submit(struct core *core, const struct job *failed, struct 
 {
     char meta[META_MAX_BYTES + 1];
     struct slice queue = lane_at(core, failed->head.lane)->queue->name;
-    struct lane *lane = lane_for(core, queue, failed->spec->on_failure);
+    struct lane *lane = lane_find_or_create(core, queue, failed->spec->on_failure);
     if (!lane) {
         core_emit(core, ACT_NO_FAILURE_HANDLER, 0, 0)->number = failed->head.id;
         return false;
     }
-    struct job_request asked = job_request_nothing();
+    struct job_request asked = job_request_empty();
     asked.said = JOB_OPTION_BIT(JOB_OPTION_priority) | JOB_OPTION_BIT(JOB_OPTION_meta) |
                  JOB_OPTION_BIT(JOB_OPTION_on_failure);
-    asked.spec.meta = print_failure(failed->head.id, code, message, meta);
+    asked.spec.meta = format_failure_meta(failed->head.id, code, message, meta);
     asked.spec.traceparent = failed->spec->traceparent;
     defaults_fill(core, queue, lane->kind, &asked);
     if (asked.expires_in_ms)

@@ -1,13 +1,14 @@
-/* lane_for.c: the lane that a new job enters, and a warning if that seems to be a mistake. */
+/* lane_for.c: finds or creates the lane of a new job, and warns if the job seems to be in the wrong
+ * queue. */
 #include "broker/core/clients/inner.h"
 
-#define WARN_AGAIN_MS 600000u
-#define LOOK_AGAIN_MS 1000u /* a look costs a search of all sessions */
+#define WARN_AGAIN_MS  600000u
+#define CHECK_AGAIN_MS 1000u /* each check searches all sessions */
 
 static struct lane *lane_create(struct core *core, struct slice queue, struct slice kind)
 {
     if (core->lane_count >= LANES_MAX)
-        return NULL; /* not even the queue was created */
+        return NULL; /* checked first, so that no queue is created without a lane */
     struct queue *q = queue_get(core, queue);
     struct lane *lane = q ? lane_new(core, q, kind, 0) : NULL;
     if (!lane)
@@ -30,8 +31,8 @@ void warn_if_unserved(struct core *core, struct lane *lane)
 {
     if (!lane || lane->servers > 0 || core->now_ms < lane->warn_ms)
         return;
-    struct slice queues = queues_serving(core, lane);
-    lane->warn_ms = core->now_ms + (queues.len ? WARN_AGAIN_MS : LOOK_AGAIN_MS);
+    struct slice queues = format_queues_serving_kind(core, lane);
+    lane->warn_ms = core->now_ms + (queues.len ? WARN_AGAIN_MS : CHECK_AGAIN_MS);
     if (!queues.len)
         return;
     struct action *a = core_emit(core, ACT_UNSERVED, 0, 0);
@@ -40,7 +41,7 @@ void warn_if_unserved(struct core *core, struct lane *lane)
     a->event.text = queues;
 }
 
-struct lane *lane_for(struct core *core, struct slice queue, struct slice kind)
+struct lane *lane_find_or_create(struct core *core, struct slice queue, struct slice kind)
 {
     struct lane *lane = lane_find(core, queue, kind);
     if (!lane)

@@ -1,17 +1,18 @@
-/* limit_requests.c: LIMIT_SET and LIMITS. */
+/* limit_requests.c: handles LIMIT_SET, which changes a limit or hold, and LIMITS, which lists
+ * them. */
 #include <stdlib.h>
 
 #include "broker/core/clients/inner.h"
 
-static void answer(struct core *core, uint64_t after, const struct event *e,
-                   const struct limit_view *view)
+static void reply_with_limit(struct core *core, uint64_t after, const struct event *e,
+                             const struct limit_view *view)
 {
     struct limit_view *copy = core_memory(core, after, sizeof *copy);
     if (!copy)
         return;
     *copy = *view;
     copy->row.name = core_copy(core, after, view->row.name);
-    copy->row.hold = hold_shown(core, view->row.hold);
+    copy->row.hold = hold_for_display(core, view->row.hold);
     struct action *a = core_emit_after(core, after, ACT_REPLY_LIMITS, e->route, e->request);
     a->limits.views = copy;
     a->limits.count = 1;
@@ -22,26 +23,26 @@ void on_stored_group_limit(struct core *core, struct op *op)
 {
     const struct request *r = op->owner;
     if (!r)
-        return; /* the hold of a handler */
+        return; /* a handler requested this hold, and nobody waits for a reply */
     struct event e = {.route = r->route, .request = r->request};
     work_for(core, EV_LIMIT_SET, r->route);
     if (op->result)
         request_refuse(core, &e, MUSTER_EINVAL, WHY_BURST_ALONE);
     else
-        answer(core, 0, &e, &op->group_limit.view);
+        reply_with_limit(core, 0, &e, &op->group_limit.view);
 }
 
 void core_on_limit_set(struct core *core, const struct event *e)
 {
     struct limit_change change = e->limit_set;
     struct limit_row *to = &change.to;
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     if (to->hold.until_ms)
         to->hold.until_ms += core_smooth_ms(core);
     if (to->scope == LIMIT_OF_GROUP) {
         struct request *r = request_new(core, e);
-        group_change(core, change)->owner = r;
+        add_group_limit_op(core, change)->owner = r;
         return;
     }
     enum ignore_reason why = limiter_change(core, &change);
@@ -53,26 +54,28 @@ void core_on_limit_set(struct core *core, const struct event *e)
     struct limit_view view = {.row = {.scope = to->scope, .name = to->name}};
     if (l)
         view = (struct limit_view){l->row, l->used};
-    answer(core, core->limiters.batch, e, &view);
+    reply_with_limit(core, core->limiters.batch, e, &view);
 }
 
-/* Kinds first, then each queue with the limit of its groups. */
-static int by_name(const void *a, const void *b)
+/* Sorts kinds first, then queues by name. The limit for a queue's groups follows that of the
+ * queue. */
+static int compare_limits(const void *a, const void *b)
 {
     const struct limit_row *x = &((const struct limit_view *)a)->row;
     const struct limit_row *y = &((const struct limit_view *)b)->row;
     bool alike = (x->scope == LIMIT_OF_KIND) == (y->scope == LIMIT_OF_KIND);
-    int order = alike ? name_order(x->name, y->name) : 0;
+    int order = alike ? compare_names(x->name, y->name) : 0;
     return order ? order : x->scope - y->scope;
 }
 
-/* Leaves out queues that the sender's key does not include. Answers at once, like DEFAULTS. */
+/* Leaves out queues that the sender's key does not include. Replies at once, because replies that
+ * wait for a hanging store would fill the memory. */
 void core_on_limits(struct core *core, const struct event *e)
 {
     const struct strmap *maps = core->limiters.by_name;
     size_t most = 1;
     uint32_t count = 0;
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     for (int scope = 0; scope < LIMIT_OF_GROUP; scope++)
         most += maps[scope].count;
@@ -86,7 +89,7 @@ void core_on_limits(struct core *core, const struct event *e)
                 views[count++] = limiter_view(core, l);
         }
     }
-    qsort(views, count, sizeof *views, by_name);
+    qsort(views, count, sizeof *views, compare_limits);
     struct action *a = core_emit(core, ACT_REPLY_LIMITS, e->route, e->request);
     a->limits.views = views;
     a->limits.count = count;

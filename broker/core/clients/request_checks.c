@@ -1,5 +1,5 @@
-/* request_checks.c: what all requests of clients need: a known sender, its rights, and the jobs
- * that it asks about. */
+/* request_checks.c: what all requests of clients share: checking the sender and its rights, and
+ * reading the jobs that they are about. */
 #include "broker/core/clients/inner.h"
 
 void request_refuse(struct core *core, const struct event *e, int error, enum ignore_reason why)
@@ -12,10 +12,10 @@ void request_refuse(struct core *core, const struct event *e, int error, enum ig
 
 /* The sender must have sent HELLO, because the answer goes to the route of a known session.
  * Otherwise, it gets UNKNOWN. */
-bool request_greeted(struct core *core, const struct event *e)
+bool request_check_session(struct core *core, const struct event *e)
 {
     if (e->route == 0)
-        return true; /* the broker's own question, for the feed */
+        return true; /* the broker itself asks */
     struct client *c = client_on(core, e->route);
     if (!c) {
         ignore(core, WHY_NOT_GREETED, 0, 0);
@@ -26,7 +26,7 @@ bool request_greeted(struct core *core, const struct event *e)
     return true;
 }
 
-void request_read(struct core *core, struct request *r, const uint64_t *ids, uint32_t count)
+void request_read_jobs(struct core *core, struct request *r, const uint64_t *ids, uint32_t count)
 {
     uint64_t *copy = batch_alloc(core_batch(core), (count ? count : 1) * sizeof *copy);
     if (!r || !copy) {
@@ -44,8 +44,8 @@ void request_read(struct core *core, struct request *r, const uint64_t *ids, uin
     core_add_read_cost(core, count + core->lane_count);
 }
 
-void request_again(struct core *core, const struct request *like, bool changed, const uint64_t *ids,
-                   uint32_t count)
+void request_read_again(struct core *core, const struct request *like, bool changed,
+                        const uint64_t *ids, uint32_t count)
 {
     struct request *r = batch_alloc(core_batch(core), sizeof *r);
     if (r) {
@@ -54,10 +54,10 @@ void request_again(struct core *core, const struct request *like, bool changed, 
         r->effects = core_keep(core, like->effects);
         r->text = core_keep(core, like->text);
     }
-    request_read(core, r, ids, count);
+    request_read_jobs(core, r, ids, count);
 }
 
-bool request_reaches(const struct core *core, const struct request *r, struct slice queue)
+bool request_may_access(const struct core *core, const struct request *r, struct slice queue)
 {
     if (r->whole)
         return true;
@@ -65,19 +65,19 @@ bool request_reaches(const struct core *core, const struct request *r, struct sl
     return c && access_covers(c->access, queue);
 }
 
-static bool reaches_view(const struct core *core, const struct request *r,
-                         const struct job_view *view)
+static bool may_see_job(const struct core *core, const struct request *r,
+                        const struct job_view *view)
 {
     const struct lane *lane = lane_at(core, view->head.lane);
-    return request_reaches(core, r, view->queue.len || !lane ? view->queue : lane->queue->name);
+    return request_may_access(core, r, view->queue.len || !lane ? view->queue : lane->queue->name);
 }
 
-/* For an ID that was used but does not exist, the store says "gone". Any other answer would reveal
- * that there is such a job. */
-void views_hide(const struct core *core, const struct request *r, struct job_view *views,
-                uint32_t count)
+/* A hidden job is reported as "gone", as the store reports an ID that no longer exists. Any other
+ * answer would reveal that there is such a job. */
+void hide_forbidden_jobs(const struct core *core, const struct request *r, struct job_view *views,
+                         uint32_t count)
 {
     for (uint32_t i = 0; i < count && !r->whole; i++)
-        if (views[i].error == 0 && !reaches_view(core, r, &views[i]))
+        if (views[i].error == 0 && !may_see_job(core, r, &views[i]))
             views[i] = (struct job_view){.id = views[i].id, .error = MUSTER_EGONE};
 }

@@ -284,7 +284,7 @@ void core_on_submit(struct core *core, const struct event *e)
     struct client *c = e->route ? client_on(core, e->route) : NULL;
     if ((e->route && !is_first(core, c, e)) || !has_room(core, c, e))
         return;
-    struct lane *lane = lane_for(core, e->submit.queue, e->submit.kind);
+    struct lane *lane = lane_find_or_create(core, e->submit.queue, e->submit.kind);
     if (!lane) {
         busy(core, e->route, e->submit.number, MUSTER_ELANES, 60000, WHY_LANES_FULL);
         return;
@@ -575,6 +575,6 @@ void core_on_client_goodbye(struct core *core, const struct event *e)
     }
     struct op *op = core_op(core, OP_CLIENT_DROP);
     memcpy(op->client.session, c->id, SESSION_ID_BYTES);
-    logs_forget(core, e->route);
+    logs_drop_client(core, e->route);
     client_free(core, c);
 }

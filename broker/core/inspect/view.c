@@ -63,7 +63,7 @@ static enum waits_reason waits_of(const struct core *core, const struct job_view
     if (job && job->place == PLACE_DOUBT)
         return WAITS_RESTART;
     const struct lane *lane = lane_at(core, view->head.lane);
-    enum waits_reason reason = lane ? lane_waits(core, lane) : WAITS_NONE;
+    enum waits_reason reason = lane ? lane_wait_reason(core, lane) : WAITS_NONE;
     return reason == WAITS_BEHIND && job && job->place == PLACE_APART ? WAITS_APART : reason;
 }
 

@@ -1,5 +1,5 @@
-/* waits.c: says why a limit, hold, group, batch, step or worker keeps a job back, and what would
- * let it go. */
+/* waits.c: explains to people why a limit, hold, group, batch, step or worker holds a job back, and
+ * what would let it start. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,28 +10,32 @@
 
 #define SENTENCE_BYTES 768 /* enough for a group's name, a kind, an ID and the words */
 #define QUEUES_NAMED   4
-#define SOON_MS        10000 /* an earlier start is not named: it would be over when it is read */
+/* A start that comes sooner than this is not named, since it would be over when the text is
+ * read. */
+#define SOON_MS 10000
 
-struct telling {
+struct explainer {
     struct core *core;
     struct job_view *view;
     bool whole; /* the reader may see all queues */
 };
 
-__attribute__((format(printf, 4, 5))) static void
-say(const struct telling *t, enum waits_reason reason, uint64_t job, const char *format, ...)
+__attribute__((format(printf, 4, 5))) static void set_explanation(const struct explainer *ex,
+                                                                  enum waits_reason reason,
+                                                                  uint64_t job, const char *format,
+                                                                  ...)
 {
     char text[SENTENCE_BYTES];
     va_list args;
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    t->view->waits = (uint8_t)reason;
-    t->view->waits_job = job;
-    t->view->waits_text = core_copy(t->core, 0, slice_str(text));
+    ex->view->waits = (uint8_t)reason;
+    ex->view->waits_job = job;
+    ex->view->waits_text = core_copy(ex->core, 0, slice_str(text));
 }
 
-static const char *plural(uint64_t count)
+static const char *plural_suffix(uint64_t count)
 {
     return count == 1 ? "" : "s";
 }
@@ -43,54 +47,59 @@ static const char *scope_name(const struct limit_row *row)
     return row->scope == LIMIT_OF_KIND ? "kind" : row->scope == LIMIT_OF_QUEUE ? "queue" : "group";
 }
 
-static void say_hold(const struct telling *t, const struct limit_row *row)
+static void explain_hold(const struct explainer *ex, const struct limit_row *row)
 {
     char until[TIME_TEXT_BYTES], id[JOB_ID_TEXT_BYTES] = "";
-    /* A job of any queue can hold a kind. */
-    uint64_t by = t->whole || row->scope != LIMIT_OF_KIND ? row->hold.by : 0;
+    /* A job of any queue can put a kind on hold, so only a reader of all queues learns its ID. */
+    uint64_t by = ex->whole || row->scope != LIMIT_OF_KIND ? row->hold.by : 0;
     time_format(row->hold.until_ms, until);
     if (by)
         job_id_format(by, id);
-    bool group = row->scope == LIMIT_OF_GROUP; /* its name is any text, so not for a command */
-    say(t, WAITS_HOLD, by,
+    /* A group's name can be any text, so it is not put into a command. */
+    bool group = row->scope == LIMIT_OF_GROUP;
+    set_explanation(
+        ex, WAITS_HOLD, by,
         "%s %.*s is held until %s%s%s; muster limit set %s--%s %.*s --hold 0s lifts that",
         scope_name(row), SLICE_FMT(row->name), until, by ? " by job " : "", id,
         group ? "--queue QUEUE " : "", scope_name(row),
         SLICE_FMT(group ? slice_str("GROUP") : row->name));
 }
 
-static void say_rate(const struct telling *t, const struct limit_row *row, uint64_t next_ms)
+static void explain_rate(const struct explainer *ex, const struct limit_row *row, uint64_t next_ms)
 {
     char rate[RATE_TEXT_BYTES], next[TIME_TEXT_BYTES] = "";
     rate_format(row->limit.rate_count, row->limit.rate_period_ms, rate);
-    if (next_ms > t->core->wall_ms + SOON_MS)
+    if (next_ms > ex->core->wall_ms + SOON_MS)
         time_format(next_ms, next);
-    say(t, WAITS_RATE, 0, "%s %.*s starts jobs at a rate of %s%s%s; muster limit set raises it",
+    set_explanation(
+        ex, WAITS_RATE, 0, "%s %.*s starts jobs at a rate of %s%s%s; muster limit set raises it",
         scope_name(row), SLICE_FMT(row->name), rate, *next ? ", the next at " : "", next);
 }
 
-static void say_concurrency(const struct telling *t, const struct limit_view *l)
+static void explain_concurrency(const struct explainer *ex, const struct limit_view *l)
 {
     const struct limit_row *row = &l->row;
     uint32_t most = row->limit.concurrency;
     bool group = row->scope == LIMIT_OF_GROUP;
     if (most == 0)
-        say(t, WAITS_LIMIT, 0, "%s %.*s has a concurrency limit of 0; muster limit set raises it",
-            scope_name(row), SLICE_FMT(row->name));
+        set_explanation(ex, WAITS_LIMIT, 0,
+                        "%s %.*s has a concurrency limit of 0; muster limit set raises it",
+                        scope_name(row), SLICE_FMT(row->name));
     else
-        say(t, WAITS_LIMIT, 0,
-            "%s %.*s %s %" PRIu64 " of %" PRIu32
-            " job%s%s; wait for one to end, or raise the limit "
-            "with muster limit set",
-            scope_name(row), SLICE_FMT(row->name), group ? "has" : "runs", l->used, most,
-            plural(most), group ? " ready or running" : "");
+        set_explanation(ex, WAITS_LIMIT, 0,
+                        "%s %.*s %s %" PRIu64 " of %" PRIu32
+                        " job%s%s; wait for one to end, or raise the limit "
+                        "with muster limit set",
+                        scope_name(row), SLICE_FMT(row->name), group ? "has" : "runs", l->used,
+                        most, plural_suffix(most), group ? " ready or running" : "");
 }
 
-/* The limiter of its queue or kind that keeps the lane's jobs back, or NULL. */
-static const struct limiter *closed_limiter(const struct core *core, const struct lane *lane)
+/* Returns the limiter of the lane's queue or kind that holds its jobs back, or NULL. */
+static const struct limiter *find_closed_limiter(const struct core *core, const struct lane *lane)
 {
     const struct limiter *l = lane->queue->limiter;
-    /* If both are closed, a rate says least about when the job will start. */
+    /* If both limiters are closed, prefer the one that is not closed by its rate, which says least
+     * about when the job will start. */
     if (!limiter_closed(l) || (l->closed == WAITS_RATE && limiter_closed(lane->limiter)))
         l = lane->limiter;
     if (!limiter_closed(l))
@@ -98,22 +107,23 @@ static const struct limiter *closed_limiter(const struct core *core, const struc
     return l->closed != WAITS_HOLD || core_ms_until(core, l->row.hold.until_ms) ? l : NULL;
 }
 
-/* Returns false if no limit of its queue or kind keeps it back. */
-static bool say_lane_limit(const struct telling *t, const struct lane *lane)
+/* Returns false if no limit or hold of the job's queue or kind holds it back. */
+static bool explain_lane_limit(const struct explainer *ex, const struct lane *lane)
 {
-    const struct limiter *by = closed_limiter(t->core, lane);
+    const struct limiter *by = find_closed_limiter(ex->core, lane);
     if (!by)
         return false;
-    const struct limit_view l = limiter_view(t->core, by);
-    uint64_t wait_ms = heap_has(&by->node) ? core_ms_until(t->core, by->wake_ms) : 0;
+    const struct limit_view l = limiter_view(ex->core, by);
+    uint64_t wait_ms = heap_has(&by->node) ? core_ms_until(ex->core, by->wake_ms) : 0;
     if (by->closed == WAITS_HOLD)
-        say_hold(t, &l.row);
+        explain_hold(ex, &l.row);
     else if (by->closed == WAITS_RATE)
-        say_rate(t, &l.row, t->core->wall_ms + wait_ms);
+        explain_rate(ex, &l.row, ex->core->wall_ms + wait_ms);
     else if (by->closed == WAITS_LIMIT)
-        say_concurrency(t, &l);
+        explain_concurrency(ex, &l);
     else
-        say(t, WAITS_LIMIT, 0,
+        set_explanation(
+            ex, WAITS_LIMIT, 0,
             "the broker restarted, and %s %.*s has a concurrency limit: nothing starts until the "
             "workers have said what they run",
             scope_name(&l.row), SLICE_FMT(l.row.name));
@@ -122,14 +132,14 @@ static bool say_lane_limit(const struct telling *t, const struct lane *lane)
 
 /* ---- workers ---- */
 
-struct slice queues_serving(struct core *core, const struct lane *lane)
+struct slice format_queues_serving_kind(struct core *core, const struct lane *lane)
 {
     char text[QUEUES_NAMED * (NAME_MAX_BYTES + sizeof ", ")];
     const struct queue *named[QUEUES_NAMED];
     size_t count = 0, len = 0;
     LIST_FOREACH (it, &core->sessions) {
         const struct session *s = CONTAINER_OF(it, const struct session, link);
-        if (session_handles(s, lane)) /* although it gets no jobs now */
+        if (session_handles(s, lane)) /* the lane has a worker, though one that gets no jobs now */
             return SLICE_EMPTY;
         if (!s->serving || !strmap_get(&s->kind_set, lane->kind))
             continue;
@@ -147,22 +157,24 @@ struct slice queues_serving(struct core *core, const struct lane *lane)
     return len ? core_copy(core, 0, slice_of(text, len)) : SLICE_EMPTY;
 }
 
-static void say_elsewhere(const struct telling *t, const struct lane *lane)
+static void explain_other_queues(const struct explainer *ex, const struct lane *lane)
 {
-    struct slice queues = t->whole ? queues_serving(t->core, lane) : SLICE_EMPTY;
+    struct slice queues = ex->whole ? format_queues_serving_kind(ex->core, lane) : SLICE_EMPTY;
     if (queues.len)
-        say(t, WAITS_NO_WORKER, 0, "%s, which is served in %.*s", waits_text(WAITS_NO_WORKER),
-            SLICE_FMT(queues));
+        set_explanation(ex, WAITS_NO_WORKER, 0, "%s, which is served in %.*s",
+                        waits_text(WAITS_NO_WORKER), SLICE_FMT(queues));
 }
 
-/* Without this, a worker with free slots would be called busy. */
-static void say_slots(const struct telling *t, const struct lane *lane)
+/* Covers workers whose free slots are all reserved for other queues. The general text would call
+ * them busy. */
+static void explain_queue_slots(const struct explainer *ex, const struct lane *lane)
 {
-    LIST_FOREACH (it, &t->core->hungry) {
+    LIST_FOREACH (it, &ex->core->hungry) {
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
         if (!session_handles(s, lane) || session_queue_room(s, lane->queue) > 0)
             continue;
-        say(t, WAITS_NO_CREDIT, 0,
+        set_explanation(
+            ex, WAITS_NO_CREDIT, 0,
             "the slots that queue %.*s may use are busy, and the free ones are for other queues; "
             "muster workers shows them",
             SLICE_FMT(lane->queue->name));
@@ -170,172 +182,189 @@ static void say_slots(const struct telling *t, const struct lane *lane)
     }
 }
 
+static void explain_busy_lane(const struct explainer *ex, const struct lane *lane)
+{
+    bool limited = explain_lane_limit(ex, lane);
+    if (!limited && ex->view->waits == WAITS_NO_CREDIT)
+        explain_queue_slots(ex, lane);
+}
+
 /* ---- groups ---- */
 
-static bool has_workers(enum waits_reason reason)
+static bool reason_implies_workers(enum waits_reason reason)
 {
     return reason == WAITS_BEHIND || reason == WAITS_NO_CREDIT;
 }
 
-static void say_behind(const struct telling *t, const char *what, const char *detail)
+static void explain_first_of_group(const struct explainer *ex, const char *what, const char *detail)
 {
-    const struct group_view *g = t->view->group;
+    const struct group_view *g = ex->view->group;
     char id[JOB_ID_TEXT_BYTES];
     job_id_format(g->first.id, id);
-    say(t, WAITS_GROUP, g->first.id, "job %s of group %.*s %s%s", id, SLICE_FMT(g->name), what,
-        detail);
+    set_explanation(ex, WAITS_GROUP, g->first.id, "job %s of group %.*s %s%s", id,
+                    SLICE_FMT(g->name), what, detail);
 }
 
 /* Returns false unless the first job of the group is of a kind that cannot start. */
-static bool say_stuck_kind(const struct telling *t)
+static bool explain_stuck_kind(const struct explainer *ex)
 {
     char what[NAME_MAX_BYTES + 64];
-    const struct lane *lane = lane_at(t->core, t->view->group->first.lane);
+    const struct lane *lane = lane_at(ex->core, ex->view->group->first.lane);
     if (!lane)
         return false;
-    enum waits_reason reason = lane_waits(t->core, lane);
-    const struct limiter *by = closed_limiter(t->core, lane);
-    bool limited = lane->number != t->view->head.lane && by && by == lane->limiter;
-    if (has_workers(reason) && !limited)
+    enum waits_reason reason = lane_wait_reason(ex->core, lane);
+    const struct limiter *by = find_closed_limiter(ex->core, lane);
+    bool limited = lane->number != ex->view->head.lane && by && by == lane->limiter;
+    if (reason_implies_workers(reason) && !limited)
         return false;
     (void)snprintf(what, sizeof what, "goes first, and is of kind %.*s: ", SLICE_FMT(lane->kind));
-    say_behind(t, what,
-               has_workers(reason) ? "a limit or hold keeps that kind back" : waits_text(reason));
+    explain_first_of_group(ex, what,
+                           reason_implies_workers(reason) ? "a limit or hold keeps that kind back"
+                                                          : waits_text(reason));
     return true;
 }
 
-/* The ordered job that owns the group is not in its line. */
-static void say_owner(const struct telling *t)
+/* Explains the wait for the ordered job that owns the group and has left its line. */
+static void explain_group_owner(const struct explainer *ex)
 {
     char due[TIME_TEXT_BYTES];
-    const struct job_head *owner = &t->view->group->first;
+    const struct job_head *owner = &ex->view->group->first;
     time_format(owner->due_ms, due);
     if (owner->state == JOB_PARKED)
-        say_behind(t, "is parked: muster retry or muster parked delete lets the group go on", "");
+        explain_first_of_group(
+            ex, "is parked: muster retry or muster parked delete lets the group go on", "");
     else if (owner->state == JOB_CANCELLED)
-        say_behind(t, "was cancelled, and has to stop first", "");
+        explain_first_of_group(ex, "was cancelled, and has to stop first", "");
     else if (owner->state == JOB_SCHEDULED)
-        say_behind(t, "goes first, and its next attempt is at ", due);
-    else if (!say_stuck_kind(t))
-        say_behind(t, "is ready or running, and has to end first", "");
+        explain_first_of_group(ex, "goes first, and its next attempt is at ", due);
+    else if (!explain_stuck_kind(ex))
+        explain_first_of_group(ex, "is ready or running, and has to end first", "");
 }
 
-/* Nothing in the group keeps its first job back. */
-static void say_turn(const struct telling *t, const struct lane *lane)
+/* Explains the wait when the group itself would let its first job start. */
+static void explain_group_turn(const struct explainer *ex, const struct lane *lane)
 {
-    const struct group_view *g = t->view->group;
-    bool first = g->first.id == t->view->id;
-    if (!first && say_stuck_kind(t))
+    const struct group_view *g = ex->view->group;
+    bool first = g->first.id == ex->view->id;
+    if (!first && explain_stuck_kind(ex))
         return;
-    t->view->waits = (uint8_t)lane_waits(t->core, lane);
-    if (!has_workers(t->view->waits) || say_lane_limit(t, lane))
+    ex->view->waits = (uint8_t)lane_wait_reason(ex->core, lane);
+    if (!reason_implies_workers(ex->view->waits) || explain_lane_limit(ex, lane))
         return;
-    say(t, WAITS_TURN, first ? 0 : g->first.id,
-        "group %.*s has %" PRIu64 " job%s ready or running, and %" PRIu64
-        " in line; a free slot goes to the group with the fewest",
-        SLICE_FMT(g->name), g->state.active, plural(g->state.active), g->state.blocked);
+    set_explanation(ex, WAITS_TURN, first ? 0 : g->first.id,
+                    "group %.*s has %" PRIu64 " job%s ready or running, and %" PRIu64
+                    " in line; a free slot goes to the group with the fewest",
+                    SLICE_FMT(g->name), g->state.active, plural_suffix(g->state.active),
+                    g->state.blocked);
 }
 
-static void say_group(const struct telling *t, const struct lane *lane)
+static void explain_group(const struct explainer *ex, const struct lane *lane)
 {
-    const struct group_view *g = t->view->group;
+    const struct group_view *g = ex->view->group;
     const struct limit_view l = {
         {.scope = LIMIT_OF_GROUP, .name = g->name, .limit = g->limit, .hold = g->state.hold},
         g->state.active};
     enum group_obstacle obstacle = g->verdict.obstacle;
     if (lane->queue->paused)
-        t->view->waits = WAITS_PAUSED;
+        ex->view->waits = WAITS_PAUSED;
     else if (g->state.hold.until_ms && g->first.state != JOB_PARKED)
-        say_hold(t, &l.row);
+        explain_hold(ex, &l.row);
     else if (obstacle == GROUP_OWNED)
-        say_owner(t);
+        explain_group_owner(ex);
     else if (obstacle == GROUP_RATE)
-        say_rate(t, &l.row, g->verdict.until_ms);
+        explain_rate(ex, &l.row, g->verdict.until_ms);
     else if (obstacle != GROUP_FULL)
-        say_turn(t, lane);
+        explain_group_turn(ex, lane);
     else if (g->limit.capped && l.used >= g->limit.concurrency)
-        say_concurrency(t, &l);
+        explain_concurrency(ex, &l);
     else
-        say(t, WAITS_GROUP, g->first.id == t->view->id ? 0 : g->first.id,
-            "group %.*s has %" PRIu64 " job%s ready, running or stopping, and the next one is "
-            "ordered, so it runs alone",
-            SLICE_FMT(g->name), l.used, plural(l.used));
+        set_explanation(ex, WAITS_GROUP, g->first.id == ex->view->id ? 0 : g->first.id,
+                        "group %.*s has %" PRIu64
+                        " job%s ready, running or stopping, and the next one is "
+                        "ordered, so it runs alone",
+                        SLICE_FMT(g->name), l.used, plural_suffix(l.used));
 }
 
-/* ---- batches ---- */
+/* ---- batches of jobs ---- */
 
 struct count_text {
     char text[sizeof "18,446,744,073,709,551,615"];
 };
 
-/* "19,998" */
-static struct count_text count_text(uint64_t count)
+/* Formats a number with commas, as in "19,998". */
+static struct count_text format_count(uint64_t count)
 {
     struct count_text with_commas = {""};
     char digits[sizeof with_commas.text], *to = with_commas.text;
     int left = snprintf(digits, sizeof digits, "%" PRIu64, count);
     for (const char *from = digits; left > 0;) {
         *to++ = *from++;
-        if (--left && left % 3 == 0)
+        left--;
+        if (left > 0 && left % 3 == 0)
             *to++ = ',';
     }
     return with_commas;
 }
 
-static void say_batch(const struct telling *t)
+static void explain_job_batch(const struct explainer *ex)
 {
     char parked[NAME_MAX_BYTES + 96] = "";
-    const struct job_batch *b = &t->view->awaited->batch;
-    struct slice name = t->view->awaited->name;
-    enum run_if run_if = (enum run_if)t->view->spec.run_if;
-    if (!t->whole && !slice_eq(b->queue, t->view->queue))
+    const struct job_batch *b = &ex->view->awaited->batch;
+    struct slice name = ex->view->awaited->name;
+    enum run_if run_if = (enum run_if)ex->view->spec.run_if;
+    if (!ex->whole && !slice_eq(b->queue, ex->view->queue))
         return; /* the reader may not be allowed to see the batch */
     if (b->parked)
         (void)snprintf(parked, sizeof parked, ", %s parked; see muster parked list --batch %.*s",
-                       count_text(b->parked).text, SLICE_FMT(name));
-    say(t, WAITS_BATCH, 0, "it waits for %sbatch %.*s: %s of %s completed%s",
-        run_if == RUN_IF_FAILED  ? "a failure in "
-        : run_if == RUN_IF_ENDED ? "the end of "
-                                 : "",
-        SLICE_FMT(name), count_text(b->completed).text, count_text(b->members).text, parked);
+                       format_count(b->parked).text, SLICE_FMT(name));
+    set_explanation(ex, WAITS_BATCH, 0, "it waits for %sbatch %.*s: %s of %s completed%s",
+                    run_if == RUN_IF_FAILED  ? "a failure in "
+                    : run_if == RUN_IF_ENDED ? "the end of "
+                                             : "",
+                    SLICE_FMT(name), format_count(b->completed).text, format_count(b->members).text,
+                    parked);
 }
 
 /* ---- steps ---- */
 
 /* A step's name is any text, so it is not put into a command. */
-static void explain_step(const struct telling *t)
+static void explain_step(const struct explainer *ex)
 {
-    const struct step *step = t->view->open_step;
+    const struct step *step = ex->view->open_step;
     char id[JOB_ID_TEXT_BYTES], until[TIME_TEXT_BYTES] = "";
-    job_id_format(t->view->id, id);
+    job_id_format(ex->view->id, id);
     if (step->deadline_ms)
         time_format(step->deadline_ms, until);
     const char *before_time = *until ? " until " : "";
     if (step->type == STEP_SLEEP)
-        say(t, WAITS_SLEEP, 0, "it sleeps in step %.*s%s%s; muster signal skips the rest",
-            SLICE_FMT(step->name), before_time, until);
+        set_explanation(ex, WAITS_SLEEP, 0,
+                        "it sleeps in step %.*s%s%s; muster signal skips the rest",
+                        SLICE_FMT(step->name), before_time, until);
     else if (step->type == STEP_WAIT)
-        say(t, WAITS_SIGNAL, 0, "it waits for the signal %.*s%s%s; muster signal sends it",
-            SLICE_FMT(step->name), before_time, until);
+        set_explanation(ex, WAITS_SIGNAL, 0,
+                        "it waits for the signal %.*s%s%s; muster signal sends it",
+                        SLICE_FMT(step->name), before_time, until);
     else
-        say(t, WAITS_CALL, 0,
-            "it waits for the jobs of step %.*s; see muster batch show %s/%" PRIu32 ".%" PRIu32,
-            SLICE_FMT(step->name), id, step->first_run, step->number);
+        set_explanation(ex, WAITS_CALL, 0,
+                        "it waits for the jobs of step %.*s; see muster batch show %s/%" PRIu32
+                        ".%" PRIu32,
+                        SLICE_FMT(step->name), id, step->first_run, step->number);
 }
 
 void view_explain(struct core *core, struct job_view *view, bool whole)
 {
-    const struct telling t = {core, view, whole};
+    const struct explainer ex = {core, view, whole};
     const struct lane *lane = view->error ? NULL : lane_at(core, view->head.lane);
-    if (lane && view->open_step)
-        explain_step(&t);
-    else if (lane && view->awaited)
-        say_batch(&t);
-    else if (lane && view->group)
-        say_group(&t, lane);
-    else if (lane && has_workers(view->waits) && !say_lane_limit(&t, lane) &&
-             view->waits == WAITS_NO_CREDIT)
-        say_slots(&t, lane);
-    if (lane && view->waits == WAITS_NO_WORKER)
-        say_elsewhere(&t, lane);
+    if (!lane)
+        return;
+    if (view->open_step)
+        explain_step(&ex);
+    else if (view->awaited)
+        explain_job_batch(&ex);
+    else if (view->group)
+        explain_group(&ex, lane);
+    else if (reason_implies_workers(view->waits))
+        explain_busy_lane(&ex, lane);
+    if (view->waits == WAITS_NO_WORKER)
+        explain_other_queues(&ex, lane);
 }

@@ -63,7 +63,7 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
     job->head.flags |= JOB_HAS_ROW;
     op->update.batches = job_batches_named(job->spec);
     if (job->head.flags & JOB_GROUPED || op->update.batches)
-        unblock_after(core, job);
+        unblock_on_job_change(core, job);
     job->changes++;
     job->batch = core->batch_last;
     return op;
@@ -155,7 +155,7 @@ static void fill_row(struct core *core, struct job *job, struct end_row *row)
         row->batches = job_batches_named(job->spec);
         row->keeps_result = job->spec->keep_result;
         row->doubt = job->place == PLACE_DOUBT;
-        unblock_after(core, job);
+        unblock_on_job_change(core, job);
     }
     lane_at(core, job->head.lane)->queue->uncommitted_ends += row->ran;
     row->job = job;

@@ -73,7 +73,7 @@ void ungrant(struct core *core, struct job *job)
         lane->queue->out--;
     limiters_count(core, lane, LIMITED_FREES_SLOT);
     if (job->unsent)
-        start_failures_withdrawn(core, job->session, job);
+        start_failures_on_withdrawal(core, job->session, job);
     job->session = NULL;
     job->place = PLACE_NONE;
     if (job->unsent)
@@ -231,7 +231,7 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         limiters_count(core, band->lane, job->unsent ? LIMITED_AWAITS_COMMIT : LIMITED_STARTS);
         meter_latency(core, band->lane->queue, LATENCY_WAIT, core_us_since(core, job->head.due_ms));
         if (s->faults.count > 0)
-            start_failures_granted(core, s, job);
+            start_failures_on_grant(core, s, job);
     }
     if (list_empty(&s->granting))
         list_push_back(&core->granting, &s->granting);
@@ -247,7 +247,7 @@ static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
         struct session *s = CONTAINER_OF(it, struct session, hungry);
         if (core->bands_ready == 0)
             return any;
-        if (prefetch && (s->start_batch > core->batch_stored || suspects_await(core, s)))
+        if (prefetch && (s->start_batch > core->batch_stored || suspects_wait_for_session(core, s)))
             continue;
         uint32_t most = prefetch || s->slots > s->credit ? s->credit : s->slots;
         for (uint32_t i = 0; i < chunk && s->out < most && core->out < core->options.out_max; i++) {
@@ -265,7 +265,7 @@ static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
 static void fill_slots(struct core *core)
 {
     if (!list_empty(&core->apart))
-        suspects_recall(core);
+        suspects_requeue(core);
     for (;;) {
         if (give_round(core, false, 1))
             continue;
@@ -312,7 +312,8 @@ void send_regrants(struct core *core, struct batch *batch)
             continue;
         struct session *s = job->session;
         end_unsent(core, job, LIMITED_STARTS_AFTER_COMMIT);
-        if (session_takes(s) && session_queue_room(s, lane_at(core, job->head.lane)->queue) >= 0) {
+        if (session_accepts_jobs(s) &&
+            session_queue_room(s, lane_at(core, job->head.lane)->queue) >= 0) {
             begin_now(core, job);
             gather(core, s, job);
         } else {

@@ -221,7 +221,7 @@ void on_stored_overdue(struct core *core, struct op *op)
         struct job *job = job_find(core, r->head.id);
         if (!job && is_overdue(core, &r->head, &r->spec))
             job = job_load(core, &r->head, &r->spec);
-        if (job && waits_overdue(core, job))
+        if (job && is_waiting_and_overdue(core, job))
             change_overdue(core, job);
     }
 }

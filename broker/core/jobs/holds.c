@@ -1,18 +1,18 @@
-/* holds.c: what the hold of a handler holds, and changes of single groups. */
+/* holds.c: the hold that a handler requests with its snooze, and limit changes of single groups. */
 #include "broker/core/jobs/inner.h"
 
-struct op *group_change(struct core *core, struct limit_change change)
+struct op *add_group_limit_op(struct core *core, struct limit_change change)
 {
     change.to.name = core_keep(core, change.to.name);
     change.to.group = core_keep(core, change.to.group);
     struct op *op = core_op(core, OP_GROUP_LIMIT);
     op->group_limit.change = change;
-    unblock_outdate(core);
+    unblock_mark_ready_stale(core);
     return op;
 }
 
-void hold_for(struct core *core, const struct job *job, const struct run_end *end,
-              const struct access *access)
+void apply_handler_hold(struct core *core, const struct job *job, const struct run_end *end,
+                        const struct access *access)
 {
     const struct lane *lane = lane_at(core, job->head.lane);
     uint64_t ms = end->has_delay ? end->delay_ms : job->spec->backoff.base_ms;
@@ -25,10 +25,10 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
     if (end->hold == HOLD_GROUP && job->spec->group_key.len && !job_group_is_key(job->spec)) {
         change.to.scope = LIMIT_OF_GROUP;
         change.to.group = job->spec->group_key;
-        (void)group_change(core, change);
+        (void)add_group_limit_op(core, change);
         return;
     }
-    /* A kind has jobs in any queue, so only a key for all queues may hold it. */
+    /* A kind has jobs in any queue, so only a key for all queues may put it on hold. */
     if (end->hold != HOLD_QUEUE && access_is_whole(access)) {
         change.to.scope = LIMIT_OF_KIND;
         change.to.name = lane->kind;
@@ -36,7 +36,7 @@ void hold_for(struct core *core, const struct job *job, const struct run_end *en
     (void)limiter_change(core, &change);
 }
 
-struct hold hold_shown(const struct core *core, struct hold hold)
+struct hold hold_for_display(const struct core *core, struct hold hold)
 {
     uint64_t left_ms = core_ms_until(core, hold.until_ms);
     return left_ms ? (struct hold){core->wall_ms + left_ms, hold.by} : (struct hold){0};

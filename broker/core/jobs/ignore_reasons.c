@@ -1,4 +1,5 @@
-/* ignore_reasons.c: reasons as text, and reporting them. */
+/* ignore_reasons.c: the texts of the reasons why events are ignored, and the callback that reports
+ * them. */
 #include "broker/core/jobs/ignore_reasons.h"
 
 #include "broker/core/jobs/inner.h"
@@ -22,7 +23,7 @@ const char *event_name(enum event_type type)
     return type < EV_COUNT ? names[type] : "";
 }
 
-void tell_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run)
+void report_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run)
 {
     const struct session *s = session_on(core, core->handling.route);
     const struct ignored ignored = {.why = why,

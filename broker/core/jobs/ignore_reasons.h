@@ -5,7 +5,7 @@
 #include "broker/core/event.h"
 
 enum ignore_reason {
-    WHY_NONE, /* nothing is wrong */
+    WHY_NONE, /* the event is not ignored */
 #define WHY(symbol, text) WHY_##symbol,
 #include "broker/core/jobs/ignore_reasons.def"
     WHY_COUNT
@@ -13,14 +13,15 @@ enum ignore_reason {
 
 struct ignored {
     enum ignore_reason why;
-    enum event_type event; /* being handled; for a late answer, the one that asked */
-    route_t route;         /* the sender; 0: none */
-    struct slice worker;   /* its name, if it is a worker; borrowed */
-    uint64_t id;           /* 0: not about a job */
-    uint32_t run;          /* 0: not about a run */
+    /* the event being handled; for an answer of the store, the event that asked */
+    enum event_type event;
+    route_t route;       /* the sender's connection; 0: none */
+    struct slice worker; /* the sender's name, if it is a worker; borrowed */
+    uint64_t id;         /* 0: not about a job */
+    uint32_t run;        /* 0: not about a run */
 };
 
 const char *ignore_reason_text(enum ignore_reason why);
-const char *event_name(enum event_type type); /* as in event.def */
+const char *event_name(enum event_type type); /* the name in event.def */
 
 #endif

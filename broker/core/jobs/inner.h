@@ -1,4 +1,5 @@
-/* inner.h: this folder's functions: who gets which job, and what becomes of it. */
+/* inner.h: the functions of core/jobs/, which decide which worker gets which job, and what becomes
+ * of it. */
 #ifndef BROKER_CORE_JOBS_INNER_H
 #define BROKER_CORE_JOBS_INNER_H
 
@@ -6,28 +7,31 @@
 #include "broker/model/bug.h"
 
 /* ---- ignore_reasons.c ---- */
-void tell_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
-/* Reports that the event being handled has no effect, or none on this job and run. Both are 0 if it
- * is not about a job. */
+/* Calls options.ignored, which must be set. Use ignore() instead. */
+void report_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
+/* Reports that the event being handled has no effect, or none on this job and run. `id` and `run`
+ * are 0 if the event is not about a job. */
 static inline void ignore(const struct core *core, enum ignore_reason why, uint64_t id,
                           uint32_t run)
 {
     if (core->options.ignored && !core->failed)
-        tell_ignored(core, why, id, run);
+        report_ignored(core, why, id, run);
 }
 
 /* ---- out.c: actions and batches ---- */
 
-/* The open batch. Never NULL: when out of memory, the core fails and returns a scratch batch. */
+/* Returns the open batch. Never NULL: when out of memory, the core fails and returns a scratch
+ * batch. */
 struct batch *core_batch(struct core *core);
-/* Adds an operation to the open batch. Never NULL, as above. */
+/* Adds an operation to the open batch. Never NULL: when out of memory, the core fails and returns a
+ * dummy. */
 struct op *core_op(struct core *core, enum op_type type);
 /* Adds an OP_END that nobody waits for, so it may wait for the next commit. */
 struct op *core_op_delayed_end(struct core *core);
-/* Somebody may wait for those ends after all. */
+/* Makes the open batch urgent if it has delayed ends, because somebody may now wait for them. */
 void core_hurry_ends(struct core *core);
-/* Adds an action that is sent when batch `after` is durable (0 or a durable one: at once). Fill it
- * in before the next call. */
+/* Adds an action that is sent when batch `after` is durable; at once if `after` is 0 or durable
+ * already. Fill the action in before the next call, which may move it. */
 struct action *core_emit_after(struct core *core, uint64_t after, enum action_type type,
                                route_t route, uint64_t request);
 static inline struct action *core_emit(struct core *core, enum action_type type, route_t route,
@@ -35,18 +39,18 @@ static inline struct action *core_emit(struct core *core, enum action_type type,
 {
     return core_emit_after(core, 0, type, route, request);
 }
-/* Adds an ID and run to ACT_ABANDON or ACT_STOP_JOBS. Uses as few messages as possible, since a
- * peer's connection accepts a limited number at once. */
 struct job_ref {
     uint64_t id;
     uint32_t run;
 };
+/* Adds an ID and run to ACT_ABANDON or ACT_STOP_JOBS. Uses as few messages as possible, since a
+ * peer's connection accepts a limited number at once. */
 void core_emit_ref(struct core *core, uint64_t after, enum action_type type, route_t route,
                    const struct job_ref *ref);
 /* Returns zeroed memory that is valid as long as an action emitted with the same `after`. NULL: the
  * core has failed. */
 void *core_memory(struct core *core, uint64_t after, size_t size);
-/* Copies bytes into such memory. */
+/* Copies bytes into memory from core_memory(). */
 struct slice core_copy(struct core *core, uint64_t after, struct slice bytes);
 /* Copies bytes into the open batch, for its operations. */
 struct slice core_keep(struct core *core, struct slice bytes);
@@ -54,22 +58,26 @@ struct slice core_keep(struct core *core, struct slice bytes);
 struct slice core_own(struct core *core, struct slice text);
 /* Adds the approximate number of rows that a client's question in the open batch needs. */
 void core_add_read_cost(struct core *core, uint64_t read_cost);
-/* Seals the open batch and hands it to the store, unless there are enough already. */
+/* Seals the open batch and hands it to the store, if it is due and the store has fewer than
+ * IN_FLIGHT_MAX batches. */
 void core_seal(struct core *core);
-/* From when on core_seal() does that; UINT64_MAX: something else has to happen first. */
+/* Returns the monotonic time from which core_seal() seals the open batch; UINT64_MAX if something
+ * else has to happen first. */
 uint64_t core_seal_ms(const struct core *core);
-/* Whether core_seal would do something. */
+/* Whether core_seal() would seal the open batch now. */
 bool core_sealable(const struct core *core);
-/* The broker has to stop. The step may go on with what it has, since nothing of it is sent. */
+/* Marks the core as failed, which stops the broker. The caller may finish the step with what it
+ * has, since none of the step's actions are sent. `text` must be static. */
 void core_fail(struct core *core, const char *text);
 /* Calls core_fail() unless an invariant holds. `what` is a string literal that says what is wrong.
  * No input from peers, the disk or the clocks may be able to make `holds` false. */
 #define CORE_CHECK(core, holds, what) ((holds) ? (void)0 : core_fail(core, BUG_TEXT(what)))
-/* Replaces the actions after the first `kept`, which may be incomplete, with ACT_FATAL, once. */
+/* After a failure, replaces all actions but the first `kept` with ACT_FATAL, since they may be
+ * incomplete. Later calls do nothing. */
 void core_tell_failure(struct core *core, uint32_t kept);
-/* Draws `count` consecutive IDs and returns the first. */
+/* Allocates `count` job IDs, which are ID_STEP apart, and returns the first. */
 uint64_t core_draw_ids(struct core *core, uint32_t count);
-/* Publishes an event about a job. NULL: nobody is watching. */
+/* Publishes an event about a job. Returns the action, or NULL if nobody watches the topic. */
 struct action *publish_job(struct core *core, enum topic topic, uint64_t after,
                            const struct job_head *head, struct slice worker, struct slice code);
 /* Publishes an event about a worker, whether or not somebody is watching, because it is also
@@ -77,30 +85,31 @@ struct action *publish_job(struct core *core, enum topic topic, uint64_t after,
 struct action *publish_worker(struct core *core, enum topic topic, uint64_t after,
                               struct slice name);
 
-/* A request of a person, or of the core itself, while the store reads for it. */
+/* A request of a client, or of the core itself, that waits for the store to read its data. */
 struct request {
     uint8_t type;     /* enum event_type */
     bool changed;     /* the change has been made; what is read now is the answer */
-    bool reread;      /* its jobs had changed while they were being read */
+    bool reread;      /* the jobs changed while they were being read */
     uint8_t action;   /* PARKED: enum parked_action */
     bool more;        /* for PARKED by filter: there is more after this slice */
     bool metrics;     /* QUEUES: with totals and histograms */
-    bool whole;       /* its key is for all queues; otherwise use request_reaches() */
+    bool whole;       /* the sender's key is for all queues; otherwise use request_may_access() */
     uint64_t after;   /* for LOG: number of bytes that are already known */
-    uint32_t attempt; /* for LOG: which one; 0: the newest */
+    uint32_t attempt; /* for LOG: the number of the attempt; 0: the newest */
     route_t route;
     uint64_t request;
     uint32_t hold_ms;
-    struct not_resident *not_resident; /* for a worker, not a person */
-    uint32_t schedule;                 /* for the runs of this schedule, not for a person */
+    struct not_resident *not_resident; /* set if the jobs are read for a worker's message */
+    uint32_t schedule;                 /* set if the runs of this schedule are read */
     struct slice effects; /* enum order_effect of each job, while an order is carried out */
-    struct slice text;    /* for a LIST of running jobs: only those with these words, */
-    bool no_values;       /* without searching args and results */
+    struct slice text;    /* for a LIST of running jobs: the words to search for */
+    bool no_values;       /* that search leaves out args and results */
     struct list asked;    /* for STATS: in core->stats_asked until it is answered */
 };
-/* Adds a read for a request to the open batch. NULL: the core has failed. */
+/* Allocates the request for an event in the open batch. Returns NULL if the core has failed. */
 struct request *request_new(struct core *core, const struct event *event);
-/* Why the store has no room for more, as of the last commit; 0: it has. */
+/* Returns the error with which the store refuses new data, as of the last commit; 0 if it has
+ * room. */
 int store_refusal(struct core *core);
 
 /* ---- change.c: every change of a job that is written ---- */
@@ -108,13 +117,13 @@ int store_refusal(struct core *core);
 struct run_end { /* how a run ended, as far as it is known */
     struct slice code, message, log, signal, result;
     uint64_t log_bytes;
-    struct slice worker; /* who reports it, if no session has the job any more */
+    struct slice worker; /* the reporting worker, if no session has the job any more */
     uint64_t started_ms; /* Unix ms, according to the worker; 0: unknown */
     int16_t exit_status;
     uint64_t delay_ms;
     bool has_delay;
     uint8_t hold; /* enum hold_scope */
-    bool ran;     /* for some time; it was not returned before it started */
+    bool ran;     /* the run started; it was not returned unstarted */
 };
 
 /* Ends the job in the state that `event` leads to. `end` may be NULL; its slices must be valid as
@@ -122,50 +131,60 @@ struct run_end { /* how a run ended, as far as it is known */
 void change_end(struct core *core, struct job *job, enum job_event event,
                 const struct run_end *end);
 /* Removes the job from its place, for good or until the change is stored. Returns true if it was
- * running there. */
+ * running at a worker. */
 bool job_leave(struct core *core, struct job *job);
-/* A deleted parked job. */
+/* Deletes a parked job. */
 void change_delete(struct core *core, struct job *job);
 /* A run failed, timed out or gave up: the job is retried or parked. */
 void change_fail(struct core *core, struct job *job, const struct run_end *end,
                  enum attempt_outcome outcome, bool park);
 void change_snooze(struct core *core, struct job *job, const struct run_end *end);
-/* `end` describes a run that had started, and is recorded; otherwise NULL. */
+/* Makes the job ready again, without counting a failure. `end` is recorded as an attempt; pass NULL
+ * if the run never started. */
 void change_release(struct core *core, struct job *job, const struct run_end *end);
-/* Its host could not start it: releases it, and counts that. */
+/* Releases a job that its worker's host could not start, and counts that in the job's flags. */
 void change_give_back(struct core *core, struct job *job, const struct run_end *end);
 /* Only a job that was lost alone is known to be the cause, and can be parked for it. */
 enum loss { LOSS_UNCOUNTED, LOSS_SHARED, LOSS_ALONE };
+/* Makes a job ready again after its worker was lost, or parks it after too many losses. */
 void change_lapse(struct core *core, struct job *job, enum loss loss);
+/* Makes a scheduled job ready. */
 void change_due(struct core *core, struct job *job);
-/* A person wants it to run: a parked job starts afresh, one that waits for its next attempt keeps
- * its failures, and neither expires any more. `from_start`: deletes its checkpoint and steps. */
+/* These two run a job at a person's request. A parked job starts afresh, one that waits for its
+ * next attempt keeps its failures, and neither expires any more. `from_start` deletes the job's
+ * checkpoint and steps. */
 void change_revive(struct core *core, struct job *job, bool from_start);
 void change_run_now(struct core *core, struct job *job, bool from_start);
-/* It is waiting, and its time is up: it expires, or is parked because of its total_timeout. */
+/* Ends a waiting job for which is_overdue() holds: the job expires, is parked because of its
+ * total_timeout, or is cancelled because of its batches. */
 void change_overdue(struct core *core, struct job *job);
-void change_adopt(struct core *core, struct job *job); /* no longer spent: a session lists it */
-/* Its run has made progress in its steps. Forgives its failures and losses now, and not at the next
- * one, because it may sleep for long and would be listed as failed meanwhile. */
+/* Clears JOB_SPENT, because a session's HELLO lists the job's last run. */
+void change_adopt(struct core *core, struct job *job);
+/* Resets the failures and losses of a job whose run has made progress in its steps. This does not
+ * wait for the next failure, because the job may sleep for long and would be listed as failed
+ * meanwhile. */
 void change_forgive(struct core *core, struct job *job);
-/* A worker has or had its last run, which therefore does not count as a loss. */
+/* Takes back the loss of the job's last run, because a worker turns out to have had that run. */
 void change_not_lost(struct job *job);
-/* Commits a start: a new run number for a spent job, and whatever job_begins() stands for. If the
- * job has a group, the store may refuse it. */
+/* Adds the job's start to the open batch: a new run number if the job is spent, and whatever
+ * job_begins() stands for. If the job has a group, the store may refuse the start. */
 void change_regrant(struct core *core, struct job *job);
-/* It has come back after using a start of its group's rate, and has to wait for another one. */
+/* Puts a job back in its group's line. The job has used up a start of the group's rate, and has to
+ * wait for another one. */
 void change_requeue(struct core *core, struct job *job);
-/* For many plain completions at once: fills in the row (the jobs must be OUT). `more` is what the
- * worker reported besides the result, and is kept with the attempt; NULL: nothing. */
+/* Completes a running job by filling in one row of an OP_END that has many. `more` is what the
+ * worker reported besides the result, and is kept with the attempt; it may be NULL. */
 void change_complete_row(struct core *core, struct job *job, struct end_row *row,
                          struct slice result, const struct run_end *more);
 /* Cancels a job that has not ended, and tells the worker that runs it. */
 void cancel_job(struct core *core, struct job *job);
 
 /* ---- due.c ---- */
-void due_place(struct core *core, struct job *job); /* a stored scheduled job */
+/* Puts a stored scheduled job into the heap of due jobs, or drops it from memory if it is due too
+ * late. */
+void due_place(struct core *core, struct job *job);
 void due_leave(struct core *core, struct job *job);
-/* Ends a scheduled job's delay; all else that holds it back still does. */
+/* Ends a scheduled job's delay now. Limits, groups and batches still apply. */
 void due_early(struct core *core, struct job *job);
 void due_tick(struct core *core);
 uint64_t due_deadline(const struct core *core);
@@ -177,47 +196,52 @@ uint64_t overdue_deadline(const struct core *core);
 
 /* ---- runclock.c: ends runs that exceed their limits ---- */
 void run_clock_add(struct core *core, struct job *job);
-/* How long the run may take if it starts now. */
+/* Returns how long a run of the job may take if it starts now. */
 uint32_t run_limit_ms(const struct core *core, const struct job *job);
-/* Serving clock: when the broker ends the run itself. */
+/* Returns when the broker ends the job's run itself, by the serving clock. */
 uint64_t overdue_ms(const struct job *job);
 
 /* ---- dispatch.c ---- */
 void dispatch(struct core *core);
-/* Assigns the job to this session. */
+/* Marks the job as running, and assigns it to the session. */
 void grant(struct core *core, struct job *job, struct session *s);
-void ungrant(struct core *core, struct job *job); /* moves it from OUT or STOPPING to no place */
-/* Makes it occupy a slot there, whatever its state. */
+/* Frees the job's slot at its session, and moves the job from OUT or STOPPING to PLACE_NONE. */
+void ungrant(struct core *core, struct job *job);
+/* Makes the job occupy a slot of the session, without changing the job's state. */
 void take_slot(struct core *core, struct job *job, struct session *s);
-void grant_stopping(struct core *core, struct job *job); /* from OUT to STOPPING */
-/* Sends jobs that waited for the commit of a new run number. */
+/* Moves a cancelled job from OUT to STOPPING, where it keeps its slot. */
+void grant_stopping(struct core *core, struct job *job);
+/* Sends the jobs whose start waited for the commit of this batch. */
 void send_regrants(struct core *core, struct batch *batch);
 
 /* ---- rights.c: the queues that a peer's key includes ---- */
-/* A session stays with its first key; returns false for a HELLO with another one. */
+/* Binds a session to the key of its first HELLO. Returns false for a HELLO with another key. */
 bool owner_takes(uint64_t *owner, const struct access **access, const struct event *hello);
 bool access_reaches(const struct core *core, const struct access *access, const struct job *job);
 /* Copies the rights into the open batch, because the keys file may be reloaded while the store
- * works. NULL: all queues. */
+ * works. Returns NULL if they include all queues. */
 const struct access *access_for_store(struct core *core, const struct access *access);
 
 /* ---- idle.c ---- */
 void idle_tick(struct core *core);
 
 /* ---- start_failures.c: kinds that a session's host fails to start ---- */
-/* A run did not start; call this after its job has changed. */
+/* Records that the session could not start the job. Call this after the job has changed. */
 void start_failures_add(struct core *core, struct session *s, const struct job *job,
                         const struct run_end *end);
-void start_failures_ran(struct core *core, struct session *s, const struct job *job);
-/* Whether the session shuns the kind, and gets a job of it only now and then. */
-bool start_failures_shuns(const struct session *s, struct slice kind);
-/* Whether it may get the first job of the band. For a session with faults. */
+/* Clears the session's failures for the job's kind, because the job did start there. */
+void start_failures_on_success(struct core *core, struct session *s, const struct job *job);
+/* Whether the session has failed to start this kind so often that it gets only occasional trial
+ * jobs. */
+bool start_failures_is_shunned(const struct session *s, struct slice kind);
+/* Whether a session with start failures may get the first job of the band. */
 bool start_failures_allows(const struct core *core, const struct session *s,
                            const struct band *band, bool prefetch);
-void start_failures_granted(struct core *core, struct session *s, const struct job *job);
-/* A trial that was never sent has shown nothing, so the next job may go at once. */
-void start_failures_withdrawn(struct core *core, struct session *s, const struct job *job);
-void start_failures_forget(struct core *core, struct session *s);
+/* Records the job as a trial, if the session gets only trials of its kind. */
+void start_failures_on_grant(struct core *core, struct session *s, const struct job *job);
+/* Allows the next trial at once, because this job was never sent and has shown nothing. */
+void start_failures_on_withdrawal(struct core *core, struct session *s, const struct job *job);
+void start_failures_clear(struct core *core, struct session *s);
 void start_failures_tick(struct core *core);
 uint64_t start_failures_deadline(const struct core *core);
 
@@ -229,7 +253,7 @@ struct progress progress_take(struct core *core, struct job *job);
 /* Sends ABANDON to the worker, when batch `after` is stored. */
 void tell_abandon(struct core *core, const struct session *s, uint64_t id, uint32_t run,
                   uint64_t after);
-/* Sends CANCEL to the worker that runs it, when its end is stored. */
+/* Sends CANCEL to the worker that runs the job, when the job's end is stored. */
 void tell_stop(struct core *core, struct job *job);
 
 #endif

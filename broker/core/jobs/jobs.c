@@ -181,7 +181,7 @@ void job_stopped(struct core *core, struct job *job, const struct run_end *end)
     bool logged = end && end->log.len;
     bool counted = job->spec->group_key.len || job->spec->batch.len;
     if (counted)
-        unblock_after(core, job);
+        unblock_on_job_change(core, job);
     if (logged || counted || job->head.flags & JOB_KEYED) {
         struct op *op = core_op(core, OP_STOPPED);
         op->stopped.id = job->head.id;

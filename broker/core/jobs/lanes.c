@@ -142,7 +142,7 @@ static void find_servers(const struct core *core, struct lane *lane)
         if (!s->serving || !session_handles(s, lane))
             continue;
         lane->servers++;
-        lane->shunners += start_failures_shuns(s, lane->kind);
+        lane->shunners += start_failures_is_shunned(s, lane->kind);
     }
 }
 
@@ -187,7 +187,7 @@ struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind,
     core->lane_count++;
     list_push_back(&queue->lanes, &lane->link);
     list_init(&lane->of_kind);
-    limiter_join(core, lane);
+    limiter_attach_lane(core, lane);
     find_servers(core, lane);
     return lane;
 }
@@ -219,7 +219,7 @@ void band_refresh(struct core *core, struct band *band)
     bool eligible = lane_open(band->lane) && !limiter_closed(band->lane->limiter) &&
                     (band->loading || band->turns || band_head(band));
     if (band->turns)
-        unblock_touch(core, band);
+        unblock_check_band_later(core, band);
     if (!eligible && heap_has(&band->node)) {
         heap_remove(open, &band->node);
     } else if (eligible && heap_has(&band->node)) {

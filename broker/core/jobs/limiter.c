@@ -1,4 +1,5 @@
-/* limiter.c: keeps the limits and holds of queues and kinds, and opens and closes them. */
+/* limiter.c: keeps the limits and holds of queues and kinds. A limiter is closed while it lets no
+ * job start. */
 #include "broker/core/jobs/limiter.h"
 
 #include <stdlib.h>
@@ -14,7 +15,7 @@ struct limiter *limiter_find(const struct core *core, enum limit_scope scope, st
 struct limit_view limiter_view(const struct core *core, const struct limiter *l)
 {
     struct limit_view view = {l->row, l->used};
-    view.row.hold = hold_shown(core, l->row.hold);
+    view.row.hold = hold_for_display(core, l->row.hold);
     return view;
 }
 
@@ -32,18 +33,18 @@ static void refresh_bands(struct core *core, const struct limiter *l)
 
 static void set_closed(struct core *core, struct limiter *l, enum waits_reason closed)
 {
-    bool turns = !closed != !l->closed;
+    bool was_open = l->closed == WAITS_NONE, is_open = closed == WAITS_NONE;
     l->closed = (uint8_t)closed;
-    if (turns && !closed) {
+    if (is_open && !was_open) {
         l->opened_ms = core_smooth_ms(core);
         core->dispatch_wanted = true;
     }
-    if (turns)
+    if (is_open != was_open)
         refresh_bands(core, l);
 }
 
-/* UINT64_MAX: never. */
-static void wake_at(struct core *core, struct limiter *l, uint64_t ms)
+/* Sets when the limiter is checked again, by the clock for delays; UINT64_MAX: never. */
+static void set_wake_time(struct core *core, struct limiter *l, uint64_t ms)
 {
     struct heap *timed = &core->limiters.timed;
     if (ms == l->wake_ms)
@@ -55,14 +56,18 @@ static void wake_at(struct core *core, struct limiter *l, uint64_t ms)
         core_fail(core, "out of memory for a limit");
 }
 
-/* Call this after any change of the limiter. */
-static void refresh(struct core *core, struct limiter *l)
+/* Opens or closes the limiter, and sets its wake time. Call this after any change of the
+ * limiter. */
+static void refresh_limiter(struct core *core, struct limiter *l)
 {
     const struct limit *limit = &l->row.limit;
     uint64_t now = core_smooth_ms(core), until = l->row.hold.until_ms;
     uint64_t next = limit->rate_count ? rate_next_ms(limit, l->paid_ns, l->unsent) : 0;
-    /* A hold that is over stays closed until the tick has removed it. */
-    wake_at(core, l, until ? until : next > now ? next : UINT64_MAX);
+    /* A limiter whose hold is over stays closed until limiters_tick() has removed the hold. */
+    if (until)
+        set_wake_time(core, l, until);
+    else
+        set_wake_time(core, l, next > now ? next : UINT64_MAX);
     set_closed(core, l,
                until                                            ? WAITS_HOLD
                : limit->capped && l->used >= limit->concurrency ? WAITS_LIMIT
@@ -71,8 +76,8 @@ static void refresh(struct core *core, struct limiter *l)
                                                                 : WAITS_NONE);
 }
 
-/* A start that waits for a commit is charged when it is sent. Otherwise a slow disk would release
- * many at once. */
+/* A start that waits for a commit is charged to the rate only when the job is sent. Otherwise a
+ * slow disk would release many jobs at once. */
 void limiter_count(struct core *core, struct limiter *l, enum limited_step step)
 {
     switch (step) {
@@ -96,27 +101,29 @@ void limiter_count(struct core *core, struct limiter *l, enum limited_step step)
     }
     if (l->row.limit.rate_count && (step == LIMITED_STARTS || step == LIMITED_STARTS_AFTER_COMMIT))
         l->paid_ns = rate_charge(&l->row.limit, l->paid_ns, core_smooth_ms(core));
-    refresh(core, l);
+    refresh_limiter(core, l);
 }
 
 /* ---- making and removing ---- */
 
-void limiter_join(struct core *core, struct lane *lane)
+void limiter_attach_lane(struct core *core, struct lane *lane)
 {
     lane->limiter = limiter_find(core, LIMIT_OF_KIND, lane->kind);
     if (lane->limiter)
         list_push_back(&lane->limiter->lanes, &lane->of_kind);
 }
 
-static void count_runs(const struct core *core, struct limiter *l)
+static void count_running_jobs(const struct core *core, struct limiter *l)
 {
     LIST_FOREACH (s, &core->sessions) {
         LIST_FOREACH (it, &CONTAINER_OF(s, const struct session, link)->jobs) {
             const struct job *job = CONTAINER_OF(it, const struct job, link);
             const struct lane *lane = lane_at(core, job->head.lane);
-            bool its = lane->limiter == l || lane->queue->limiter == l;
-            l->used += its;
-            l->unsent += its && job->unsent;
+            if (lane->limiter != l && lane->queue->limiter != l)
+                continue;
+            l->used++;
+            if (job->unsent)
+                l->unsent++;
         }
     }
 }
@@ -127,7 +134,7 @@ static void limiter_free(struct limiter *l)
     free(l);
 }
 
-/* Without a limit or hold yet. NULL: the core has failed. */
+/* Creates a limiter that has no limit or hold yet. Returns NULL if the core has failed. */
 static struct limiter *limiter_new(struct core *core, enum limit_scope scope, struct slice name)
 {
     struct limiter *l = calloc(1, sizeof *l);
@@ -147,12 +154,13 @@ static struct limiter *limiter_new(struct core *core, enum limit_scope scope, st
         q->limiter = l;
     for (uint32_t i = 0; scope == LIMIT_OF_KIND && i < core->lane_cap; i++)
         if (core->lanes[i] && slice_eq(core->lanes[i]->kind, name))
-            limiter_join(core, core->lanes[i]);
-    count_runs(core, l);
+            limiter_attach_lane(core, core->lanes[i]);
+    count_running_jobs(core, l);
     return l;
 }
 
-/* It must be open. */
+/* The limiter must be open, because the bands that a closed one holds back would never be
+ * refreshed. */
 static void limiter_drop(struct core *core, struct limiter *l)
 {
     CORE_CHECK(core, !l->closed && !heap_has(&l->node), "a limit in force was to be dropped");
@@ -169,20 +177,23 @@ static void limiter_drop(struct core *core, struct limiter *l)
 
 /* ---- changing ---- */
 
-static void set(struct core *core, struct limiter *l, const struct limit_row *to)
+static void set_limit_and_hold(struct core *core, struct limiter *l, const struct limit_row *to)
 {
-    core->limiters.with_limits += (uint32_t)(limit_any(&to->limit) - limit_any(&l->row.limit));
+    if (limit_any(&l->row.limit))
+        core->limiters.with_limits--;
+    if (limit_any(&to->limit))
+        core->limiters.with_limits++;
     l->row.limit = to->limit;
     l->row.hold = to->hold;
     if (to->limit.rate_count && l->paid_ns > rate_spent_ns(&to->limit, core_smooth_ms(core)))
         l->paid_ns = rate_spent_ns(&to->limit, core_smooth_ms(core));
-    refresh(core, l);
-    core->dispatch_wanted = true; /* also if it was open: there may be more room */
+    refresh_limiter(core, l);
+    core->dispatch_wanted = true; /* even an open limiter may now have more room */
     if (!limit_any(&to->limit) && !to->hold.until_ms)
         limiter_drop(core, l);
 }
 
-static size_t count_all(const struct limiters *all)
+static size_t count_limiters(const struct limiters *all)
 {
     size_t count = 0;
     for (int scope = 0; scope < LIMIT_OF_GROUP; scope++)
@@ -201,8 +212,9 @@ enum ignore_reason limiter_change(struct core *core, const struct limit_change *
         return WHY_BURST_ALONE;
     if (!had_limit && limit_any(&to.limit) && core->limiters.with_limits >= LIMITS_MAX)
         return WHY_LIMITS_FULL;
-    /* The holds of handlers are never refused: there are only as many as lanes. */
-    if (!l && to.hold.until_ms && !to.hold.by && count_all(&core->limiters) >= LIMITS_MAX)
+    /* A hold that a handler requests is never refused, since the number of lanes limits such
+     * holds. */
+    if (!l && to.hold.until_ms && !to.hold.by && count_limiters(&core->limiters) >= LIMITS_MAX)
         return WHY_LIMITS_FULL;
     if (!l && (limit_any(&to.limit) || to.hold.until_ms))
         l = limiter_new(core, to.scope, to.name);
@@ -210,7 +222,7 @@ enum ignore_reason limiter_change(struct core *core, const struct limit_change *
         to.name = core_keep(core, to.name);
         core_op(core, OP_LIMIT)->limit.row = to;
         core->limiters.batch = core->batch_last;
-        set(core, l, &to);
+        set_limit_and_hold(core, l, &to);
     }
     return WHY_NONE;
 }
@@ -225,7 +237,7 @@ void limiters_tick(struct core *core)
         for (int scope = 0; scope < LIMIT_OF_GROUP; scope++) {
             size_t cursor = 0;
             for (struct limiter *l; (l = strmap_next(&all->by_name[scope], &cursor));)
-                refresh(core, l);
+                refresh_limiter(core, l);
         }
     }
     while (heap_top(&all->timed) && !core->failed) {
@@ -236,7 +248,7 @@ void limiters_tick(struct core *core)
         if (l->row.hold.until_ms)
             (void)limiter_change(core, &lift);
         else
-            refresh(core, l);
+            refresh_limiter(core, l);
     }
 }
 
@@ -253,7 +265,7 @@ uint64_t limiters_deadline(const struct core *core)
 
 /* ---- the broker's start and end ---- */
 
-static bool wakes_first(const struct heap_node *a, const struct heap_node *b)
+static bool wake_time_less(const struct heap_node *a, const struct heap_node *b)
 {
     return CONTAINER_OF(a, const struct limiter, node)->wake_ms <
            CONTAINER_OF(b, const struct limiter, node)->wake_ms;
@@ -263,7 +275,7 @@ void limiters_init(struct core *core)
 {
     for (int scope = 0; scope < LIMIT_OF_GROUP; scope++)
         strmap_init(&core->limiters.by_name[scope]);
-    heap_init(&core->limiters.timed, wakes_first);
+    heap_init(&core->limiters.timed, wake_time_less);
 }
 
 void limiters_boot(struct core *core, const struct boot *boot)
@@ -276,9 +288,10 @@ void limiters_boot(struct core *core, const struct boot *boot)
             return;
         if (row.hold.until_ms > latest)
             row.hold.until_ms = latest;
-        /* Nothing is saved up, since a whole burst may have started just before a crash. */
+        /* The rate begins with no starts saved up, since a whole burst may have started just before
+         * a crash. */
         l->paid_ns = row.limit.rate_count && row.scope != LIMIT_OF_EACH_GROUP ? UINT64_MAX : 0;
-        set(core, l, &row);
+        set_limit_and_hold(core, l, &row);
     }
 }
 

@@ -1,29 +1,30 @@
-/* limiter.h: the limits and holds of queues and kinds. They count in memory, so a start writes
- * nothing. may_start.h says how they hold back jobs. */
+/* limiter.h: the limits and holds of queues and kinds. Limiters count in memory, so starting a job
+ * writes nothing. may_start.h says how they hold back jobs. */
 #ifndef BROKER_CORE_JOBS_LIMITER_H
 #define BROKER_CORE_JOBS_LIMITER_H
 
 #include "broker/core/jobs/lanes.h"
 #include "broker/model/limit.h"
 
-/* Exists while it has a limit or a hold. That of "each group" only keeps its row. */
+/* A limiter exists while its queue or kind has a limit or a hold. With the scope
+ * LIMIT_OF_EACH_GROUP it only keeps the row, which the store applies. */
 struct limiter {
-    struct limit_row row;  /* the name is in memory of its own */
+    struct limit_row row;  /* the limiter owns the name */
     uint32_t used;         /* jobs at workers: running, prefetched or stopping */
-    uint32_t unsent;       /* those of them whose start waits for a commit, and is not charged */
-    uint64_t paid_ns;      /* of its rate, by the clock for delays */
+    uint32_t unsent;       /* jobs in `used` whose start waits for a commit */
+    uint64_t paid_ns;      /* the state of the rate (limit.h), by the clock for delays */
     uint8_t closed;        /* enum waits_reason: why nothing may start; WAITS_NONE: open */
-    uint64_t opened_ms;    /* when it last opened, by the same clock */
-    uint64_t wake_ms;      /* when its hold ends, or its rate allows a start */
-    struct heap_node node; /* in `timed`, if there is such a time */
-    struct list lanes;     /* of a kind */
+    uint64_t opened_ms;    /* when the limiter last opened, by the same clock */
+    uint64_t wake_ms;      /* when the hold ends, or the rate allows a start */
+    struct heap_node node; /* in `timed`, unless wake_ms is UINT64_MAX */
+    struct list lanes;     /* for a kind: the lanes of that kind */
 };
 
 struct limiters {
     struct strmap by_name[LIMIT_OF_GROUP]; /* for each scope: name -> struct limiter */
     struct heap timed;                     /* by wake_ms */
-    uint32_t with_limits;                  /* those that have more than a hold */
-    uint64_t batch;                        /* the last one that changed them */
+    uint32_t with_limits;                  /* number of limiters with more than a hold */
+    uint64_t batch;                        /* the last batch that changed a limiter */
     bool counted;                          /* all runs from before the broker's start are known */
 };
 
@@ -33,14 +34,14 @@ void limiters_fini(struct core *core);
 void limiters_tick(struct core *core);
 uint64_t limiters_deadline(const struct core *core);
 
-/* NULL: it has no limit and no hold. */
+/* Returns NULL if the queue or kind has no limit and no hold. */
 struct limiter *limiter_find(const struct core *core, enum limit_scope scope, struct slice name);
-/* Borrows the name from the limiter. */
+/* Returns the limiter as clients see it. The view borrows the limiter's name. */
 struct limit_view limiter_view(const struct core *core, const struct limiter *l);
 /* Connects a new lane to the limiter of its kind. */
-void limiter_join(struct core *core, struct lane *lane);
-/* Makes the change in memory and in the open batch. Returns WHY_NONE, or why nothing changed. Not
- * for a single group. */
+void limiter_attach_lane(struct core *core, struct lane *lane);
+/* Applies the change in memory and adds it to the open batch. Returns WHY_NONE, or why nothing
+ * changed. For a single group, use add_group_limit_op() instead. */
 enum ignore_reason limiter_change(struct core *core, const struct limit_change *change);
 
 /* What a job does, as far as limits are concerned. */
@@ -50,10 +51,12 @@ enum limited_step {
     LIMITED_STARTS,
     LIMITED_AWAITS_COMMIT,
     LIMITED_STARTS_AFTER_COMMIT,
-    LIMITED_WITHDRAWN /* it awaited a commit, and does not start */
+    LIMITED_WITHDRAWN /* the job awaited a commit, and does not start */
 };
+/* Updates the limiter's counts and rate for what a job does, and opens or closes the limiter. */
 void limiter_count(struct core *core, struct limiter *l, enum limited_step step);
 
+/* Calls limiter_count() for the limiters of the lane's queue and kind. */
 static inline void limiters_count(struct core *core, const struct lane *lane,
                                   enum limited_step step)
 {
@@ -65,14 +68,15 @@ static inline void limiters_count(struct core *core, const struct lane *lane,
 
 /* ---- holds.c ---- */
 
-/* DETAIL's `hold`. */
+/* What a handler asks to put on hold: the field `hold` of DETAIL. */
 enum hold_scope { HOLD_NONE, HOLD_GROUP, HOLD_KIND, HOLD_QUEUE };
-/* Holds what the job's handler asked for with its snooze. `access` is that of the worker. */
-void hold_for(struct core *core, const struct job *job, const struct run_end *end,
-              const struct access *access);
-/* A hold as people see it: in Unix time, and all 0 if it is over. */
-struct hold hold_shown(const struct core *core, struct hold hold);
+/* Puts the job's group, kind or queue on hold, as its handler requested with a snooze. `access` has
+ * the worker's rights. */
+void apply_handler_hold(struct core *core, const struct job *job, const struct run_end *end,
+                        const struct access *access);
+/* Converts a hold to Unix time, for clients. A hold that is over becomes all 0. */
+struct hold hold_for_display(const struct core *core, struct hold hold);
 /* Adds an OP_GROUP_LIMIT with a copy of the change. */
-struct op *group_change(struct core *core, struct limit_change change);
+struct op *add_group_limit_op(struct core *core, struct limit_change change);
 
 #endif

@@ -64,7 +64,7 @@ uint32_t marks_cover_submit(struct core *core, struct band *band, uint64_t first
                             uint32_t count)
 {
     uint32_t ahead = band->marked + band->marked_coming;
-    uint32_t want = ahead_wanted(core, lane_at_once(band->lane));
+    uint32_t want = ahead_wanted(core, lane_max_burst(band->lane));
     if (ahead >= want || band->unmarked || !window_takes(core, band) || first_seq <= band->mark)
         return 0;
     if (count > want - ahead)
@@ -95,7 +95,7 @@ void marks_advance(struct core *core)
     LIST_FOREACH_SAFE (it, &core->touched) {
         struct band *band = CONTAINER_OF(it, struct band, touched_link);
         uint32_t ahead = band->marked + band->marked_coming;
-        uint32_t want = ahead_wanted(core, lane_at_once(band->lane));
+        uint32_t want = ahead_wanted(core, lane_max_burst(band->lane));
         /* Half of it is enough, because otherwise every turn would write a mark for a few jobs. */
         if (lane_open(band->lane) && want > 0 && ahead <= want / 2)
             mark_raise(core, band, seq_to_mark(band, want - ahead));

@@ -1,5 +1,4 @@
-/* may_start.c: whether a job may start, where lane, session and job have to be considered together.
- */
+/* may_start.c: the conditions for starting a job that depend on lane, session and job together. */
 #include "broker/core/jobs/may_start.h"
 
 #include "broker/core/jobs/inner.h"
@@ -18,38 +17,42 @@ bool may_start(struct core *core, struct session *s, const struct band *band, bo
     }
     if (s->faults.count > 0 && !start_failures_allows(core, s, band, prefetch))
         return false;
-    if (s->suspects > 0 && band_head(band) && !suspects_admit(s, band_head(band))) {
+    if (s->suspects > 0 && band_head(band) && !suspects_allow_job(s, band_head(band))) {
         core->refused = band_head(band);
         return false;
     }
     return !prefetch || !band_ready(band) || may_prefetch(band_head(band));
 }
 
-/* Lowers `most` to what the limiter allows at once; `now`: in addition to the jobs that are out. */
-static uint32_t allowed(const struct limiter *l, bool now, uint32_t most)
+/* Lowers `max_jobs` to the number that the limiter lets start at once. With `now`, the jobs that
+ * are at workers count against the limit. */
+static uint32_t cap_by_limiter(const struct limiter *l, bool now, uint32_t max_jobs)
 {
     if (!l)
-        return most;
+        return max_jobs;
     if (now ? l->closed : l->closed == WAITS_HOLD)
         return 0;
     const struct limit *limit = &l->row.limit;
     uint32_t slots = limit->concurrency - (now ? l->used : 0);
-    if (limit->capped && slots < most)
-        most = slots;
-    return limit->rate_count && limit_burst(limit) < most ? limit_burst(limit) : most;
+    if (limit->capped && slots < max_jobs)
+        max_jobs = slots;
+    return limit->rate_count && limit_burst(limit) < max_jobs ? limit_burst(limit) : max_jobs;
 }
 
-uint32_t lane_at_once(const struct lane *lane)
+uint32_t lane_max_burst(const struct lane *lane)
 {
-    return allowed(lane->limiter, false, allowed(lane->queue->limiter, false, UINT32_MAX));
+    return cap_by_limiter(lane->limiter, false,
+                          cap_by_limiter(lane->queue->limiter, false, UINT32_MAX));
 }
 
 uint32_t lane_room(const struct lane *lane)
 {
-    return allowed(lane->limiter, true, allowed(lane->queue->limiter, true, UINT32_MAX));
+    return cap_by_limiter(lane->limiter, true,
+                          cap_by_limiter(lane->queue->limiter, true, UINT32_MAX));
 }
 
-/* Unix ms: the store's time for the oldest batch whose answers are not all known. */
+/* Returns the Unix time at which the oldest batch was sealed whose answers are not all processed,
+ * or the current time if there is none. */
 static uint64_t answered_until_ms(const struct core *core)
 {
     const struct batch *b = core->stored;
@@ -73,13 +76,13 @@ bool is_overdue(const struct core *core, const struct job_head *head, const stru
            core_smooth_ms(core) >= total_ends_ms(head, spec);
 }
 
-bool waits_overdue(const struct core *core, const struct job *job)
+bool is_waiting_and_overdue(const struct core *core, const struct job *job)
 {
     bool waits = job->head.state == JOB_READY || job->head.state == JOB_SCHEDULED;
     return waits && job->place != PLACE_DOUBT && is_overdue(core, &job->head, job->spec);
 }
 
-enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
+enum waits_reason lane_wait_reason(const struct core *core, const struct lane *lane)
 {
     if (lane->queue->paused)
         return WAITS_PAUSED;
@@ -89,9 +92,9 @@ enum waits_reason lane_waits(const struct core *core, const struct lane *lane)
         return WAITS_CANNOT_START;
     LIST_FOREACH (it, &core->hungry) {
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
-        if (session_handles(s, lane) && !start_failures_shuns(s, lane->kind) &&
+        if (session_handles(s, lane) && !start_failures_is_shunned(s, lane->kind) &&
             session_queue_room(s, lane->queue) > 0)
             return WAITS_BEHIND;
     }
-    return suspects_occupy(core, lane) ? WAITS_APART : WAITS_NO_CREDIT;
+    return suspects_reserve_all_servers(core, lane) ? WAITS_APART : WAITS_NO_CREDIT;
 }

@@ -8,69 +8,78 @@
 #include "broker/core/jobs/limiter.h"
 #include "broker/core/jobs/suspects.h"
 
-/* The lane: jobs of a closed one are neither handed out nor kept in memory. After a change, call
- * lane_changed(). */
+/* A lane is open if it has a worker and its queue is not paused. Jobs of a closed lane are neither
+ * handed out nor kept in memory. After a change, call lane_changed(). */
 static inline bool lane_open(const struct lane *lane)
 {
     return lane->servers > 0 && !lane->queue->paused;
 }
 
-/* The limit or hold of a queue or kind, or NULL. While it is closed, windows stay. A queue's is
- * asked at each pick; a kind's keeps its bands out of their queues' `open`. limiter.c notices all
- * changes. */
+/* Whether the limiter, which may be NULL, lets no job start. Windows stay in memory meanwhile. A
+ * queue's limiter is checked at each pick; a kind's keeps its bands out of their queues' `open`.
+ * limiter.c notices all changes. */
 static inline bool limiter_closed(const struct limiter *l)
 {
     return l && l->closed;
 }
 
-/* Its jobs go only to free slots, because the start of a prefetched one could be at any time. */
+/* Jobs of a lane with a rate go only to free slots, because a prefetched job could start at any
+ * time. */
 static inline bool lane_has_rate(const struct lane *lane)
 {
     const struct limiter *a = lane->queue->limiter, *b = lane->limiter;
     return (a && a->row.limit.rate_count) || (b && b->row.limit.rate_count);
 }
 
-/* The most jobs that the limits of the lane's queue and kind allow now; UINT32_MAX: any number. */
+/* Returns how many jobs the limits of the lane's queue and kind let start now; UINT32_MAX: any
+ * number. */
 uint32_t lane_room(const struct lane *lane);
-/* The same once its running jobs have ended and its rates have rested; 0 during a hold. */
-uint32_t lane_at_once(const struct lane *lane);
+/* Returns how many jobs of the lane could start at once if none were running and a whole burst were
+ * saved up; 0 during a hold. */
+uint32_t lane_max_burst(const struct lane *lane);
 
-/* The session: whether any message that starts a job may be sent to it, whether it counts as a
- * server of its lanes, and whether it gets jobs now. After a change, call session_refresh(). */
-static inline bool session_takes(const struct session *s)
+/* Whether a message that starts a job may be sent to the session. After a change of what this
+ * function or the next two test, call session_refresh(). */
+static inline bool session_accepts_jobs(const struct session *s)
 {
     return s->welcomed && !s->drained && !s->full;
 }
 
+/* Whether the session counts as a server of its lanes. */
 static inline bool session_serves(const struct session *s)
 {
     return s->welcomed && !s->drained && (s->state == SESSION_ALIVE || s->state == SESSION_SUSPECT);
 }
 
-static inline bool session_hungers(const struct session *s)
+/* Whether the session can be given a job now. */
+static inline bool session_wants_jobs(const struct session *s)
 {
-    return session_takes(s) && s->state == SESSION_ALIVE && s->out < s->credit &&
+    return session_accepts_jobs(s) && s->state == SESSION_ALIVE && s->out < s->credit &&
            !session_is_reserved(s);
 }
 
-/* The queue, at this session: its limit, and the slots that it has there. Asked at each pick. */
+/* Whether the queue's limit, and the slots that the queue has at this session, allow another job.
+ * This is checked at each pick. */
 static inline bool queue_open_at(const struct session *s, const struct queue *q)
 {
     return !limiter_closed(q->limiter) && (!s->queue_slots || session_queue_room(s, q) > 0);
 }
 
-/* The next job in the band, at this session: its kind, what the host fails to start, its suspects,
- * and what may wait there. This is checked before each job is handed out; set core->dispatch_wanted
- * to check again. */
+/* Whether the session may get the band's next job, considering the job's kind, the session's start
+ * failures and suspects, and whether the job may be prefetched. This is checked before each job is
+ * handed out; set core->dispatch_wanted to check again. */
 bool may_start(struct core *core, struct session *s, const struct band *band, bool prefetch);
 
-/* Whether it has expired or is unwanted; then change_overdue() ends it instead. */
+/* Whether the job's expiry time has passed. */
 bool is_expired(const struct core *core, const struct job_head *head, const struct job_spec *spec);
+/* Whether the job has expired, has exceeded its total_timeout, or is to be cancelled because of its
+ * batches. Such a job goes to change_overdue() instead of a worker. */
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec);
-/* Whether it can be ended for that now: it waits, and is not in doubt, where it may be running. */
-bool waits_overdue(const struct core *core, const struct job *job);
+/* Whether the job is overdue and waiting, so that it can be ended now. A job in doubt cannot, since
+ * it may be running. */
+bool is_waiting_and_overdue(const struct core *core, const struct job *job);
 
-/* For people: what holds back the ready jobs of the lane. */
-enum waits_reason lane_waits(const struct core *core, const struct lane *lane);
+/* Returns what holds back the ready jobs of the lane, to be shown to people. */
+enum waits_reason lane_wait_reason(const struct core *core, const struct lane *lane);
 
 #endif

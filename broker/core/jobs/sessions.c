@@ -107,7 +107,7 @@ void session_free(struct core *core, struct session *s)
     list_remove(&s->link);
     strmap_remove(&core->sessions_by_id, slice_of(s->id, SESSION_ID_BYTES));
     core->session_count--;
-    start_failures_forget(core, s);
+    start_failures_clear(core, s);
     session_labels_free(core, s);
     strmap_fini(&s->kind_set);
     strmap_fini(&s->faults);
@@ -184,7 +184,7 @@ static void count_in_lanes(struct core *core, struct session *s, bool in)
                 continue;
             bool was = lane->servers > 0;
             lane->servers = in ? lane->servers + 1 : lane->servers - 1;
-            if (start_failures_shuns(s, lane->kind))
+            if (start_failures_is_shunned(s, lane->kind))
                 lane->shunners = in ? lane->shunners + 1 : lane->shunners - 1;
             if (lane->shunners > 0) /* they may be the only ones left */
                 core->dispatch_wanted = true;
@@ -224,7 +224,7 @@ void session_refresh(struct core *core, struct session *s)
         s->serving = serving;
         count_in_lanes(core, s, serving);
     }
-    bool hungry = session_hungers(s);
+    bool hungry = session_wants_jobs(s);
     if (hungry && list_empty(&s->hungry)) {
         list_push_back(&core->hungry, &s->hungry);
         core->dispatch_wanted = true;
@@ -287,7 +287,7 @@ static void session_lapse(struct core *core, struct session *s)
     s->hello_pending = 0;
     session_unroute(core, s);
     session_set_lapsed(core, s);
-    start_failures_forget(core, s);
+    start_failures_clear(core, s);
     while (!list_empty(&s->jobs)) {
         struct job *job = CONTAINER_OF(s->jobs.next, struct job, link);
         if (job->place == PLACE_STOPPING)

@@ -1,16 +1,16 @@
-/* start_failures.c: hosts that cannot start a kind of job, because the program or descriptors are
- * missing. Such a host would go through jobs faster than any other, so it gets no more of that kind
- * except for occasional trials, until one runs. Whether the host or the job is to blame shows in
- * other jobs: several different ones in a row have to fail. (This is a circuit breaker for each
- * session and kind.) */
+/* start_failures.c: a circuit breaker for each session and kind, for hosts that cannot start a kind
+ * of job because the program or file descriptors are missing. Such a host would go through jobs
+ * faster than any other. So its session *shuns* the kind: it gets only occasional trial jobs, until
+ * one runs. Several different jobs in a row have to fail first, which shows that the host is to
+ * blame and not the job. */
 #include "broker/core/jobs/start_failures.h"
 
 #include <stdlib.h>
 
 #include "broker/core/jobs/inner.h"
 
-/* Number of kinds recorded for a session that handles all kinds; for others, the kinds they handle
- * are the limit. Even with all priorities of this many kinds, a pick can still pass over them. */
+/* The most kinds that are recorded for a session that handles all kinds. It is so low that a pick
+ * can pass over the bands of all these kinds and their priorities. */
 #define ANY_KIND_MAX   25
 #define PAUSE_FIRST_MS 1000u
 #define PAUSE_MOST_MS  60000u
@@ -20,24 +20,24 @@ static bool is_shunned(const struct start_failure *f)
     return f->count == FAULT_JOBS;
 }
 
-bool start_failures_shuns(const struct session *s, struct slice kind)
+bool start_failures_is_shunned(const struct session *s, struct slice kind)
 {
     const struct start_failure *f = s->faults.count ? strmap_get(&s->faults, kind) : NULL;
     return f && is_shunned(f);
 }
 
-/* Lanes count how many of their servers shun them. */
-static void count_in_lanes(struct core *core, const struct session *s,
-                           const struct start_failure *f, uint32_t more)
+/* Each lane counts how many of its servers shun its kind. `change` is 1 or -1. */
+static void add_to_shunner_counts(struct core *core, const struct session *s,
+                                  const struct start_failure *f, int change)
 {
     for (uint32_t i = 0; s->serving && i < s->queue_count; i++) {
         struct lane *lane = lane_find(core, s->queues[i].queue->name, f->kind);
         if (lane && session_handles(s, lane))
-            lane->shunners += more;
+            lane->shunners += (uint32_t)change;
     }
 }
 
-static void start_failures_free(struct start_failure *f)
+static void free_failure(struct start_failure *f)
 {
     slice_free_copy(f->kind);
     slice_free_copy(f->code);
@@ -45,35 +45,35 @@ static void start_failures_free(struct start_failure *f)
     free(f);
 }
 
-static void forget(struct core *core, struct session *s, struct start_failure *f)
+static void remove_failure(struct core *core, struct session *s, struct start_failure *f)
 {
     if (is_shunned(f))
-        count_in_lanes(core, s, f, UINT32_MAX);
+        add_to_shunner_counts(core, s, f, -1);
     strmap_remove(&s->faults, f->kind);
-    start_failures_free(f);
+    free_failure(f);
     core->dispatch_wanted = true;
 }
 
-void start_failures_forget(struct core *core, struct session *s)
+void start_failures_clear(struct core *core, struct session *s)
 {
     for (size_t at = 0; s->faults.count > 0; at = 0)
-        forget(core, s, strmap_next(&s->faults, &at));
+        remove_failure(core, s, strmap_next(&s->faults, &at));
 }
 
-static void forget_oldest(struct core *core, struct session *s)
+static void remove_oldest_failure(struct core *core, struct session *s)
 {
     size_t at = 0;
     struct start_failure *oldest = strmap_next(&s->faults, &at);
     for (struct start_failure *f; (f = strmap_next(&s->faults, &at));)
         if (f->failed_ms < oldest->failed_ms)
             oldest = f;
-    forget(core, s, oldest);
+    remove_failure(core, s, oldest);
 }
 
-static struct start_failure *add(struct core *core, struct session *s, struct slice kind)
+static struct start_failure *add_failure(struct core *core, struct session *s, struct slice kind)
 {
     if (s->faults.count >= (s->all_kinds ? ANY_KIND_MAX : KINDS_PER_WORKER))
-        forget_oldest(core, s);
+        remove_oldest_failure(core, s);
     struct start_failure *f = calloc(1, sizeof *f);
     if (!f)
         return NULL;
@@ -81,13 +81,14 @@ static struct start_failure *add(struct core *core, struct session *s, struct sl
     f->kind = slice_copy(kind);
     if (f->kind.data && strmap_put(&s->faults, f->kind, f) == 0)
         return f;
-    start_failures_free(f);
+    free_failure(f);
     return NULL;
 }
 
-/* `code` and `message` are the reason, or empty. */
-static void tell(struct core *core, enum topic topic, const struct session *s, struct slice kind,
-                 struct slice code, struct slice message)
+/* `code` and `message` say why the job did not start. They are empty when the worker has
+ * recovered. */
+static void publish_failure_event(struct core *core, enum topic topic, const struct session *s,
+                                  struct slice kind, struct slice code, struct slice message)
 {
     uint64_t after = core_batch(core)->number;
     kind = core_copy(core, after, kind);
@@ -99,7 +100,7 @@ static void tell(struct core *core, enum topic topic, const struct session *s, s
     a->event.text = message;
 }
 
-static bool failed_here(const struct start_failure *f, uint64_t id)
+static bool has_job_failed_here(const struct start_failure *f, uint64_t id)
 {
     for (uint32_t i = 0; i < f->count; i++)
         if (f->jobs[i] == id)
@@ -107,20 +108,21 @@ static bool failed_here(const struct start_failure *f, uint64_t id)
     return false;
 }
 
-/* Gives it no more jobs before that time, and makes sure that the time is noticed. */
-static void pause_for(struct core *core, struct start_failure *f, uint32_t ms)
+/* Gives the session no job of this kind for `ms`, and makes sure that a tick comes when the pause
+ * ends. */
+static void pause_kind(struct core *core, struct start_failure *f, uint32_t ms)
 {
     f->retry_ms = core_serving_ms(core) + ms;
     if (!core->faults_due_ms || f->retry_ms < core->faults_due_ms)
         core->faults_due_ms = f->retry_ms;
 }
 
-static void begin(struct core *core, const struct session *s, struct start_failure *f)
+static void begin_shunning(struct core *core, const struct session *s, struct start_failure *f)
 {
     f->pause_ms = PAUSE_FIRST_MS;
-    pause_for(core, f, f->pause_ms);
-    count_in_lanes(core, s, f, 1);
-    tell(core, TOPIC_WORKER_FAILING, s, f->kind, f->code, f->message);
+    pause_kind(core, f, f->pause_ms);
+    add_to_shunner_counts(core, s, f, 1);
+    publish_failure_event(core, TOPIC_WORKER_FAILING, s, f->kind, f->code, f->message);
 }
 
 void start_failures_add(struct core *core, struct session *s, const struct job *job,
@@ -128,7 +130,9 @@ void start_failures_add(struct core *core, struct session *s, const struct job *
 {
     struct slice kind = lane_at(core, job->head.lane)->kind;
     struct start_failure *f = strmap_get(&s->faults, kind);
-    if (!f && !(f = add(core, s, kind))) {
+    if (!f)
+        f = add_failure(core, s, kind);
+    if (!f) {
         core_fail(core, "out of memory for a session");
         return;
     }
@@ -139,27 +143,27 @@ void start_failures_add(struct core *core, struct session *s, const struct job *
     f->failed_ms = core_serving_ms(core);
     if (is_shunned(f)) {
         if (f->trial != job->head.id)
-            return; /* it was recorded before */
+            return; /* only a failed trial lengthens the pause */
         f->pause_ms = f->pause_ms < PAUSE_MOST_MS / 2 ? f->pause_ms * 2 : PAUSE_MOST_MS;
-        pause_for(core, f, f->pause_ms);
+        pause_kind(core, f, f->pause_ms);
         return;
     }
-    if (!failed_here(f, job->head.id))
+    if (!has_job_failed_here(f, job->head.id))
         f->jobs[f->count++] = job->head.id;
     if (is_shunned(f))
-        begin(core, s, f);
+        begin_shunning(core, s, f);
     else
-        pause_for(core, f, PAUSE_FIRST_MS);
+        pause_kind(core, f, PAUSE_FIRST_MS);
 }
 
-void start_failures_ran(struct core *core, struct session *s, const struct job *job)
+void start_failures_on_success(struct core *core, struct session *s, const struct job *job)
 {
     struct start_failure *f = strmap_get(&s->faults, lane_at(core, job->head.lane)->kind);
-    if (!f || job->granted_ms < f->failed_ms) /* what began before says nothing */
+    if (!f || job->granted_ms < f->failed_ms) /* a job from before the failure proves nothing */
         return;
     if (is_shunned(f))
-        tell(core, TOPIC_WORKER_RECOVERED, s, f->kind, SLICE_EMPTY, SLICE_EMPTY);
-    forget(core, s, f);
+        publish_failure_event(core, TOPIC_WORKER_RECOVERED, s, f->kind, SLICE_EMPTY, SLICE_EMPTY);
+    remove_failure(core, s, f);
 }
 
 bool start_failures_allows(const struct core *core, const struct session *s,
@@ -174,26 +178,27 @@ bool start_failures_allows(const struct core *core, const struct session *s,
     bool due = core_serving_ms(core) >= f->retry_ms;
     uint32_t given_back = head ? job_given_back(&head->head) : 0;
     uint32_t others = band->lane->servers - band->lane->shunners;
-    if (is_shunned(f)) /* no trial with a job that another worker would run */
+    if (is_shunned(f)) /* a job that was often given back is left to other workers */
         return due && (given_back < GIVEN_BACK_MAX || others == 0);
-    /* The same job goes elsewhere, unless everybody seems to have failed to start it. */
-    return due || !head || !failed_here(f, head->head.id) || given_back >= others;
+    /* A job that failed here goes to another worker, unless all of them seem to have failed to
+     * start it. */
+    return due || !head || !has_job_failed_here(f, head->head.id) || given_back >= others;
 }
 
-void start_failures_granted(struct core *core, struct session *s, const struct job *job)
+void start_failures_on_grant(struct core *core, struct session *s, const struct job *job)
 {
     struct start_failure *f = strmap_get(&s->faults, lane_at(core, job->head.lane)->kind);
     if (!f || !is_shunned(f))
         return;
     f->trial = job->head.id;
-    pause_for(core, f, f->pause_ms); /* in case it runs for long or is lost */
+    pause_kind(core, f, f->pause_ms); /* in case the trial runs for long or is lost */
 }
 
-void start_failures_withdrawn(struct core *core, struct session *s, const struct job *job)
+void start_failures_on_withdrawal(struct core *core, struct session *s, const struct job *job)
 {
     struct start_failure *f = strmap_get(&s->faults, lane_at(core, job->head.lane)->kind);
     if (f && is_shunned(f) && f->trial == job->head.id)
-        pause_for(core, f, 0);
+        pause_kind(core, f, 0);
 }
 
 void start_failures_tick(struct core *core)

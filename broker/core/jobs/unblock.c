@@ -1,23 +1,23 @@
-/* unblock.c: keeps the bands of grouped jobs supplied, with little more than workers can take. The
- * later a job becomes ready, the better the store knows whose turn it is. */
+/* unblock.c: asks the store to make blocked jobs ready, but few more than workers can take. The
+ * later a job becomes ready, the better the store knows which group's turn it is. */
 #include "broker/core/jobs/unblock.h"
 
 #include "broker/core/jobs/inner.h"
 #include "proto/base/compare.h"
 
 #define UNBLOCK_MAX     4096         /* jobs in one commit */
-#define AGENDA_FEW      64           /* from the agenda, unless it is behind */
+#define AGENDA_FEW      64           /* jobs from the agenda in one commit, unless it is behind */
 #define UNCOMMITTED_FEW (256u << 10) /* bytes of submits: 4,096 jobs at most */
-#define BANDS_MAX       256          /* in one commit */
+#define BANDS_MAX       256          /* bands in one commit */
 #define RUNS_MS         100          /* between two lists of the jobs that run */
 
-void unblock_touch(struct core *core, struct band *band)
+void unblock_check_band_later(struct core *core, struct band *band)
 {
     if (list_empty(&band->hunger_link))
         list_push_back(&core->unblock.bands, &band->hunger_link);
 }
 
-void unblock_after(struct core *core, const struct job *job)
+void unblock_on_job_change(struct core *core, const struct job *job)
 {
     core->unblock.unsettled = core->unblock.unsettled || job->place == PLACE_DOUBT;
     core->unblock.members = core->unblock.members || job->spec->batch.len;
@@ -28,10 +28,10 @@ void unblock_after(struct core *core, const struct job *job)
     if (!band)
         return;
     band->freed++;
-    unblock_touch(core, band);
+    unblock_check_band_later(core, band);
 }
 
-void unblock_outdate(struct core *core)
+void unblock_mark_ready_stale(struct core *core)
 {
     core->unblock.stale_seq = (core->id_counter + 1) * ID_STEP;
 }
@@ -39,7 +39,7 @@ void unblock_outdate(struct core *core)
 void on_stored_limit(struct core *core, struct op *op)
 {
     if (op->limit.row.scope == LIMIT_OF_EACH_GROUP)
-        unblock_outdate(core);
+        unblock_mark_ready_stale(core);
 }
 
 static bool agenda_is_due(const struct core *core)
@@ -47,7 +47,7 @@ static bool agenda_is_due(const struct core *core)
     return core->unblock.agenda_ms <= core_smooth_ms(core);
 }
 
-void unblock_report(struct core *core, const struct flow_report *report)
+void unblock_on_store_report(struct core *core, const struct flow_report *report)
 {
     core->unblock.agenda_ms = report->agenda_ms;
     core->unblock.wants_runs = report->wants_runs;
@@ -62,25 +62,26 @@ void unblock_report(struct core *core, const struct flow_report *report)
     }
 }
 
-static bool may_settle(const struct core *core)
+static bool can_settle_stopping_runs(const struct core *core)
 {
     return core->unblock.unsettled && core_knows_runs(core);
 }
 
-/* When the store is to be told which jobs run; UINT64_MAX: not before something else happens. */
-static uint64_t runs_due_ms(const struct core *core)
+/* Returns when to send the store the list of running jobs; UINT64_MAX: not before something else
+ * happens. */
+static uint64_t run_list_due_ms(const struct core *core)
 {
     const struct unblock *u = &core->unblock;
     return u->wants_runs && !u->listing && core_knows_runs(core) ? u->runs_ms + RUNS_MS
                                                                  : UINT64_MAX;
 }
 
-bool unblock_wanted(const struct core *core)
+bool unblock_is_needed(const struct core *core)
 {
     const struct unblock *u = &core->unblock;
     return core->in_flight_count < IN_FLIGHT_MAX &&
-           (u->changes || u->members || !list_empty(&u->bands) || may_settle(core) ||
-            runs_due_ms(core) <= core->now_ms || (!u->asking && agenda_is_due(core)));
+           (u->changes || u->members || !list_empty(&u->bands) || can_settle_stopping_runs(core) ||
+            run_list_due_ms(core) <= core->now_ms || (!u->asking && agenda_is_due(core)));
 }
 
 uint64_t unblock_deadline(const struct core *core)
@@ -89,11 +90,11 @@ uint64_t unblock_deadline(const struct core *core)
     if (core->in_flight_count == IN_FLIGHT_MAX)
         return UINT64_MAX;
     if (u->agenda_ms == UINT64_MAX || u->asking)
-        return runs_due_ms(core);
-    return min_u64(runs_due_ms(core), core->now_ms + core_ms_until(core, u->agenda_ms));
+        return run_list_due_ms(core);
+    return min_u64(run_list_due_ms(core), core->now_ms + core_ms_until(core, u->agenda_ms));
 }
 
-static uint64_t free_credit(const struct core *core, const struct lane *lane)
+static uint64_t free_credit_for_lane(const struct core *core, const struct lane *lane)
 {
     uint64_t sum = 0;
     LIST_FOREACH (it, &core->hungry) {
@@ -104,26 +105,28 @@ static uint64_t free_credit(const struct core *core, const struct lane *lane)
     return sum;
 }
 
-/* How many jobs the band lacks: it should have one more than could be handed out now. If no group
- * is known to wait for it, there can only be those that this batch frees. */
-static uint32_t hunger(const struct core *core, const struct band *band)
+/* Returns how many jobs the band lacks: it should have one more than could be handed out now. If no
+ * group is known to wait for the band, only the jobs that the open batch frees can be had. */
+static uint32_t count_jobs_wanted(const struct core *core, const struct band *band)
 {
     if (!lane_open(band->lane) || !band->complete)
         return 0;
-    uint64_t wanted = 1 + min_u64(free_credit(core, band->lane), lane_room(band->lane));
+    uint64_t wanted = 1 + min_u64(free_credit_for_lane(core, band->lane), lane_room(band->lane));
     uint64_t has = (uint64_t)band->resident + band->unblocking;
     return (uint32_t)min_u64(wanted > has ? wanted - has : 0,
                              band->turns ? UNBLOCK_MAX : band->freed);
 }
 
-/* Returns how many jobs they want. Bands that do not fit stay in the list for the next commit. */
-static uint32_t find_hungry(struct core *core, struct hungry_band *bands, uint32_t *ret_count)
+/* Fills `bands` with the bands that lack jobs, and returns how many jobs they lack together. Bands
+ * that do not fit stay in the list for the next commit. */
+static uint32_t collect_hungry_bands(struct core *core, struct hungry_band *bands,
+                                     uint32_t *ret_count)
 {
     uint32_t wanted = 0;
     *ret_count = 0;
     while (!list_empty(&core->unblock.bands) && wanted < UNBLOCK_MAX && *ret_count < BANDS_MAX) {
         struct band *band = CONTAINER_OF(core->unblock.bands.next, struct band, hunger_link);
-        uint32_t want = hunger(core, band);
+        uint32_t want = count_jobs_wanted(core, band);
         list_remove(&band->hunger_link);
         band->freed = 0;
         band->unblocking += want;
@@ -134,13 +137,14 @@ static uint32_t find_hungry(struct core *core, struct hungry_band *bands, uint32
     return wanted;
 }
 
-static struct band *band_of(const struct core *core, const struct hungry_band *hungry)
+static struct band *band_of_entry(const struct core *core, const struct hungry_band *hungry)
 {
     return lane_at(core, hungry->lane)->bands[hungry->priority];
 }
 
-/* The store may admit other jobs in place of those that are only ready, so these become stale. */
-static void list_runs(struct core *core, struct op *op)
+/* Lists the groups of all running jobs for the store. The store may then admit other jobs in place
+ * of those that are only ready, so the ready ones become stale. */
+static void attach_running_groups(struct core *core, struct op *op)
 {
     uint64_t *runs = core_memory(core, core->batch_last, (core->out + 1) * sizeof *runs);
     if (!runs)
@@ -159,25 +163,27 @@ static void list_runs(struct core *core, struct op *op)
     core->unblock.listing = true;
 }
 
-void unblock_ask(struct core *core)
+void unblock_add_op(struct core *core)
 {
     struct unblock *u = &core->unblock;
     struct hungry_band bands[BANDS_MAX];
     uint32_t count;
-    if (!unblock_wanted(core))
+    if (!unblock_is_needed(core))
         return;
-    bool lists = runs_due_ms(core) <= core->now_ms, settle = lists || may_settle(core);
-    uint32_t most = find_hungry(core, bands, &count) + u->changes;
+    bool lists_runs = run_list_due_ms(core) <= core->now_ms;
+    bool settle = lists_runs || can_settle_stopping_runs(core);
+    uint32_t most = collect_hungry_bands(core, bands, &count) + u->changes;
     if (settle || u->members || (agenda_is_due(core) && (most > 0 || !u->asking)))
         most += u->behind ? UNBLOCK_MAX : AGENDA_FEW;
     if (most == 0)
         return;
     most = (uint32_t)min_u64(most, UNBLOCK_MAX);
     uint64_t first_seq = core_draw_ids(core, most);
-    /* This saves a commit. But the mark also passes all jobs that are being submitted, which a
-     * restart would put in doubt. */
+    /* Raising the marks now saves a commit. But a mark also passes all jobs that are being
+     * submitted, which a restart would put in doubt, so this is done only while those are few. */
     for (uint32_t i = 0; i < count && core->uncommitted <= UNCOMMITTED_FEW; i++)
-        mark_raise(core, band_of(core, &bands[i]), first_seq + ID_STEP * (uint64_t)(most - 1));
+        mark_raise(core, band_of_entry(core, &bands[i]),
+                   first_seq + ID_STEP * (uint64_t)(most - 1));
     const void *kept = core_keep(core, slice_of(bands, count * sizeof *bands)).data;
     struct op *op = core_op(core, OP_UNBLOCK);
     op->unblock.first_seq = first_seq;
@@ -185,8 +191,8 @@ void unblock_ask(struct core *core)
     op->unblock.bands = kept;
     op->unblock.band_count = kept ? count : 0;
     op->unblock.settle = settle;
-    if (lists)
-        list_runs(core, op);
+    if (lists_runs)
+        attach_running_groups(core, op);
     u->changes = 0;
     u->members = false;
     u->asking++;
@@ -201,7 +207,7 @@ void on_stored_unblock(struct core *core, struct op *op)
     core->unblock.behind = op->unblock.more || op->unblock.unsettled;
     core->unblock.unsettled = core->unblock.unsettled || op->unblock.unsettled;
     for (uint32_t i = 0; i < op->unblock.band_count; i++) {
-        struct band *band = band_of(core, &op->unblock.bands[i]);
+        struct band *band = band_of_entry(core, &op->unblock.bands[i]);
         CORE_CHECK(core, band->unblocking >= op->unblock.bands[i].want,
                    "a band has counted fewer jobs than it has asked for");
         band->unblocking -= op->unblock.bands[i].want;
@@ -210,7 +216,7 @@ void on_stored_unblock(struct core *core, struct op *op)
     for (uint32_t i = 0; i < op->unblock.count; i++) {
         const struct record *r = &op->unblock.records[i];
         if (job_find(core, r->head.id))
-            continue; /* a change of it is on its way, and that is placed when it is stored */
+            continue; /* the job is placed when its pending change is stored */
         struct job *job = job_load(core, &r->head, &r->spec);
         if (!job)
             return;

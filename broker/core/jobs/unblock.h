@@ -1,41 +1,45 @@
-/* unblock.h: asks the store for blocked jobs. The core knows nothing about groups or batches: only
- * in which bands some wait for their turn, and when the store's agenda has work. */
+/* unblock.h: asks the store to make blocked jobs ready. The core knows nothing about groups or
+ * batches of jobs. It knows only in which bands blocked jobs wait, and when the store's agenda has
+ * work. */
 #ifndef BROKER_CORE_JOBS_UNBLOCK_H
 #define BROKER_CORE_JOBS_UNBLOCK_H
 
 #include "broker/core/jobs/lanes.h"
 
 struct unblock {
-    struct list bands;  /* that may be hungry */
-    uint64_t agenda_ms; /* as last reported */
-    uint64_t stale_seq; /* jobs of groups below it have to pass the gate again when they start */
+    struct list bands;  /* bands that may lack jobs */
+    uint64_t agenda_ms; /* when the store's agenda has work, as last reported */
+    uint64_t stale_seq; /* a grouped job with a lower seq has to pass the gate again */
     uint64_t runs_ms;   /* when the store was last told which jobs run */
-    uint32_t changes;   /* of jobs with a group, in the open batch */
+    uint32_t changes;   /* changes of grouped jobs in the open batch */
     uint32_t asking;    /* OP_UNBLOCKs on their way */
-    bool members;       /* the open batch changes some of a batch of jobs */
+    bool members;       /* the open batch changes a member of a job batch */
     bool wants_runs;    /* the store has asked which jobs run */
-    bool listing;       /* such a list is on its way to the store */
-    bool behind;        /* the last one left work on the agenda */
+    bool listing;       /* the list of running jobs is on its way to the store */
+    bool behind;        /* the last OP_UNBLOCK left work on the agenda */
     bool unsettled;     /* the store may count cancelled runs from before the start */
 };
 
-/* Takes what the store says at the start, or after a commit. */
-void unblock_report(struct core *core, const struct flow_report *report);
-/* Makes sure that the band's hunger is checked before the batch is sealed. */
-void unblock_touch(struct core *core, struct band *band);
-/* The open batch changes a job with a group or batches, so those that wait for it may be free. */
-void unblock_after(struct core *core, const struct job *job);
-/* Limits of groups may have changed since the jobs that are ready now were admitted. */
-void unblock_outdate(struct core *core);
-/* Whether the store has to confirm the job's start for that reason. */
+/* Processes the store's report on blocked jobs, at the start or after a commit. */
+void unblock_on_store_report(struct core *core, const struct flow_report *report);
+/* Makes sure that, before the batch is sealed, the band is checked for a lack of jobs. */
+void unblock_check_band_later(struct core *core, struct band *band);
+/* Call this when the open batch changes a job with a group or job batches: jobs that wait for it
+ * may become free. */
+void unblock_on_job_change(struct core *core, const struct job *job);
+/* Marks all ready jobs of groups as stale, because the limits that admitted them may have
+ * changed. */
+void unblock_mark_ready_stale(struct core *core);
+/* Whether the job was admitted under limits that may have changed, so that the store has to confirm
+ * its start. */
 static inline bool unblock_is_stale(const struct unblock *u, const struct job *job)
 {
     return job->head.flags & JOB_GROUPED && job->head.seq < u->stale_seq;
 }
-/* Whether unblock_ask() has something to look at. */
-bool unblock_wanted(const struct core *core);
+/* Whether unblock_add_op() may have something to ask the store. */
+bool unblock_is_needed(const struct core *core);
 /* Ends the open batch with an OP_UNBLOCK, if one is needed. Call it just before sealing. */
-void unblock_ask(struct core *core);
+void unblock_add_op(struct core *core);
 uint64_t unblock_deadline(const struct core *core);
 
 #endif

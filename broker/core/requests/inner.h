@@ -1,4 +1,5 @@
-/* inner.h: this folder's functions: what people ask and order. */
+/* inner.h: the functions of core/requests/, which answer the questions of clients and carry out
+ * their orders. */
 #ifndef BROKER_CORE_REQUESTS_INNER_H
 #define BROKER_CORE_REQUESTS_INNER_H
 
@@ -9,16 +10,18 @@
 void core_answer(struct core *core, const struct op *read);
 
 /* ---- job_control.c ---- */
-/* Carries out a request on one job. Returns false if there was nothing to do. */
-bool order_job(struct core *core, const struct request *request, const struct job_view *view);
+/* Cancels, retries, runs or deletes one job, as the request says. Returns false if nothing
+ * changed. */
+bool apply_order_to_job(struct core *core, const struct request *request,
+                        const struct job_view *view);
 
 /* ---- figures.c ---- */
 void figures_tick(struct core *core);
 uint64_t figures_deadline(const struct core *core);
 
 /* ---- logs.c: logs of jobs, for people ---- */
-/* The store has read the job for a LOG. */
-void log_found(struct core *core, const struct request *request, struct job_view *view);
+/* Replies to a LOG, after the store has read the job. */
+void reply_with_stored_log(struct core *core, const struct request *request, struct job_view *view);
 void logs_tick(struct core *core); /* once a second */
 void logs_fini(struct core *core);
 

@@ -1,8 +1,8 @@
 /* job_control.c: what people can do to jobs: cancel, retry, run now, delete. */
 #include "broker/core/requests/inner.h"
 
-/* An order for failed or delayed jobs; others are not changed. */
-static void order_waiting(struct core *core, struct job *job, enum parked_action action)
+/* Retries, runs or deletes a failed or delayed job. Other jobs are not changed. */
+static void apply_parked_action(struct core *core, struct job *job, enum parked_action action)
 {
     bool delayed = job->head.state == JOB_SCHEDULED && !(job->head.flags & JOB_BLOCKED);
     bool from_start = action == PARKED_FROM_START || action == PARKED_RETRY_FROM_START;
@@ -20,22 +20,25 @@ static void order_waiting(struct core *core, struct job *job, enum parked_action
         change_revive(core, job, from_start);
 }
 
-bool order_job(struct core *core, const struct request *r, const struct job_view *view)
+bool apply_order_to_job(struct core *core, const struct request *r, const struct job_view *view)
 {
     struct job *job = job_find(core, view->id);
     if (!job)
         job = job_from_view(core, view);
-    if (!job || !request_reaches(core, r, lane_at(core, job->head.lane)->queue->name)) {
-        ignore(core, job ? WHY_NO_ACCESS : view->error ? WHY_NO_JOB : WHY_HAS_ENDED, view->id, 0);
-        if (job)
-            job_seen(core, job);
+    if (!job) {
+        ignore(core, view->error ? WHY_NO_JOB : WHY_HAS_ENDED, view->id, 0);
+        return false;
+    }
+    if (!request_may_access(core, r, lane_at(core, job->head.lane)->queue->name)) {
+        ignore(core, WHY_NO_ACCESS, view->id, 0);
+        job_seen(core, job);
         return false;
     }
     uint32_t before = job->changes;
     if (r->type == EV_CANCEL)
         cancel_job(core, job);
     else
-        order_waiting(core, job, r->action);
+        apply_parked_action(core, job, r->action);
     bool changed = job->changes != before;
     job_seen(core, job);
     return changed;

@@ -1,12 +1,13 @@
-/* logs.c: logs of jobs, for people. The log of a running job is at its worker, to which questions
- * are forwarded. For other runs, the store has the end of the log. */
+/* logs.c: handles LOG, with which clients read a job's log. The log of a running job is at its
+ * worker, to which the question is forwarded. For other runs, the store has the end of the log. */
 #include <stdlib.h>
 
 #include "broker/core/hooks.h"
 #include "broker/core/requests/inner.h"
 
 #define QUESTIONS_MAX 1000
-#define ANSWER_MS     3000 /* in addition to the time for which the worker may hold the question */
+/* time for a worker's answer, beyond the hold_ms that the client asked for */
+#define ANSWER_MS 3000
 
 struct log_question { /* a question that was forwarded to a worker */
     struct list link; /* core->log_questions */
@@ -22,15 +23,15 @@ static struct log_question *question_at(struct list *link)
     return CONTAINER_OF(link, struct log_question, link);
 }
 
-static void forget(struct core *core, struct log_question *q)
+static void free_question(struct core *core, struct log_question *q)
 {
     list_remove(&q->link);
     core->log_question_count--;
     free(q);
 }
 
-static void reply_running(struct core *core, const struct log_question *q, uint64_t offset,
-                          struct slice bytes)
+static void reply_with_running_log(struct core *core, const struct log_question *q, uint64_t offset,
+                                   struct slice bytes)
 {
     struct slice copy = core_copy(core, 0, bytes);
     struct action *a = core_emit(core, ACT_REPLY_LOG, q->client, q->request);
@@ -43,12 +44,12 @@ static void reply_running(struct core *core, const struct log_question *q, uint6
 }
 
 /* The attempt of a job that is being stopped was recorded when it was cancelled. */
-static uint32_t attempt_now(const struct job *job)
+static uint32_t current_attempt_number(const struct job *job)
 {
-    return job->head.attempts + (job->place != PLACE_STOPPING);
+    return job->place == PLACE_STOPPING ? job->head.attempts : job->head.attempts + 1;
 }
 
-static void ask_worker(struct core *core, const struct event *e, const struct job *job)
+static void forward_to_worker(struct core *core, const struct event *e, const struct job *job)
 {
     const struct session *s = job->session;
     if (s->route && !s->shows_logs) {
@@ -62,10 +63,10 @@ static void ask_worker(struct core *core, const struct event *e, const struct jo
                                 .id = job->head.id,
                                 .offset = e->log.offset,
                                 .run = job->head.run,
-                                .attempt = attempt_now(job),
+                                .attempt = current_attempt_number(job),
                                 .deadline = core->now_ms + e->log.hold_ms + ANSWER_MS};
     if (!s->route || core->log_question_count >= QUESTIONS_MAX) { /* the client may ask again */
-        reply_running(core, &like, like.offset, SLICE_EMPTY);
+        reply_with_running_log(core, &like, like.offset, SLICE_EMPTY);
         return;
     }
     struct log_question *q = malloc(sizeof *q);
@@ -86,13 +87,13 @@ static void ask_worker(struct core *core, const struct event *e, const struct jo
 
 void core_on_log(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     const struct job *job = job_find(core, e->log.id);
     bool runs = job && !job->unsent && (job->place == PLACE_OUT || job->place == PLACE_STOPPING);
     if (runs && access_reaches(core, e->access, job) &&
-        (!e->log.attempt || e->log.attempt == attempt_now(job))) {
-        ask_worker(core, e, job);
+        (!e->log.attempt || e->log.attempt == current_attempt_number(job))) {
+        forward_to_worker(core, e, job);
         return;
     }
     struct request *r = request_new(core, e);
@@ -100,19 +101,19 @@ void core_on_log(struct core *core, const struct event *e)
         return;
     r->attempt = e->log.attempt;
     r->after = e->log.offset;
-    request_read(core, r, &e->log.id, 1);
+    request_read_jobs(core, r, &e->log.id, 1);
 }
 
 void core_on_log_part(struct core *core, const struct event *e)
 {
-    if (!reporter(core, e))
+    if (!check_worker_session(core, e))
         return;
     LIST_FOREACH (it, &core->log_questions) {
         struct log_question *q = question_at(it);
         if (q->number != e->request || q->worker != e->route)
             continue;
-        reply_running(core, q, e->log_part.offset, e->log_part.bytes);
-        forget(core, q);
+        reply_with_running_log(core, q, e->log_part.offset, e->log_part.bytes);
+        free_question(core, q);
         return;
     }
     ignore(core, WHY_NO_QUESTION, 0, 0);
@@ -120,8 +121,8 @@ void core_on_log_part(struct core *core, const struct event *e)
 
 /* ---- runs that have ended ---- */
 
-/* Returns the attempt in question, or NULL if it does not exist. */
-static const struct attempt *attempt_meant(const struct job_view *view, uint32_t number)
+/* Returns the attempt with this number, or the newest if the number is 0. NULL if there is none. */
+static const struct attempt *find_attempt(const struct job_view *view, uint32_t number)
 {
     uint32_t at = view->attempt_count;
     while (at > 0 && number && view->attempts[at - 1].number != number)
@@ -129,9 +130,9 @@ static const struct attempt *attempt_meant(const struct job_view *view, uint32_t
     return at > 0 ? &view->attempts[at - 1] : NULL;
 }
 
-/* The store has the end of the log, which may begin with messages of an older worker. Clients who
- * have read part of it get what follows, counted from the end. */
-static void fill_stored(const struct attempt *attempt, uint64_t known, struct action *a)
+/* The store has only the end of the log, which may begin with messages of an older worker. So a
+ * client that has read `known` bytes gets the rest, counted from the end. */
+static void fill_reply_from_attempt(const struct attempt *attempt, uint64_t known, struct action *a)
 {
     size_t len = attempt->log.len;
     uint64_t all = attempt->log_bytes ? attempt->log_bytes : len;
@@ -144,7 +145,7 @@ static void fill_stored(const struct attempt *attempt, uint64_t known, struct ac
     a->log.offset = all > len ? all - len : 0;
 }
 
-void log_found(struct core *core, const struct request *r, struct job_view *view)
+void reply_with_stored_log(struct core *core, const struct request *r, struct job_view *view)
 {
     view_overlay(core, view);
     if (view->error) {
@@ -152,30 +153,30 @@ void log_found(struct core *core, const struct request *r, struct job_view *view
         refusal->reply.error = view->error;
         return;
     }
-    /* a newer one has started meanwhile, so ask its worker */
+    /* If a newer attempt has started meanwhile, the reply is empty, and the client asks again. */
     bool newer = view->running && !r->attempt;
-    const struct attempt *attempt = newer ? NULL : attempt_meant(view, r->attempt);
+    const struct attempt *attempt = newer ? NULL : find_attempt(view, r->attempt);
     struct action *a = core_emit(core, ACT_REPLY_LOG, r->route, r->request);
     a->log.id = view->id;
     a->log.state = view->running ? JOB_RUNNING : view->head.state;
     a->log.outcome = ATTEMPT_OUTCOME_COUNT;
     if (attempt)
-        fill_stored(attempt, r->after, a);
+        fill_reply_from_attempt(attempt, r->after, a);
 }
 
 /* ---- questions that cannot be answered ---- */
 
-void logs_forget(struct core *core, route_t client)
+void logs_drop_client(struct core *core, route_t client)
 {
     LIST_FOREACH_SAFE (it, &core->log_questions) {
         struct log_question *q = question_at(it);
         if (q->client == client)
-            forget(core, q);
+            free_question(core, q);
     }
 }
 
 /* Whether the worker still has the run, as far as is known, or is stopping it. */
-static bool may_answer(const struct core *core, const struct log_question *q)
+static bool worker_still_has_run(const struct core *core, const struct log_question *q)
 {
     const struct job *job = job_find(core, q->id);
     return job && job->head.run == q->run && job->session && job->session->route == q->worker;
@@ -185,10 +186,10 @@ void logs_tick(struct core *core)
 {
     LIST_FOREACH_SAFE (it, &core->log_questions) {
         struct log_question *q = question_at(it);
-        if (q->deadline > core->now_ms && may_answer(core, q))
+        if (q->deadline > core->now_ms && worker_still_has_run(core, q))
             continue;
-        reply_running(core, q, q->offset, SLICE_EMPTY);
-        forget(core, q);
+        reply_with_running_log(core, q, q->offset, SLICE_EMPTY);
+        free_question(core, q);
     }
 }
 

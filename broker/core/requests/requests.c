@@ -18,19 +18,19 @@ static struct request *ask_by_ids(struct core *core, const struct event *e, stru
         return NULL;
     for (uint32_t i = 0; i < count; i++)
         ids[i] = slice_u64_at(column, i);
-    request_read(core, r, ids, count);
+    request_read_jobs(core, r, ids, count);
     return r;
 }
 
 void core_on_get(struct core *core, const struct event *e)
 {
-    if (request_greeted(core, e))
+    if (request_check_session(core, e))
         ask_by_ids(core, e, e->ids.ids);
 }
 
 void core_on_wait(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     struct request *r = ask_by_ids(core, e, e->ids.ids);
     if (r)
@@ -39,7 +39,7 @@ void core_on_wait(struct core *core, const struct event *e)
 
 void core_on_cancel(struct core *core, const struct event *e)
 {
-    if (request_greeted(core, e))
+    if (request_check_session(core, e))
         ask_by_ids(core, e, e->ids.ids);
 }
 
@@ -62,7 +62,7 @@ static void ask_store(struct core *core, const struct event *e)
 
 void core_on_ask(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     if (e->ask.read)
         ask_store(core, e);
@@ -145,7 +145,7 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
 
 void core_on_parked(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     if (e->parked.all) {
         ask_list(core, e, parked_runs_now(e->parked.action) ? LIST_FAILED : JOB_PARKED,
@@ -200,12 +200,12 @@ static void list_running(struct core *core, const struct event *e)
     }
     r->more = count == limit;
     r->after = count ? ids[count - 1] : 0;
-    request_read(core, r, ids, count);
+    request_read_jobs(core, r, ids, count);
 }
 
 void core_on_list(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     bool by_key = e->list.search.key.len || e->list.search.unique_key.len; /* in the store */
     if (e->list.state == JOB_RUNNING && !e->list.search.ended && !by_key)
@@ -244,7 +244,7 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
                         uint32_t count)
 {
     if (r->type == EV_LOG) {
-        log_found(core, r, views);
+        reply_with_stored_log(core, r, views);
         return;
     }
     for (uint32_t i = 0; i < count; i++)
@@ -269,7 +269,7 @@ static bool should_expire(const struct core *core, const struct job_view *view)
     if (view->error)
         return false;
     if (job)
-        return waits_overdue(core, job);
+        return is_waiting_and_overdue(core, job);
     bool waits = view->head.state == JOB_READY || view->head.state == JOB_SCHEDULED;
     return waits && is_overdue(core, &view->head, &view->spec);
 }
@@ -302,9 +302,9 @@ static void order_jobs(struct core *core, struct request *r, const struct job_vi
     if (!effects)
         return;
     for (uint32_t i = 0; i < count; i++)
-        effects[i] = order_job(core, r, &views[i]) ? ORDER_CHANGED : ORDER_UNCHANGED;
+        effects[i] = apply_order_to_job(core, r, &views[i]) ? ORDER_CHANGED : ORDER_UNCHANGED;
     r->effects = slice_of(effects, count);
-    request_again(core, r, true, ids, count);
+    request_read_again(core, r, true, ids, count);
 }
 
 /* A job's current place does not match a record from before its last change: a run that has just
@@ -328,16 +328,16 @@ void on_stored_jobs(struct core *core, struct op *op)
     work_for(core, r->type, r->route);
     bool change = (r->type == EV_CANCEL || r->type == EV_PARKED) && !r->changed;
     if (!r->not_resident && !r->schedule)
-        views_hide(core, r, op->jobs.views, op->jobs.count);
+        hide_forbidden_jobs(core, r, op->jobs.views, op->jobs.count);
     if (r->not_resident) {
-        not_resident_found(core, op);
+        not_resident_on_answer(core, op);
     } else if (r->schedule) {
         fire_found(core, op);
     } else if (change) {
         order_jobs(core, r, op->jobs.views, op->jobs.ids, op->jobs.count);
     } else if (expire_seen(core, op->jobs.views, op->jobs.count) ||
                read_too_early(core, r, op->jobs.views, op->jobs.count)) {
-        request_again(core, r, r->changed, op->jobs.ids, op->jobs.count);
+        request_read_again(core, r, r->changed, op->jobs.ids, op->jobs.count);
     } else if (r->type != EV_WAIT || r->changed ||
                !waiters_hold(core, r, op->jobs.views, op->jobs.count)) {
         reply_views(core, r, op->jobs.views, op->jobs.count);
@@ -356,7 +356,7 @@ static void list_again(struct core *core, struct request *r, const struct op *op
     if (r->type == EV_PARKED)
         order_jobs(core, r, op->list.views, ids, count);
     else
-        request_again(core, r, true, ids, count);
+        request_read_again(core, r, true, ids, count);
 }
 
 void on_stored_list(struct core *core, struct op *op)
@@ -373,7 +373,7 @@ void on_stored_list(struct core *core, struct op *op)
 
 void core_on_pause(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     struct queue *q = queue_find(core, e->pause.queue);
     if (e->pause.create && (q || core->queues.count < LANES_MAX)) {

@@ -2,14 +2,17 @@
  * wakes up. The core only checks that a run is going on, and follows the store. */
 #include "broker/core/requests/inner.h"
 
-#define BYTES_PER_ROW 256 /* converts the size of a value to read cost, to limit what is queued */
+/* A step's value counts as one row of read cost per this many bytes, which limits the bytes that
+ * wait for the store. */
+#define BYTES_PER_ROW 256
 
 static bool is_failed_try(const struct step_request *request)
 {
     return request->type == STEP_RUN && request->state == STEP_OPEN;
 }
 
-/* Returns false, and answers, if the job is in memory and this run of it is not going on. */
+/* Returns false, and sends a refusal, if the job is in memory and the request's run is not its
+ * current one. */
 static bool check_run(struct core *core, const struct event *e, const struct job *job)
 {
     const struct step_request *request = &e->step.request;
@@ -24,9 +27,9 @@ static bool check_run(struct core *core, const struct event *e, const struct job
     return false;
 }
 
-/* `job` is NULL if it is not in memory. */
-static void ask_store(struct core *core, const struct event *e, enum op_type type,
-                      const struct job *job)
+/* `job` is NULL if the job is not in memory. */
+static void add_step_op(struct core *core, const struct event *e, enum op_type type,
+                        const struct job *job)
 {
     struct request *owner = request_new(core, e);
     const struct access *access = access_for_store(core, e->access);
@@ -52,27 +55,27 @@ static void ask_store(struct core *core, const struct event *e, enum op_type typ
 void core_on_steps(struct core *core, const struct event *e)
 {
     const struct job *job = job_find(core, e->step.request.id);
-    if (request_greeted(core, e) && check_run(core, e, job))
-        ask_store(core, e, OP_STEPS, job);
+    if (request_check_session(core, e) && check_run(core, e, job))
+        add_step_op(core, e, OP_STEPS, job);
 }
 
 void core_on_step(struct core *core, const struct event *e)
 {
     struct job *job = job_find(core, e->step.request.id);
-    if (!request_greeted(core, e) || !check_run(core, e, job))
+    if (!request_check_session(core, e) || !check_run(core, e, job))
         return;
     if (job && !is_failed_try(&e->step.request))
         change_forgive(core, job);
-    ask_store(core, e, OP_STEP, job);
+    add_step_op(core, e, OP_STEP, job);
 }
 
 void core_on_signal(struct core *core, const struct event *e)
 {
-    if (request_greeted(core, e))
-        ask_store(core, e, OP_STEP, job_find(core, e->step.request.id));
+    if (request_check_session(core, e))
+        add_step_op(core, e, OP_STEP, job_find(core, e->step.request.id));
 }
 
-static void reply(struct core *core, const struct op *op)
+static void reply_with_steps(struct core *core, const struct op *op)
 {
     const struct request *r = op->owner;
     core_emit(core, ACT_REPLY_STEPS, r->route, r->request)->answer.read = op;
@@ -80,11 +83,12 @@ static void reply(struct core *core, const struct op *op)
 
 void on_stored_steps(struct core *core, struct op *op)
 {
-    reply(core, op);
+    reply_with_steps(core, op);
 }
 
-/* The store has made a sleeping job due. Any later change of it has ended the sleep already. */
-static void wake(struct core *core, const struct record *woken)
+/* The store has made a sleeping job due. If the job has a later change pending, that change has
+ * ended the sleep already. */
+static void wake_sleeping_job(struct core *core, const struct record *woken)
 {
     struct job *job = job_find(core, woken->head.id);
     if (!job)
@@ -100,6 +104,6 @@ void on_stored_step(struct core *core, struct op *op)
     if (job && request->run > 0 && op->result == 0)
         job_set_expiry(core, job, 0); /* as the store has done */
     if (op->step.woken)
-        wake(core, op->step.woken);
-    reply(core, op);
+        wake_sleeping_job(core, op->step.woken);
+    reply_with_steps(core, op);
 }

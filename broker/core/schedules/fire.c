@@ -136,7 +136,7 @@ static struct fire_note *fire(struct core *core, struct schedule *s, const struc
                               enum fire_verdict *ret_refusal)
 {
     *ret_refusal = VERDICT_FULL;
-    struct lane *lane = lane_for(core, s->def.queue, s->def.kind);
+    struct lane *lane = lane_find_or_create(core, s->def.queue, s->def.kind);
     struct fire_note *note = lane ? note_new(core, s, item, VERDICT_FIRED, item->reason) : NULL;
     struct job_request asked = s->def.asked;
     defaults_fill(core, s->def.queue, s->def.kind, &asked);
@@ -194,7 +194,8 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
         return NULL;
     }
     *ret_refusal = VERDICT_FULL;
-    if (core->store_refuses || s->looked_full || !lane_for(core, s->def.queue, s->def.kind))
+    if (core->store_refuses || s->looked_full ||
+        !lane_find_or_create(core, s->def.queue, s->def.kind))
         return NULL;        /* before anything is cancelled for it */
     if (!s->looked_has_row) /* otherwise a backfill ran it earlier, and the store will say so */
         runs_cancel(core, s);
@@ -424,7 +425,7 @@ static bool wait_for(struct core *core, struct fire_note *note, struct fire_repl
 
 void core_on_fire(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     struct fire_reply *r = reply_new(core, 0, e);
     for (uint32_t i = 0; r && i < e->fire.count && !core->failed; i++) {

@@ -1,22 +1,23 @@
-/* inner.h: this folder's functions: schedules and their verdicts. */
+/* inner.h: the functions of core/schedules/, which keep schedules and decide what becomes of their
+ * runs. */
 #ifndef BROKER_CORE_SCHEDULES_INNER_H
 #define BROKER_CORE_SCHEDULES_INNER_H
 
 #include "broker/core/clients/inner.h"
 
 /* ---- schedule_files.c ---- */
-void files_boot(struct core *core, const struct boot *boot);
-void files_fini(struct core *core);
-void files_tick(struct core *core);
-/* Whether the sender's file of this source is not the current one, so that it may change
- * nothing. */
-bool files_refuse(const struct core *core, route_t route, struct slice source);
+void schedule_files_boot(struct core *core, const struct boot *boot);
+void schedule_files_fini(struct core *core);
+void schedule_files_tick(struct core *core);
+/* Whether the sender runs with a file of this source that is not the current one, and so must not
+ * change its schedules. */
+bool schedule_file_is_replaced(const struct core *core, route_t route, struct slice source);
 /* Whether the sender's file is the current one, and another scheduler runs with an older one. */
-bool files_outdated(const struct core *core, route_t route);
+bool schedule_file_has_outdated_peer(const struct core *core, route_t route);
 
 /* ---- schedule_list.c ---- */
-/* Returns the number of the schedule whose ledger a client requests. False: it may not read it, or
- * there is none, and has been told so. */
+/* Puts into `ledger` the number of the schedule that a LEDGER names. Returns false, after sending a
+ * refusal, if there is no such schedule or the client may not read it. */
 bool schedule_named(struct core *core, const struct event *event, struct op *ledger);
 void polls_answer(struct core *core);
 void polls_tick(struct core *core);
@@ -25,28 +26,30 @@ void polls_fini(struct core *core);
 /* ---- fire.c ---- */
 /* Starts a waiting run, if nothing holds it back any more. */
 void fire_waiting(struct core *core, struct schedule *s);
-/* The jobs that a run will cancel have been read. */
+/* Continues a FIRE after the store has read the jobs that the new run will cancel. */
 void fire_found(struct core *core, struct op *op);
 
 /* ---- runs.c ---- */
-/* A job of a schedule has ended, durably. */
+/* Call this when the end of a schedule's job is durable. */
 void run_ended(struct core *core, uint64_t id);
-/* Returns 0 or MUSTER_ENOMEM. Runs above SCHEDULE_RUNS_MAX are not considered. */
+/* Records the job as a live run of the schedule, unless that has SCHEDULE_RUNS_MAX already. Returns
+ * 0 or MUSTER_ENOMEM. */
 int run_add(struct core *core, struct schedule *s, uint64_t id);
-/* A run has ended, or never existed. Does not start a waiting run. */
+/* Forgets a run that has ended or never existed. Does not start a waiting run. */
 void run_drop(struct core *core, struct schedule *s, uint64_t id);
-/* The same, but starts the waiting run if there are no others. */
+/* Like run_drop(), but starts the waiting run if no others are left. */
 void run_remove(struct core *core, struct schedule *s, uint64_t id);
 void runs_forget(struct core *core, struct schedule *s);
-/* Copies them into the open batch, for the store. NULL: the core has failed. */
+/* Copies the IDs of the schedule's runs into the open batch. Returns NULL if the core has
+ * failed. */
 uint64_t *runs_copy(struct core *core, const struct schedule *s);
-/* Whether the ledger still has to be searched for the item, and its runs to be read: nothing is
- * cancelled for a time that was already judged. */
+/* Whether the item's row in the ledger, and the schedule's runs, have to be read first. The row
+ * matters because nothing is cancelled for a time that was already judged. */
 bool runs_read_row(struct core *core, struct schedule *s, const struct fire_item *item);
-/* Jobs expire only when somebody looks at them, so this checks whether a run that should have
- * expired is in the way. True: the item is judged when that is known and stored. */
+/* Jobs expire only when they are examined, so this checks whether a run that should have expired is
+ * in the way. Returns true if the item has to wait until that is known and stored. */
 bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *item);
-/* Cancels all runs, which must be in memory. */
+/* Cancels all runs of the schedule, which must be in memory. */
 void runs_cancel(struct core *core, struct schedule *s);
 
 #endif

@@ -90,7 +90,7 @@ void run_ended(struct core *core, uint64_t id)
 static void read_runs(struct core *core, struct schedule *s, const struct fire_item *item)
 {
     struct request like = {.type = EV_FIRE, .schedule = s->number};
-    request_again(core, &like, false, s->runs, s->run_count);
+    request_read_again(core, &like, false, s->runs, s->run_count);
     s->reading = true;
     s->held = *item;
 }
@@ -150,7 +150,7 @@ bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *
         return true;
     for (uint32_t i = 0; i < s->run_count; i++) {
         struct job *job = job_find(core, s->runs[i]);
-        if (!job || !waits_overdue(core, job))
+        if (!job || !is_waiting_and_overdue(core, job))
             continue;
         change_overdue(core, job);
         any = true;

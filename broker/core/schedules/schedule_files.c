@@ -1,13 +1,14 @@
-/* schedule_files.c: knows for each source which file is in force, and which ones it replaced.
- * Several schedulers may have the same file. One that starts with an old copy must not undo what a
- * newer file has brought. So it has to wait until the others have reported, and takes effect only
- * if none of them has a newer file. This is how people return to an earlier version. */
+/* schedule_files.c: knows for each source of schedules which file is current, and which files that
+ * one replaced. Several schedulers may have the same source. One that starts with an old file must
+ * not undo what a newer file has brought. So it waits until the others have reported, and its file
+ * takes effect only if none of them has a newer one. This is how people return to an earlier
+ * version. */
 #include <stdlib.h>
 
 #include "broker/core/schedules/inner.h"
 #include "proto/base/text/text.h"
 
-#define FILES_KEPT   16    /* per source; older ones count as new */
+#define FILES_KEPT   16 /* hashes per source; a file that is older than all of them counts as new */
 #define SOURCES_KEPT 10000 /* in addition to those of connected schedulers */
 #define SCOPE_BYTES  8
 
@@ -17,24 +18,25 @@ struct source {
     uint64_t hashes[FILES_KEPT]; /* of the current file, then of earlier ones, newest first */
     uint32_t count;
     struct list readers;
-    uint64_t batch; /* the last one that changed it */
+    uint64_t batch; /* the last batch that changed the source */
 };
 
 /* A scheduler and the file it is running with. */
-struct reader {
-    struct list link;         /* of its source */
-    struct list waiting_link; /* while it waits for others to report, */
-    uint64_t until;           /* serving clock */
+struct scheduler {
+    struct list link;         /* in its source's `readers` */
+    struct list waiting_link; /* in `readers_waiting`, while it waits for others to report */
+    uint64_t until;           /* when that wait ends, by the serving clock */
     uint8_t session[SESSION_ID_BYTES];
     struct source *source;
     uint64_t hash;
-    route_t route; /* of its question */
+    route_t route; /* where its SCHEDULE_FILE came from */
     uint64_t request, asked_ms;
     bool refused;
 };
 
-/* 0: the current file; source->count: unknown. */
-static uint32_t age_of(const struct source *s, uint64_t hash)
+/* Returns how many files have come after this one: 0 for the current file, s->count for an unknown
+ * one. */
+static uint32_t file_age(const struct source *s, uint64_t hash)
 {
     uint32_t at = 0;
     while (at < s->count && s->hashes[at] != hash)
@@ -42,78 +44,80 @@ static uint32_t age_of(const struct source *s, uint64_t hash)
     return at;
 }
 
-static bool in_force(const struct reader *r)
+static bool has_current_file(const struct scheduler *r)
 {
     return r->source->count && r->source->hashes[0] == r->hash;
 }
 
 /* ---- schedulers ---- */
 
-static struct slice session_of(const uint8_t session[SESSION_ID_BYTES])
+static struct slice session_key(const uint8_t session[SESSION_ID_BYTES])
 {
     return slice_of(session, SESSION_ID_BYTES);
 }
 
-static void reader_free(struct core *core, struct reader *r)
+static void free_scheduler(struct core *core, struct scheduler *r)
 {
-    strmap_remove(&core->schedules.readers, session_of(r->session));
+    strmap_remove(&core->schedules.readers, session_key(r->session));
     list_remove(&r->waiting_link);
     list_remove(&r->link);
     free(r);
 }
 
-static struct reader *reader_on(const struct core *core, route_t route)
+static struct scheduler *find_scheduler(const struct core *core, route_t route)
 {
     const struct client *c = client_on(core, route);
-    return c ? strmap_get(&core->schedules.readers, session_of(c->id)) : NULL;
+    return c ? strmap_get(&core->schedules.readers, session_key(c->id)) : NULL;
 }
 
-static bool heard_since(const struct core *core, const struct reader *r, uint64_t ms)
+static bool was_active_since(const struct core *core, const struct scheduler *r, uint64_t ms)
 {
     const struct client *c = client_find(core, r->session);
     return c && c->heard > ms;
 }
 
-/* Removes schedulers that have left. */
-static void forget_readers(struct core *core, struct source *s)
+/* A scheduler has departed when its client session is gone. */
+static void remove_departed_schedulers(struct core *core, struct source *s)
 {
     LIST_FOREACH_SAFE (it, &s->readers) {
-        struct reader *r = CONTAINER_OF(it, struct reader, link);
+        struct scheduler *r = CONTAINER_OF(it, struct scheduler, link);
         if (!client_find(core, r->session))
-            reader_free(core, r);
+            free_scheduler(core, r);
     }
 }
 
-static bool alone(const struct core *core, const struct reader *r)
+static bool is_only_scheduler(const struct core *core, const struct scheduler *r)
 {
     uint64_t lease_ms = core->options.lease_ms;
     uint64_t since = core->now_ms > lease_ms ? core->now_ms - lease_ms : 0;
     LIST_FOREACH (it, &r->source->readers) {
-        const struct reader *other = CONTAINER_OF(it, struct reader, link);
-        if (other != r && heard_since(core, other, since))
+        const struct scheduler *other = CONTAINER_OF(it, struct scheduler, link);
+        if (other != r && was_active_since(core, other, since))
             return false;
     }
     return true;
 }
 
-/* Returns the scheduler that asks, with its current file. */
-static struct reader *reader_need(struct core *core, const struct event *e, struct source *s)
+/* Records the sender as a scheduler with the file that it reports, replacing its earlier record.
+ * Returns NULL if the core has failed. */
+static struct scheduler *register_scheduler(struct core *core, const struct event *e,
+                                            struct source *s)
 {
-    struct reader *r = reader_on(core, e->route);
+    struct scheduler *r = find_scheduler(core, e->route);
     if (r)
-        reader_free(core, r);
+        free_scheduler(core, r);
     r = calloc(1, sizeof *r);
     if (r) {
-        *r = (struct reader){.source = s,
-                             .hash = e->schedule_file.hash,
-                             .route = e->route,
-                             .request = e->request,
-                             .asked_ms = core->now_ms};
+        *r = (struct scheduler){.source = s,
+                                .hash = e->schedule_file.hash,
+                                .route = e->route,
+                                .request = e->request,
+                                .asked_ms = core->now_ms};
         list_init(&r->waiting_link);
         memcpy(r->session, client_on(core, e->route)->id, SESSION_ID_BYTES);
         list_push_back(&s->readers, &r->link);
     }
-    if (r && strmap_put(&core->schedules.readers, session_of(r->session), r) == 0)
+    if (r && strmap_put(&core->schedules.readers, session_key(r->session), r) == 0)
         return r;
     core_fail(core, "out of memory for a scheduler");
     return NULL;
@@ -123,7 +127,7 @@ static struct reader *reader_need(struct core *core, const struct event *e, stru
 
 /* Keys for different queues see different schedules, so their files with the same name are
  * unrelated. */
-static uint64_t scope_of(const struct access *access)
+static uint64_t hash_access(const struct access *access)
 {
     uint64_t scope = 0;
     for (uint32_t i = 0; !access_is_whole(access) && i < access->count; i++)
@@ -131,7 +135,7 @@ static uint64_t scope_of(const struct access *access)
     return scope;
 }
 
-static struct slice name_of(const struct source *s)
+static struct slice source_name(const struct source *s)
 {
     return slice_of(s->key.data + SCOPE_BYTES, s->key.len - SCOPE_BYTES);
 }
@@ -153,7 +157,7 @@ static void store_source(struct core *core, struct source *s, bool drop)
 static void source_free(struct core *core, struct source *s)
 {
     LIST_FOREACH_SAFE (it, &s->readers) {
-        reader_free(core, CONTAINER_OF(it, struct reader, link));
+        free_scheduler(core, CONTAINER_OF(it, struct scheduler, link));
     }
     strmap_remove(&core->schedules.sources, s->key);
     list_remove(&s->link);
@@ -161,14 +165,14 @@ static void source_free(struct core *core, struct source *s)
     free(s);
 }
 
-static void forget_sources(struct core *core)
+static void evict_unused_sources(struct core *core)
 {
     struct schedule_set *set = &core->schedules;
     LIST_FOREACH_SAFE (it, &set->sources_used) {
         struct source *s = CONTAINER_OF(it, struct source, link);
         if (set->sources.count <= SOURCES_KEPT)
             return;
-        forget_readers(core, s);
+        remove_departed_schedulers(core, s);
         if (!list_empty(&s->readers))
             continue;
         store_source(core, s, true);
@@ -193,11 +197,11 @@ static struct source *source_new(struct core *core, struct slice key)
     return NULL;
 }
 
-static struct source *source_need(struct core *core, const struct event *e)
+static struct source *find_or_create_source(struct core *core, const struct event *e)
 {
     uint8_t key[SCOPE_BYTES + NAME_MAX_BYTES];
     struct slice name = e->schedule_file.source;
-    column_put_u64(key, 0, scope_of(e->access));
+    column_put_u64(key, 0, hash_access(e->access));
     memcpy(key + SCOPE_BYTES, name.data, name.len);
     struct slice whole = slice_of(key, SCOPE_BYTES + name.len);
     struct source *s = strmap_get(&core->schedules.sources, whole);
@@ -207,13 +211,13 @@ static struct source *source_need(struct core *core, const struct event *e)
         return NULL;
     list_remove(&s->link);
     list_push_back(&core->schedules.sources_used, &s->link);
-    forget_readers(core, s);
+    remove_departed_schedulers(core, s);
     return s;
 }
 
 /* ---- the decision ---- */
 
-static void answer(struct core *core, struct reader *r, int error, const char *text)
+static void reply_to_scheduler(struct core *core, struct scheduler *r, int error, const char *text)
 {
     uint64_t after = error ? 0 : r->source->batch;
     struct action *a = core_emit_after(core, after, ACT_REPLY_CODE, r->route, r->request);
@@ -222,17 +226,17 @@ static void answer(struct core *core, struct reader *r, int error, const char *t
     list_remove(&r->waiting_link);
 }
 
-/* Makes the reader's file the current one. */
-static void take(struct core *core, struct reader *r)
+/* Also replies to the scheduler, with a refusal if the store has no room. */
+static void make_file_current(struct core *core, struct scheduler *r)
 {
     struct source *s = r->source;
-    int refusal = in_force(r) ? 0 : store_refusal(core);
+    int refusal = has_current_file(r) ? 0 : store_refusal(core);
     if (refusal) {
-        answer(core, r, refusal, NULL);
+        reply_to_scheduler(core, r, refusal, NULL);
         return;
     }
-    if (!in_force(r)) {
-        uint32_t at = age_of(s, r->hash);
+    if (!has_current_file(r)) {
+        uint32_t at = file_age(s, r->hash);
         if (at == s->count && s->count < FILES_KEPT)
             s->count++;
         if (at == FILES_KEPT)
@@ -241,15 +245,15 @@ static void take(struct core *core, struct reader *r)
         s->hashes[0] = r->hash;
         store_source(core, s, false);
     }
-    answer(core, r, 0, NULL);
+    reply_to_scheduler(core, r, 0, NULL);
 }
 
-static bool newer_runs(const struct core *core, const struct reader *r)
+static bool has_peer_with_newer_file(const struct core *core, const struct scheduler *r)
 {
-    uint32_t age = age_of(r->source, r->hash);
+    uint32_t age = file_age(r->source, r->hash);
     LIST_FOREACH (it, &r->source->readers) {
-        const struct reader *other = CONTAINER_OF(it, struct reader, link);
-        if (age_of(r->source, other->hash) < age && heard_since(core, other, r->asked_ms))
+        const struct scheduler *other = CONTAINER_OF(it, struct scheduler, link);
+        if (file_age(r->source, other->hash) < age && was_active_since(core, other, r->asked_ms))
             return true;
     }
     return false;
@@ -257,57 +261,58 @@ static bool newer_runs(const struct core *core, const struct reader *r)
 
 void core_on_schedule_file(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
-    struct reader *before = reader_on(core, e->route);
+    struct scheduler *before = find_scheduler(core, e->route);
     if (before && !list_empty(&before->waiting_link))
-        answer(core, before, MUSTER_ESTATE, "it was asked again");
-    struct source *s = source_need(core, e);
-    struct reader *r = s ? reader_need(core, e, s) : NULL;
+        reply_to_scheduler(core, before, MUSTER_ESTATE, "it was asked again");
+    struct source *s = find_or_create_source(core, e);
+    struct scheduler *r = s ? register_scheduler(core, e, s) : NULL;
     if (!r)
         return;
     uint64_t now = core_serving_ms(core);
-    bool replaced = !in_force(r) && age_of(s, r->hash) < s->count;
-    r->until = alone(core, r) ? now : now + core->options.lease_ms;
+    bool replaced = !has_current_file(r) && file_age(s, r->hash) < s->count;
+    r->until = is_only_scheduler(core, r) ? now : now + core->options.lease_ms;
     if (r->until < core->schedules.files_from)
         r->until = core->schedules.files_from;
     if (replaced && !e->schedule_file.changed && now < r->until)
         list_push_back(&core->schedules.readers_waiting, &r->waiting_link);
     else
-        take(core, r);
-    forget_sources(core);
+        make_file_current(core, r);
+    evict_unused_sources(core);
 }
 
-void files_tick(struct core *core)
+void schedule_files_tick(struct core *core)
 {
     LIST_FOREACH_SAFE (it, &core->schedules.readers_waiting) {
-        struct reader *r = CONTAINER_OF(it, struct reader, waiting_link);
-        r->refused = newer_runs(core, r);
+        struct scheduler *r = CONTAINER_OF(it, struct scheduler, waiting_link);
+        r->refused = has_peer_with_newer_file(core, r);
         if (r->refused)
-            answer(core, r, MUSTER_ESTATE, "another scheduler has a newer file of this source");
-        else if (in_force(r) || core_serving_ms(core) >= r->until)
-            take(core, r);
+            reply_to_scheduler(core, r, MUSTER_ESTATE,
+                               "another scheduler has a newer file of this source");
+        else if (has_current_file(r) || core_serving_ms(core) >= r->until)
+            make_file_current(core, r);
     }
 }
 
 /* ---- consequences ---- */
 
-bool files_refuse(const struct core *core, route_t route, struct slice source)
+bool schedule_file_is_replaced(const struct core *core, route_t route, struct slice source)
 {
-    const struct reader *r = reader_on(core, route);
-    return r && !in_force(r) && slice_eq(name_of(r->source), source);
+    const struct scheduler *r = find_scheduler(core, route);
+    return r && !has_current_file(r) && slice_eq(source_name(r->source), source);
 }
 
-bool files_outdated(const struct core *core, route_t route)
+bool schedule_file_has_outdated_peer(const struct core *core, route_t route)
 {
-    const struct reader *r = reader_on(core, route);
+    const struct scheduler *r = find_scheduler(core, route);
     uint64_t lease_ms = core->options.lease_ms;
     uint64_t since = core->now_ms > lease_ms ? core->now_ms - lease_ms : 0;
-    if (!r || !in_force(r))
+    if (!r || !has_current_file(r))
         return false;
     LIST_FOREACH (it, &r->source->readers) {
-        const struct reader *other = CONTAINER_OF(it, struct reader, link);
-        if (other->refused && !in_force(other) && heard_since(core, other, since))
+        const struct scheduler *other = CONTAINER_OF(it, struct scheduler, link);
+        if (other->refused && !has_current_file(other) && was_active_since(core, other, since))
             return true;
     }
     return false;
@@ -315,7 +320,7 @@ bool files_outdated(const struct core *core, route_t route)
 
 /* ---- start and end ---- */
 
-void files_boot(struct core *core, const struct boot *boot)
+void schedule_files_boot(struct core *core, const struct boot *boot)
 {
     core->schedules.files_from = core_serving_ms(core) + core->options.restart_grace_ms;
     for (uint32_t i = 0; i < boot->source_count; i++) {
@@ -330,7 +335,7 @@ void files_boot(struct core *core, const struct boot *boot)
     }
 }
 
-void files_fini(struct core *core)
+void schedule_files_fini(struct core *core)
 {
     struct schedule_set *set = &core->schedules;
     LIST_FOREACH_SAFE (it, &set->sources_used) {

@@ -108,7 +108,7 @@ static void answer(struct core *core, const struct poll *p, const struct page *p
     a->schedules.revision = a->schedules.more ? page->revision : core->schedules.revision;
     a->schedules.newest = core->schedules.revision;
     a->schedules.reset = reset;
-    a->schedules.outdated = files_outdated(core, p->route);
+    a->schedules.outdated = schedule_file_has_outdated_peer(core, p->route);
     a->schedules.views = views;
     a->schedules.count = count;
 }
@@ -156,7 +156,7 @@ static bool hold(struct core *core, const struct poll *like, uint32_t hold_ms)
 void core_on_schedules(struct core *core, const struct event *e)
 {
     const struct schedule_set *set = &core->schedules;
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     if (e->schedules.name.len) {
         one_by_name(core, e);

@@ -40,7 +40,7 @@ void schedules_fini(struct core *core)
 {
     struct schedule_set *set = &core->schedules;
     polls_fini(core);
-    files_fini(core);
+    schedule_files_fini(core);
     LIST_FOREACH_SAFE (it, &set->all) {
         schedule_free(core, CONTAINER_OF(it, struct schedule, link));
     }
@@ -218,7 +218,7 @@ static int put_refusal(struct core *core, const struct event *e, const struct sc
         bytes += def->bytes.len - (s ? s->def.bytes.len : 0);
         count += !s;
     }
-    if (files_refuse(core, e->route, e->schedule_put.source))
+    if (schedule_file_is_replaced(core, e->route, e->schedule_put.source))
         return MUSTER_ESTATE;
     if (count > SCHEDULES_MAX || bytes > SCHEDULES_BYTES_MAX)
         return MUSTER_EFULL;
@@ -228,7 +228,7 @@ static int put_refusal(struct core *core, const struct event *e, const struct sc
 void core_on_schedule_put(struct core *core, const struct event *e)
 {
     const struct schedule *owned;
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     int error = put_refusal(core, e, &owned);
     uint32_t changed = 0;
@@ -350,9 +350,9 @@ void core_on_schedule_act(struct core *core, const struct event *e)
 {
     uint32_t count = e->schedule_act.count;
     uint64_t after = 0;
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
-    if (files_refuse(core, e->route, e->schedule_act.source)) {
+    if (schedule_file_is_replaced(core, e->route, e->schedule_act.source)) {
         request_refuse(core, e, MUSTER_ESTATE, WHY_OTHER_FILE);
         return;
     }
@@ -377,7 +377,7 @@ static void boot_one(struct core *core, const struct boot_schedule *from)
     s->waiting_ms = from->waiting_ms;
     s->last = from->last;
     s->may_expire =
-        s->def.asked.expires_in_ms || s->def.asked.spec.total_timeout_ms || defaults_any(core);
+        s->def.asked.expires_in_ms || s->def.asked.spec.total_timeout_ms || defaults_exist(core);
     for (uint32_t i = 0; i < from->run_count; i++)
         if (run_add(core, s, from->runs[i]) != 0)
             core_fail(core, "out of memory for a schedule");
@@ -388,7 +388,7 @@ static void boot_one(struct core *core, const struct boot_schedule *from)
 void schedules_boot(struct core *core, const struct boot *boot)
 {
     core->schedules.high = boot->schedule_high;
-    files_boot(core, boot);
+    schedule_files_boot(core, boot);
     for (uint32_t i = 0; i < boot->schedule_count && !core->failed; i++)
         boot_one(core, &boot->schedules[i]);
 }
@@ -398,7 +398,7 @@ void schedules_tick(struct core *core)
     polls_tick(core);
     if (core->now_ms - core->sampled_ms < 1000)
         return;
-    files_tick(core);
+    schedule_files_tick(core);
     /* those that cannot be fired go to the end again; each is tried once */
     const struct list *last = core->schedules.waiting.prev;
     LIST_FOREACH_SAFE (it, &core->schedules.waiting) {
@@ -443,7 +443,7 @@ void publish_schedule(struct core *core, enum topic topic, uint64_t after, const
 
 void core_on_notice(struct core *core, const struct event *e)
 {
-    if (!request_greeted(core, e))
+    if (!request_check_session(core, e))
         return;
     struct action *a = core_emit(core, ACT_PUBLISH, 0, 0);
     a->event.topic = TOPIC_SCHEDULE_ERROR;

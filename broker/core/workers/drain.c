@@ -1,6 +1,6 @@
-/* drain.c: a person has ordered that a worker gets no more jobs. The session remembers this across
+/* drain.c: drains a worker, which then gets no more jobs. The session stays drained across
  * reconnects and restarts of the broker, until it is resumed or its process ends. Running jobs
- * continue, and the worker returns by itself what it has not started. */
+ * continue, and the worker itself returns those that it has not started. */
 #include "broker/core/workers/inner.h"
 
 void drain_set(struct core *core, struct session *s, bool drained)

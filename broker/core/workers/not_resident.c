@@ -1,15 +1,15 @@
-/* not_resident.c: what workers say about jobs that are not in memory, because they were parked
- * after losses or ended long ago. The store is asked, and nothing is acknowledged before it has
- * answered. */
+/* not_resident.c: handles what workers report about jobs that are not in memory, because they were
+ * parked after losses or ended long ago. The store looks the jobs up, and nothing is acknowledged
+ * before it has answered. */
 #include "broker/core/workers/inner.h"
 
 #define NOT_RESIDENT_MAX 200000 /* jobs looked up at the same time; one HELLO may exceed it */
 
 struct not_resident {
     uint8_t session[SESSION_ID_BYTES];
-    const struct access *access; /* of the session, which may be gone by then */
+    const struct access *access; /* a copy, since the session may be gone when the store answers */
     uint64_t hello;
-    bool results; /* RESULTS; otherwise jobs listed in a HELLO */
+    bool results; /* true: the jobs are from a RESULTS; false: from a HELLO */
     uint32_t count;
     struct blob *frame;
     uint64_t *ids; /* of the OP_JOBS */
@@ -18,14 +18,14 @@ struct not_resident {
         uint32_t run, ms;
         uint8_t outcome;
         struct run_end end;
-    } ones[];
+    } entries[];
 };
 
-static struct not_resident *ask(struct core *core, struct session *s, uint32_t count,
-                                const struct event *like)
+static struct not_resident *begin_lookup(struct core *core, struct session *s, uint32_t count,
+                                         const struct event *like)
 {
     struct not_resident *jobs =
-        batch_alloc(core_batch(core), sizeof *jobs + count * sizeof jobs->ones[0]);
+        batch_alloc(core_batch(core), sizeof *jobs + count * sizeof jobs->entries[0]);
     struct request *request = request_new(core, like);
     uint64_t *ids = batch_alloc(core_batch(core), count * sizeof *ids);
     if (!jobs || !request || !ids) {
@@ -47,7 +47,7 @@ static struct not_resident *ask(struct core *core, struct session *s, uint32_t c
     return jobs;
 }
 
-bool not_resident_full(const struct core *core)
+bool not_resident_is_full(const struct core *core)
 {
     return core->not_resident >= NOT_RESIDENT_MAX;
 }
@@ -63,10 +63,10 @@ static struct slice result_at(const struct event *e, uint32_t at)
     return slice_of(e->results.results.data + offset, slice_u32_at(lengths, at));
 }
 
-void not_resident_results(struct core *core, struct session *s, const struct event *e,
-                          const uint32_t *missing, uint32_t count)
+void not_resident_look_up_results(struct core *core, struct session *s, const struct event *e,
+                                  const uint32_t *missing, uint32_t count)
 {
-    struct not_resident *jobs = ask(core, s, count, e);
+    struct not_resident *jobs = begin_lookup(core, s, count, e);
     if (!jobs)
         return;
     struct slice worker = core_keep(core, s->name);
@@ -76,77 +76,78 @@ void not_resident_results(struct core *core, struct session *s, const struct eve
         core_fail(core, "out of memory for late results");
     for (uint32_t i = 0; i < count; i++) {
         uint32_t at = missing[i];
-        struct not_resident_job *one = &jobs->ones[i];
-        one->id = jobs->ids[i] = job_refs_id(&e->results.jobs, at);
-        one->run = job_refs_run(&e->results.jobs, at);
-        one->outcome = e->results.outcomes.len ? e->results.outcomes.data[at] : OUTCOME_COMPLETED;
-        one->end = run_end_of(e, at, result_at(e, at));
-        one->end.worker = worker;
+        struct not_resident_job *entry = &jobs->entries[i];
+        entry->id = jobs->ids[i] = job_refs_id(&e->results.jobs, at);
+        entry->run = job_refs_run(&e->results.jobs, at);
+        entry->outcome = e->results.outcomes.len ? e->results.outcomes.data[at] : OUTCOME_COMPLETED;
+        entry->end = run_end_of(e, at, result_at(e, at));
+        entry->end.worker = worker;
     }
 }
 
-void not_resident_held(struct core *core, struct session *s, const uint64_t *held_ids,
-                       const uint32_t *runs, const uint32_t *ms, uint32_t count)
+void not_resident_look_up_held(struct core *core, struct session *s, const uint64_t *held_ids,
+                               const uint32_t *runs, const uint32_t *ms, uint32_t count)
 {
     struct event like = {.type = EV_WORKER_HELLO, .route = s->route};
-    struct not_resident *jobs = ask(core, s, count, &like);
+    struct not_resident *jobs = begin_lookup(core, s, count, &like);
     if (!jobs)
         return;
     for (uint32_t i = 0; i < count; i++) {
-        jobs->ones[i].id = jobs->ids[i] = held_ids[i];
-        jobs->ones[i].run = runs[i];
-        jobs->ones[i].ms = ms[i];
+        jobs->entries[i].id = jobs->ids[i] = held_ids[i];
+        jobs->entries[i].run = runs[i];
+        jobs->entries[i].ms = ms[i];
     }
 }
 
-static void judge_result(struct core *core, struct session *s, const struct not_resident *jobs,
-                         const struct not_resident_job *one, struct job *job)
+static void apply_late_result(struct core *core, struct session *s, const struct not_resident *jobs,
+                              const struct not_resident_job *entry, struct job *job)
 {
     enum ignore_reason refused =
-        job ? result_refused(core, job, one->run, s, jobs->access) : WHY_NO_JOB;
+        job ? result_refused(core, job, entry->run, s, jobs->access) : WHY_NO_JOB;
     if (refused) {
-        result_stale(core, refused, one->id, one->run);
+        result_stale(core, refused, entry->id, entry->run);
         return;
     }
     if (jobs->frame && batch_hold(core_batch(core), jobs->frame) != 0)
         core_fail(core, "out of memory for late results");
-    apply_outcome(core, job, one->outcome, &one->end, jobs->access);
+    apply_outcome(core, job, entry->outcome, &entry->end, jobs->access);
 }
 
-/* A job that waits for another run, or was parked after losses, continues where its last run is
- * listed. */
-static void judge_held(struct core *core, struct session *s, const struct not_resident *jobs,
-                       const struct not_resident_job *one, struct job *job)
+/* A job that waits for another run, or was parked after losses, continues at the worker whose HELLO
+ * lists its last run. */
+static void adopt_or_abandon(struct core *core, struct session *s, const struct not_resident *jobs,
+                             const struct not_resident_job *entry, struct job *job)
 {
     if (!s || s->hello != jobs->hello || !s->route) {
-        ignore(core, WHY_OLD_HELLO, one->id, one->run);
+        ignore(core, WHY_OLD_HELLO, entry->id, entry->run);
         return;
     }
     if (!job)
-        ignore(core, WHY_NO_JOB, one->id, one->run);
-    if (job && held_keep(core, s, jobs->access, job, one->run, one->ms))
+        ignore(core, WHY_NO_JOB, entry->id, entry->run);
+    if (job && held_keep(core, s, jobs->access, job, entry->run, entry->ms))
         session_refresh(core, s);
     else
-        tell_abandon(core, s, one->id, one->run, job ? job->batch : 0);
+        tell_abandon(core, s, entry->id, entry->run, job ? job->batch : 0);
 }
 
-/* The job was cancelled before the broker restarted, and its run has not stopped yet. It is watched
- * like any other that is stopping, unless RESULTS were accepted that the worker does not know
- * about: they may have ended this run, and will not be sent again. (The history does not say
- * whether the job had a key, but the store knows.) */
-static bool goes_on_stopping(struct core *core, struct session *s, const struct not_resident *jobs,
-                             const struct not_resident_job *one, const struct job_view *view)
+/* Returns true if the job was cancelled before the broker restarted, and its run has not stopped
+ * yet. The run is then watched like any other that is stopping. It is not, if RESULTS were accepted
+ * that the worker does not know about: they may have ended this run, and will not be sent again.
+ * JOB_KEYED is always set, since the history does not say whether the job had a key. */
+static bool adopt_stopping_run(struct core *core, struct session *s,
+                               const struct not_resident *jobs,
+                               const struct not_resident_job *entry, const struct job_view *view)
 {
     const struct lane *lane = NULL;
     if (s && s->hello == jobs->hello && s->route && s->results_told == s->results_next &&
-        view->error == 0 && view->head.state == JOB_CANCELLED && view->head.run == one->run)
+        view->error == 0 && view->head.state == JOB_CANCELLED && view->head.run == entry->run)
         lane = lane_find(core, view->queue, view->kind);
     if (!lane || !access_selects(jobs->access, SLICE_EMPTY, SLICE_EMPTY, view->queue, view->kind))
         return false;
     struct job_head head = view->head;
     head.lane = lane->number;
     head.flags |= JOB_KEYED;
-    head.attempts++; /* the history counts those before the last */
+    head.attempts++; /* the history does not count the last attempt */
     struct job *job = job_load(core, &head, &view->spec);
     if (!job)
         return true;
@@ -154,14 +155,14 @@ static bool goes_on_stopping(struct core *core, struct session *s, const struct 
     grant_stopping(core, job);
     job->listed = s->hello;
     struct op *op = core_op(core, OP_STOPPED);
-    op->stopped.id = one->id;
+    op->stopped.id = entry->id;
     op->stopped.goes_on = true;
     tell_stop(core, job);
     session_refresh(core, s);
     return true;
 }
 
-void not_resident_found(struct core *core, struct op *op)
+void not_resident_on_answer(struct core *core, struct op *op)
 {
     const struct request *request = op->owner;
     const struct not_resident *jobs = request->not_resident;
@@ -169,14 +170,14 @@ void not_resident_found(struct core *core, struct op *op)
     CORE_CHECK(core, core->not_resident >= jobs->count, "the store has looked up jobs unasked");
     core->not_resident -= jobs->count;
     for (uint32_t i = 0; i < jobs->count; i++) {
-        const struct not_resident_job *one = &jobs->ones[i];
-        struct job *job = job_find(core, one->id);
+        const struct not_resident_job *entry = &jobs->entries[i];
+        struct job *job = job_find(core, entry->id);
         if (!job)
             job = job_from_view(core, &op->jobs.views[i]);
         if (jobs->results)
-            judge_result(core, s, jobs, one, job);
-        else if (job || !goes_on_stopping(core, s, jobs, one, &op->jobs.views[i]))
-            judge_held(core, s, jobs, one, job);
+            apply_late_result(core, s, jobs, entry, job);
+        else if (job || !adopt_stopping_run(core, s, jobs, entry, &op->jobs.views[i]))
+            adopt_or_abandon(core, s, jobs, entry, job);
         if (s && job)
             session_after(s, job);
         if (job)
@@ -185,7 +186,10 @@ void not_resident_found(struct core *core, struct op *op)
     if (!s)
         return;
     session_after_open(core, s);
-    if (s->lookups == 0 || --s->lookups > 0 || !s->route)
+    if (s->lookups == 0)
+        return;
+    s->lookups--;
+    if (s->lookups > 0 || !s->route)
         return;
     if (s->welcome_owed)
         hello_welcome(core, s);

@@ -67,7 +67,7 @@ static void has_run(struct core *core, struct job *job)
 {
     job->head.flags &= ~(uint32_t)JOB_GIVEN_BACK;
     if (job->session && job->session->faults.count > 0)
-        start_failures_ran(core, job->session, job);
+        start_failures_on_success(core, job->session, job);
 }
 
 /* Appends the worker's message. `text` has room for MESSAGE_MAX_BYTES. */
@@ -130,7 +130,7 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
         break;
     case OUTCOME_SNOOZED:
         if (end.hold)
-            hold_for(core, job, &end, access);
+            apply_handler_hold(core, job, &end, access);
         change_snooze(core, job, &end);
         break;
     default: /* released, or stopped because of a cancel that never reached this job */
@@ -180,7 +180,7 @@ static void completed(struct core *core, struct results *r, struct job *job, uin
     hold_frame(core, r);
     r->awaited = r->awaited || job_is_awaited(core, job);
     if (r->s->faults.count > 0)
-        start_failures_ran(core, r->s, job);
+        start_failures_on_success(core, r->s, job);
     if ((d && (d->exit_status >= 0 || d->log.len)) || job->progress) {
         struct run_end end = run_end_of(r->e, at, result);
         change_complete_row(core, job, row, result, &end);
@@ -257,7 +257,7 @@ static void finish(struct core *core, struct results *r)
         op->end.count = r->row_count;
     }
     if (r->missing_count > 0)
-        not_resident_results(core, s, r->e, r->missing, r->missing_count);
+        not_resident_look_up_results(core, s, r->e, r->missing, r->missing_count);
     session_after_open(core, s);
     s->results_next++;
 }
@@ -290,7 +290,7 @@ void core_on_results(struct core *core, const struct event *e)
     /* An earlier one is missing, or there is no room now. After HELLO, the worker sends them
      * again. */
     if (e->results.number > s->results_next ||
-        (next && not_resident_full(core) && any_missing(core, e))) {
+        (next && not_resident_is_full(core) && any_missing(core, e))) {
         ignore(core, next ? WHY_LATE_FULL : WHY_RESULTS_GAP, 0, 0);
         core_emit(core, ACT_WORKER_UNKNOWN, e->route, 0);
         return;

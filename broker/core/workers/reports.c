@@ -4,7 +4,7 @@
 
 #include "broker/core/workers/inner.h"
 
-struct session *reporter(struct core *core, const struct event *e)
+struct session *check_worker_session(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);
     if (!s) {
@@ -16,9 +16,9 @@ struct session *reporter(struct core *core, const struct event *e)
     return s;
 }
 
-/* Whether this run is still at the session, as far as is known. */
-static enum ignore_reason run_refused(const struct core *core, const struct job *job, uint32_t run,
-                                      const struct session *s)
+/* Returns WHY_NONE if the session still has this run, as far as is known. */
+static enum ignore_reason why_report_refused(const struct core *core, const struct job *job,
+                                             uint32_t run, const struct session *s)
 {
     enum ignore_reason why = result_refused(core, job, run, s, s->access);
     return !why && job->place != PLACE_OUT ? WHY_NOT_GIVEN : why;
@@ -26,9 +26,9 @@ static enum ignore_reason run_refused(const struct core *core, const struct job 
 
 /* ---- progress ---- */
 
-/* The text follows the numbers, with room for the longest one. A `done` above the total means all
- * of it. */
-static void keep_progress(struct core *core, struct job *job, const struct progress *p)
+/* The text is stored right after the struct, with room for the longest text. A `done` above the
+ * total is lowered to the total. */
+static void set_job_progress(struct core *core, struct job *job, const struct progress *p)
 {
     uint64_t all = p->total ? p->total : PROGRESS_PERCENT_ALL;
     uint64_t done = p->done < all ? p->done : all;
@@ -55,14 +55,15 @@ static void publish_progress(struct core *core, const struct job *job, const str
     struct action *a = publish_job(core, TOPIC_PROGRESS, 0, &job->head, s->name, SLICE_EMPTY);
     if (!a || core->failed)
         return;
-    a->event.attempt = job->head.attempts + 1; /* as people see it, unlike in job.* events */
+    /* the attempt's number; job.* events count only failures */
+    a->event.attempt = job->head.attempts + 1;
     a->event.progress = *job->progress;
     a->event.progress.text = core_copy(core, 0, job->progress->text);
 }
 
 void core_on_progress(struct core *core, const struct event *e)
 {
-    struct session *s = reporter(core, e);
+    struct session *s = check_worker_session(core, e);
     size_t text_at = 0;
     for (uint32_t i = 0; s && i < e->progress.jobs.count; i++) {
         uint64_t id = job_refs_id(&e->progress.jobs, i);
@@ -76,34 +77,35 @@ void core_on_progress(struct core *core, const struct event *e)
         };
         text_at += len;
         struct job *job = job_find(core, id);
-        enum ignore_reason why = job ? run_refused(core, job, run, s) : WHY_NO_JOB;
+        enum ignore_reason why = job ? why_report_refused(core, job, run, s) : WHY_NO_JOB;
         if (why) {
             ignore(core, why, id, run);
             continue;
         }
-        keep_progress(core, job, &p);
+        set_job_progress(core, job, &p);
         publish_progress(core, job, s);
     }
 }
 
 /* ---- checkpoints ---- */
 
-/* A parked job may have been lost while its run continued; the store knows. */
-static bool take_checkpoint(struct core *core, struct session *s, struct checkpoint *c)
+/* Returns whether to pass the checkpoint to the store. For a job that is parked or not in memory,
+ * the store decides, since its run may have continued after a loss. */
+static bool accept_checkpoint(struct core *core, struct session *s, struct checkpoint *c)
 {
     struct job *job = job_find(core, c->id);
     c->known = job && job->head.state != JOB_PARKED;
-    enum ignore_reason why = c->known ? run_refused(core, job, c->run, s) : WHY_NONE;
+    enum ignore_reason why = c->known ? why_report_refused(core, job, c->run, s) : WHY_NONE;
     if (why) {
         ignore(core, why, c->id, c->run);
-        session_after(s, job); /* a crash could undo what has made it useless */
+        session_after(s, job); /* a crash could undo the change that outdated the checkpoint */
     } else if (c->known) {
         job->head.flags |= JOB_ADVANCED;
     }
     return !why;
 }
 
-static void acknowledge(struct core *core, const struct event *e, uint64_t after)
+static void acknowledge_checkpoints(struct core *core, const struct event *e, uint64_t after)
 {
     struct slice ids = core_copy(core, after, e->checkpoint.jobs.ids);
     struct slice runs = core_copy(core, after, e->checkpoint.jobs.runs);
@@ -116,13 +118,14 @@ static void acknowledge(struct core *core, const struct event *e, uint64_t after
 
 void core_on_checkpoint(struct core *core, const struct event *e)
 {
-    struct session *s = reporter(core, e);
+    struct session *s = check_worker_session(core, e);
+    if (!s)
+        return;
     uint32_t n = e->checkpoint.jobs.count, count = 0;
     const uint8_t *value = e->checkpoint.values.data;
-    struct checkpoint *rows = s ? batch_alloc(core_batch(core), n * sizeof *rows) : NULL;
+    struct checkpoint *rows = batch_alloc(core_batch(core), n * sizeof *rows);
     if (!rows) {
-        if (s)
-            core_fail(core, "out of memory for checkpoints");
+        core_fail(core, "out of memory for checkpoints");
         return;
     }
     for (uint32_t i = 0; i < n; i++) {
@@ -132,11 +135,12 @@ void core_on_checkpoint(struct core *core, const struct event *e)
                                  .run = job_refs_run(&e->checkpoint.jobs, i),
                                  .number = slice_u32_at(e->checkpoint.numbers, i),
                                  .value = slice_of(value, len)};
-        count += take_checkpoint(core, s, c);
+        if (accept_checkpoint(core, s, c))
+            count++;
         value += len;
     }
     if (count == 0) {
-        acknowledge(core, e, s->batch);
+        acknowledge_checkpoints(core, e, s->batch);
         return;
     }
     const struct access *access = access_for_store(core, s->access);
@@ -146,5 +150,5 @@ void core_on_checkpoint(struct core *core, const struct event *e)
     op->checkpoint.access = access;
     if (batch_hold(core_batch(core), e->checkpoint.frame) != 0)
         core_fail(core, "out of memory for checkpoints");
-    acknowledge(core, e, core->batch_last);
+    acknowledge_checkpoints(core, e, core->batch_last);
 }

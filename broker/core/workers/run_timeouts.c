@@ -1,7 +1,8 @@
-/* run_timeouts.c: ends the runs whose time is up on the wheel of runclock.c. */
+/* run_timeouts.c: ends the runs that have exceeded their time limit. runclock.c keeps them in a
+ * timer wheel. */
 #include "broker/core/workers/inner.h"
 
-static void end_overdue(struct core *core, struct job *job)
+static void time_out_run(struct core *core, struct job *job)
 {
     struct session *s = job->session;
     uint64_t id = job->head.id, after = 0;
@@ -31,7 +32,7 @@ void run_clock_tick(struct core *core)
         LIST_FOREACH_SAFE (it, slot) {
             struct job *job = CONTAINER_OF(it, struct job, clock);
             if (overdue_ms(job) < now && !job->unsent)
-                end_overdue(core, job);
+                time_out_run(core, job);
         }
     }
 }

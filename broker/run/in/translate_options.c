@@ -135,7 +135,7 @@ static int take_option(struct request *r, enum job_option option, const struct a
 static int take_options(struct request *r, const struct asking *a, struct job_request *ret)
 {
     int error = 0;
-    *ret = job_request_nothing();
+    *ret = job_request_empty();
     for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
         error = take_option(r, i, a, ret);
     return error;

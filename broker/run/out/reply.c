@@ -185,7 +185,7 @@ static void put_backoff(struct map_writer *map, const char *key, struct backoff 
 static void put_set_by(struct map_writer *map, const struct job_view *view)
 {
     const struct job_spec *spec = &view->spec;
-    struct job_request asked = job_request_nothing();
+    struct job_request asked = job_request_empty();
     asked.priority = view->head.priority;
     asked.expires_in_ms = spec->expires_ms;
     asked.spec = *spec;

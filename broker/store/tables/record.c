@@ -463,7 +463,7 @@ void defaults_encode(struct enc *e, const struct defaults *d)
 bool defaults_decode(struct dec *d, struct slice key, struct defaults *ret)
 {
     uint8_t of = key.len ? key.data[0] : 0;
-    *ret = (struct defaults){.of_kind = of == DEFAULTS_OF_KIND, .asked = job_request_nothing()};
+    *ret = (struct defaults){.of_kind = of == DEFAULTS_OF_KIND, .asked = job_request_empty()};
     ret->asked.said = (uint32_t)dec_upto(d, JOB_OPTION_BIT(JOB_OPTIONS) - 1);
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     REQUEST_##place(KIND, if (ret->asked.said & JOB_OPTION_BIT(JOB_OPTION_##key))                  \

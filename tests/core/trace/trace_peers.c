@@ -432,7 +432,7 @@ static void defaults(struct trace *t, const struct command *c)
     const char *kind = command_option(c, "kind"), *queue = command_option(c, "queue");
     struct event e = {.type = kind || queue ? EV_DEFAULTS_SET : EV_DEFAULTS, .route = p->route};
     struct defaults *set = &e.defaults.set;
-    set->asked = job_request_nothing();
+    set->asked = job_request_empty();
     set->of_kind = kind != NULL;
     set->name = slice_str(kind ? kind : queue);
     set->asked.priority = command_number(t, c, "priority", PRIORITY_DEFAULT);

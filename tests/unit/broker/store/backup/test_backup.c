@@ -92,7 +92,7 @@ static void fill(struct fixture *fx)
     memset(op->worker.session, 3, SESSION_ID_BYTES);
     op->worker.name = slice_str("w");
     op->worker.results_next = 5;
-    struct defaults defaults = {.name = slice_str("mail"), .asked = job_request_nothing()};
+    struct defaults defaults = {.name = slice_str("mail"), .asked = job_request_empty()};
     defaults.asked.said = JOB_OPTION_BIT(JOB_OPTION_priority);
     fx_defaults(fx, &defaults);
     fx_commit(fx);

@@ -6,7 +6,7 @@
 static struct defaults of(const char *name, bool kind)
 {
     return (struct defaults){
-        .name = slice_str(name), .of_kind = kind, .asked = job_request_nothing()};
+        .name = slice_str(name), .of_kind = kind, .asked = job_request_empty()};
 }
 
 static uint64_t format_of(struct fixture *fx)
