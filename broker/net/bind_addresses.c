@@ -1,4 +1,4 @@
-/* bind_addresses.c: addresses of this machine. */
+/* bind_addresses.c: resolves an endpoint to the addresses of this machine that the broker binds. */
 #include "broker/net/bind_addresses.h"
 
 #include <ifaddrs.h>
@@ -10,7 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Such a socket also accepts IPv4, but IPv6 may be disabled. */
+/* An IPv6 socket also accepts IPv4, so it is preferred. But IPv6 may be disabled on this
+ * machine. */
 static bool has_ipv6(void)
 {
     const struct sockaddr_in6 any = {.sin6_family = AF_INET6};
@@ -22,8 +23,9 @@ static bool has_ipv6(void)
     return works;
 }
 
-/* Whether other hosts can use the address: link-local ones need an interface name. */
-static bool is_lasting(const struct sockaddr *address)
+/* Link-local IPv6 addresses are left out, because peers would need an interface name to use
+ * them. */
+static bool is_usable_by_peers(const struct sockaddr *address)
 {
     if (!address || (address->sa_family != AF_INET && address->sa_family != AF_INET6))
         return false;
@@ -31,16 +33,16 @@ static bool is_lasting(const struct sockaddr *address)
     return address->sa_family == AF_INET || !IN6_IS_ADDR_LINKLOCAL(&v6->sin6_addr);
 }
 
-static void of_interface(const struct host_port *of, struct addresses *ret)
+static void find_interface_addresses(const struct host_port *host_port, struct addresses *ret)
 {
     struct ifaddrs *all;
-    struct host_port number = *of;
+    struct host_port number = *host_port;
     ret->count = 0;
     if (getifaddrs(&all))
         return;
     for (const struct ifaddrs *it = all; it; it = it->ifa_next) {
         struct addresses one;
-        if (strcmp(it->ifa_name, of->host) != 0 || !is_lasting(it->ifa_addr))
+        if (strcmp(it->ifa_name, host_port->host) != 0 || !is_usable_by_peers(it->ifa_addr))
             continue;
         socklen_t size = it->ifa_addr->sa_family == AF_INET ? sizeof(struct sockaddr_in)
                                                             : sizeof(struct sockaddr_in6);
@@ -55,21 +57,21 @@ static void of_interface(const struct host_port *of, struct addresses *ret)
 int bind_addresses_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,
                         size_t why_size)
 {
-    struct host_port of;
+    struct host_port host_port;
     *ret_named = false;
-    if (!host_port_split(endpoint, &of)) { /* ipc:// without a file */
+    if (!host_port_split(endpoint, &host_port)) { /* ipc:// without a file */
         ret->count = 1;
         (void)snprintf(ret->text[0], ADDRESS_BYTES, "%s", endpoint);
         return 0;
     }
-    if (strcmp(of.host, "*") == 0)
-        (void)snprintf(of.host, sizeof of.host, "%s", has_ipv6() ? "::" : "0.0.0.0");
-    if (addresses_parse_numeric(&of, ret))
+    if (strcmp(host_port.host, "*") == 0)
+        (void)snprintf(host_port.host, sizeof host_port.host, "%s", has_ipv6() ? "::" : "0.0.0.0");
+    if (addresses_parse_numeric(&host_port, ret))
         return 0;
-    if (if_nametoindex(of.host))
-        of_interface(&of, ret);
+    if (if_nametoindex(host_port.host))
+        find_interface_addresses(&host_port, ret);
     else
-        *ret_named = addresses_resolve(&of, ret) == 0;
+        *ret_named = addresses_resolve(&host_port, ret) == 0;
     if (ret->count)
         return 0;
     (void)snprintf(why, why_size,

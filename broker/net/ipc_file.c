@@ -1,4 +1,5 @@
-/* ipc_file.c: decides who may use the path of a Unix socket. */
+/* ipc_file.c: binds a Unix socket to its path, and replaces a file there only if it is the socket
+ * of a dead process. */
 #include "broker/net/ipc_file.h"
 
 #include <errno.h>
@@ -22,17 +23,18 @@ static int open_socket(void)
     return socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 }
 
-/* Returns NULL if nobody is listening there any more. */
+/* Returns why the path cannot be used, or NULL if it is free or nobody listens there any more. */
 static const char *why_in_use(const char *path, const struct sockaddr_un *address)
 {
-    struct stat about;
-    if (lstat(path, &about))
+    struct stat status;
+    if (lstat(path, &status))
         return errno == ENOENT ? NULL : strerror(errno);
-    if (!S_ISSOCK(about.st_mode))
+    if (!S_ISSOCK(status.st_mode))
         return "the path exists and is not a socket";
     int fd = open_socket();
-    int failed =
-        fd < 0 || connect(fd, (const struct sockaddr *)address, sizeof *address) ? errno : 0;
+    int failed = 0;
+    if (fd < 0 || connect(fd, (const struct sockaddr *)address, sizeof *address) != 0)
+        failed = errno;
     if (fd >= 0)
         (void)close(fd);
     if (failed == ECONNREFUSED || failed == ENOENT)
@@ -54,34 +56,36 @@ static int lock_folder(const char *path)
     return fd;
 }
 
-static const char *take_path(int fd, const char *path)
+/* Returns NULL, or the reason for a failure. */
+static const char *bind_and_listen(int fd, const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     (void)snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
-    const char *taken = why_in_use(path, &address);
-    if (taken)
-        return taken;
+    const char *in_use = why_in_use(path, &address);
+    if (in_use)
+        return in_use;
     (void)unlink(path);
-    return bind(fd, (const struct sockaddr *)&address, sizeof address) || listen(fd, BACKLOG)
-               ? strerror(errno)
-               : NULL;
+    if (bind(fd, (const struct sockaddr *)&address, sizeof address) != 0 ||
+        listen(fd, BACKLOG) != 0)
+        return strerror(errno);
+    return NULL;
 }
 
 int ipc_file_listen(const char *path, struct ipc_file *ret, int *ret_fd, char *why, size_t why_size)
 {
-    struct stat about = {0};
+    struct stat status = {0};
     int fd = open_socket(), folder = lock_folder(path);
-    const char *trouble = fd < 0 ? strerror(errno) : take_path(fd, path);
+    const char *problem = fd < 0 ? strerror(errno) : bind_and_listen(fd, path);
     if (folder >= 0)
         (void)close(folder);
-    if (trouble) {
-        (void)snprintf(why, why_size, "cannot bind ipc://%s: %s", path, trouble);
+    if (problem) {
+        (void)snprintf(why, why_size, "cannot bind ipc://%s: %s", path, problem);
         if (fd >= 0)
             (void)close(fd);
         return MUSTER_EIO;
     }
-    (void)lstat(path, &about);
-    *ret = (struct ipc_file){.device = about.st_dev, .inode = about.st_ino};
+    (void)lstat(path, &status);
+    *ret = (struct ipc_file){.device = status.st_dev, .inode = status.st_ino};
     (void)snprintf(ret->path, sizeof ret->path, "%s", path);
     *ret_fd = fd;
     return 0;
@@ -89,9 +93,9 @@ int ipc_file_listen(const char *path, struct ipc_file *ret, int *ret_fd, char *w
 
 void ipc_file_remove(struct ipc_file *file)
 {
-    struct stat about;
-    if (file->path[0] && !lstat(file->path, &about) && about.st_dev == file->device &&
-        about.st_ino == file->inode)
+    struct stat status;
+    if (file->path[0] && !lstat(file->path, &status) && status.st_dev == file->device &&
+        status.st_ino == file->inode)
         (void)unlink(file->path);
     file->path[0] = '\0';
 }

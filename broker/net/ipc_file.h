@@ -14,11 +14,12 @@ struct ipc_file {
     ino_t inode;
 };
 
-/* Returns a descriptor that listens at the path. The path must be free, or have the socket of a
- * process that is gone; anything else there is left alone. MUSTER_EIO with `why`. */
+/* Sets *ret_fd to a socket that listens at the path. The path must be free, or have the socket of a
+ * process that is gone; anything else there is left alone. Returns 0, or MUSTER_EIO with `why`. */
 int ipc_file_listen(const char *path, struct ipc_file *ret, int *ret_fd, char *why,
                     size_t why_size) MUSTER_MUSTCHECK;
-/* Removes the file if it is still the same. Call this before closing the descriptor. */
+/* Removes the socket file, unless another file has replaced it. Call this before closing the
+ * descriptor. */
 void ipc_file_remove(struct ipc_file *file);
 
 #endif

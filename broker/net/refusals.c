@@ -1,4 +1,5 @@
-/* refusals.c: a small table with linear search, since handshakes cost far more. */
+/* refusals.c: counts refused handshakes for each peer. A linear search is enough, since a handshake
+ * costs far more. */
 #include "broker/net/refusals.h"
 
 static bool is_power_of_ten(uint64_t n)

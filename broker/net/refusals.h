@@ -1,4 +1,5 @@
-/* refusals.h: repeated refusals are reported only at the first, tenth, hundredth time and so on. */
+/* refusals.h: limits the log lines about a peer that is refused again and again to the first,
+ * tenth, hundredth time and so on. */
 #ifndef BROKER_NET_REFUSALS_H
 #define BROKER_NET_REFUSALS_H
 
@@ -14,8 +15,9 @@ struct refusals {
     } peers[REFUSALS_KEPT];
 };
 
-/* Counts a refusal; `hash` stands for the peer and the reason. Returns whether to report it, and
- * how many there were. The peer that has been quiet for longest makes room for others. */
+/* Counts a refusal; `hash` identifies the peer and the reason. Returns whether to log it, and sets
+ * *ret_times to the count. If the table is full, the peer that has been quiet for longest is
+ * replaced. */
 bool refusals_add(struct refusals *r, uint64_t hash, uint64_t now_ms, uint64_t *ret_times);
 
 #endif

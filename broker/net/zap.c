@@ -25,7 +25,7 @@ struct zap {
 /* The frames of a request, in this order. */
 enum part { VERSION, REQUEST_ID, DOMAIN, ADDRESS, ROUTING_ID, MECHANISM, CREDENTIALS, PART_COUNT };
 
-struct request {
+struct zap_request {
     struct slice parts[PART_COUNT];
     uint32_t count; /* number of frames received */
     uint8_t bytes[PART_COUNT][FRAME_MAX];
@@ -86,7 +86,7 @@ void *zap_socket(struct zap *zap)
 /* ---- a request ---- */
 
 /* Receives all frames of a request, whatever they are; returns false if there is none. */
-static bool receive(struct zap *z, struct request *r)
+static bool receive(struct zap *z, struct zap_request *r)
 {
     int more = 1;
     size_t size = sizeof more;
@@ -105,7 +105,8 @@ static bool receive(struct zap *z, struct request *r)
 }
 
 /* Returns why it is refused, or NULL if it is accepted. */
-static const char *judge(const struct zap *z, const struct request *r, struct zap_refusal *about)
+static const char *judge(const struct zap *z, const struct zap_request *r,
+                         struct zap_refusal *about)
 {
     if (r->count < MECHANISM + 1 || !slice_is(r->parts[VERSION], "1.0"))
         return "unknown ZAP request";
@@ -133,7 +134,7 @@ static const char *judge(const struct zap *z, const struct request *r, struct za
 
 /* ---- the reply ---- */
 
-static void reply(struct zap *z, const struct request *r, const char *code, const char *text,
+static void reply(struct zap *z, const struct zap_request *r, const char *code, const char *text,
                   const char *user_id)
 {
     const struct slice parts[] = {
@@ -156,7 +157,7 @@ static void tell(struct zap *z, struct zap_refusal *about)
         z->on_refusal(z->user, about);
 }
 
-static void answer(struct zap *z, const struct request *r, bool full)
+static void answer(struct zap *z, const struct zap_request *r, bool full)
 {
     char user_id[CURVE_TEXT_BYTES];
     struct zap_refusal about = {0};
@@ -177,7 +178,7 @@ static void answer(struct zap *z, const struct request *r, bool full)
 
 void zap_serve(struct zap *z, uint32_t budget, bool full)
 {
-    struct request r;
+    struct zap_request r;
     for (uint32_t i = 0; i < budget && receive(z, &r); i++)
         answer(z, &r, full);
 }

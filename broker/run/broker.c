@@ -1,4 +1,5 @@
-/* broker.c: the time of a turn, and what makes the broker end. */
+/* broker.c: reads the clocks for a turn, and handles what stops the broker: signals and a failed
+ * store. */
 #include "broker/run/broker.h"
 
 #include <signal.h>
@@ -17,7 +18,7 @@ void broker_read_clocks(struct broker *b)
     b->wall_ms = clock_wall_ms();
 }
 
-void broker_advise(const struct config *c, int error, char *why, size_t why_size)
+void broker_add_salvage_advice(const struct config *c, int error, char *why, size_t why_size)
 {
     if (!c->store)
         salvage_advise(error, c->data, why, why_size);
@@ -28,7 +29,7 @@ void broker_check_store(struct broker *b)
     char why[1024];
     int error = store_thread_error(b->store, why, sizeof why);
     if (error) {
-        broker_advise(b->config, error, why, sizeof why);
+        broker_add_salvage_advice(b->config, error, why, sizeof why);
         log_write(LEVEL_ERROR, "the store failed; nothing is acknowledged any more",
                   LOG_FIELDS(log_text("code", err_code(error)), log_text("reason", why)));
         b->exit_code = EXIT_STORE;
@@ -48,7 +49,8 @@ void broker_read_signals(struct broker *b)
     struct signalfd_siginfo info;
     while (read(b->signal_fd, &info, sizeof info) == (ssize_t)sizeof info) {
         if (info.ssi_signo == SIGHUP) {
-            b->reload_wanted = true; /* an action may be under way */
+            /* The reload is done later, because an action may be in progress. */
+            b->reload_wanted = true;
             continue;
         }
         if (!b->stopping)

@@ -105,6 +105,6 @@ void broker_read_signals(struct broker *b);
 void broker_check_store(struct broker *b);
 /* Appends to the reason for an error of the store what to do about damage. A damaged copy of
  * PostgreSQL's data needs nothing. */
-void broker_advise(const struct config *c, int error, char *why, size_t why_size);
+void broker_add_salvage_advice(const struct config *c, int error, char *why, size_t why_size);
 
 #endif

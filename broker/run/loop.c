@@ -75,7 +75,7 @@ static void take_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (fence_takes(b, frame)) {
+    if (fence_refuses_submit(b, frame)) {
         blob_unref(frame);
         return;
     }
@@ -197,7 +197,7 @@ static void take_sql_submit(struct broker *b, struct intake_frame given)
         loop_step(b, &event);
     } else {
         drops_count(b, SIDE_CLIENT, &b->refusal);
-        intake_invalid(b->intake, given.number, &b->refusal);
+        intake_on_invalid(b->intake, given.number, &b->refusal);
     }
     blob_unref(given.frame);
 }
@@ -219,7 +219,7 @@ static void update_sql_views(struct broker *b)
     if (sql_views_topics(b->sql_views) != before)
         loop_watch(b);
     if (asks) {
-        struct event event = sql_views_question(b->sql_views);
+        struct event event = sql_views_next_query(b->sql_views);
         loop_step(b, &event);
     }
 }
@@ -310,7 +310,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     if (b->now_ms >= core_next_deadline(b->core))
         step_plain(b, EV_TICK);
     backup_task_turn(b);
-    outage_look(b);
+    outage_check(b);
     tell_second(b);
     resources_look(b);
     admission_open_feed(b);
@@ -319,9 +319,10 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         step_plain(b, EV_TURN);
     flush_feed(b);
     drops_report(b);
-    probe_alive(b->config->data, outage_reason(b) ? PROBE_WAITING : PROBE_SERVING, b->now_ms);
-    standby_watch_look(b);
-    health_report_look(b);
+    probe_record_heartbeat(b->config->data, outage_reason(b) ? PROBE_WAITING : PROBE_SERVING,
+                           b->now_ms);
+    standby_watch_check(b);
+    health_report_check_inbox(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)
         broker_stop(b, EXIT_HANDOVER);
 }

@@ -1,6 +1,6 @@
-/* probe.c: the sign of life is a read lock on a range of the data directory: its offset is the
- * time, and its length the state. Unlike a file, it needs no disk space and ends with the process.
- */
+/* probe.c: the heartbeat that `musterd --probe` reads. It is a read lock on a byte range of the
+ * data directory, whose offset is the time and whose length is the state. Unlike a file, a lock
+ * needs no disk space and ends with the process. */
 #include "broker/run/probe.h"
 
 #include <errno.h>
@@ -12,8 +12,8 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 
-#define SIGN_MS   200 /* between two signs of life */
-#define SILENT_MS 5000
+#define HEARTBEAT_MS 200 /* between two heartbeats */
+#define SILENT_MS    5000
 
 #define EXIT_ALIVE     0
 #define EXIT_NOT_ALIVE 1 /* as Docker's HEALTHCHECK expects it */
@@ -31,24 +31,24 @@ static int open_directory(const char *data)
     return open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-void probe_alive(const char *data, enum probe_state state, uint64_t now_ms)
+void probe_record_heartbeat(const char *data, enum probe_state state, uint64_t now_ms)
 {
     static int fd = -1; /* stays open, also across a handover */
-    static uint64_t signed_ms;
+    static uint64_t last_beat_ms;
     notify_alive(now_ms);
-    if (now_ms < signed_ms + SIGN_MS)
+    if (now_ms < last_beat_ms + HEARTBEAT_MS)
         return;
-    signed_ms = now_ms;
+    last_beat_ms = now_ms;
     if (fd < 0)
-        fd = open_directory(data); /* the store may not have created it yet */
-    struct flock sign = {.l_type = F_RDLCK, .l_start = (off_t)now_ms, .l_len = state};
+        fd = open_directory(data); /* the store may not have created the directory yet */
+    struct flock heartbeat = {.l_type = F_RDLCK, .l_start = (off_t)now_ms, .l_len = state};
     struct flock older = {.l_type = F_UNLCK, .l_len = (off_t)now_ms};
-    if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &sign) == 0)
+    if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &heartbeat) == 0)
         (void)fcntl(fd, F_OFD_SETLK, &older);
 }
 
-/* Returns 0 or an errno. ret->l_type is F_UNLCK if there is no sign. */
-static int read_sign(const char *data, struct flock *ret)
+/* Returns 0 or an errno. ret->l_type is F_UNLCK if there is no heartbeat. */
+static int read_heartbeat(const char *data, struct flock *ret)
 {
     *ret = (struct flock){.l_type = F_WRLCK};
     int fd = open_directory(data);
@@ -60,23 +60,24 @@ static int read_sign(const char *data, struct flock *ret)
 
 int probe_run(const char *data)
 {
-    struct flock sign;
-    int error = read_sign(data, &sign);
+    struct flock heartbeat;
+    int error = read_heartbeat(data, &heartbeat);
     if (error && error != ENOENT) {
         fprintf(stderr, "musterd: cannot probe %s: %s; run this as the broker's user\n", data,
                 strerror(error));
         return EXIT_UNKNOWN;
     }
-    if (error || sign.l_type == F_UNLCK || sign.l_len < PROBE_STARTING || sign.l_len >= PROBE_END) {
+    if (error || heartbeat.l_type == F_UNLCK || heartbeat.l_len < PROBE_STARTING ||
+        heartbeat.l_len >= PROBE_END) {
         fprintf(stderr, "musterd: no broker is running with the data directory %s\n", data);
         return EXIT_NOT_ALIVE;
     }
-    int64_t silent_ms = (int64_t)clock_ms() - sign.l_start;
+    int64_t silent_ms = (int64_t)clock_ms() - heartbeat.l_start;
     if (silent_ms >= SILENT_MS) {
         fprintf(stderr, "musterd: the broker of %s has given no sign of life for %lld s\n", data,
                 (long long)silent_ms / 1000);
         return EXIT_NOT_ALIVE;
     }
-    puts(state_names[sign.l_len]);
+    puts(state_names[heartbeat.l_len]);
     return EXIT_ALIVE;
 }

@@ -7,9 +7,9 @@
 
 enum probe_state { PROBE_STARTING = 1, PROBE_STANDBY, PROBE_SERVING, PROBE_WAITING, PROBE_END };
 
-/* Gives a sign of life, also to systemd's watchdog. Call at least once a second, from one thread at
- * a time. `now_ms` is of clock_ms(). */
-void probe_alive(const char *data, enum probe_state state, uint64_t now_ms);
+/* Records a heartbeat, and also sends one to systemd's watchdog. Call at least once a second, from
+ * one thread at a time. `now_ms` is from clock_ms(). */
+void probe_record_heartbeat(const char *data, enum probe_state state, uint64_t now_ms);
 /* Prints the state of the broker that uses `data`, and returns the exit status. */
 int probe_run(const char *data);
 

@@ -165,7 +165,7 @@ static int open_store(struct parts *p, const struct config *c)
         return status;
     if (!error && !c->store)
         error = store_boot(p->store, &p->boot, why, sizeof why);
-    broker_advise(c, error, why, sizeof why);
+    broker_add_salvage_advice(c, error, why, sizeof why);
     if (error)
         return fail(status_of(error),
                     c->store ? "cannot open the store" : "cannot open the data directory", why);
@@ -258,7 +258,7 @@ static int first_step(struct parts *p)
         boot_free(&p->boot);
     }
     free(defs);
-    broker_advise(p->broker.config, error, why, sizeof why);
+    broker_add_salvage_advice(p->broker.config, error, why, sizeof why);
     return error ? fail(error == MUSTER_EDAMAGED ? EXIT_DATA : EXIT_STORE, "cannot start", why)
                  : EXIT_NOT_YET;
 }
@@ -348,7 +348,7 @@ static int fail_while_stopping(const struct config *c, int error)
 {
     char why[REASON_BYTES];
     snprintf(why, sizeof why, "%s", err_text(error));
-    broker_advise(c, error, why, sizeof why);
+    broker_add_salvage_advice(c, error, why, sizeof why);
     return fail(EXIT_STORE, "the store failed while stopping", why);
 }
 

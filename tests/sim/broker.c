@@ -150,7 +150,7 @@ static void take_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (fence_takes(b, frame))
+    if (fence_refuses_submit(b, frame))
         return;
     if (translate(&b->translator, &b->from, frame, &event, &b->refusal) != 0)
         violated("simulator", "the broker refuses a peer's %s: %s", msg_type_name(b->refusal.type),
@@ -187,7 +187,7 @@ static void serve(struct host *h)
     if (b->now_ms >= core_next_deadline(b->core))
         step_plain(b, EV_TICK);
     if (world.plan.standby)
-        outage_look(b);
+        outage_check(b);
     if (core_wants_turn(b->core))
         step_plain(b, EV_TURN);
 }

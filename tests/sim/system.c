@@ -121,7 +121,7 @@ uint64_t INSTEAD_OF(resources_memory)(void)
     return 0;
 }
 
-void INSTEAD_OF(probe_alive)(void)
+void INSTEAD_OF(probe_record_heartbeat)(void)
 {
 }
 

@@ -200,12 +200,12 @@ static void answer_backup(struct broker *b, const struct action *a)
     }
 }
 
-int take_backup(struct request *r)
+int take_backup(struct translation *r)
 {
     struct slice directory = r->msg->backup.directory;
-    about(r, "backup to %.*s", SLICE_FMT(directory));
+    set_audit_text(r, "backup to %.*s", SLICE_FMT(directory));
     if (directory.len && directory.data[0] == '/')
-        return answered_by(r, answer_backup);
+        return set_answer_fn(r, answer_backup);
     return refuse(r, MUSTER_EINVAL, "directory: it must be an absolute path");
 }
 

@@ -4,11 +4,11 @@
 #include "broker/run/out/pairs.h"
 #include "broker/run/pg/sql_views.h"
 
-static void answer_delete(struct broker *b, const struct action *a)
+static void reply_to_delete(struct broker *b, const struct action *a)
 {
     const struct op *op = a->answer.read;
     struct msg msg = {.type = MSG_REPLY};
-    sql_views_note_ids(b->sql_views, op->jobs.column, b->wall_ms);
+    sql_views_mark_changed(b->sql_views, op->jobs.column, b->wall_ms);
     buf_reset(&b->body);
     wire_array(&b->body, op->jobs.count);
     for (const struct job_view *v = op->jobs.views; v < op->jobs.views + op->jobs.count; v++) {
@@ -25,7 +25,7 @@ static void answer_delete(struct broker *b, const struct action *a)
     apply_body(b, a->route, a->request, &msg);
 }
 
-int take_delete(struct request *r)
+int translate_delete(struct translation *r)
 {
     const struct msg_delete *m = &r->msg->delete;
     if (!m->ids.len)
@@ -33,6 +33,6 @@ int take_delete(struct request *r)
     about_ids(r, "delete finished", m->ids);
     if (m->queues.count)
         narrow_access(r, &m->queues);
-    answered_from_store(r, answer_delete, OP_DELETE, LOOK_MAX)->jobs.column = m->ids;
+    set_answer_fn_and_op(r, reply_to_delete, OP_DELETE, LOOK_MAX)->jobs.column = m->ids;
     return 0;
 }

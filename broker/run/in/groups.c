@@ -16,7 +16,7 @@ static void put_group(struct buf *out, struct slice queue, const struct group_vi
     wire_map_end(&map);
 }
 
-static void answer_groups(struct broker *b, const struct action *a)
+static void reply_to_groups(struct broker *b, const struct action *a)
 {
     const struct op *read = a->answer.read;
     struct msg msg = {.type = MSG_REPLY};
@@ -29,17 +29,21 @@ static void answer_groups(struct broker *b, const struct action *a)
     apply_body(b, a->route, a->request, &msg);
 }
 
-int take_groups(struct request *r)
+int translate_groups(struct translation *r)
 {
     const struct msg_groups *m = &r->msg->groups;
+    int error = check_name(r, "queue", m->queue);
+    if (!error)
+        error = check_access(r, m->queue);
+    if (error)
+        return error;
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
     struct op *read =
-        answered_from_store(r, answer_groups, OP_GROUPS, m->limited ? LOOK_MAX : limit);
+        set_answer_fn_and_op(r, reply_to_groups, OP_GROUPS, m->limited ? LOOK_MAX : limit);
     read->groups.queue = m->queue;
     read->groups.after = m->after;
     read->groups.only = m->group_key;
     read->groups.limited = m->limited != 0;
     read->groups.limit = limit;
-    int error = check_name(r, "queue", m->queue);
-    return error ? error : check_access(r, m->queue);
+    return 0;
 }

@@ -1,11 +1,12 @@
-/* handover.c: handles HANDOVER: once the answer has been read, this broker stops as after SIGTERM,
- * so that a standby takes over, and becomes a standby itself. */
+/* handover.c: handles HANDOVER. Once the client has read the reply, this broker stops as after
+ * SIGTERM, so that a standby takes over. Then it becomes a standby itself. */
 #include "broker/run/in/translate_parts.h"
 #include "broker/run/out/apply.h"
 
-#define GOODBYE_MS 500 /* to come; the broker serves meanwhile */
+/* how long the broker goes on serving while it waits for the client's GOODBYE */
+#define GOODBYE_MS 500
 
-static void answer_handover(struct broker *b, const struct action *a)
+static void reply_to_handover(struct broker *b, const struct action *a)
 {
     struct standbys standbys = serving_standbys(&b->serving);
     buf_reset(&b->body);
@@ -22,8 +23,8 @@ static void answer_handover(struct broker *b, const struct action *a)
     b->handover_ms = b->now_ms + GOODBYE_MS;
 }
 
-int take_handover(struct request *r)
+int translate_handover(struct translation *r)
 {
-    about(r, "hand over to a standby");
-    return answered_by(r, answer_handover);
+    set_audit_text(r, "hand over to a standby");
+    return set_answer_fn(r, reply_to_handover);
 }

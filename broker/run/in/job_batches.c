@@ -1,4 +1,5 @@
-/* job_batches.c: handles BATCHES and BATCH_RESULTS. */
+/* job_batches.c: handles BATCHES, which lists batches of jobs, and BATCH_RESULTS, which reads the
+ * results that one has kept. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -6,14 +7,11 @@
 #include "broker/run/out/apply.h"
 #include "broker/run/out/pairs.h"
 
-/* Answers with the reason why the store has refused; false if it has not. */
-static bool refused(struct broker *b, const struct action *a, struct slice name)
+/* Replies with the reason why the store has refused the question about the batch `name`. */
+static void reply_with_refusal(struct broker *b, const struct action *a, struct slice name)
 {
     char text[NAME_MAX_BYTES + 128];
     int error = a->answer.read->result;
-    buf_reset(&b->body);
-    if (!error)
-        return false;
     (void)snprintf(text, sizeof text, "batch %.*s %s", SLICE_FMT(name),
                    error == MUSTER_ENOTFOUND
                        ? "does not exist; a batch is kept for 24 hours after its last job"
@@ -21,12 +19,11 @@ static bool refused(struct broker *b, const struct action *a, struct slice name)
                        ? "belongs to a queue that this key is not for"
                        : "has not kept all results, because the disk was nearly full");
     apply_reply(b, a->route, a->request, error, text);
-    return true;
 }
 
 /* ---- BATCHES ---- */
 
-static void put_holders(struct buf *out, const struct core *core, const struct op *read)
+static void put_unfinished_members(struct buf *out, const struct core *core, const struct op *read)
 {
     wire_array(out, read->batches.holder_count);
     for (uint32_t i = 0; i < read->batches.holder_count; i++) {
@@ -41,7 +38,7 @@ static void put_holders(struct buf *out, const struct core *core, const struct o
     }
 }
 
-static void put_batch(struct map_writer *map, const struct job_batch_view *view)
+static void put_job_batch(struct map_writer *map, const struct job_batch_view *view)
 {
     const struct job_batch *batch = &view->batch;
     char source[sizeof "0123456789abcdef"];
@@ -68,26 +65,29 @@ static void put_batch(struct map_writer *map, const struct job_batch_view *view)
     put_number(map, "position", batch->position);
 }
 
-static void answer_batches(struct broker *b, const struct action *a)
+static void reply_with_job_batches(struct broker *b, const struct action *a)
 {
     const struct op *read = a->answer.read;
     struct msg msg = {.type = MSG_REPLY};
-    if (refused(b, a, read->batches.name))
+    buf_reset(&b->body);
+    if (read->result) {
+        reply_with_refusal(b, a, read->batches.name);
         return;
+    }
     msg.reply.more = read->batches.last.len > 0;
     msg.reply.after_name = read->batches.last;
     wire_array(&b->body, read->batches.count);
     for (uint32_t i = 0; i < read->batches.count; i++) {
         struct map_writer map = wire_map_begin(&b->body);
-        put_batch(&map, &read->batches.views[i]);
+        put_job_batch(&map, &read->batches.views[i]);
         if (read->batches.holders)
-            put_holders(put_key(&map, "held_by"), b->core, read);
+            put_unfinished_members(put_key(&map, "held_by"), b->core, read);
         wire_map_end(&map);
     }
     apply_body(b, a->route, a->request, &msg);
 }
 
-static void answer_totals(struct broker *b, const struct action *a)
+static void reply_with_job_batch_totals(struct broker *b, const struct action *a)
 {
     const struct job_batch_totals *totals = &a->answer.read->batch_totals;
     bool aged = totals->oldest_ms && totals->oldest_ms < b->wall_ms;
@@ -100,39 +100,45 @@ static void answer_totals(struct broker *b, const struct action *a)
     apply_body(b, a->route, a->request, &(struct msg){.type = MSG_REPLY});
 }
 
-int take_batches(struct request *r)
+int translate_job_batches(struct translation *r)
 {
     const struct msg_batches *m = &r->msg->batches;
     enum job_batch_state state = job_batch_state_parse(m->state);
     if (m->totals) {
-        (void)answered_from_store(r, answer_totals, OP_BATCH_TOTALS, 1);
+        (void)set_answer_fn_and_op(r, reply_with_job_batch_totals, OP_BATCH_TOTALS, 1);
         return 0;
     }
     if (m->state.len && state == JOB_BATCH_STATE_COUNT)
         return refuse(r, MUSTER_EINVAL,
                       "state: a batch is open, running, parked, failed or completed");
+    int error = check_pattern(r, "name", m->name);
+    if (error)
+        return error;
     if (m->queues.count)
         narrow_access(r, &m->queues);
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
     bool searches =
         job_batch_is_exact(m->name) || m->state.len || !access_is_whole(r->event->access);
     struct op *read =
-        answered_from_store(r, answer_batches, OP_BATCHES, searches ? LOOK_MAX : limit);
+        set_answer_fn_and_op(r, reply_with_job_batches, OP_BATCHES, searches ? LOOK_MAX : limit);
     read->batches.name = m->name;
     read->batches.after = m->after;
     read->batches.state = (uint8_t)state;
     read->batches.limit = limit;
-    return check_pattern(r, "name", m->name);
+    return 0;
 }
 
 /* ---- BATCH_RESULTS ---- */
 
-static void answer_results(struct broker *b, const struct action *a)
+static void reply_with_job_batch_results(struct broker *b, const struct action *a)
 {
     const struct op *read = a->answer.read;
     struct msg msg = {.type = MSG_REPLY};
-    if (refused(b, a, read->batch_results.name))
+    buf_reset(&b->body);
+    if (read->result) {
+        reply_with_refusal(b, a, read->batch_results.name);
         return;
+    }
     msg.reply.more = read->batch_results.last != 0;
     msg.reply.after = read->batch_results.last;
     wire_array(&b->body, read->batch_results.count);
@@ -147,13 +153,17 @@ static void answer_results(struct broker *b, const struct action *a)
     apply_body(b, a->route, a->request, &msg);
 }
 
-int take_batch_results(struct request *r)
+int translate_job_batch_results(struct translation *r)
 {
     const struct msg_batch_results *m = &r->msg->batch_results;
+    int error = check_name(r, "name", m->name);
+    if (error)
+        return error;
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
-    struct op *read = answered_from_store(r, answer_results, OP_BATCH_RESULTS, limit);
+    struct op *read =
+        set_answer_fn_and_op(r, reply_with_job_batch_results, OP_BATCH_RESULTS, limit);
     read->batch_results.name = m->name;
     read->batch_results.after = m->after;
     read->batch_results.limit = limit;
-    return check_name(r, "name", m->name);
+    return 0;
 }

@@ -3,7 +3,7 @@
 #include "broker/run/out/apply.h"
 #include "broker/run/out/reply_schedules.h"
 
-static void answer_ledger(struct broker *b, const struct action *a)
+static void reply_to_ledger(struct broker *b, const struct action *a)
 {
     const struct op *read = a->answer.read;
     struct msg msg = {.type = MSG_REPLY, .reply = {.more = read->ledger.more}};
@@ -15,14 +15,17 @@ static void answer_ledger(struct broker *b, const struct action *a)
     apply_body(b, a->route, a->request, &msg);
 }
 
-int take_ledger(struct request *r)
+int translate_ledger(struct translation *r)
 {
     const struct msg_ledger *m = &r->msg->ledger;
+    int error = check_name(r, "name", m->name);
+    if (error)
+        return error;
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
-    struct op *read = answered_from_store(r, answer_ledger, OP_LEDGER, limit);
+    struct op *read = set_answer_fn_and_op(r, reply_to_ledger, OP_LEDGER, limit);
     read->ledger.name = m->name;
     read->ledger.before_ms = MSG_OR(ledger, m, before_ms, UINT64_MAX);
     read->ledger.from_ms = m->from_ms;
     read->ledger.limit = limit;
-    return check_name(r, "name", m->name);
+    return 0;
 }

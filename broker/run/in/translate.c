@@ -9,55 +9,56 @@
 #include "proto/base/text/search.h"
 #include "proto/wire/wire.h"
 
-void about_ids(struct request *r, const char *verb, struct slice ids)
+void about_ids(struct translation *r, const char *verb, struct slice ids)
 {
     char first[JOB_ID_TEXT_BYTES];
     job_id_format(slice_u64_at(ids, 0), first);
     if (ids.len == 8)
-        about(r, "%s %s", verb, first);
+        set_audit_text(r, "%s %s", verb, first);
     else
-        about(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
+        set_audit_text(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
 }
 
 /* Describes jobs by ID, or by filter. */
-static void about_jobs(struct request *r, const char *verb, struct slice ids, struct slice queue,
-                       struct slice kind, struct slice group, struct slice batch)
+static void about_jobs(struct translation *r, const char *verb, struct slice ids,
+                       struct slice queue, struct slice kind, struct slice group,
+                       struct slice batch)
 {
     r->translator->by_ids = ids.len > 0;
     if (ids.len) {
         about_ids(r, verb, ids);
     } else {
-        about(r, "%s all queue=%.*s kind=%.*s%s%.*s%s%.*s", verb, SLICE_FMT(queue), SLICE_FMT(kind),
-              group.len ? " group=" : "", SLICE_FMT(group), batch.len ? " batch=" : "",
-              SLICE_FMT(batch));
+        set_audit_text(r, "%s all queue=%.*s kind=%.*s%s%.*s%s%.*s", verb, SLICE_FMT(queue),
+                       SLICE_FMT(kind), group.len ? " group=" : "", SLICE_FMT(group),
+                       batch.len ? " batch=" : "", SLICE_FMT(batch));
     }
 }
 
-int take_nothing(struct request *r)
+int take_nothing(struct translation *r)
 {
     (void)r;
     return 0;
 }
 
-int take_queues(struct request *r)
+int take_queues(struct translation *r)
 {
     r->event->queues.metrics = r->msg->queues.metrics;
     return 0;
 }
 
-int take_done_ack(struct request *r)
+int take_done_ack(struct translation *r)
 {
     r->event->done_ack.number = r->msg->done_ack.number;
     return 0;
 }
 
-int take_get(struct request *r)
+int take_get(struct translation *r)
 {
     r->event->ids.ids = r->msg->get.ids;
     return 0;
 }
 
-int take_wait(struct request *r)
+int take_wait(struct translation *r)
 {
     const struct msg_wait *wait = &r->msg->wait;
     r->event->ids.ids = wait->ids;
@@ -69,7 +70,7 @@ int take_wait(struct request *r)
 }
 
 /* By filter: a slice, starting at the cursor. */
-static int take_cancel_all(struct request *r)
+static int take_cancel_all(struct translation *r)
 {
     const struct msg_cancel *cancel = &r->msg->cancel;
     enum job_state state = JOB_STATE_COUNT;
@@ -93,7 +94,7 @@ static int take_cancel_all(struct request *r)
     return error ? error : check_filter(r, "kind", cancel->kind);
 }
 
-int take_cancel(struct request *r)
+int take_cancel(struct translation *r)
 {
     const struct msg_cancel *cancel = &r->msg->cancel;
     about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind, cancel->group_key,
@@ -106,7 +107,7 @@ int take_cancel(struct request *r)
     return 0;
 }
 
-int take_log(struct request *r)
+int take_log(struct translation *r)
 {
     const struct msg_log *log = &r->msg->log;
     r->event->log.id = log->id;
@@ -127,7 +128,7 @@ static const struct access *take_patterns(struct translator *t, const struct str
 }
 
 /* Two patterns share queues only if one includes the other, and then those of the narrower one. */
-void narrow_access(struct request *r, const struct strs *queues)
+void narrow_access(struct translation *r, const struct strs *queues)
 {
     struct translator *t = r->translator;
     const struct access *key = &r->sender->access, *asked = take_patterns(t, queues);
@@ -144,7 +145,7 @@ void narrow_access(struct request *r, const struct strs *queues)
 }
 
 /* IDs contain the time of the submit, so nothing outside of that range is examined. */
-static int take_search(struct request *r, const struct msg_list *list)
+static int take_search(struct translation *r, const struct msg_list *list)
 {
     struct text_search words;
     struct job_search *search = &r->event->list.search;
@@ -173,7 +174,7 @@ static int take_search(struct request *r, const struct msg_list *list)
     return 0;
 }
 
-int take_list(struct request *r)
+int take_list(struct translation *r)
 {
     const struct msg_list *list = &r->msg->list;
     enum job_state state;
@@ -192,7 +193,7 @@ int take_list(struct request *r)
     return error ? error : check_filter(r, "kind", list->kind);
 }
 
-int take_parked(struct request *r)
+int take_parked(struct translation *r)
 {
     const struct msg_parked *parked = &r->msg->parked;
     static const char *const words[] = {[PARKED_RETRY] = "retry",
@@ -220,29 +221,29 @@ int take_parked(struct request *r)
     return error ? error : check_filter(r, "kind", parked->kind);
 }
 
-int take_pause(struct request *r)
+int take_pause(struct translation *r)
 {
     r->event->pause.queue = r->msg->pause.queue;
     r->event->pause.paused = r->msg->pause.paused != 0;
     r->event->pause.create = r->msg->pause.paused && r->msg->pause.create;
-    about(r, "%s %.*s", r->event->pause.paused ? "pause" : "resume",
-          SLICE_FMT(r->msg->pause.queue));
+    set_audit_text(r, "%s %.*s", r->event->pause.paused ? "pause" : "resume",
+                   SLICE_FMT(r->msg->pause.queue));
     int error = check_name(r, "queue", r->msg->pause.queue);
     return error ? error : check_access(r, r->msg->pause.queue);
 }
 
-int take_drain(struct request *r)
+int take_drain(struct translation *r)
 {
     r->event->drain.who = r->msg->drain.worker;
     r->event->drain.drained = r->msg->drain.drained != 0;
-    about(r, "%s worker %.*s", r->event->drain.drained ? "drain" : "resume",
-          SLICE_FMT(r->msg->drain.worker));
+    set_audit_text(r, "%s worker %.*s", r->event->drain.drained ? "drain" : "resume",
+                   SLICE_FMT(r->msg->drain.worker));
     return check_name(r, "worker", r->msg->drain.worker);
 }
 
 /* What a message becomes, and who may send it. */
 struct row {
-    int (*take)(struct request *r); /* NULL: this side does not send it */
+    int (*take)(struct translation *r); /* NULL: this side does not send it */
     enum event_type event;
     uint8_t roles; /* 1 << enum role */
     bool whole;    /* it needs a key for all queues */
@@ -264,7 +265,7 @@ static const char *const side_names[SIDE_COUNT] = {"the backend, where workers c
                                                    "the frontend, where clients connect"};
 
 /* Whether the sender's key allows the message at all. Queues are checked where they are read. */
-static int check_sender(struct request *r, const struct row *row)
+static int check_sender(struct translation *r, const struct row *row)
 {
     const struct translator *t = r->translator;
     struct principal *key = r->sender;
@@ -287,7 +288,7 @@ static int check_sender(struct request *r, const struct row *row)
     return 0;
 }
 
-static int take(struct request *r, enum side side, struct blob *frame, struct msg *msg)
+static int take(struct translation *r, enum side side, struct blob *frame, struct msg *msg)
 {
     int error = wire_decode(frame->bytes, msg, r->why, WHY_BYTES);
     if (error)
@@ -315,7 +316,7 @@ int translate(struct translator *t, const struct sender *from, struct blob *fram
     ret_refusal->why[0] = '\0';
     t->audited = t->by_ids = false;
     t->about[0] = '\0';
-    struct request request = {t, msg, from->key, frame, ret, ret_refusal->why};
+    struct translation request = {t, msg, from->key, frame, ret, ret_refusal->why};
     int error = take(&request, from->side, frame, msg);
     ret->route = from->route;
     if (error) {

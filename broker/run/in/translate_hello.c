@@ -4,7 +4,7 @@
 #include "broker/run/in/translate_parts.h"
 #include "proto/wire/wire.h"
 
-static int check_version(struct request *r, const struct msg_hello *hello)
+static int check_version(struct translation *r, const struct msg_hello *hello)
 {
     if (hello->version_min <= PROTOCOL_VERSION && hello->version_max >= PROTOCOL_VERSION)
         return 0;
@@ -12,7 +12,7 @@ static int check_version(struct request *r, const struct msg_hello *hello)
                   PROTOCOL_VERSION, (unsigned)hello->version_min, (unsigned)hello->version_max);
 }
 
-static int check_common(struct request *r, const struct msg_hello *hello, uint64_t role,
+static int check_common(struct translation *r, const struct msg_hello *hello, uint64_t role,
                         const char *hint)
 {
     int error = check_version(r, hello);
@@ -23,7 +23,7 @@ static int check_common(struct request *r, const struct msg_hello *hello, uint64
     return hello->name.len ? check_name(r, "name", hello->name) : 0;
 }
 
-int take_client_hello(struct request *r)
+int take_client_hello(struct translation *r)
 {
     const struct msg_hello *hello = &r->msg->hello;
     r->event->client_hello.session = hello->session.data;
@@ -37,8 +37,8 @@ int take_client_hello(struct request *r)
 }
 
 /* Reads an array of names into `names`. */
-static int take_names(struct request *r, const char *field, const struct strs *strs, uint32_t max,
-                      bool star, struct slice *names)
+static int take_names(struct translation *r, const char *field, const struct strs *strs,
+                      uint32_t max, bool star, struct slice *names)
 {
     size_t cursor = 0;
     struct slice name;
@@ -52,7 +52,7 @@ static int take_names(struct request *r, const char *field, const struct strs *s
     return 0;
 }
 
-static int check_weights(struct request *r, struct slice weights)
+static int check_weights(struct translation *r, struct slice weights)
 {
     for (size_t i = 0; i < weights.len / 4; i++) {
         uint32_t weight = slice_u32_at(weights, i);
@@ -63,7 +63,7 @@ static int check_weights(struct request *r, struct slice weights)
     return 0;
 }
 
-static int check_queue_slots(struct request *r, struct slice queue_slots)
+static int check_queue_slots(struct translation *r, struct slice queue_slots)
 {
     uint64_t own = 0;
     bool shares = false;
@@ -86,7 +86,7 @@ static void take_held(struct event *event, const struct msg_hello *hello)
     event->worker_hello.held_ms = hello->held_ms;
 }
 
-static int take_queues_and_kinds(struct request *r, const struct msg_hello *hello)
+static int take_queues_and_kinds(struct translation *r, const struct msg_hello *hello)
 {
     struct translator *t = r->translator;
     int error = take_names(r, "queues", &hello->queues, QUEUES_PER_WORKER, false, t->queues);
@@ -109,7 +109,7 @@ static int take_queues_and_kinds(struct request *r, const struct msg_hello *hell
 
 /* Workers choose their names. If keys are used, a name begins with the key's, so that no worker can
  * pass for another key's. */
-static struct slice worker_name(const struct request *r, struct slice name)
+static struct slice worker_name(const struct translation *r, struct slice name)
 {
     char *own = r->translator->name;
     struct slice key = slice_str(r->sender->name);
@@ -121,7 +121,7 @@ static struct slice worker_name(const struct request *r, struct slice name)
     return slice_of(own, size < NAME_MAX_BYTES ? (size_t)size : NAME_MAX_BYTES);
 }
 
-int take_worker_hello(struct request *r)
+int take_worker_hello(struct translation *r)
 {
     const struct msg_hello *hello = &r->msg->hello;
     struct event *event = r->event;
@@ -149,7 +149,7 @@ int take_worker_hello(struct request *r)
     return error ? error : take_queues_and_kinds(r, hello);
 }
 
-int take_credit(struct request *r)
+int take_credit(struct translation *r)
 {
     r->event->credit.hello = r->msg->credit.hello;
     r->event->credit.credit = (uint32_t)r->msg->credit.credit;

@@ -10,7 +10,7 @@
 /* ---- SUBMIT ---- */
 
 /* Each job's args must be within the limit, and one msgpack value. */
-static int check_args(struct request *r, const struct msg_submit *submit)
+static int check_args(struct translation *r, const struct msg_submit *submit)
 {
     const uint8_t *at = submit->args.data;
     uint32_t max = r->translator->max_payload;
@@ -28,7 +28,8 @@ static int check_args(struct request *r, const struct msg_submit *submit)
     return 0;
 }
 
-static int check_keys(struct request *r, const char *field, struct slice lengths, struct slice keys)
+static int check_keys(struct translation *r, const char *field, struct slice lengths,
+                      struct slice keys)
 {
     for (uint32_t i = 0; lengths.len; i++) {
         struct slice key = column_shift(&lengths, &keys);
@@ -42,7 +43,7 @@ static int check_keys(struct request *r, const char *field, struct slice lengths
 #define GIVEN(option, value) ((value) ? JOB_OPTION_BIT(JOB_OPTION_##option) : 0)
 
 /* Each job is checked, since some may have keys and others not. */
-static int check_conflicts(struct request *r, const struct msg_submit *m, struct job_keys rest)
+static int check_conflicts(struct translation *r, const struct msg_submit *m, struct job_keys rest)
 {
     char why[JOB_OPTIONS_CONFLICT_SIZE];
     struct job_options_given given = {.debounce_ms = m->debounce_ms,
@@ -68,7 +69,7 @@ static int check_conflicts(struct request *r, const struct msg_submit *m, struct
     return 0;
 }
 
-static int take_batch_options(struct request *r, const struct msg_submit *m)
+static int take_batch_options(struct translation *r, const struct msg_submit *m)
 {
     char why[JOB_BATCH_WHY_SIZE];
     struct job_spec *spec = &r->event->submit.asked.spec;
@@ -95,7 +96,7 @@ static int take_batch_options(struct request *r, const struct msg_submit *m)
 }
 
 /* Groups, order and unique keys. */
-static int take_flow(struct request *r, const struct msg_submit *m)
+static int take_flow(struct translation *r, const struct msg_submit *m)
 {
     struct job_spec *spec = &r->event->submit.asked.spec;
     spec->ordered = (uint32_t)m->ordered;
@@ -112,7 +113,7 @@ static int take_flow(struct request *r, const struct msg_submit *m)
     return error ? error : check_conflicts(r, m, r->event->submit.job_keys);
 }
 
-static int take_when(struct request *r, const struct msg_submit *submit)
+static int take_when(struct translation *r, const struct msg_submit *submit)
 {
     if (submit->delay_ms && submit->at_ms)
         return refuse(r, MUSTER_EINVAL, "use either delay or at, not both");
@@ -122,7 +123,7 @@ static int take_when(struct request *r, const struct msg_submit *submit)
     return 0;
 }
 
-static int check_template(struct request *r, const struct msg_submit *submit)
+static int check_template(struct translation *r, const struct msg_submit *submit)
 {
     if (submit->number == 0)
         return refuse(r, MUSTER_EINVAL, "number: must be at least 1");
@@ -132,7 +133,7 @@ static int check_template(struct request *r, const struct msg_submit *submit)
     return error ? error : check_name(r, "kind", submit->kind);
 }
 
-int take_submit(struct request *r)
+int take_submit(struct translation *r)
 {
     const struct msg_submit *submit = &r->msg->submit;
     struct event *event = r->event;
@@ -153,7 +154,7 @@ int take_submit(struct request *r)
     if (!error)
         error = check_access(r, submit->queue);
     if (!error)
-        error = take_submit_options(r, submit, &event->submit.asked);
+        error = parse_submit_options(r, submit, &event->submit.asked);
     if (!error)
         error = take_when(r, submit);
     if (!error)
@@ -181,7 +182,7 @@ static void take_detail(const struct msg_detail *from, struct detail *to)
         .has_delay = (from->has & MSG_BIT(detail, delay_ms)) != 0};
 }
 
-static int take_details(struct request *r, const struct msg_results *results)
+static int take_details(struct translation *r, const struct msg_results *results)
 {
     const uint8_t *at = results->details.data;
     struct detail *details = r->translator->details;
@@ -197,7 +198,7 @@ static int take_details(struct request *r, const struct msg_results *results)
     return 0;
 }
 
-static int check_results(struct request *r, const struct msg_results *results)
+static int check_results(struct translation *r, const struct msg_results *results)
 {
     const uint8_t *at = results->results.data;
     uint32_t max = r->translator->max_payload;
@@ -214,7 +215,7 @@ static int check_results(struct request *r, const struct msg_results *results)
     return 0;
 }
 
-int take_results(struct request *r)
+int take_results(struct translation *r)
 {
     const struct msg_results *results = &r->msg->results;
     struct event *event = r->event;

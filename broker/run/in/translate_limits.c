@@ -1,11 +1,11 @@
-/* translate_limits.c: LIMIT_SET. */
+/* translate_limits.c: checks LIMIT_SET, and converts it to an event. */
 #include "broker/run/in/translate_parts.h"
 #include "proto/base/text/utf8.h"
 
 #define BIT(field) MSG_BIT(limit_set, field)
 #define RATE_BITS  (BIT(rate_count) | BIT(rate_period_ms))
 
-static uint8_t parts_of(uint64_t fields)
+static uint8_t limit_parts_of(uint64_t fields)
 {
     return (fields & BIT(concurrency) ? LIMIT_CONCURRENCY : 0) |
            (fields & RATE_BITS ? LIMIT_RATE : 0) | (fields & BIT(burst) ? LIMIT_BURST : 0) |
@@ -13,7 +13,8 @@ static uint8_t parts_of(uint64_t fields)
            (fields & BIT(max_waiting) ? LIMIT_MAX_WAITING : 0);
 }
 
-static int take_scope(struct request *r, const struct msg_limit_set *m, struct limit_row *to)
+static int parse_limit_scope(struct translation *r, const struct msg_limit_set *m,
+                             struct limit_row *to)
 {
     bool of_group = m->has & BIT(group_key);
     to->scope = m->kind.len     ? LIMIT_OF_KIND
@@ -24,8 +25,8 @@ static int take_scope(struct request *r, const struct msg_limit_set *m, struct l
     to->group = m->group_key;
     const char *what = m->kind.len ? "kind" : "queue";
     const char *part = of_group ? " group=" : m->each_group ? " each_group" : "";
-    about(r, "%s limit %s=%.*s%s%.*s", parts_of(m->has) ? "set" : "unset", what,
-          SLICE_FMT(to->name), part, SLICE_FMT(to->group));
+    set_audit_text(r, "%s limit %s=%.*s%s%.*s", limit_parts_of(m->has) ? "set" : "unset", what,
+                   SLICE_FMT(to->name), part, SLICE_FMT(to->group));
     if (!m->kind.len == !m->queue.len)
         return refuse(r, MUSTER_EINVAL, "a limit is for either a queue or a kind: name one");
     if (m->kind.len && (of_group || m->each_group))
@@ -44,9 +45,9 @@ static int take_scope(struct request *r, const struct msg_limit_set *m, struct l
                   r->sender->name);
 }
 
-static int check_values(struct request *r, const struct msg_limit_set *m)
+static int check_limit_values(struct translation *r, const struct msg_limit_set *m)
 {
-    if (!parts_of(m->has | m->unset))
+    if (!limit_parts_of(m->has | m->unset))
         return refuse(r, MUSTER_EINVAL, "nothing to set or unset");
     if (m->has & RATE_BITS && (!m->rate_count || !m->rate_period_ms))
         return refuse(r, MUSTER_EINVAL,
@@ -63,12 +64,12 @@ static int check_values(struct request *r, const struct msg_limit_set *m)
     return 0;
 }
 
-int take_limit_set(struct request *r)
+int translate_limit_set(struct translation *r)
 {
     const struct msg_limit_set *m = &r->msg->limit_set;
     struct limit_change *change = &r->event->limit_set;
     *change = (struct limit_change){
-        .parts = parts_of(m->has | m->unset),
+        .parts = limit_parts_of(m->has | m->unset),
         .to.limit = {.capped = m->has & BIT(concurrency),
                      .concurrency = (uint32_t)m->concurrency,
                      .rate_count = (uint32_t)m->rate_count,
@@ -77,6 +78,6 @@ int take_limit_set(struct request *r)
                      .max_waiting = (uint32_t)m->max_waiting},
         .to.hold.until_ms = m->hold_ms,
     };
-    int error = take_scope(r, m, &change->to);
-    return error ? error : check_values(r, m);
+    int error = parse_limit_scope(r, m, &change->to);
+    return error ? error : check_limit_values(r, m);
 }

@@ -1,11 +1,12 @@
-/* translate_options.c: the options that SUBMIT, SCHEDULE and DEFAULTS_SET have in common. */
+/* translate_options.c: checks and copies the job options that SUBMIT, SCHEDULE and DEFAULTS_SET
+ * have in common. */
 #include <inttypes.h>
 
 #include "broker/run/in/translate_parts.h"
 #include "proto/model/traceparent.h"
 #include "proto/wire/option_fields.h"
 
-/* Position in struct job_request; bytes 0: it has none. */
+/* Where each option is in struct job_request. `bytes` is 0 for options that are not in it. */
 static const struct {
     size_t at, bytes;
 } members[JOB_OPTIONS] = {
@@ -28,14 +29,15 @@ static const struct {
 #include "proto/model/job_options.def"
 };
 
-/* A message with options. */
-struct asking {
+/* A message from which job options are read. */
+struct option_source {
     const void *message;
-    uint64_t has, no_default; /* bits of the message */
-    size_t places;            /* offset of its positions in the rows of the options */
+    uint64_t has, no_default; /* bits of the message's fields */
+    size_t places;            /* offset of this message's job_option_place in job_option_row */
 };
 
-static int take_number(struct request *r, enum job_option option, uint64_t value, void *ret)
+static int parse_number_option(struct translation *r, enum job_option option, uint64_t value,
+                               void *ret)
 {
     const struct job_option_row *row = &job_option_rows[option];
     uint32_t small = (uint32_t)value;
@@ -49,23 +51,24 @@ static int take_number(struct request *r, enum job_option option, uint64_t value
     return 0;
 }
 
-static int take_trace(struct request *r, enum job_option option, const struct slice *from,
-                      void *ret)
+static int parse_traceparent(struct translation *r, enum job_option option,
+                             const struct slice *from, void *ret)
 {
     const char *fault = from->len ? traceparent_check(*from) : NULL;
     memcpy(ret, from, sizeof *from);
     return fault ? refuse(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault) : 0;
 }
 
-static int take_handler(struct request *r, enum job_option option, const struct slice *from,
-                        void *ret)
+static int parse_failure_handler(struct translation *r, enum job_option option,
+                                 const struct slice *from, void *ret)
 {
     memcpy(ret, from, sizeof *from);
     return from->len ? check_name(r, job_option_rows[option].key, *from) : 0;
 }
 
-/* Reads the four members, starting with the first. Absent ones have their usual values. */
-static void take_backoff(const uint64_t *from, uint64_t has, uint64_t first, struct backoff *ret)
+/* Reads the four consecutive fields of a backoff; `first` is the bit of the first one in `has`.
+ * Absent fields keep their values in *ret. */
+static void parse_backoff(const uint64_t *from, uint64_t has, uint64_t first, struct backoff *ret)
 {
     ret->kind = (uint8_t)from[0];
     if (has & first << 1)
@@ -76,14 +79,15 @@ static void take_backoff(const uint64_t *from, uint64_t has, uint64_t first, str
         ret->jitter_permille = (uint16_t)from[3];
 }
 
-/* Returns its bits in the message. */
-static uint64_t bits_of(enum job_option option, const struct job_option_place *place)
+/* Returns the bits of the option's fields in the message. A backoff has four. */
+static uint64_t message_bits_of(enum job_option option, const struct job_option_place *place)
 {
     return job_option_rows[option].kind == JOB_OPTION_IS_BACKOFF ? place->bit * 0xf : place->bit;
 }
 
-/* Whether it was given: 0 means absent if it is the usual value. */
-static bool is_said(enum job_option option, const void *from)
+/* Whether the option counts as given. A 0 or an empty text counts as absent if that is also the
+ * built-in default. */
+static bool is_option_given(enum job_option option, const void *from)
 {
     const struct job_option_row *row = &job_option_rows[option];
     if (row->kind == JOB_OPTION_IS_BACKOFF)
@@ -93,15 +97,15 @@ static bool is_said(enum job_option option, const void *from)
     return *(const uint64_t *)from || row->unsaid;
 }
 
-static int take_option(struct request *r, enum job_option option, const struct asking *a,
-                       struct job_request *ret)
+static int parse_option(struct translation *r, enum job_option option,
+                        const struct option_source *a, struct job_request *ret)
 {
     const struct job_option_place *place =
         (const void *)((const char *)&job_option_rows[option] + a->places);
     const void *from = (const char *)a->message + place->at;
     void *to = (char *)ret + members[option].at;
-    uint64_t bits = members[option].bytes ? bits_of(option, place) : 0;
-    if (a->no_default & bits || (a->has & bits && is_said(option, from)))
+    uint64_t bits = members[option].bytes ? message_bits_of(option, place) : 0;
+    if (a->no_default & bits || (a->has & bits && is_option_given(option, from)))
         ret->said |= JOB_OPTION_BIT(option);
     if (!(a->has & bits))
         return 0;
@@ -109,16 +113,16 @@ static int take_option(struct request *r, enum job_option option, const struct a
     case JOB_OPTION_IS_NUMBER:
     case JOB_OPTION_IS_DURATION:
     case JOB_OPTION_IS_FLAG:
-        return take_number(r, option, *(const uint64_t *)from, to);
+        return parse_number_option(r, option, *(const uint64_t *)from, to);
     case JOB_OPTION_IS_META:
         memcpy(to, from, members[option].bytes);
         break;
     case JOB_OPTION_IS_HANDLER:
-        return take_handler(r, option, from, to);
+        return parse_failure_handler(r, option, from, to);
     case JOB_OPTION_IS_TRACE:
-        return take_trace(r, option, from, to);
+        return parse_traceparent(r, option, from, to);
     case JOB_OPTION_IS_BACKOFF:
-        take_backoff(from, a->has, place->bit, to);
+        parse_backoff(from, a->has, place->bit, to);
         break;
     case JOB_OPTION_IS_NAME:
     case JOB_OPTION_IS_TIME:
@@ -127,65 +131,69 @@ static int take_option(struct request *r, enum job_option option, const struct a
     case JOB_OPTION_IS_RUN_IF:
     case JOB_OPTION_IS_BATCH:
     case JOB_OPTION_IS_BATCHES:
-        break; /* each has its own rules */
+        break; /* the code for each message handles these */
     }
     return 0;
 }
 
-static int take_options(struct request *r, const struct asking *a, struct job_request *ret)
+static int parse_options(struct translation *r, const struct option_source *a,
+                         struct job_request *ret)
 {
     int error = 0;
     *ret = job_request_empty();
     for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
-        error = take_option(r, i, a, ret);
+        error = parse_option(r, i, a, ret);
     return error;
 }
 
-int take_submit_options(struct request *r, const struct msg_submit *m, struct job_request *ret)
+int parse_submit_options(struct translation *r, const struct msg_submit *m, struct job_request *ret)
 {
     bool usual = m->priority == PRIORITY_DEFAULT; /* released clients always send it */
     uint64_t has = usual ? m->has & ~MSG_BIT(submit, priority) : m->has;
-    return take_options(
-        r, &(struct asking){m, has, m->no_default, offsetof(struct job_option_row, submit)}, ret);
+    return parse_options(
+        r, &(struct option_source){m, has, m->no_default, offsetof(struct job_option_row, submit)},
+        ret);
 }
 
-int take_schedule_options(struct request *r, const struct msg_schedule *m, struct job_request *ret)
+int parse_schedule_options(struct translation *r, const struct msg_schedule *m,
+                           struct job_request *ret)
 {
-    return take_options(
-        r, &(struct asking){m, m->has, m->no_default, offsetof(struct job_option_row, schedule)},
-        ret);
+    return parse_options(r,
+                         &(struct option_source){m, m->has, m->no_default,
+                                                 offsetof(struct job_option_row, schedule)},
+                         ret);
 }
 
 /* ---- defaults ---- */
 
-static uint32_t options_of(uint64_t fields)
+static uint32_t fields_to_option_bits(uint64_t fields)
 {
     uint32_t options = 0;
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
-        if (fields & bits_of(i, &job_option_rows[i].defaults))
+        if (fields & message_bits_of(i, &job_option_rows[i].defaults))
             options |= JOB_OPTION_BIT(i);
     return options;
 }
 
-int take_defaults_set(struct request *r)
+int translate_defaults_set(struct translation *r)
 {
     const struct msg_defaults_set *m = &r->msg->defaults_set;
     struct defaults *set = &r->event->defaults.set;
     bool of_kind = m->kind.len > 0;
     const char *what = of_kind ? "kind" : "queue";
     struct slice name = of_kind ? m->kind : m->queue;
-    about(r, "%s defaults %s=%.*s", m->unset ? "unset" : "set", what, SLICE_FMT(name));
+    set_audit_text(r, "%s defaults %s=%.*s", m->unset ? "unset" : "set", what, SLICE_FMT(name));
     if (m->kind.len && m->queue.len)
         return refuse(r, MUSTER_EINVAL, "use either kind or queue, not both");
     int error = check_name(r, what, name);
-    /* Every field that is present counts, even with its usual value, because it overrides the
-     * queue's default */
-    struct asking a = {m, m->has, m->has, offsetof(struct job_option_row, defaults)};
+    /* Every field that is present counts, even with the built-in value, because a kind's default
+     * overrides the queue's. */
+    struct option_source a = {m, m->has, m->has, offsetof(struct job_option_row, defaults)};
     if (!error)
-        error = take_options(r, &a, &set->asked);
+        error = parse_options(r, &a, &set->asked);
     set->name = name;
     set->of_kind = of_kind;
-    r->event->defaults.unset = options_of(m->unset);
+    r->event->defaults.unset = fields_to_option_bits(m->unset);
     if (!error && !set->asked.said && !r->event->defaults.unset)
         error = refuse(r, MUSTER_EINVAL, "nothing to set or unset");
     return error;

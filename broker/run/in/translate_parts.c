@@ -1,10 +1,10 @@
-/* translate_parts.c: checks and refusals that all messages share. */
+/* translate_parts.c: the checks, refusals and helpers that the functions for all messages share. */
 #include "broker/run/in/translate_parts.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-int refuse(struct request *r, int error, const char *format, ...)
+int refuse(struct translation *r, int error, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -13,7 +13,7 @@ int refuse(struct request *r, int error, const char *format, ...)
     return error;
 }
 
-void about(struct request *r, const char *format, ...)
+void set_audit_text(struct translation *r, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -21,7 +21,7 @@ void about(struct request *r, const char *format, ...)
     va_end(args);
 }
 
-int check_name(struct request *r, const char *field, struct slice name)
+int check_name(struct translation *r, const char *field, struct slice name)
 {
     if (name_valid(name))
         return 0;
@@ -31,17 +31,17 @@ int check_name(struct request *r, const char *field, struct slice name)
                   field, NAME_MAX_BYTES);
 }
 
-int check_filter(struct request *r, const char *field, struct slice name)
+int check_filter(struct translation *r, const char *field, struct slice name)
 {
     return name.len ? check_name(r, field, name) : 0;
 }
 
-int check_pattern(struct request *r, const char *field, struct slice pattern)
+int check_pattern(struct translation *r, const char *field, struct slice pattern)
 {
     return access_pattern_valid(pattern) ? 0 : check_name(r, field, pattern);
 }
 
-int check_access(struct request *r, struct slice queue)
+int check_access(struct translation *r, struct slice queue)
 {
     if (access_covers(&r->sender->access, queue))
         return 0;
@@ -49,15 +49,15 @@ int check_access(struct request *r, struct slice queue)
                   SLICE_FMT(queue));
 }
 
-int answered_by(struct request *r, answer_fn *answer)
+int set_answer_fn(struct translation *r, answer_fn *answer)
 {
     r->event->ask.answer = answer;
     r->event->ask.read = NULL;
     return 0;
 }
 
-struct op *answered_from_store(struct request *r, answer_fn *answer, enum op_type read,
-                               uint64_t read_cost)
+struct op *set_answer_fn_and_op(struct translation *r, answer_fn *answer, enum op_type read,
+                                uint64_t read_cost)
 {
     struct op *op = &r->translator->read;
     *op = (struct op){.type = (uint8_t)read};

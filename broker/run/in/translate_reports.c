@@ -1,9 +1,10 @@
-/* translate_reports.c: reports of workers about running jobs. */
+/* translate_reports.c: checks PROGRESS, LOG_PART and CHECKPOINT, which workers send about running
+ * jobs, and converts them to events. */
 #include "broker/run/in/translate_parts.h"
 #include "proto/base/text/utf8.h"
 #include "proto/wire/wire.h"
 
-int take_progress(struct request *r)
+int translate_progress(struct translation *r)
 {
     const struct msg_progress *m = &r->msg->progress;
     const uint8_t *at = m->texts.data;
@@ -22,14 +23,14 @@ int take_progress(struct request *r)
     return 0;
 }
 
-int take_log_part(struct request *r)
+int translate_log_part(struct translation *r)
 {
     r->event->log_part.offset = r->msg->log_part.offset;
     r->event->log_part.bytes = r->msg->log_part.bytes;
     return 0;
 }
 
-int take_checkpoint(struct request *r)
+int translate_checkpoint(struct translation *r)
 {
     const struct msg_checkpoint *m = &r->msg->checkpoint;
     const uint8_t *at = m->values.data;

@@ -32,7 +32,7 @@ static bool printable(struct slice text)
     return text.len != 0;
 }
 
-static int take_rule(struct request *r, const struct msg_schedule *m, struct schedule_def *def)
+static int take_rule(struct translation *r, const struct msg_schedule *m, struct schedule_def *def)
 {
     bool cron = m->has & MSG_BIT(schedule, cron), every = m->has & MSG_BIT(schedule, every_s);
     bool zone = m->has & MSG_BIT(schedule, timezone);
@@ -50,7 +50,7 @@ static int take_rule(struct request *r, const struct msg_schedule *m, struct sch
     return 0;
 }
 
-static int take_span(struct request *r, const struct msg_schedule *m, struct schedule_def *def)
+static int take_span(struct translation *r, const struct msg_schedule *m, struct schedule_def *def)
 {
     bool end = m->has & MSG_BIT(schedule, end_ms);
     def->start_ms = m->start_ms;
@@ -63,7 +63,7 @@ static int take_span(struct request *r, const struct msg_schedule *m, struct sch
     return 0;
 }
 
-static int take_job(struct request *r, const struct msg_schedule *m, uint32_t max_payload,
+static int take_job(struct translation *r, const struct msg_schedule *m, uint32_t max_payload,
                     struct schedule_def *def)
 {
     bool args = m->has & MSG_BIT(schedule, args);
@@ -74,7 +74,7 @@ static int take_job(struct request *r, const struct msg_schedule *m, uint32_t ma
     if (!error)
         error = check_name(r, "kind", m->kind);
     if (!error)
-        error = take_schedule_options(r, m, &def->asked);
+        error = parse_schedule_options(r, m, &def->asked);
     if (error)
         return error;
     if (def->args.len > max_payload)
@@ -85,7 +85,8 @@ static int take_job(struct request *r, const struct msg_schedule *m, uint32_t ma
     return 0;
 }
 
-static int take_policy(struct request *r, const struct msg_schedule *m, struct schedule_def *def)
+static int take_policy(struct translation *r, const struct msg_schedule *m,
+                       struct schedule_def *def)
 {
     def->overlap = (uint8_t)m->overlap;
     def->catch_up = (uint8_t)m->catch_up;
@@ -99,7 +100,7 @@ static int take_policy(struct request *r, const struct msg_schedule *m, struct s
 
 int schedule_def_read(struct slice bytes, uint32_t max_payload, struct schedule_def *ret, char *why)
 {
-    struct request r = {.why = why};
+    struct translation r = {.why = why};
     struct msg_schedule m;
     *ret = (struct schedule_def){.bytes = bytes};
     int error = wire_decode_schedule(bytes, &m, why, WHY_BYTES);
@@ -118,7 +119,7 @@ int schedule_def_read(struct slice bytes, uint32_t max_payload, struct schedule_
 /* ---- SCHEDULE_PUT ---- */
 
 /* Begins the error message with the schedule's name, or its position if it has none. */
-static int refuse_schedule(struct request *r, uint32_t index, struct slice name, int error)
+static int refuse_schedule(struct translation *r, uint32_t index, struct slice name, int error)
 {
     char reason[WHY_BYTES];
     memcpy(reason, r->why, sizeof reason);
@@ -144,7 +145,7 @@ static bool seen_before(struct names_seen *seen, const struct schedule_def *defs
     return false;
 }
 
-int take_schedule_put(struct request *r)
+int take_schedule_put(struct translation *r)
 {
     const struct msg_schedule_put *put = &r->msg->schedule_put;
     struct schedule_def *defs = r->translator->defs;
@@ -154,7 +155,7 @@ int take_schedule_put(struct request *r)
     r->event->schedule_put.defs = defs;
     r->event->schedule_put.count = (uint32_t)put->count;
     int error = check_name(r, "source", put->source);
-    about(r, "put %u schedules source=%.*s", (unsigned)put->count, SLICE_FMT(put->source));
+    set_audit_text(r, "put %u schedules source=%.*s", (unsigned)put->count, SLICE_FMT(put->source));
     for (uint32_t i = 0; i < put->count && !error; i++) {
         struct slice bytes = slice_of(at, slice_u32_at(put->lengths, i));
         error = schedule_def_read(bytes, r->translator->max_payload, &defs[i], r->why);
@@ -171,7 +172,7 @@ int take_schedule_put(struct request *r)
 
 /* ---- questions and acts ---- */
 
-int take_schedules(struct request *r)
+int take_schedules(struct translation *r)
 {
     const struct msg_schedules *m = &r->msg->schedules;
     r->event->schedules.name = m->name;
@@ -183,7 +184,7 @@ int take_schedules(struct request *r)
     return check_filter(r, "name", m->name);
 }
 
-int take_schedule_act(struct request *r)
+int take_schedule_act(struct translation *r)
 {
     const struct msg_schedule_act *act = &r->msg->schedule_act;
     struct slice *names = r->translator->names;
@@ -201,8 +202,8 @@ int take_schedule_act(struct request *r)
             return MUSTER_EINVAL;
         names[i] = name;
     }
-    about(r, "%s schedule %.*s%s", verbs[act->action < 4 ? act->action : 0], SLICE_FMT(names[0]),
-          act->names.count > 1 ? " and others" : "");
+    set_audit_text(r, "%s schedule %.*s%s", verbs[act->action < 4 ? act->action : 0],
+                   SLICE_FMT(names[0]), act->names.count > 1 ? " and others" : "");
     return check_filter(r, "source", act->source);
 }
 
@@ -218,7 +219,7 @@ static bool has_control(struct slice text)
     return false;
 }
 
-int take_notice(struct request *r)
+int take_notice(struct translation *r)
 {
     const struct msg_notice *m = &r->msg->notice;
     r->event->notice.source = m->source;
@@ -234,7 +235,7 @@ int take_notice(struct request *r)
     return 0;
 }
 
-int take_schedule_file(struct request *r)
+int take_schedule_file(struct translation *r)
 {
     const struct msg_schedule_file *m = &r->msg->schedule_file;
     r->event->schedule_file.source = m->source;
@@ -259,7 +260,7 @@ static bool nominal_fits(uint8_t mode, uint8_t ask, uint64_t nominal_ms, bool ma
     return ms == (many ? NOMINAL_SPAN_MS : 0);
 }
 
-static int check_item(struct request *r, uint32_t i)
+static int check_item(struct translation *r, uint32_t i)
 {
     const struct event *e = r->event;
     uint64_t nominal_ms = slice_u64_at(e->fire.nominals_ms, i);
@@ -278,7 +279,7 @@ static int check_item(struct request *r, uint32_t i)
     return 0;
 }
 
-int take_fire(struct request *r)
+int take_fire(struct translation *r)
 {
     const struct msg_fire *m = &r->msg->fire;
     struct event *e = r->event;

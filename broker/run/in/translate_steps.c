@@ -2,8 +2,8 @@
 #include "broker/run/in/translate_parts.h"
 #include "proto/wire/wire.h"
 
-static void set_request(struct request *r, const struct step_request *request,
-                        const struct strs *queues)
+static void fill_step_event(struct translation *r, const struct step_request *request,
+                            const struct strs *queues)
 {
     uint32_t payload = r->translator->max_payload;
     r->event->step.request = *request;
@@ -13,12 +13,12 @@ static void set_request(struct request *r, const struct step_request *request,
         narrow_access(r, queues);
 }
 
-static int check_run(struct request *r, uint64_t run)
+static int check_run_number(struct translation *r, uint64_t run)
 {
     return run > 0 ? 0 : refuse(r, MUSTER_EINVAL, "run: the number of a run is at least 1");
 }
 
-static int check_content(struct request *r, const struct step_request *step)
+static int check_step_content(struct translation *r, const struct step_request *step)
 {
     uint32_t max = r->translator->max_payload;
     if (!step_name_valid(step->name))
@@ -38,14 +38,14 @@ static int check_content(struct request *r, const struct step_request *step)
     return 0;
 }
 
-int take_steps(struct request *r)
+int translate_steps(struct translation *r)
 {
     const struct msg_steps *m = &r->msg->steps;
-    set_request(r, &(struct step_request){.id = m->id, .run = (uint32_t)m->run}, &m->queues);
-    return check_run(r, m->run);
+    fill_step_event(r, &(struct step_request){.id = m->id, .run = (uint32_t)m->run}, &m->queues);
+    return check_run_number(r, m->run);
 }
 
-int take_step(struct request *r)
+int translate_step(struct translation *r)
 {
     const struct msg_step *m = &r->msg->step;
     const struct step_request step = {.id = m->id,
@@ -58,12 +58,12 @@ int take_step(struct request *r)
                                       .state = (uint8_t)m->state,
                                       .timeout_ms = MSG_OR(step, m, timeout_ms, STEP_NO_TIMEOUT),
                                       .took_ms = m->took_ms};
-    set_request(r, &step, &m->queues);
-    int error = check_run(r, m->run);
-    return error ? error : check_content(r, &step);
+    fill_step_event(r, &step, &m->queues);
+    int error = check_run_number(r, m->run);
+    return error ? error : check_step_content(r, &step);
 }
 
-int take_signal(struct request *r)
+int translate_signal(struct translation *r)
 {
     static const uint8_t msgpack_true = 0xc3;
     const struct msg_signal *m = &r->msg->signal;
@@ -79,8 +79,8 @@ int take_signal(struct request *r)
                                       .timeout_ms = STEP_NO_TIMEOUT};
     char id[JOB_ID_TEXT_BYTES];
     job_id_format(m->id, id);
-    about(r, "signal %s %.*s", id, SLICE_FMT(m->name));
+    set_audit_text(r, "signal %s %.*s", id, SLICE_FMT(m->name));
     r->translator->by_ids = true;
-    set_request(r, &step, &m->queues);
-    return check_content(r, &step);
+    fill_step_event(r, &step, &m->queues);
+    return check_step_content(r, &step);
 }

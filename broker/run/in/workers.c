@@ -1,9 +1,10 @@
-/* workers.c: handles WORKERS. The core answers it, unless it asks for those that were lost. */
+/* workers.c: handles WORKERS. The core answers that message, unless it asks for the workers that
+ * were lost. */
 #include "broker/run/in/translate_parts.h"
 #include "broker/run/out/apply.h"
 #include "broker/run/out/pairs.h"
 
-static void answer_lost(struct broker *b, const struct action *a)
+static void reply_with_lost_workers(struct broker *b, const struct action *a)
 {
     const void *cursor = NULL;
     struct lost_worker lost;
@@ -21,10 +22,10 @@ static void answer_lost(struct broker *b, const struct action *a)
     apply_body(b, a->route, a->request, &(struct msg){.type = MSG_REPLY});
 }
 
-int take_workers(struct request *r)
+int translate_workers(struct translation *r)
 {
     if (!r->msg->workers.lost)
         return 0;
     r->event->type = EV_ASK;
-    return answered_by(r, answer_lost);
+    return set_answer_fn(r, reply_with_lost_workers);
 }

@@ -172,7 +172,7 @@ void apply_checkpoint_ack(struct broker *b, const struct action *a)
     msg.checkpoint_ack.ids = a->checkpoint.ids;
     msg.checkpoint_ack.runs = a->checkpoint.runs;
     msg.checkpoint_ack.numbers = a->checkpoint.numbers;
-    sql_views_note_ids(b->sql_views, a->checkpoint.ids, b->wall_ms);
+    sql_views_mark_changed(b->sql_views, a->checkpoint.ids, b->wall_ms);
     tell_worker(b, a, &msg);
 }
 
@@ -229,9 +229,10 @@ void apply_submit_ack(struct broker *b, const struct action *a)
     } else {
         msg.submit_ack.first_id = a->submit_ack.first_id;
     }
-    sql_views_note_ids(b->sql_views, msg.submit_ack.ids, b->wall_ms); /* debounce has no event */
+    sql_views_mark_changed(b->sql_views, msg.submit_ack.ids,
+                           b->wall_ms); /* debounce has no event */
     if (a->route == 0) {
-        intake_stored(b->intake, a);
+        intake_on_stored(b->intake, a);
         return;
     }
     msg.submit_ack.number = a->submit_ack.number;
@@ -258,7 +259,7 @@ void apply_busy(struct broker *b, const struct action *a)
     if (a->route)
         send_busy(b, a);
     else
-        intake_refused(b->intake, a);
+        intake_on_refused(b->intake, a);
 }
 
 void apply_done(struct broker *b, const struct action *a)
@@ -278,7 +279,7 @@ void apply_done(struct broker *b, const struct action *a)
 static void reply(struct broker *b, const struct action *a, struct msg *msg)
 {
     if (a->route == 0) {
-        sql_views_answer(b, a);
+        sql_views_on_answer(b, a);
         return;
     }
     if (a->reply.error) {
@@ -323,7 +324,7 @@ void apply_reply_jobs(struct broker *b, const struct action *a)
     struct msg msg = {.type = MSG_REPLY};
     msg.reply.more = a->reply.more;
     msg.reply.after = a->reply.after;
-    sql_views_note_orders(b->sql_views, a->reply.views, a->reply.count, b->wall_ms);
+    sql_views_on_orders(b->sql_views, a->reply.views, a->reply.count, b->wall_ms);
     buf_reset(&b->body);
     reply_jobs(&b->body, a->reply.views, a->reply.count);
     reply(b, a, &msg);
@@ -459,7 +460,7 @@ void apply_publish(struct broker *b, const struct action *a)
 {
     if (!topic_has_queue(a->event.topic))
         log_event(b, a);
-    sql_views_note(b->sql_views, a, b->wall_ms);
+    sql_views_on_event(b->sql_views, a, b->wall_ms);
     if (!(feed_watched(b->feed) >> a->event.topic & 1u))
         return;
     if (a->event.topic == TOPIC_PROGRESS) {

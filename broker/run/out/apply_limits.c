@@ -1,4 +1,4 @@
-/* apply_limits.c: the answers to LIMIT_SET and LIMITS. */
+/* apply_limits.c: writes and sends the replies to LIMIT_SET and LIMITS. */
 #include "broker/run/out/apply.h"
 #include "broker/run/out/pairs.h"
 

@@ -4,8 +4,8 @@
 #include "broker/run/out/apply.h"
 #include "broker/run/out/reply.h"
 
-/* A run that is not going on gets the same text as from the core, which names no step. Otherwise,
- * the difference would reveal whether a job of another queue is in memory. */
+/* A run that is not the job's current one gets the same text as from the core, without the step's
+ * name. Otherwise the difference would reveal whether a job of another queue is in memory. */
 static void reply_refusal(struct broker *b, const struct action *a, const struct op *op)
 {
     char text[STEP_NAME_MAX_BYTES + WHY_BYTES];

@@ -1,4 +1,5 @@
-/* health_report.c: adds what only this folder knows to what the core has judged. */
+/* health_report.c: writes the broker's health: the core's findings, plus those about the database,
+ * the standbys and full queues. */
 #include "broker/run/out/health_report.h"
 
 #include <inttypes.h>
@@ -9,9 +10,9 @@
 #include "broker/run/out/pairs.h"
 #include "broker/run/pg/outage.h"
 
-#define LOOK_MS      1000
-#define STOPPED_MS   3000   /* the intake needs less to connect again */
-#define WAITING_MS   60000  /* a job from SQL should be taken by then */
+#define CHECK_MS     1000
+#define STOPPED_MS   3000   /* the intake needs less time than this to reconnect */
+#define WAITING_MS   60000  /* a job from SQL should have left the inbox after this time */
 #define TOOK_OVER_MS 600000 /* how long a takeover is reported */
 #define FINDINGS_MAX (HEALTH_REASONS + 2)
 
@@ -23,8 +24,8 @@ struct findings {
     } list[FINDINGS_MAX];
 };
 
-__attribute__((format(printf, 3, 4))) static void add(struct findings *f, const char *code,
-                                                      const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void add_finding(struct findings *f, const char *code,
+                                                              const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -33,18 +34,19 @@ __attribute__((format(printf, 3, 4))) static void add(struct findings *f, const 
     f->list[f->count++].code = code;
 }
 
-static void find_reasons(struct findings *f, const struct broker *b,
-                         const struct intake_status *intake)
+static void find_unhealthy_reasons(struct findings *f, const struct broker *b,
+                                   const struct intake_status *intake)
 {
     struct health health;
     core_get_health(b->core, &health);
     if (outage_reason(b))
-        add(f, "database_away", "%s", outage_reason(b));
-    else if (intake->stopped_ms >= STOPPED_MS && outage_over_ms(b) >= STOPPED_MS)
-        add(f, "sql_jobs_stopped", "jobs from SQL have not been taken for %" PRIu64 " s: %s",
-            intake->stopped_ms / 1000, intake->why);
+        add_finding(f, "database_away", "%s", outage_reason(b));
+    else if (intake->stopped_ms >= STOPPED_MS && outage_ms_since_end(b) >= STOPPED_MS)
+        add_finding(f, "sql_jobs_stopped",
+                    "jobs from SQL have not been taken for %" PRIu64 " s: %s",
+                    intake->stopped_ms / 1000, intake->why);
     for (uint32_t i = 0; i < health.count; i++)
-        add(f, health.reasons[i].code, "%s", health.reasons[i].text);
+        add_finding(f, health.reasons[i].code, "%s", health.reasons[i].text);
 }
 
 static void find_warnings(struct findings *f, const struct broker *b,
@@ -53,49 +55,61 @@ static void find_warnings(struct findings *f, const struct broker *b,
     const struct standby_watch_warning *standby = standby_watch_warning(b);
     uint64_t served_ms = b->now_ms - b->started_ms;
     if (standby)
-        add(f, standby->code, "%s", standby->text);
+        add_finding(f, standby->code, "%s", standby->text);
     if (b->serving.stood_by && served_ms < TOOK_OVER_MS)
-        add(f, "took_over", "this broker took over from another one %" PRIu64 " s ago",
-            served_ms / 1000);
+        add_finding(f, "took_over", "this broker took over from another one %" PRIu64 " s ago",
+                    served_ms / 1000);
     if (intake->oldest_ms >= WAITING_MS)
-        add(f, "sql_jobs_wait", "a job from SQL has been waiting in muster.inbox for %" PRIu64 " s",
-            intake->oldest_ms / 1000);
+        add_finding(f, "sql_jobs_wait",
+                    "a job from SQL has been waiting in muster.inbox for %" PRIu64 " s",
+                    intake->oldest_ms / 1000);
     if (intake->refused)
-        add(f, "sql_jobs_refused", "%" PRIu64 " %s refused: muster.inbox has the reason",
-            intake->refused, intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
+        add_finding(f, "sql_jobs_refused", "%" PRIu64 " %s refused: muster.inbox has the reason",
+                    intake->refused,
+                    intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
 }
 
 /* The queues that refuse new jobs for one reason. */
-struct refusing {
+struct refusing_queues {
     struct slice first;
     uint32_t count;
 };
 
-/* One warning for all, since its code is a label of a metric. */
-static void add_refusing(struct findings *f, const char *code, struct refusing queues,
-                         const char *why)
+/* Adds a single warning for all these queues, since a warning's code is the label of a metric and
+ * must be unique. */
+static void add_refusing_queues_warning(struct findings *f, const char *code,
+                                        struct refusing_queues queues, const char *why)
 {
     char others[sizeof " (and 4294967295 more)"] = "";
     if (queues.count > 1)
         (void)snprintf(others, sizeof others, " (and %" PRIu32 " more)", queues.count - 1);
     if (queues.count)
-        add(f, code, "queue %.*s%s refuses new jobs: %s", SLICE_FMT(queues.first), others, why);
+        add_finding(f, code, "queue %.*s%s refuses new jobs: %s", SLICE_FMT(queues.first), others,
+                    why);
+}
+
+static void count_refusing_queue(struct refusing_queues *queues, struct slice name)
+{
+    if (queues->count == 0)
+        queues->first = name;
+    queues->count++;
 }
 
 static void find_full_queues(struct findings *f, const struct queue_view *queues, uint32_t count)
 {
-    struct refusing parked = {0}, waiting = {0};
+    struct refusing_queues parked = {0}, waiting = {0};
     for (uint32_t i = 0; i < count; i++) {
-        if (queues[i].info.parked_full && parked.count++ == 0)
-            parked.first = queues[i].info.name;
-        if (queues[i].full && waiting.count++ == 0)
-            waiting.first = queues[i].info.name;
+        if (queues[i].info.parked_full)
+            count_refusing_queue(&parked, queues[i].info.name);
+        if (queues[i].full)
+            count_refusing_queue(&waiting, queues[i].info.name);
     }
-    add_refusing(
+    add_refusing_queues_warning(
         f, "parked_full", parked,
         "its parked jobs have used up their space; retry or delete them, or raise parked-bytes");
-    add_refusing(f, "queue_full", waiting,
-                 "it has reached its max_waiting; add workers, cancel jobs, or raise that limit");
+    add_refusing_queues_warning(
+        f, "queue_full", waiting,
+        "it has reached its max_waiting; add workers, cancel jobs, or raise that limit");
 }
 
 static void put_findings(struct map_writer *map, const char *key, const struct findings *f)
@@ -110,9 +124,9 @@ static void put_findings(struct map_writer *map, const char *key, const struct f
     }
 }
 
-void health_report_look(struct broker *b)
+void health_report_check_inbox(struct broker *b)
 {
-    if (!b->intake || b->now_ms < b->inbox_looked_ms + LOOK_MS)
+    if (!b->intake || b->now_ms < b->inbox_looked_ms + CHECK_MS)
         return;
     b->inbox_looked_ms = b->now_ms;
     struct intake_status intake = intake_status(b->intake);
@@ -128,7 +142,7 @@ void health_report(struct buf *out, const struct broker *b, const struct intake_
                    const struct queue_view *queues, uint32_t count)
 {
     struct findings reasons = {0}, warnings = {0};
-    find_reasons(&reasons, b, intake);
+    find_unhealthy_reasons(&reasons, b, intake);
     find_warnings(&warnings, b, intake);
     find_full_queues(&warnings, queues, count);
     struct map_writer map = wire_map_begin(out);

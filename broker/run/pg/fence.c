@@ -1,6 +1,6 @@
-/* fence.c: while the database cannot be used, a SUBMIT is answered with BUSY, and a question about
- * the broker's state with that state. For anything else, the client is asked for a new HELLO, which
- * is then refused, so that it tries the broker's other addresses. No message is kept. */
+/* fence.c: answers clients while the database cannot be used. A SUBMIT gets BUSY, and STATS gets
+ * the broker's state. For anything else, the client is asked for a new HELLO, which is then
+ * refused, so that it tries the broker's other addresses. No message is kept. */
 #include "broker/run/pg/fence.h"
 
 #include <poll.h>
@@ -14,14 +14,14 @@
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 
-#define RETRY_MS     1000
-#define FRAMES_MAX   256 /* before it is checked again who serves */
-#define REPLY_BYTES  65536
-#define SILENT_MS    20   /* between two checks of which broker serves */
-#define BLINK_MS     1000 /* a shorter silence needs no explanation */
-#define SUSPENDED_MS 1000 /* if one check takes this long, the process was suspended */
+#define RETRY_MS        1000
+#define FRAMES_MAX      256 /* frames to read before checking again which broker serves */
+#define REPLY_BYTES     65536
+#define CHECK_MS        20   /* between two checks of which broker serves */
+#define BRIEF_OUTAGE_MS 1000 /* clients get no answers during a shorter outage */
+#define SUSPENDED_MS    1000 /* if one check takes this long, the process was suspended */
 
-struct greeting {
+struct pending_hello {
     route_t route;
     uint64_t request;
 };
@@ -29,10 +29,10 @@ struct greeting {
 struct fence {
     struct msg msg; /* the last one received */
     struct buf frame, body;
-    /* Refused in the next call: a client asks for the state right after its HELLO, and would leave
-     * before it gets the answer. */
-    struct greeting greetings[FRAMES_MAX];
-    uint32_t greeting_count;
+    /* These HELLOs are refused only in the next round: a client asks for STATS right after its
+     * HELLO, and would leave before it gets that reply. */
+    struct pending_hello hellos[FRAMES_MAX];
+    uint32_t hello_count;
 };
 
 struct fence *fence_new(void)
@@ -56,7 +56,7 @@ void fence_free(struct fence *f)
 
 /* ---- answers ---- */
 
-static void tell(struct broker *b, route_t route, const struct msg *msg)
+static void send_to_client(struct broker *b, route_t route, const struct msg *msg)
 {
     struct buf *frame = &b->fence->frame;
     buf_reset(frame);
@@ -64,80 +64,82 @@ static void tell(struct broker *b, route_t route, const struct msg *msg)
         (void)router_send(b->sides[SIDE_CLIENT], route, buf_slice(frame));
 }
 
-static void put_off_submit(struct broker *b, route_t route)
+static void reply_busy_to_submit(struct broker *b, route_t route)
 {
     const struct msg *m = &b->fence->msg;
     drops_put_off(b, MUSTER_EBUSY);
-    tell(b, route,
-         &(struct msg){.type = MSG_BUSY,
-                       .request = m->request,
-                       .busy = {.number = m->submit.number,
-                                .reason = slice_str(err_code(MUSTER_EBUSY)),
-                                .retry_ms = RETRY_MS,
-                                .text = slice_str(b->outage.reason)}});
+    send_to_client(b, route,
+                   &(struct msg){.type = MSG_BUSY,
+                                 .request = m->request,
+                                 .busy = {.number = m->submit.number,
+                                          .reason = slice_str(err_code(MUSTER_EBUSY)),
+                                          .retry_ms = RETRY_MS,
+                                          .text = slice_str(b->outage.reason)}});
 }
 
-static void put_off_greetings(struct broker *b)
+static void refuse_pending_hellos(struct broker *b)
 {
     struct fence *f = b->fence;
-    for (uint32_t i = 0; i < f->greeting_count; i++)
-        tell(b, f->greetings[i].route,
-             &(struct msg){.type = MSG_ERROR,
-                           .request = f->greetings[i].request,
-                           .error = {.code = slice_str(err_code(MUSTER_EBUSY)),
-                                     .text = slice_str(b->outage.reason)}});
-    f->greeting_count = 0;
+    for (uint32_t i = 0; i < f->hello_count; i++)
+        send_to_client(b, f->hellos[i].route,
+                       &(struct msg){.type = MSG_ERROR,
+                                     .request = f->hellos[i].request,
+                                     .error = {.code = slice_str(err_code(MUSTER_EBUSY)),
+                                               .text = slice_str(b->outage.reason)}});
+    f->hello_count = 0;
 }
 
-static void tell_state(struct broker *b, route_t route)
+static void reply_with_stats(struct broker *b, route_t route)
 {
     struct buf *body = &b->fence->body;
     buf_reset(body);
     reply_stats(body, b, NULL, 0);
     if (!body->error)
-        tell(b, route,
-             &(struct msg){.type = MSG_REPLY,
-                           .request = b->fence->msg.request,
-                           .reply = {.body = buf_slice(body)}});
+        send_to_client(b, route,
+                       &(struct msg){.type = MSG_REPLY,
+                                     .request = b->fence->msg.request,
+                                     .reply = {.body = buf_slice(body)}});
 }
 
-static void answer(struct broker *b, route_t route)
+static void answer_message(struct broker *b, route_t route)
 {
     struct fence *f = b->fence;
     switch (f->msg.type) {
     case MSG_SUBMIT:
-        put_off_submit(b, route);
+        reply_busy_to_submit(b, route);
         break;
     case MSG_STATS:
-        tell_state(b, route);
+        reply_with_stats(b, route);
         break;
     case MSG_HELLO:
-        f->greetings[f->greeting_count++] = (struct greeting){route, f->msg.request};
+        f->hellos[f->hello_count++] = (struct pending_hello){route, f->msg.request};
         break;
     case MSG_GOODBYE:
         break;
     default:
-        tell(b, route, &(struct msg){.type = MSG_UNKNOWN});
+        send_to_client(b, route, &(struct msg){.type = MSG_UNKNOWN});
     }
 }
 
-static bool decode(struct broker *b, const struct blob *frame)
+static bool decode_frame(struct broker *b, const struct blob *frame)
 {
     char why[WHY_BYTES];
     return wire_decode(frame->bytes, &b->fence->msg, why, sizeof why) == 0;
 }
 
-bool fence_takes(struct broker *b, struct blob *frame)
+bool fence_refuses_submit(struct broker *b, struct blob *frame)
 {
-    if (!b->outage.told || b->from.side != SIDE_CLIENT || !b->from.key || !decode(b, frame) ||
-        b->fence->msg.type != MSG_SUBMIT)
+    if (!b->outage.reported || b->from.side != SIDE_CLIENT || !b->from.key)
         return false;
-    put_off_submit(b, b->from.route);
+    bool decoded = decode_frame(b, frame);
+    if (!decoded || b->fence->msg.type != MSG_SUBMIT)
+        return false;
+    reply_busy_to_submit(b, b->from.route);
     return true;
 }
 
-/* Peers that have just come are let in: they may ask how the broker is. The message or action that
- * is being handled keeps its data. */
+/* Also completes the handshakes of new peers, since they may ask for the broker's state. Uses the
+ * fence's own buffers, because the loop may be in the middle of a message or action. */
 static void answer_clients(struct broker *b)
 {
     struct principal *key;
@@ -145,13 +147,13 @@ static void answer_clients(struct broker *b)
     route_t route;
     if (b->zap)
         zap_serve(b->zap, HANDSHAKES_PER_TURN, b->full);
-    outage_look(b);
-    put_off_greetings(b);
+    outage_check(b);
+    refuse_pending_hellos(b);
     for (int i = 0; i < FRAMES_MAX; i++) {
         if (!router_receive(b->sides[SIDE_CLIENT], &route, &key, &frame))
             return;
-        if (key && key->roles && decode(b, frame))
-            answer(b, route);
+        if (key && key->roles && decode_frame(b, frame))
+            answer_message(b, route);
         blob_unref(frame);
     }
 }
@@ -166,9 +168,9 @@ bool fence_may_send(struct broker *b)
     uint64_t since_ms = clock_ms();
     while (!serving_now(&b->serving) && b->exit_code == EXIT_NOT_YET) {
         uint64_t before_ms = clock_ms();
-        if (poll(&signals, 1, SILENT_MS) > 0)
+        if (poll(&signals, 1, CHECK_MS) > 0)
             broker_read_signals(b);
-        if (clock_ms() - since_ms > BLINK_MS)
+        if (clock_ms() - since_ms > BRIEF_OUTAGE_MS)
             answer_clients(b);
         broker_check_store(b);
         if (b->stopping) {
@@ -181,7 +183,7 @@ bool fence_may_send(struct broker *b)
         broker_read_clocks(b);
         if (b->now_ms - before_ms < SUSPENDED_MS)
             b->waited_ms += b->now_ms - before_ms;
-        probe_alive(b->config->data, PROBE_WAITING, b->now_ms);
+        probe_record_heartbeat(b->config->data, PROBE_WAITING, b->now_ms);
     }
     return serving_now(&b->serving);
 }

@@ -1,5 +1,5 @@
-/* intake_submit.c: checks only what it takes to make a message of a row: size and types. The values
- * are checked when the message is translated, like those of a client. */
+/* intake_submit.c: makes a SUBMIT of rows of the inbox, and checks only their size and types. The
+ * values are checked when the message is translated, like those of a client. */
 #include "broker/run/pg/intake_submit.h"
 
 #include <stdio.h>
@@ -14,13 +14,15 @@
 #define KEPT_MAX  (1u << 20) /* larger buffers are freed after use */
 #define BUFFERS   13
 
-#define JSON_PER_BYTE 8 /* of msgpack: PostgreSQL writes "false, " for one byte */
-#define MEMORY_PER_BYTE                                                                            \
-    16 /* of JSON: several copies exist at once, beside all else in the broker */
-#define MEMORY_PER_VALUE 1024 /* the same for a parsed value, which takes up to 300 bytes */
-#define WAITED_STEP_MS   10   /* jobs submitted within this time share a SUBMIT and its delay */
+/* The most bytes of JSON for a byte of msgpack: PostgreSQL writes "false, " for one byte. */
+#define JSON_PER_BYTE 8
+/* How much of max-memory a byte of JSON needs, and a parsed value, which takes up to 300 bytes.
+ * Several copies exist at once, beside all else in the broker. */
+#define MEMORY_PER_BYTE  16
+#define MEMORY_PER_VALUE 1024
+#define WAITED_STEP_MS   10 /* jobs submitted within this time share a SUBMIT and its delay */
 
-static struct buf *const *buffers_of(struct draft *d, struct buf *ret[BUFFERS])
+static struct buf *const *list_buffers(struct draft *d, struct buf *ret[BUFFERS])
 {
     struct buf *all[] = {&d->kind,        &d->options,       &d->arg_lengths, &d->args,
                          &d->key_lengths, &d->keys,          &d->one,         &d->frame,
@@ -30,7 +32,7 @@ static struct buf *const *buffers_of(struct draft *d, struct buf *ret[BUFFERS])
     return ret;
 }
 
-static uint32_t smaller(uint64_t a, uint64_t b)
+static uint32_t min_as_u32(uint64_t a, uint64_t b)
 {
     return (uint32_t)(a < b ? a : b);
 }
@@ -39,24 +41,24 @@ void draft_init(struct draft *d, uint64_t max_payload, uint64_t max_memory)
 {
     struct buf *all[BUFFERS];
     *d = (struct draft){.args_max =
-                            smaller(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE),
-                        .values_max = smaller(max_payload, max_memory / MEMORY_PER_VALUE)};
+                            min_as_u32(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE),
+                        .values_max = min_as_u32(max_payload, max_memory / MEMORY_PER_VALUE)};
     for (int i = 0; i < BUFFERS; i++)
-        buf_init(buffers_of(d, all)[i], VALUE_MAX);
+        buf_init(list_buffers(d, all)[i], VALUE_MAX);
 }
 
 void draft_fini(struct draft *d)
 {
     struct buf *all[BUFFERS];
     for (int i = 0; i < BUFFERS; i++)
-        buf_fini(buffers_of(d, all)[i]);
+        buf_fini(list_buffers(d, all)[i]);
 }
 
 void draft_reset(struct draft *d)
 {
     struct buf *all[BUFFERS];
     for (int i = 0; i < BUFFERS; i++)
-        buf_clear(buffers_of(d, all)[i], KEPT_MAX);
+        buf_clear(list_buffers(d, all)[i], KEPT_MAX);
     d->count = 0;
 }
 
@@ -64,12 +66,12 @@ void draft_reset(struct draft *d)
 
 static int put_backoff(struct slice text, struct msg_submit *ret, char *why, size_t why_size)
 {
-    char copy[128], wrong[BACKOFF_WHY_SIZE];
+    char copy[128], problem[BACKOFF_WHY_SIZE];
     struct backoff b;
     snprintf(copy, sizeof copy, "%.*s", SLICE_FMT(text));
-    int error = backoff_read(copy, &b, wrong);
+    int error = backoff_read(copy, &b, problem);
     if (error)
-        snprintf(why, why_size, "backoff: %s", wrong);
+        snprintf(why, why_size, "backoff: %s", problem);
     else
         job_option_put_backoff(ret, &b);
     return error;
@@ -130,68 +132,72 @@ static int put_options(struct draft *d, struct slice json, char *why, size_t why
     if (error)
         return error;
     struct wire_reader r = {buf_slice(&d->packed)};
-    bool whole = !wire_read(&r, &map) && map.kind == WIRE_MAP;
-    for (uint32_t i = 0; whole && !error && i < map.count; i++) {
-        whole = !wire_read(&r, &key) && !wire_read(&r, &value);
-        error = whole ? put_option(d, key.bytes, &value, why, why_size) : 0;
+    bool well_formed = !wire_read(&r, &map) && map.kind == WIRE_MAP;
+    for (uint32_t i = 0; well_formed && !error && i < map.count; i++) {
+        well_formed = !wire_read(&r, &key) && !wire_read(&r, &value);
+        error = well_formed ? put_option(d, key.bytes, &value, why, why_size) : 0;
     }
-    if (!whole)
+    if (!well_formed)
         snprintf(why, why_size, "options: must be an object");
-    return whole ? error : MUSTER_EINVAL;
+    return well_formed ? error : MUSTER_EINVAL;
 }
 
 /* ---- rows ---- */
 
-static int put(struct buf *b, struct slice bytes)
+static int append_slice(struct buf *b, struct slice bytes)
 {
     return buf_append(b, bytes.data, bytes.len);
 }
 
-static bool put_value(struct buf *lengths, struct buf *values, struct slice value)
+static bool append_to_column(struct buf *lengths, struct buf *values, struct slice value)
 {
-    return buf_u32(lengths, (uint32_t)value.len) == 0 && put(values, value) == 0;
+    return buf_u32(lengths, (uint32_t)value.len) == 0 && append_slice(values, value) == 0;
 }
 
 /* A column is left out if all of its values are empty. */
-static struct slice lengths_of(const struct buf *lengths, const struct buf *values)
+static struct slice lengths_or_empty(const struct buf *lengths, const struct buf *values)
 {
     return values->len ? buf_slice(lengths) : SLICE_EMPTY;
 }
 
-/* Rounded down, so that no job starts early. */
-static uint64_t waited_ms_of(const struct inbox_row *row)
+/* The time that the row has waited is rounded down, so that no job starts early. */
+static uint64_t rounded_wait_ms(const struct inbox_row *row)
 {
     return row->waited_ms / WAITED_STEP_MS * WAITED_STEP_MS;
 }
 
-static bool goes_along(const struct draft *d, const struct inbox_row *row)
+static bool fits_in_draft(const struct draft *d, const struct inbox_row *row)
 {
     return d->count < BATCH_JOBS_MAX && d->args.len + d->one.len <= BATCH_BYTES_TARGET &&
-           (!d->timed || d->waited_ms == waited_ms_of(row)) &&
+           (!d->timed || d->waited_ms == rounded_wait_ms(row)) &&
            slice_eq(buf_slice(&d->kind), row->kind) &&
            slice_eq(buf_slice(&d->options), row->options);
 }
 
-static int begin_with(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
+static int begin_draft(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
 {
-    d->waited_ms = waited_ms_of(row);
+    d->waited_ms = rounded_wait_ms(row);
     d->timed = false;
     d->asked = (struct msg_submit){.queue = slice_str("default")};
     int error = put_options(d, row->options, why, why_size);
     if (error)
         return error;
-    return put(&d->kind, row->kind) || put(&d->options, row->options) ? MUSTER_ENOMEM : 0;
+    return append_slice(&d->kind, row->kind) || append_slice(&d->options, row->options)
+               ? MUSTER_ENOMEM
+               : 0;
 }
 
-/* Each value but the outermost is followed by a comma, or is the last of its array or object. */
-static size_t count_values(struct slice json)
+/* Counts the nested values without parsing them: each is the first of its array or object, or
+ * follows a comma. */
+static size_t count_json_values(struct slice json)
 {
     const char *text = (const char *)json.data;
     size_t count = 0;
     char before = 0;
     for (size_t at = 0; at < json.len;) {
         char c = text[at];
-        count += c == ',' || (before == '[' && c != ']') || (before == '{' && c != '}');
+        if (c == ',' || (before == '[' && c != ']') || (before == '{' && c != '}'))
+            count++;
         before = c;
         at = c == '"' ? json_string_end(text, json.len, at) : at + 1;
     }
@@ -200,17 +206,17 @@ static size_t count_values(struct slice json)
 
 static int pack_args(struct draft *d, struct slice json, char *why, size_t why_size)
 {
-    char wrong[200] = "";
+    char problem[200] = "";
     buf_reset(&d->one);
-    if (json.len > d->values_max && count_values(json) > d->values_max) {
+    if (json.len > d->values_max && count_json_values(json) > d->values_max) {
         snprintf(why, why_size, "args: more than %u values are beyond max-payload or max-memory",
                  d->values_max);
         return MUSTER_ETOOBIG;
     }
     int error =
-        json_to_msgpack_wide((const char *)json.data, json.len, &d->one, wrong, sizeof wrong);
+        json_to_msgpack_wide((const char *)json.data, json.len, &d->one, problem, sizeof problem);
     if (error)
-        snprintf(why, why_size, "args: %s", wrong);
+        snprintf(why, why_size, "args: %s", problem);
     return error;
 }
 
@@ -218,16 +224,16 @@ int draft_add(struct draft *d, const struct inbox_row *row, char *why, size_t wh
 {
     int error = pack_args(d, row->args, why, why_size);
     if (!error && !d->count)
-        error = begin_with(d, row, why, why_size);
-    else if (!error && !goes_along(d, row))
+        error = begin_draft(d, row, why, why_size);
+    else if (!error && !fits_in_draft(d, row))
         error = MUSTER_EFULL;
     if (error)
         return error;
     d->count++;
-    bool added = put_value(&d->arg_lengths, &d->args, buf_slice(&d->one)) &&
-                 put_value(&d->key_lengths, &d->keys, row->key) &&
-                 put_value(&d->group_lengths, &d->group_keys, row->group_key) &&
-                 put_value(&d->unique_lengths, &d->unique_keys, row->unique_key);
+    bool added = append_to_column(&d->arg_lengths, &d->args, buf_slice(&d->one)) &&
+                 append_to_column(&d->key_lengths, &d->keys, row->key) &&
+                 append_to_column(&d->group_lengths, &d->group_keys, row->group_key) &&
+                 append_to_column(&d->unique_lengths, &d->unique_keys, row->unique_key);
     return added ? 0 : MUSTER_ENOMEM;
 }
 
@@ -241,9 +247,9 @@ struct blob *draft_end(struct draft *d)
     msg.submit.args = buf_slice(&d->args);
     msg.submit.key_lengths = buf_slice(&d->key_lengths);
     msg.submit.keys = buf_slice(&d->keys);
-    msg.submit.group_lengths = lengths_of(&d->group_lengths, &d->group_keys);
+    msg.submit.group_lengths = lengths_or_empty(&d->group_lengths, &d->group_keys);
     msg.submit.group_keys = buf_slice(&d->group_keys);
-    msg.submit.unique_lengths = lengths_of(&d->unique_lengths, &d->unique_keys);
+    msg.submit.unique_lengths = lengths_or_empty(&d->unique_lengths, &d->unique_keys);
     msg.submit.unique_keys = buf_slice(&d->unique_keys);
     struct blob *frame = wire_encode(&d->frame, &msg) ? NULL : blob_copy(buf_slice(&d->frame));
     draft_reset(d);

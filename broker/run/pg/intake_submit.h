@@ -10,7 +10,7 @@
 
 /* A SUBMIT that is being made: jobs of one kind, with the same options. */
 struct draft {
-    uint32_t args_max, values_max; /* what one job's args may have: bytes of JSON, and values */
+    uint32_t args_max, values_max; /* limits for a job's args: bytes of JSON, and values */
     uint32_t count;
     uint64_t waited_ms;
     bool timed;              /* the options count from the submit, so `waited_ms` matters */
@@ -22,13 +22,14 @@ struct draft {
     struct buf frame; /* the whole message */
 };
 
-/* The broker's limits, in bytes. */
+/* `max_payload` and `max_memory` are the broker's settings, in bytes. */
 void draft_init(struct draft *d, uint64_t max_payload, uint64_t max_memory);
 void draft_fini(struct draft *d);
 /* Discards all rows that were added. */
 void draft_reset(struct draft *d);
-/* Adds a row. MUSTER_EFULL: it needs another SUBMIT than the rows before it. MUSTER_EINVAL,
- * MUSTER_ETOOBIG: it can never be accepted, for the reason in `why`. MUSTER_ENOMEM. */
+/* Adds a row to the draft. Returns MUSTER_EFULL if the row needs another SUBMIT than those before
+ * it; MUSTER_EINVAL or MUSTER_ETOOBIG, with `why`, if it can never be accepted; or
+ * MUSTER_ENOMEM. */
 int draft_add(struct draft *d, const struct inbox_row *row, char *why,
               size_t why_size) MUSTER_MUSTCHECK;
 /* Returns all rows that were added as a frame, and starts an empty SUBMIT. NULL: out of memory. */

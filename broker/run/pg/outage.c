@@ -1,4 +1,5 @@
-/* outage.c: judges what the store's threads have found out about the database. */
+/* outage.c: reports an outage of the database, once the store's threads have failed to use it for a
+ * second. */
 #include "broker/run/pg/outage.h"
 
 #include <stdio.h>
@@ -7,33 +8,33 @@
 #include "broker/run/log.h"
 #include "proto/base/os/clock.h"
 
-#define TOLD_MS 1000 /* shorter interruptions are not reported */
+#define REPORT_AFTER_MS 1000 /* shorter interruptions are not reported */
 
-void outage_look(struct broker *b)
+void outage_check(struct broker *b)
 {
-    struct outage *a = &b->outage;
+    struct outage *outage = &b->outage;
     char why[SERVING_WHY_BYTES] = "";
     uint64_t ms = serving_trouble(&b->serving, why);
-    bool wrong = ms >= TOLD_MS;
-    if (wrong)
-        snprintf(a->reason, sizeof a->reason, "nothing can be stored for %llu s: %s",
+    bool is_down = ms >= REPORT_AFTER_MS;
+    if (is_down)
+        snprintf(outage->reason, sizeof outage->reason, "nothing can be stored for %llu s: %s",
                  (unsigned long long)ms / 1000, why);
-    if (wrong && !a->told)
+    if (is_down && !outage->reported)
         log_write(LEVEL_WARN, "the database cannot be used: the broker waits for it",
                   LOG_FIELDS(log_text("reason", why)));
-    if (!wrong && a->told) {
+    if (!is_down && outage->reported) {
         log_write(LEVEL_INFO, "the database can be used again", LOG_NO_FIELDS);
-        a->over_ms = clock_ms();
+        outage->over_ms = clock_ms();
     }
-    a->told = wrong;
+    outage->reported = is_down;
 }
 
 const char *outage_reason(const struct broker *b)
 {
-    return b->outage.told ? b->outage.reason : NULL;
+    return b->outage.reported ? b->outage.reason : NULL;
 }
 
-uint64_t outage_over_ms(const struct broker *b)
+uint64_t outage_ms_since_end(const struct broker *b)
 {
-    return b->outage.told ? 0 : clock_ms() - b->outage.over_ms;
+    return b->outage.reported ? 0 : clock_ms() - b->outage.over_ms;
 }

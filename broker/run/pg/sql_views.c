@@ -1,8 +1,7 @@
-/* sql_views.c: a round reads all jobs that the views show, the newest first. After that, only those
- * that have changed are read. If too many have changed, or the database was away, there is another
- * round.
- *
- * One page at a time is read or written, so a slow database delays the views and nothing else. */
+/* sql_views.c: copies jobs into the views in PostgreSQL. A *round* reads all jobs that the views
+ * show, the newest first. After that, only those that have changed are read. If too many have
+ * changed, or the database was unusable, there is another round. One page at a time is read or
+ * written, so a slow database delays the views and nothing else. */
 #include "broker/run/pg/sql_views.h"
 
 #include <pthread.h>
@@ -17,16 +16,16 @@
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 
-#define PAGE_JOBS   1000
-#define PAGE_BYTES  (4u << 20)       /* approximate size to aim for */
-#define BYTES_KEPT  (4 * PAGE_BYTES) /* larger buffers are freed */
-#define CHANGES_MAX 65536
-#define GATHER_MS   200    /* between two pages of changed jobs */
-#define IDLE_MS     1000   /* between two pages when nothing changes: the views say that */
-#define ROUND_MS    600000 /* between two rounds: jobs that are deleted cause no events */
-#define REST        10     /* pause after a round, as a multiple of its duration */
-#define AGAIN_MS    1000   /* after an error */
-#define NEVER_MS    UINT64_MAX
+#define PAGE_JOBS    1000
+#define PAGE_BYTES   (4u << 20)       /* approximate size to aim for */
+#define BYTES_KEPT   (4 * PAGE_BYTES) /* larger buffers are freed */
+#define CHANGES_MAX  65536
+#define GATHER_MS    200    /* between two pages of changed jobs */
+#define IDLE_MS      1000   /* between two empty pages, which show that the views are current */
+#define ROUND_MS     600000 /* between two rounds: jobs that are deleted cause no events */
+#define PAUSE_FACTOR 10     /* pause after a round, as a multiple of its duration */
+#define RETRY_MS     1000   /* after an error */
+#define NEVER_MS     UINT64_MAX
 
 enum phase { IDLE, ASKING, WRITING };
 
@@ -38,7 +37,7 @@ struct sql_views {
     pthread_t thread;
     pthread_mutex_t lock; /* protects `given` and `stop` */
     pthread_cond_t wakes;
-    bool given; /* the page, the buffers and `error` belong to the thread until it says so */
+    bool given; /* while true, the thread owns the page, the buffers and `error` */
     bool stop;
     int written_fd;
     struct view_rows *rows;
@@ -46,24 +45,24 @@ struct sql_views {
     struct buf ids, jobs; /* jobs: an array in msgpack */
     int error;
 
-    /* the thread's own */
+    /* used only by the writer thread */
     struct buf text;
-    bool failing; /* it is logged once */
+    bool failing; /* the last write failed, and that has been logged */
 
-    /* the loop's own */
+    /* used only by the loop */
     uint32_t keep;
     enum phase phase;
-    uint32_t limit;   /* jobs of the next page */
-    uint64_t next_ms; /* when to ask for it */
+    uint32_t limit;   /* the most jobs in the next page */
+    uint64_t next_ms; /* when to ask for the next page */
     struct {
         bool runs;
         uint64_t due_ms, began_ms, began_wall_ms;
-        uint64_t rested_ms; /* not before */
+        uint64_t earliest_ms; /* the next round does not begin before this */
         uint32_t seen;
     } round;
-    /* a ring, the oldest first */
+    /* `changes` is a ring buffer, with the oldest change at `first`. */
     uint32_t first, count, asked;
-    bool overflow; /* some are missing: a round has to come first */
+    bool overflow; /* changes were lost, so a round has to come first */
     bool watches;  /* the core reports events; not while there is an overflow */
     struct change changes[CHANGES_MAX];
 };
@@ -111,7 +110,7 @@ static bool await_page(struct sql_views *s)
     return !stop;
 }
 
-static void *run(void *arg)
+static void *writer_thread_main(void *arg)
 {
     struct sql_views *s = arg;
     while (await_page(s)) {
@@ -124,7 +123,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-static void give_page(struct sql_views *s)
+static void pass_page_to_thread(struct sql_views *s)
 {
     s->phase = WRITING;
     (void)pthread_mutex_lock(&s->lock);
@@ -141,7 +140,7 @@ uint32_t sql_views_topics(const struct sql_views *s)
     return s && s->watches ? (2u << TOPIC_JOB_EXPIRED) - 1 : 0;
 }
 
-static void note(struct sql_views *s, uint64_t id, uint64_t wall_ms)
+static void record_change(struct sql_views *s, uint64_t id, uint64_t wall_ms)
 {
     if (s->count == CHANGES_MAX)
         s->overflow = true;
@@ -149,24 +148,24 @@ static void note(struct sql_views *s, uint64_t id, uint64_t wall_ms)
         s->changes[(s->first + s->count++) % CHANGES_MAX] = (struct change){id, wall_ms};
 }
 
-void sql_views_note(struct sql_views *s, const struct action *event, uint64_t wall_ms)
+void sql_views_on_event(struct sql_views *s, const struct action *event, uint64_t wall_ms)
 {
     if (sql_views_topics(s) >> event->event.topic & 1u)
-        note(s, event->event.id, wall_ms);
+        record_change(s, event->event.id, wall_ms);
 }
 
-void sql_views_note_ids(struct sql_views *s, struct slice ids, uint64_t wall_ms)
+void sql_views_mark_changed(struct sql_views *s, struct slice ids, uint64_t wall_ms)
 {
     for (size_t i = 0; i < ids.len / 8 && s; i++)
-        note(s, slice_u64_at(ids, i), wall_ms);
+        record_change(s, slice_u64_at(ids, i), wall_ms);
 }
 
-void sql_views_note_orders(struct sql_views *s, const struct job_view *views, uint32_t count,
-                           uint64_t wall_ms)
+void sql_views_on_orders(struct sql_views *s, const struct job_view *views, uint32_t count,
+                         uint64_t wall_ms)
 {
     for (uint32_t i = 0; i < count && s; i++)
         if (views[i].order == ORDER_CHANGED)
-            note(s, views[i].id, wall_ms);
+            record_change(s, views[i].id, wall_ms);
 }
 
 /* ---- questions ---- */
@@ -186,10 +185,10 @@ static void end_round(struct sql_views *s, uint64_t now_ms)
 {
     s->round.runs = false;
     s->round.due_ms = now_ms + ROUND_MS;
-    s->round.rested_ms = now_ms + REST * (now_ms - s->round.began_ms);
+    s->round.earliest_ms = now_ms + PAUSE_FACTOR * (now_ms - s->round.began_ms);
 }
 
-static struct event ask_for_newest(struct sql_views *s)
+static struct event make_list_event(struct sql_views *s)
 {
     uint32_t left = s->keep - s->round.seen;
     struct event event = {.type = EV_LIST};
@@ -200,7 +199,7 @@ static struct event ask_for_newest(struct sql_views *s)
     return event;
 }
 
-static struct event ask_for_changed(struct sql_views *s)
+static struct event make_get_event(struct sql_views *s)
 {
     uint64_t ids[PAGE_JOBS], last = 0;
     s->asked = s->count < s->limit ? s->count : s->limit;
@@ -215,29 +214,29 @@ static struct event ask_for_changed(struct sql_views *s)
     return (struct event){.type = EV_GET, .ids = {.ids = buf_slice(&s->ids)}};
 }
 
-struct event sql_views_question(struct sql_views *s)
+struct event sql_views_next_query(struct sql_views *s)
 {
     s->phase = ASKING;
-    return s->round.runs ? ask_for_newest(s) : ask_for_changed(s);
+    return s->round.runs ? make_list_event(s) : make_get_event(s);
 }
 
 /* ---- answers ---- */
 
-static void forget_asked(struct sql_views *s)
+static void drop_requested_changes(struct sql_views *s)
 {
     s->first = (s->first + s->asked) % CHANGES_MAX;
     s->count -= s->asked;
     s->asked = 0;
 }
 
-static void answer_changed(struct sql_views *s, uint64_t wall_ms)
+static void on_changed_jobs(struct sql_views *s, uint64_t wall_ms)
 {
-    forget_asked(s);
+    drop_requested_changes(s);
     s->page.complete_ms = s->count ? s->changes[s->first].wall_ms - 1 : wall_ms;
 }
 
-/* The last page also covers older jobs, which leave the views. */
-static void answer_newest(struct sql_views *s, const struct action *a, uint64_t now_ms)
+/* The last page of a round also covers all older jobs, which removes them from the views. */
+static void on_newest_jobs(struct sql_views *s, const struct action *a, uint64_t now_ms)
 {
     s->round.seen += a->reply.count;
     bool last = !a->reply.more || s->round.seen >= s->keep;
@@ -247,16 +246,18 @@ static void answer_newest(struct sql_views *s, const struct action *a, uint64_t 
         end_round(s, now_ms);
 }
 
-/* Makes the next page about as large as it should be, if its jobs are like these. */
-static void adjust_limit(struct sql_views *s, uint32_t count, uint64_t bytes)
+/* Sets the number of jobs in the next page so that it has about PAGE_BYTES, if its jobs are like
+ * these. */
+static void adjust_page_limit(struct sql_views *s, uint32_t count, uint64_t bytes)
 {
     uint64_t fit = (uint64_t)count * PAGE_BYTES / bytes;
     uint64_t most = 2 * s->limit < PAGE_JOBS ? 2 * s->limit : PAGE_JOBS;
     s->limit = (uint32_t)(fit < most ? fit : most);
-    s->limit += !s->limit;
+    if (s->limit == 0)
+        s->limit = 1;
 }
 
-void sql_views_answer(struct broker *b, const struct action *a)
+void sql_views_on_answer(struct broker *b, const struct action *a)
 {
     struct sql_views *s = b->sql_views;
     if (!s)
@@ -271,18 +272,18 @@ void sql_views_answer(struct broker *b, const struct action *a)
         wire_array(&b->body, 0);
     }
     if (s->round.runs)
-        answer_newest(s, a, b->now_ms);
+        on_newest_jobs(s, a, b->now_ms);
     else
-        answer_changed(s, b->wall_ms);
+        on_changed_jobs(s, b->wall_ms);
     if (a->reply.count)
-        adjust_limit(s, a->reply.count, b->body.len);
+        adjust_page_limit(s, a->reply.count, b->body.len);
     struct buf body = s->jobs;
     s->jobs = b->body;
     b->body = body;
-    give_page(s);
+    pass_page_to_thread(s);
 }
 
-static void after_page(struct sql_views *s, uint64_t now_ms)
+static void on_page_written(struct sql_views *s, uint64_t now_ms)
 {
     s->phase = IDLE;
     s->next_ms = s->round.runs || s->count >= s->limit ? now_ms : now_ms + GATHER_MS;
@@ -291,7 +292,7 @@ static void after_page(struct sql_views *s, uint64_t now_ms)
         return;
     s->round.runs = false;
     s->overflow = true;
-    s->round.rested_ms = now_ms + AGAIN_MS;
+    s->round.earliest_ms = now_ms + RETRY_MS;
 }
 
 /* ---- the loop's side ---- */
@@ -301,9 +302,9 @@ int sql_views_fd(const struct sql_views *s)
     return s ? s->written_fd : -1;
 }
 
-static uint64_t round_due(const struct sql_views *s)
+static uint64_t next_round_ms(const struct sql_views *s)
 {
-    return s->overflow ? s->round.rested_ms : s->round.due_ms;
+    return s->overflow ? s->round.earliest_ms : s->round.due_ms;
 }
 
 uint64_t sql_views_deadline(const struct sql_views *s)
@@ -313,7 +314,7 @@ uint64_t sql_views_deadline(const struct sql_views *s)
     if (s->round.runs)
         return s->next_ms;
     uint64_t next_ms = s->overflow ? NEVER_MS : s->next_ms + (s->count ? 0 : IDLE_MS);
-    return next_ms < round_due(s) ? next_ms : round_due(s);
+    return next_ms < next_round_ms(s) ? next_ms : next_round_ms(s);
 }
 
 bool sql_views_turn(struct broker *b)
@@ -323,9 +324,9 @@ bool sql_views_turn(struct broker *b)
     if (!s)
         return false;
     if (s->phase == WRITING && eventfd_read(s->written_fd, &written) == 0)
-        after_page(s, b->now_ms);
+        on_page_written(s, b->now_ms);
     bool due = !b->stopping && b->now_ms >= sql_views_deadline(s);
-    if (due && !s->round.runs && b->now_ms >= round_due(s))
+    if (due && !s->round.runs && b->now_ms >= next_round_ms(s))
         begin_round(s, b->now_ms, b->wall_ms);
     s->watches = !s->overflow;
     return due;
@@ -362,7 +363,7 @@ int sql_views_start(struct sql_views **ret, const struct config *config, struct 
     buf_init(&s->text, JSON_GROWTH * (size_t)REPLY_MAX);
     s->rows = view_rows_new(config->store, (uint32_t)config->shard, s->keep, serving);
     int error = s->written_fd < 0 ? MUSTER_EIO : 0;
-    if (!error && (!s->rows || pthread_create(&s->thread, NULL, run, s) != 0))
+    if (!error && (!s->rows || pthread_create(&s->thread, NULL, writer_thread_main, s) != 0))
         error = MUSTER_ENOMEM;
     if (error)
         sql_views_free(s);

@@ -1,13 +1,14 @@
-/* standby_watch.c: judges what the beat has found out about the standbys. */
+/* standby_watch.c: checks the standbys' state, as the serving broker last read it from the
+ * database. */
 #include "broker/run/pg/standby_watch.h"
 
 #include "broker/run/broker.h"
 #include "broker/run/log.h"
 #include "broker/run/pg/outage.h"
 
-#define LOOK_MS  250
-#define WRONG_MS 3000 /* a standby needs less to come back after a handover or an outage */
-#define LEAVE_MS 1500 /* longer than what is known about the standbys may be out of date */
+#define CHECK_MS          250
+#define WARN_AFTER_MS     3000 /* a standby needs less time to return after a handover or outage */
+#define HANDOVER_AFTER_MS 1500 /* longer than the standbys' known state can be out of date */
 
 static const struct standby_watch_warning warnings[] = {
     [STANDBY_NO_ROOM] = {"standby_disk_low",
@@ -18,68 +19,70 @@ static const struct standby_watch_warning warnings[] = {
                       "there is no standby to take over: start musterd on the other host"},
 };
 
-static enum standby_watch_state state_of(const struct standbys *all)
+static enum standby_watch_state best_standby_state(const struct standbys *all)
 {
     enum standby_watch_state best = all->count ? STANDBY_LAGS : STANDBY_NONE;
-    for (uint32_t i = 0; i < all->count && best != STANDBY_WELL; i++)
+    for (uint32_t i = 0; i < all->count && best != STANDBY_READY; i++)
         if (standby_is_ready(&all->list[i]))
-            best = all->list[i].has_room ? STANDBY_WELL : STANDBY_NO_ROOM;
+            best = all->list[i].has_room ? STANDBY_READY : STANDBY_NO_ROOM;
     return best;
 }
 
 /* Whether `holds` has been true at every call for `ms`. */
-static bool lasts(const struct broker *b, uint64_t *since_ms, bool holds, uint64_t ms)
+static bool has_held_for(const struct broker *b, uint64_t *since_ms, bool holds, uint64_t ms)
 {
     if (!holds || !*since_ms)
         *since_ms = holds ? b->now_ms : 0;
     return holds && b->now_ms - *since_ms >= ms;
 }
 
-static void tell_state(struct broker *b, enum standby_watch_state state)
+static void log_standby_state(struct broker *b, enum standby_watch_state state)
 {
-    struct standby_watch *p = &b->standby_watch;
-    bool first = !p->expected && state == STANDBY_WELL;
-    p->expected = p->expected || state != STANDBY_NONE;
-    bool wrong = lasts(b, &p->wrong_ms, p->expected && state != STANDBY_WELL, WRONG_MS);
-    if (wrong && state != p->told)
+    struct standby_watch *watch = &b->standby_watch;
+    bool first = !watch->expected && state == STANDBY_READY;
+    watch->expected = watch->expected || state != STANDBY_NONE;
+    bool wrong = has_held_for(b, &watch->unready_since_ms,
+                              watch->expected && state != STANDBY_READY, WARN_AFTER_MS);
+    if (wrong && state != watch->reported)
         log_write(LEVEL_WARN, warnings[state].text, LOG_NO_FIELDS);
-    if (first || (state == STANDBY_WELL && p->told != STANDBY_WELL))
+    if (first || (state == STANDBY_READY && watch->reported != STANDBY_READY))
         log_write(LEVEL_INFO, "a standby is ready to take over", LOG_NO_FIELDS);
-    if (wrong || state == STANDBY_WELL)
-        p->told = state;
+    if (wrong || state == STANDBY_READY)
+        watch->reported = state;
 }
 
-static void leave_if_full(struct broker *b, enum standby_watch_state state)
+static void hand_over_if_disk_full(struct broker *b, enum standby_watch_state state)
 {
-    struct standby_watch *p = &b->standby_watch;
+    struct standby_watch *watch = &b->standby_watch;
     bool full = b->serving.disk_full;
-    if (full && !p->told_full)
+    if (full && !watch->reported_full)
         log_write(LEVEL_WARN, "the broker's own disk is full, not the database's: free space there",
                   LOG_FIELDS(log_text("data", b->config->data)));
-    p->told_full = full;
-    if (!lasts(b, &p->leave_ms, full && state == STANDBY_WELL, LEAVE_MS))
+    watch->reported_full = full;
+    if (!has_held_for(b, &watch->handover_since_ms, full && state == STANDBY_READY,
+                      HANDOVER_AFTER_MS))
         return;
     log_write(LEVEL_WARN, "handing over to a standby that has disk space", LOG_NO_FIELDS);
     broker_stop(b, EXIT_HANDOVER);
 }
 
-void standby_watch_look(struct broker *b)
+void standby_watch_check(struct broker *b)
 {
-    struct standby_watch *p = &b->standby_watch;
-    if (!b->config->store || b->stopping || b->now_ms < p->looked_ms + LOOK_MS)
+    struct standby_watch *watch = &b->standby_watch;
+    if (!b->config->store || b->stopping || b->now_ms < watch->checked_ms + CHECK_MS)
         return;
-    p->looked_ms = b->now_ms;
+    watch->checked_ms = b->now_ms;
     if (outage_reason(b)) {
-        p->wrong_ms = p->leave_ms = 0;
+        watch->unready_since_ms = watch->handover_since_ms = 0;
         return;
     }
     struct standbys standbys = serving_standbys(&b->serving);
-    enum standby_watch_state state = state_of(&standbys);
-    tell_state(b, state);
-    leave_if_full(b, state);
+    enum standby_watch_state state = best_standby_state(&standbys);
+    log_standby_state(b, state);
+    hand_over_if_disk_full(b, state);
 }
 
 const struct standby_watch_warning *standby_watch_warning(const struct broker *b)
 {
-    return b->standby_watch.told == STANDBY_WELL ? NULL : &warnings[b->standby_watch.told];
+    return b->standby_watch.reported == STANDBY_READY ? NULL : &warnings[b->standby_watch.reported];
 }

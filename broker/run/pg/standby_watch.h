@@ -1,5 +1,5 @@
-/* standby_watch.h: the standbys, as the serving broker sees them: logs when none is fit to take
- * over, and hands over when this broker's own disk is full. For the loop's thread. */
+/* standby_watch.h: the serving broker watches its standbys. It logs when none is fit to take over,
+ * and hands over when its own disk is full. Only the loop's thread may call these functions. */
 #ifndef BROKER_RUN_PG_STANDBY_WATCH_H
 #define BROKER_RUN_PG_STANDBY_WATCH_H
 
@@ -8,15 +8,16 @@
 struct broker;
 
 /* The state of the best standby. */
-enum standby_watch_state { STANDBY_WELL, STANDBY_NO_ROOM, STANDBY_LAGS, STANDBY_NONE };
+enum standby_watch_state { STANDBY_READY, STANDBY_NO_ROOM, STANDBY_LAGS, STANDBY_NONE };
 
 struct standby_watch {
-    bool expected;                 /* there has been another broker, so its absence is a problem */
-    enum standby_watch_state told; /* what log and health say */
-    bool told_full;                /* the log has said that this broker's disk is full */
-    uint64_t looked_ms;
-    uint64_t wrong_ms; /* since when the state has not been STANDBY_WELL; or 0 */
-    uint64_t leave_ms; /* since when a standby has had the room that this broker lacks; or 0 */
+    bool expected; /* there has been another broker, so its absence is a problem */
+    enum standby_watch_state reported; /* what log and health say */
+    bool reported_full;                /* the log has said that this broker's disk is full */
+    uint64_t checked_ms;
+    uint64_t unready_since_ms; /* since when no standby has been ready; or 0 */
+    uint64_t
+        handover_since_ms; /* since when a standby has had the room that this broker lacks; or 0 */
 };
 
 struct standby_watch_warning {
@@ -24,8 +25,8 @@ struct standby_watch_warning {
 };
 
 /* Call once per turn. */
-void standby_watch_look(struct broker *b);
-/* Returns what is wrong with the standbys; NULL: nothing. */
+void standby_watch_check(struct broker *b);
+/* Returns the warning about the standbys, or NULL if there is none. */
 const struct standby_watch_warning *standby_watch_warning(const struct broker *b);
 
 #endif

@@ -233,7 +233,7 @@ static uint32_t store_all(void)
             for (size_t n = 0; n < submit.rows.len / 8; n++, stored++)
                 table.stored[slice_u64_at(submit.rows, n)] = true;
             blob_unref(submit.frame);
-            intake_stored(intake, &(struct action){.submit_ack.number = submit.number});
+            intake_on_stored(intake, &(struct action){.submit_ack.number = submit.number});
         }
     }
     intake_stop(&intake);
