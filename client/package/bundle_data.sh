@@ -1,5 +1,5 @@
 #!/bin/sh
-# Completes a bundle: a folder in which muster's programs run wherever it lies. It has
+# Completes a bundle: a folder with muster's programs that works at any path. It has
 #   bin/       the programs
 #   lib/       their shared libraries, unless they are static
 #   zoneinfo/  time zones, for systems that have none

@@ -13,7 +13,7 @@ die() {
     exit 1
 }
 
-# libraries PROGRAM...: the paths of what they load, but for the C library
+# libraries PROGRAM...: prints the paths of their shared libraries, except the C library
 libraries() {
     ldd "$@" | sed -n 's/^\t\([^ ]*\) => \(.*\) (0x.*/\1 \2/p' | grep -Ev "$GLIBC" |
         cut -d ' ' -f 2- | sort -u
@@ -27,10 +27,10 @@ done
 set --
 for library in $(libraries "$folder"/bin/*); do
     cp -L "$library" "$folder/lib/"
-    # dpkg knows it below either /lib or /usr/lib.
+    # dpkg may know the library below either /lib or /usr/lib.
     set -- "$@" "${library#/usr}" "/usr${library#/usr}"
 done
-# Unlike RUNPATH, RPATH also holds for what the libraries load, so these stay unchanged.
+# Unlike RUNPATH, RPATH also applies to what the libraries load, so only the programs need it.
 for program in "$folder"/bin/*; do
     # shellcheck disable=SC2016  # for the loader
     patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$program"

@@ -14,7 +14,7 @@ set(CPACK_SET_DESTDIR ON) # for files in /etc
 set(CPACK_STRIP_FILES ON)
 set(CPACK_PACKAGE_CONTACT "${MUSTER_MAINTAINER}")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
-# So that apt treats a later build of the same version as an upgrade.
+# The release number makes apt treat a later build of the same version as an upgrade.
 string(TIMESTAMP built "%Y%m%d%H%M%S" UTC)
 set(CPACK_DEBIAN_PACKAGE_RELEASE 1+${built})
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
@@ -115,7 +115,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/compose DESTI
         PATTERN CMakeLists.txt EXCLUDE
         PATTERN roff.py EXCLUDE
         PATTERN completion EXCLUDE
-        # What trying them has left there, secret keys too.
+        # Trying the examples leaves these files behind, and some of them are secret keys.
         PATTERN admin EXCLUDE
         PATTERN keys EXCLUDE
         REGEX "/(node_modules|\\.next|\\.muster|\\.env[^/]*\\.local)$" EXCLUDE

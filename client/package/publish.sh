@@ -5,7 +5,7 @@
 # usage: publish.sh PACKAGES [STEP...]    (default: all of STEPS)
 set -eu
 STEPS='check_tag check_packages draft npm pypi rubygems image release'
-# Where tests/integration/release/gate.py must have passed.
+# The platforms on which tests/integration/release/gate.py must have passed.
 TARGETS='x86_64 aarch64 alpine'
 top=$(cd "$(dirname "$0")/../.." && pwd)
 version=$(sh "$top/client/package/version.sh")

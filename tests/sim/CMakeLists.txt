@@ -11,8 +11,8 @@ set(replaced
     clock_gettime eventfd gethostname getpid getrandom poll read write
     pthread_cond_timedwait pthread_create pthread_join
     transport_context zmq_ctx_term zmq_msg_recv router_counter router_receive router_send
-    feed_endpoint feed_flush feed_turn feed_watched core_sent log_line log_write probe_record_heartbeat
-    resources_memory)
+    feed_endpoint feed_flush feed_turn feed_watched core_sent log_line log_write
+    probe_record_heartbeat resources_memory)
 list(TRANSFORM replaced PREPEND -Wl,--wrap=)
 target_link_options(simulate PRIVATE ${replaced})
 

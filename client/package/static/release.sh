@@ -6,7 +6,7 @@ set -eu
 here=$(dirname "$0")
 folder=$1
 packages=$folder/packages
-# Not in the clone, also because configure scripts fail where a path has spaces.
+# The cache is outside of the clone, also because configure scripts fail on a path with spaces.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster/release
 
 ARCHITECTURES='x86_64 aarch64'
@@ -34,7 +34,7 @@ need_zig() {
         "zig=$ZIG_VERSION" "zig_impl_linux-64[sha256=$ZIG_SHA256]"
 }
 
-# build_all: side by side, since configure scripts use only one core
+# build_all: builds the architectures in parallel, since configure scripts use only one core
 build_all() {
     builds='' failed=''
     for arch in $ARCHITECTURES; do

@@ -8,14 +8,14 @@ shift
 apt=$folder/apt
 KEYS=/usr/share/keyrings/debian-archive-keyring.gpg
 
-# own_apt ARGUMENT...: it keeps lists of its own, so it needs no root
+# own_apt ARGUMENT...: runs apt-get with package lists of its own, so that it needs no root
 own_apt() {
     apt-get -qq -o Dir::Etc::SourceList="$apt/sources.list" -o Dir::Etc::SourceParts=- \
         -o Dir::State::Lists="$apt/lists" -o Dir::Cache="$apt/cache" \
         -o Dir::State::Status=/dev/null -o APT::Sandbox::User="$(id -un)" -o Acquire::Retries=3 "$@"
 }
 
-# download SUITES PACKAGE...: from the suites that match this regular expression
+# download SUITES PACKAGE...: downloads from the suites that match the regular expression SUITES
 download() {
     # shellcheck disable=SC2016  # variables of apt
     apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' |
