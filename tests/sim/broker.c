@@ -1,5 +1,6 @@
-/* broker.c: musterd's start and turn, as in run/start.c and run/loop.c, around its own translate,
- * core, apply and fence. Of PostgreSQL there is only the beat that renews the serving lease. */
+/* broker.c: a simulated musterd. Its start and its turn imitate run/start.c and run/loop.c, and
+ * call the real code for everything else. Of PostgreSQL, only the renewal of the serving lease is
+ * simulated. */
 #include "tests/sim/broker.h"
 
 #include <stdlib.h>
@@ -21,9 +22,9 @@ struct host {
     struct broker *broker;
     struct config config;
     struct router sides[SIDE_COUNT];
-    uint64_t slept_ms;     /* of which the core knows */
-    uint64_t cut_until_ms; /* from the database */
-    bool beats;            /* nothing has interrupted the beat */
+    uint64_t slept_ms;     /* the time in suspend that the core has been told of */
+    uint64_t cut_until_ms; /* until then, the database cannot be reached */
+    bool renews_lease;     /* no fault keeps the broker from renewing its lease */
 };
 
 static struct host hosts[BROKERS];
@@ -33,7 +34,7 @@ static struct host *host_of(struct process *p)
     return CONTAINER_OF(p, struct host, process);
 }
 
-static struct process *other_place(void)
+static struct process *other_broker(void)
 {
     return world.brokers[world.broker == world.brokers[0]];
 }
@@ -48,7 +49,7 @@ struct model_time broker_time(void)
     return (struct model_time){process_now_ms(world.broker), process_wall_ms(world.broker)};
 }
 
-void broker_count_ends(const struct batch *b)
+void broker_count_expired(const struct batch *b)
 {
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++)
         for (uint32_t i = 0; op->type == OP_END && i < op->end.count; i++)
@@ -57,7 +58,7 @@ void broker_count_ends(const struct batch *b)
 
 /* ---- events ---- */
 
-/* loop.c's, with the model looking at each action before it is carried out. */
+/* Replaces loop_step() of run/loop.c, so that the model sees each action before it is applied. */
 void loop_step(struct broker *b, struct event *event)
 {
     static void (*const apply[ACT_TYPE_COUNT])(struct broker *, const struct action *) = {
@@ -71,25 +72,25 @@ void loop_step(struct broker *b, struct event *event)
     event->waited_ms = b->waited_ms;
     b->waited_ms = 0;
     if (model)
-        model_event(model, b->core, event, network_peer(event->route));
+        model_before_event(model, b->core, event, network_peer(event->route));
     core_step(b->core, event);
     for (uint32_t i = 0; core_actions(b->core, &count), i < count; i++) {
         const struct action a = core_actions(b->core, &count)[i];
         if (a.type == ACT_FATAL)
-            violated("broker", "%s", a.failure.text ? a.failure.text : err_text(a.failure.error));
+            fail_seed("broker", "%s", a.failure.text ? a.failure.text : err_text(a.failure.error));
         if (model)
-            model_action(model, &a, network_peer(a.route));
+            model_before_action(model, &a, network_peer(a.route));
         apply[a.type](b, &a);
     }
     if (model)
-        model_after_event(model, event, world.scrutiny.recounts);
+        model_after_event(model, event, world.checks.recounts);
 }
 
 void REAL(core_sent)(struct core *core, const struct action *a, bool sent);
 void INSTEAD_OF(core_sent)(struct core *core, const struct action *a, bool sent)
 {
     if (sent)
-        MODEL(jobs_sent, a, network_peer(a->route));
+        MODEL(on_jobs_sent, a, network_peer(a->route));
     REAL(core_sent)(core, a, sent);
 }
 
@@ -100,37 +101,39 @@ static void step_plain(struct broker *b, enum event_type type)
 
 /* ---- the serving lease ---- */
 
-static void beat(struct host *h)
+static void renew_lease(struct host *h)
 {
     struct serving *serving = &h->broker->serving;
     if (!world.plan.standby)
         return;
-    h->beats = world.now_ms >= h->cut_until_ms && &h->process == world.broker;
-    serving_note(serving, SERVING_BEAT, h->beats ? NULL : "the database does not answer");
-    if (h->beats)
+    h->renews_lease = world.now_ms >= h->cut_until_ms && &h->process == world.broker;
+    serving_note(serving, SERVING_BEAT, h->renews_lease ? NULL : "the database does not answer");
+    if (h->renews_lease)
         serving->until_ms = process_now_ms(&h->process) + h->process.clocks.slept_ms + SPEAK_MS;
     else if (world.now_ms >= h->cut_until_ms)
         serving->over = "another broker has taken over";
 }
 
-/* The fence waits for the lease. Meanwhile, the world goes on. */
+/* Stands in for poll() while the fence waits for the serving lease. The other processes run
+ * meanwhile. */
 static void wait_in_fence(uint64_t ms)
 {
     struct process *p = world.running;
     world_run(world.now_ms + ms);
-    while (process_paused(p))
+    while (process_is_paused(p))
         world_run(p->paused_until_ms);
     system_wait = wait_in_fence;
-    beat(host_of(p));
+    renew_lease(host_of(p));
 }
 
-/* Until now it has beaten, even if the loop had nothing to do. */
-static struct host *interrupt_beat(void)
+/* Renews the lease a last time first: a real broker would have renewed it until now, even while its
+ * loop was idle. */
+static struct host *stop_renewing_lease(void)
 {
     struct host *h = host_of(world.broker);
-    if (h->beats)
-        beat(h);
-    h->beats = false;
+    if (h->renews_lease)
+        renew_lease(h);
+    h->renews_lease = false;
     return h;
 }
 
@@ -146,15 +149,15 @@ static void read_store(struct broker *b)
     broker_check_store(b);
 }
 
-static void take_frame(struct broker *b, struct blob *frame)
+static void handle_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
     if (fence_refuses_submit(b, frame))
         return;
     if (translate(&b->translator, &b->from, frame, &event, &b->refusal) != 0)
-        violated("simulator", "the broker refuses a peer's %s: %s", msg_type_name(b->refusal.type),
-                 b->refusal.why);
+        fail_seed("simulator", "the broker refuses a peer's %s: %s", msg_type_name(b->refusal.type),
+                  b->refusal.why);
     loop_step(b, &event);
 }
 
@@ -164,12 +167,12 @@ static void read_side(struct broker *b, enum side side)
     b->from.side = side;
     while (b->exit_code == EXIT_NOT_YET && (side != SIDE_CLIENT || core_frontend_open(b->core)) &&
            router_receive(b->sides[side], &b->from.route, &b->from.key, &frame)) {
-        take_frame(b, frame);
+        handle_frame(b, frame);
         blob_unref(frame);
     }
 }
 
-static void look_at_sleep(struct host *h)
+static void report_suspend(struct host *h)
 {
     uint64_t ms = h->process.clocks.slept_ms - h->slept_ms;
     h->slept_ms += ms;
@@ -177,10 +180,10 @@ static void look_at_sleep(struct host *h)
         loop_step(h->broker, &(struct event){.type = EV_SLEPT, .slept = {.ms = ms}});
 }
 
-static void serve(struct host *h)
+static void handle_events(struct host *h)
 {
     struct broker *b = h->broker;
-    look_at_sleep(h);
+    report_suspend(h);
     read_store(b);
     read_side(b, SIDE_WORKER);
     read_side(b, SIDE_CLIENT);
@@ -192,8 +195,9 @@ static void serve(struct host *h)
         step_plain(b, EV_TURN);
 }
 
-/* Clients that were not read for lack of room are, as soon as there is some. */
-static uint64_t deadline_ms(const struct host *h)
+/* If clients' frames were left unread because the core had no room, the next turn comes as soon as
+ * it has some. */
+static uint64_t next_turn_ms(const struct host *h)
 {
     const struct broker *b = h->broker;
     const struct list *unread = &h->process.inboxes[SIDE_CLIENT];
@@ -204,28 +208,28 @@ static uint64_t deadline_ms(const struct host *h)
     return min_u64(core_next_deadline(b->core), world.plan.standby ? b->now_ms + 1000 : NEVER);
 }
 
-static uint64_t turn(struct process *p)
+static uint64_t run_turn(struct process *p)
 {
     struct host *h = host_of(p);
     struct broker *b = h->broker;
-    if (h->beats)
-        beat(h);
+    if (h->renews_lease)
+        renew_lease(h);
     system_wait = wait_in_fence;
     broker_read_clocks(b);
     if (b->exit_code == EXIT_NOT_YET && fence_may_send(b) && b->exit_code == EXIT_NOT_YET)
-        serve(h);
+        handle_events(h);
     if (b->exit_code == EXIT_NOT_YET)
-        return deadline_ms(h);
+        return next_turn_ms(h);
     TRACE(p, "ends");
     process_stop(p);
-    if (p == world.broker && (other_place()->number || other_place()->wake_ms == NEVER))
-        process_start(p, world.calm ? 0 : some_ms(min_u64(2 * world.plan.lease_ms, 60000)));
+    if (p == world.broker && (other_broker()->number || other_broker()->wake_ms == NEVER))
+        process_start(p, world.calm ? 0 : random_ms(min_u64(2 * world.plan.lease_ms, 60000)));
     return NEVER;
 }
 
 /* ---- start and end ---- */
 
-static struct core_options core_options(void)
+static struct core_options make_core_options(void)
 {
     const struct seed_plan *p = &world.plan;
     struct core_options o = CORE_OPTIONS_DEFAULT;
@@ -238,13 +242,13 @@ static struct core_options core_options(void)
     o.out_max = p->out_max ? p->out_max : o.out_max;
     o.due_resident = p->due_resident ? p->due_resident : o.due_resident;
     o.seed = rng_u64(&world.rng);
-    o.ignored = world.scrutiny.traces ? trace_ignored : NULL;
+    o.ignored = world.checks.traces ? trace_ignored : NULL;
     return o;
 }
 
 static void boot_core(struct broker *b)
 {
-    struct core_options options = core_options();
+    struct core_options options = make_core_options();
     struct schedule_def *defs = NULL;
     struct boot boot;
     char why[WHY_BYTES] = "out of memory";
@@ -252,11 +256,11 @@ static void boot_core(struct broker *b)
     b->epoch = boot.epoch;
     b->core = core_new(&options);
     if (!b->core || !b->drops || !b->fence || boot_schedules_read(&boot, &defs, why, sizeof why))
-        violated("simulator", "the broker cannot start: %s", why);
+        fail_seed("simulator", "the broker cannot start: %s", why);
     if (b->epoch > 1 && world.oracle)
         oracle_broker_restarted(world.oracle);
     if (b->epoch > 1)
-        MODEL(restarted, store_engine(disk.store), broker_time());
+        MODEL(on_restart, store_engine(disk.store), broker_time());
     loop_step(b, &(struct event){.type = EV_BOOT, .boot = {.boot = &boot}});
     boot_free(&boot);
     free(defs);
@@ -264,11 +268,11 @@ static void boot_core(struct broker *b)
         loop_step(b, &(struct event){.type = EV_WATCH, .watch = {(1u << TOPIC_COUNT) - 1}});
 }
 
-static void start(struct process *p)
+static void start_broker(struct process *p)
 {
     struct host *h = host_of(p);
     struct broker *b = h->broker = allocate(sizeof *b);
-    p->clocks = world.broker->clocks; /* the judges know one time */
+    p->clocks = world.broker->clocks; /* the judges assume that all brokers share one clock */
     world.broker = p;
     h->slept_ms = p->clocks.slept_ms;
     h->cut_until_ms = 0;
@@ -290,13 +294,13 @@ static void start(struct process *p)
     buf_init(&b->body, REPLY_MAX);
     (void)pthread_mutex_init(&b->serving.lock, NULL);
     b->serving.until_ms = SERVING_ALWAYS;
-    beat(h);
+    renew_lease(h);
     broker_read_clocks(b);
     b->started_ms = b->now_ms;
     boot_core(b);
 }
 
-static void stop(struct process *p)
+static void stop_broker(struct process *p)
 {
     struct broker *b = host_of(p)->broker;
     core_destroy(&b->core);
@@ -310,7 +314,7 @@ static void stop(struct process *p)
 
 void brokers_init(void)
 {
-    static const struct program program = {start, turn, stop};
+    static const struct program program = {start_broker, run_turn, stop_broker};
     for (unsigned i = 0; i < BROKERS; i++)
         world.brokers[i] = world_add(&hosts[i].process, &program, "broker", i + 1);
     world.broker = world.brokers[0];
@@ -320,7 +324,8 @@ void brokers_init(void)
 
 /* ---- faults ---- */
 
-/* It may be waiting in its fence, so it ends in a turn of its own. */
+/* The broker may be waiting in its fence, so this only sets its exit code, and it stops in its own
+ * turn. */
 void broker_crash(void)
 {
     host_of(world.broker)->broker->exit_code = EXIT_STORE;
@@ -329,27 +334,27 @@ void broker_crash(void)
 
 void broker_pause(uint64_t ms)
 {
-    struct process *p = &interrupt_beat()->process;
+    struct process *p = &stop_renewing_lease()->process;
     if (p->paused_until_ms < world.now_ms + ms)
-        p->paused_until_ms = world_trouble(ms);
+        p->paused_until_ms = world_note_fault(ms);
 }
 
 void broker_cut_off(uint64_t ms)
 {
-    struct host *h = interrupt_beat();
+    struct host *h = stop_renewing_lease();
     if (h->cut_until_ms < world.now_ms + ms)
-        h->cut_until_ms = world_trouble(ms);
+        h->cut_until_ms = world_note_fault(ms);
 }
 
-uint64_t broker_away_until_ms(void)
+uint64_t broker_unavailable_until_ms(void)
 {
     uint64_t cut_ms = host_of(world.broker)->cut_until_ms,
              paused_ms = world.broker->paused_until_ms;
     return cut_ms > paused_ms ? cut_ms : paused_ms;
 }
 
-struct process *broker_standby(void)
+struct process *broker_free_standby(void)
 {
-    struct process *p = other_place();
+    struct process *p = other_broker();
     return p->number || p->wake_ms != NEVER ? NULL : p;
 }

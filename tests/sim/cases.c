@@ -1,4 +1,5 @@
-/* cases.c: looks at what a commit has done to jobs with steps. It judges nothing. */
+/* cases.c: counts what each commit has done to jobs with steps, for the summary. It checks
+ * nothing. */
 #include "tests/sim/cases.h"
 
 #include "tests/sim/disk.h"
@@ -31,7 +32,7 @@ static void count_signal(const struct batch *b, const struct op *op, const struc
     COUNT_CASE(to_parked, job->state == JOB_PARKED);
 }
 
-static void count_write(const struct batch *b, const struct op *op, bool crashes)
+static void count_step_write(const struct batch *b, const struct op *op, bool crashes)
 {
     struct job_head job;
     COUNT_CASE(disk_full, op->result == MUSTER_EDISK_RESERVE || op->result == MUSTER_ENOSPACE);
@@ -49,7 +50,7 @@ void cases_count(const struct batch *b, bool crashes)
 {
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++) {
         if (op->type == OP_STEP)
-            count_write(b, op, crashes);
+            count_step_write(b, op, crashes);
         if (op->type != OP_UPDATE)
             continue;
         const struct job_head *asked = &op->update.head, *stored = &op->update.stored;

@@ -4,7 +4,8 @@
 
 #include "broker/model/batch.h"
 
-/* The batch is durable. `crashes`: the broker will not learn of that. */
+/* Counts the cases in a batch that has just become durable. `crashes` says that the broker crashes
+ * before it learns of the commit. */
 void cases_count(const struct batch *b, bool crashes);
 
 #endif

@@ -1,4 +1,5 @@
-/* client.c: a program around the whole client library: outbox, session, route and callbacks. */
+/* client.c: a simulated application that uses the real client library, with its outbox, session,
+ * route and callbacks. */
 #include "tests/sim/client.h"
 
 #include <inttypes.h>
@@ -26,7 +27,7 @@ struct request {
     struct call *call;
     uint32_t features;
     reply_fn *then;
-    uint64_t http_number; /* 0: it is the program's own */
+    uint64_t http_number; /* the number from http.c; 0 if the request is the program's own */
 };
 
 struct host {
@@ -59,19 +60,19 @@ static void on_ack(void *user, const struct muster_ack *ack)
     const uint32_t merging = FEATURE_BIT(keys) | FEATURE_BIT(unique);
     char id[MUSTER_ID_TEXT_BYTES];
     if (ack->error == MUSTER_ECLOSED)
-        return; /* it may still be stored */
+        return; /* the outcome is unknown: the job may still be stored */
     muster_id_format(ack->id, id);
     TRACE(world.running, "is told: %s %s %s", s->label,
           ack->error       ? "is refused:"
           : ack->duplicate ? "is a duplicate of"
                            : "is stored as",
           ack->error ? ack->text : id);
-    ORACLE(answered, world.running->number, buf_slice(&s->args), ack->error ? 0 : ack->id);
+    ORACLE(on_submit_answer, world.running->number, buf_slice(&s->args), ack->error ? 0 : ack->id);
     bool is_new = !ack->error && !ack->duplicate;
     count_features(is_new ? s->features & ~merging : ack->id ? s->features & merging : 0);
     world.tally.jobs += is_new;
     if (is_new)
-        submits_acknowledged(ack->id, s->batch);
+        submits_on_ack(ack->id, s->batch);
 }
 
 static void on_end(void *user, const struct muster_end *end)
@@ -79,15 +80,15 @@ static void on_end(void *user, const struct muster_end *end)
     enum job_state state;
     (void)user;
     if (job_state_parse(slice_str(end->state), &state) != 0)
-        violated("simulator", "a job ends as \"%s\"", end->state);
+        fail_seed("simulator", "a job ends as \"%s\"", end->state);
     TRACE(world.running, "is told: %s is %s", trace_job(end->id), end->state);
     world.tally.features[FEATURE_notify]++;
-    ORACLE(told, world.running->number, end->id, (uint8_t)state,
+    ORACLE(on_end_reported, world.running->number, end->id, (uint8_t)state,
            slice_of(end->result, end->result_bytes));
-    MODEL(told, &(struct done_row){.id = end->id, .state = (uint8_t)state});
+    MODEL(on_done, &(struct done_row){.id = end->id, .state = (uint8_t)state});
 }
 
-/* Its args are a text: its label, and the padding. */
+/* Creates a submission whose args are one string: its label, followed by the seed's padding. */
 static struct submission *submission_new(struct host *h)
 {
     static char text[NAME_BYTES + PADDING_BYTES];
@@ -116,40 +117,40 @@ bool client_submit_job(struct process *p, struct new_job *job, uint32_t features
     s->features &= ~FEATURE_BIT(notify);
     int error = client_submit(h->library.handle, job);
     if (error && error != MUSTER_EFULL)
-        violated("simulator", "the library refuses a job: %s", err_text(error));
+        fail_seed("simulator", "the library refuses a job: %s", err_text(error));
     if (error)
         return false;
     TRACE(p, "submits %s", s->label);
-    ORACLE(submitted, p->number, job->args);
+    ORACLE(on_submit, p->number, job->args);
     process_wake(p, world.now_ms);
     return true;
 }
 
 /* ---- requests ---- */
 
-static void ask(struct process *p, struct msg *request, struct request like)
+static void send_request(struct process *p, struct msg *request, struct request initial)
 {
     struct host *h = host_of(p);
     if (h->request_count == REQUESTS_MOST)
         return;
     struct request *r = &h->requests[h->request_count++];
-    *r = like;
+    *r = initial;
     if (client_ask(h->library.handle, request, 0, -1, &r->call) != 0)
-        violated("simulator", "the library refuses a %s", msg_type_name(request->type));
+        fail_seed("simulator", "the library refuses a %s", msg_type_name(request->type));
     process_wake(p, world.now_ms);
 }
 
 void client_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then)
 {
-    ask(p, request, (struct request){.features = features, .then = then});
+    send_request(p, request, (struct request){.features = features, .then = then});
 }
 
 void client_forward(struct process *p, struct msg *request, uint64_t number)
 {
-    ask(p, request, (struct request){.http_number = number});
+    send_request(p, request, (struct request){.http_number = number});
 }
 
-static void take_replies(struct host *h, bool gives_up)
+static void collect_replies(struct host *h, bool gives_up)
 {
     unsigned kept = 0;
     for (unsigned i = 0; i < h->request_count; i++) {
@@ -161,7 +162,7 @@ static void take_replies(struct host *h, bool gives_up)
         }
         int error = client_take(h->library.handle, r.call, 0, &reply);
         if (reply && r.http_number)
-            http_answered(r.http_number, error, buf_slice(&reply->body));
+            http_on_answer(r.http_number, error, buf_slice(&reply->body));
         if (!error) {
             count_features(r.features);
             if (r.then)
@@ -174,14 +175,14 @@ static void take_replies(struct host *h, bool gives_up)
 
 /* ---- the process ---- */
 
-static uint64_t turn(struct process *p)
+static uint64_t run_turn(struct process *p)
 {
     uint64_t deadline_ms = library_turn(&host_of(p)->library);
-    take_replies(host_of(p), false);
+    collect_replies(host_of(p), false);
     return deadline_ms;
 }
 
-static void start(struct process *p)
+static void start_client(struct process *p)
 {
     struct host *h = host_of(p);
     h->submitted = 0;
@@ -189,11 +190,11 @@ static void start(struct process *p)
     library_open(&h->library);
 }
 
-/* It says GOODBYE, unless a crash has taken its connection. */
-static void stop(struct process *p)
+/* The library sends GOODBYE as it is destroyed, unless a crash has closed its connection first. */
+static void stop_client(struct process *p)
 {
     struct host *h = host_of(p);
-    take_replies(h, true);
+    collect_replies(h, true);
     (void)muster_client_destroy(&h->library.handle);
     ORACLE(process_ended, p->number);
     LIST_FOREACH_SAFE (it, &h->submissions) {
@@ -205,7 +206,7 @@ static void stop(struct process *p)
 
 void clients_init(void)
 {
-    static const struct program program = {start, turn, stop};
+    static const struct program program = {start_client, run_turn, stop_client};
     for (unsigned i = 0; i < world.plan.clients; i++) {
         world.clients[i] = world_add(&hosts[i].process, &program, "client", i + 1);
         process_start(world.clients[i], 0);
@@ -217,7 +218,7 @@ bool client_has_requests(const struct process *p)
     return host_of(p)->request_count > 0;
 }
 
-bool client_idle(const struct process *p)
+bool client_is_idle(const struct process *p)
 {
     const struct client *c = host_of(p)->library.inside;
     return p->number && !client_has_requests(p) && c->added == c->settled &&

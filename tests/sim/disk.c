@@ -1,4 +1,4 @@
-/* disk.c: commits that take time, fail, or find the disk full. */
+/* disk.c: the simulated store thread, whose commits take time, fail, or find the disk full. */
 #include "tests/sim/disk.h"
 
 #include <stdio.h>
@@ -11,25 +11,25 @@
 #include "tests/sim/trace.h"
 
 #define FEW_JOBS  5
-#define PUTS_MOST 6 /* before the one that fails */
+#define PUTS_MOST 6 /* the latest write of a commit that a fault may hit */
 
 struct disk disk;
 
 static struct engine *engine;
-static const struct engine_type *memory;
+static const struct engine_type *memory_type;
 
-static int room(struct engine *e, uint64_t need, struct room *ret)
+static int report_room(struct engine *e, uint64_t need, struct room *ret)
 {
-    int error = memory->room(e, need, ret);
+    int error = memory_type->room(e, need, ret);
     ret->free = world.now_ms < disk.full_until_ms ? 0 : ret->free;
     return error;
 }
 
 /* ---- commits ---- */
 
-static void arm(enum mishap mishap)
+static void arm_engine_fault(enum mishap mishap)
 {
-    uint32_t after = 1 + one_of(PUTS_MOST);
+    uint32_t after = 1 + random_index(PUTS_MOST);
     if (mishap == MISHAP_NO_SPACE)
         engine_fault(engine, FAULT_PUT, after, 1, MUSTER_ENOSPACE);
     else if (mishap == MISHAP_IO_ERROR && chance(50))
@@ -38,7 +38,8 @@ static void arm(enum mishap mishap)
         engine_fault(engine, FAULT_COMMIT, 1, 1, MUSTER_EIO);
 }
 
-/* Crashes at random would seldom come between a wake-up and the core's part in it. */
+/* Decides whether the broker crashes right after a commit in which a signal woke a job. Random
+ * crashes would seldom hit the moment before the core learns of the wake-up. */
 static bool crashes_in_wake_up(struct batch *const *batches, uint32_t count)
 {
     bool wakes = false;
@@ -54,20 +55,20 @@ static void commit(void)
     struct batch **batches = disk.batches + disk.durable;
     enum mishap mishap = world.calm ? MISHAP_NONE : disk.mishap;
     disk.mishap = MISHAP_NONE;
-    arm(mishap);
+    arm_engine_fault(mishap);
     disk.error = store_commit(disk.store, batches, disk.committing, disk.why, sizeof disk.why);
     memset(engine->faults, 0, sizeof engine->faults);
     if (disk.error && mishap != MISHAP_IO_ERROR && mishap != MISHAP_NO_SPACE)
-        violated("broker", "%s", disk.why);
+        fail_seed("broker", "%s", disk.why);
     if (!disk.error) {
         if (crashes_in_wake_up(batches, disk.committing))
             mishap = MISHAP_CRASH;
         for (uint32_t i = 0; i < disk.committing; i++)
             batches[i]->commit_us = (world.now_ms - disk.begun_ms) * 1000;
-        MODEL(transaction, batches, disk.committing, engine, broker_time());
+        MODEL(on_transaction, batches, disk.committing, engine, broker_time());
         for (uint32_t i = 0; i < disk.committing; i++) {
             trace_batch(&disk.process, batches[i]);
-            broker_count_ends(batches[i]);
+            broker_count_expired(batches[i]);
             cases_count(batches[i], mishap == MISHAP_CRASH);
         }
         disk.durable += disk.committing;
@@ -79,25 +80,26 @@ static void commit(void)
     process_wake(world.broker, world.now_ms);
 }
 
-static uint64_t commit_ms(void)
+static uint64_t random_commit_ms(void)
 {
     bool slow = world.now_ms < disk.slow_until_ms;
-    return slow ? some_ms(disk.slow_until_ms - world.now_ms) : below(world.plan.commit_ms + 1);
+    return slow ? random_ms(disk.slow_until_ms - world.now_ms)
+                : random_below(world.plan.commit_ms + 1);
 }
 
-static uint64_t turn(struct process *p)
+static uint64_t run_turn(struct process *p)
 {
     (void)p;
     if (!world.broker->number || disk.error)
         return NEVER;
-    if (world.now_ms < broker_away_until_ms())
-        return broker_away_until_ms();
+    if (world.now_ms < broker_unavailable_until_ms())
+        return broker_unavailable_until_ms();
     if (disk.committing && world.now_ms >= disk.done_ms)
         commit();
     if (!disk.committing && disk.count > disk.durable) {
         disk.committing = disk.count - disk.durable;
         disk.begun_ms = world.now_ms;
-        disk.done_ms = world.now_ms + 1 + commit_ms();
+        disk.done_ms = world.now_ms + 1 + random_commit_ms();
     }
     return disk.committing ? disk.done_ms : NEVER;
 }
@@ -106,15 +108,15 @@ static uint64_t turn(struct process *p)
 
 void disk_init(void)
 {
-    static const struct program program = {process_does_nothing, turn, process_does_nothing};
+    static const struct program program = {process_noop, run_turn, process_noop};
     static struct engine_type fillable;
     disk = (struct disk){0};
     process_start(world_add(&disk.process, &program, "store", 0), 0);
     if (engine_mem(&engine, 0) != 0)
-        violated("simulator", "out of memory");
-    memory = engine->type;
-    fillable = *memory;
-    fillable.room = room;
+        fail_seed("simulator", "out of memory");
+    memory_type = engine->type;
+    fillable = *memory_type;
+    fillable.room = report_room;
     engine->type = &fillable;
 }
 
@@ -134,7 +136,7 @@ void disk_open(struct boot *ret)
     disk.error = 0;
     if (store_open_engine(&disk.store, engine, &options, disk.why, sizeof disk.why) != 0 ||
         store_boot(disk.store, ret, disk.why, sizeof disk.why) != 0)
-        violated("simulator", "the store cannot be opened: %s", disk.why);
+        fail_seed("simulator", "the store cannot be opened: %s", disk.why);
 }
 
 /* ---- store_thread.h. The database takes nothing from a broker that has been replaced. ---- */
@@ -145,7 +147,7 @@ void store_thread_give(struct store_thread *t, struct batch *batch)
     if (world.running != world.broker)
         return;
     if (disk.count == DISK_BATCHES)
-        violated("simulator", "the broker has too many batches on their way");
+        fail_seed("simulator", "the broker has too many batches on their way");
     disk.batches[disk.count++] = batch;
     process_wake(&disk.process, world.now_ms);
 }
@@ -173,7 +175,7 @@ int store_thread_error(struct store_thread *t, char *why, size_t why_size)
     return disk.error;
 }
 
-/* This disk has no write-ahead log. */
+/* The simulated disk has no write-ahead log, so there is nothing to flush. */
 int store_thread_flush(struct store_thread *t, char *why, size_t why_size)
 {
     return store_thread_error(t, why, why_size);

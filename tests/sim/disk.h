@@ -1,5 +1,5 @@
-/* disk.h: the real store on the memory engine, which outlives the brokers, and the thread that
- * commits, as a process of its own. It defines store_thread.h. */
+/* disk.h: the real store on the memory engine, which outlives the brokers. The store's thread is
+ * simulated as a process of its own; disk.c implements store_thread.h for that. */
 #ifndef TESTS_SIM_DISK_H
 #define TESTS_SIM_DISK_H
 
@@ -16,7 +16,7 @@ struct disk {
     struct store *store;
     struct batch *batches[DISK_BATCHES]; /* durable ones, those being committed, then the others */
     uint32_t count, durable, committing;
-    uint64_t begun_ms, done_ms; /* of the commit */
+    uint64_t begun_ms, done_ms; /* when the current commit began, and when it will be done */
     int error;
     char why[256];
     /* faults */
@@ -28,7 +28,7 @@ extern struct disk disk;
 
 void disk_init(void);
 void disk_fini(void);
-/* Opens the store for a new broker. What the one before has not committed is lost. */
+/* Opens the store for a new broker. What the previous broker has not committed is lost. */
 void disk_open(struct boot *ret);
 
 #endif

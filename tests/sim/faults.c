@@ -1,5 +1,5 @@
-/* faults.c: a function for each fault. It gets its victim and a time that it may last, and returns
- * false if it cannot happen now. */
+/* faults.c: a function for each fault. Each gets the process to hit and the duration of the fault,
+ * and returns false if the fault cannot happen now. */
 #include "tests/sim/faults.h"
 
 #include "tests/sim/broker.h"
@@ -9,27 +9,28 @@
 #include "tests/sim/worker.h"
 
 #define HOUR_MS        3600000
-#define OUTAGE_MOST_MS 8000 /* the fence looks every 20 ms, so long ones are costly */
+#define OUTAGE_MOST_MS 8000 /* the fence polls every 20 ms, so long outages are slow to run */
 
-static void extend(uint64_t *until_ms, uint64_t ms)
+static void extend_fault(uint64_t *until_ms, uint64_t ms)
 {
     if (*until_ms < world.now_ms + ms)
-        *until_ms = world_trouble(ms);
+        *until_ms = world_note_fault(ms);
 }
 
 /* ---- the network ---- */
 
 static bool delay_frames(struct process *p, uint64_t ms)
 {
-    extend(&p->slow_until_ms, ms);
+    extend_fault(&p->slow_until_ms, ms);
     return true;
 }
 
-/* A new connection works meanwhile, and overtakes this one. */
+/* Only the current connection stalls. A new one works meanwhile, and its frames overtake those of
+ * the old one. */
 static bool stall_connection(struct process *p, uint64_t ms)
 {
     if (p->connection)
-        extend(chance(70) ? &p->connection->up_ms : &p->connection->down_ms, ms);
+        extend_fault(chance(70) ? &p->connection->up_ms : &p->connection->down_ms, ms);
     return p->connection;
 }
 
@@ -44,38 +45,38 @@ static bool reset_connection(struct process *p, uint64_t ms)
 static bool fill_socket(struct process *p, uint64_t ms)
 {
     if (p->connection)
-        extend(&p->connection->full_until_ms, ms);
+        extend_fault(&p->connection->full_until_ms, ms);
     return p->connection;
 }
 
 static bool repeat_frames(struct process *p, uint64_t ms)
 {
-    extend(&p->repeats_until_ms, ms);
+    extend_fault(&p->repeats_until_ms, ms);
     return true;
 }
 
-static bool cut_up(struct process *p, uint64_t ms)
+static bool cut_to_broker(struct process *p, uint64_t ms)
 {
-    extend(&p->cut_up_until_ms, ms);
+    extend_fault(&p->cut_up_until_ms, ms);
     return true;
 }
 
-static bool cut_down(struct process *p, uint64_t ms)
+static bool cut_from_broker(struct process *p, uint64_t ms)
 {
-    extend(&p->cut_down_until_ms, ms);
+    extend_fault(&p->cut_down_until_ms, ms);
     return true;
 }
 
-static bool cut_both(struct process *p, uint64_t ms)
+static bool cut_both_ways(struct process *p, uint64_t ms)
 {
-    return cut_up(p, ms) && cut_down(p, ms);
+    return cut_to_broker(p, ms) && cut_from_broker(p, ms);
 }
 
 /* ---- peers ---- */
 
-static bool crash(struct process *p, uint64_t ms)
+static bool crash_peer(struct process *p, uint64_t ms)
 {
-    network_leave(p);
+    network_disconnect(p);
     process_stop(p);
     process_start(p, ms);
     return true;
@@ -83,27 +84,28 @@ static bool crash(struct process *p, uint64_t ms)
 
 static bool pause_process(struct process *p, uint64_t ms)
 {
-    extend(&p->paused_until_ms, ms);
+    extend_fault(&p->paused_until_ms, ms);
     return true;
 }
 
 /* The machine sleeps, and its monotonic clock stands still. */
-static void suspend(struct process *p, uint64_t ms)
+static void suspend_clock(struct process *p, uint64_t ms)
 {
     p->clocks.monotonic_ms -= (int64_t)ms;
     p->clocks.slept_ms += ms;
 }
 
-/* Peers read only their monotonic clock. It leaps, as when a virtual machine moves, or stands. */
+/* Peers read only their monotonic clock. That clock either leaps ahead, as when a virtual machine
+ * is moved, or stands still during a suspend. */
 static bool jump_clock(struct process *p, uint64_t ms)
 {
-    if (process_paused(p))
+    if (process_is_paused(p))
         return false;
     if (chance(50)) {
         p->clocks.monotonic_ms += (int64_t)ms;
     } else {
-        extend(&p->paused_until_ms, ms);
-        suspend(p, ms);
+        extend_fault(&p->paused_until_ms, ms);
+        suspend_clock(p, ms);
     }
     process_wake(p, world.now_ms);
     return true;
@@ -115,18 +117,19 @@ static bool break_host(struct process *p, uint64_t ms)
     return true;
 }
 
-/* It comes back with results for jobs whose next runs have been lost, too. */
-static bool crash_heirs(struct process *p, uint64_t ms)
+/* The worker stays cut off while the workers that take over its jobs crash. So it comes back with
+ * results for jobs whose later runs have been lost, too. */
+static bool cut_worker_and_crash_successors(struct process *p, uint64_t ms)
 {
     ms += MAX_LOSSES * (world.plan.lease_ms + world.plan.pace_ms);
     for (unsigned i = 0; i < world.plan.workers; i++)
-        extend(&world.workers[i]->fragile_until_ms, ms);
-    return cut_up(p, ms);
+        extend_fault(&world.workers[i]->fragile_until_ms, ms);
+    return cut_to_broker(p, ms);
 }
 
 /* ---- the broker ---- */
 
-/* At once, or when the next commit is durable and nobody knows yet. */
+/* The broker crashes either at once, or when its next commit is durable but not yet reported. */
 static bool crash_broker(struct process *p, uint64_t ms)
 {
     (void)p;
@@ -157,13 +160,13 @@ void set_wall_clock(int64_t by_ms)
 
 static bool jump_broker_clock(struct process *p, uint64_t ms)
 {
-    if (chance(70) || process_paused(p) || !broker_standby()) {
-        set_wall_clock((int64_t)some_ms(HOUR_MS) * (chance(50) ? 1 : -1));
+    if (chance(70) || process_is_paused(p) || !broker_free_standby()) {
+        set_wall_clock((int64_t)random_ms(HOUR_MS) * (chance(50) ? 1 : -1));
         return true;
     }
     broker_pause(ms);
-    suspend(p, ms);
-    set_wall_clock(0); /* it leaps against the monotonic one */
+    suspend_clock(p, ms);
+    set_wall_clock(0); /* tells the judges that the two clocks have moved apart */
     return true;
 }
 
@@ -172,7 +175,7 @@ static bool jump_broker_clock(struct process *p, uint64_t ms)
 static bool slow_commits(struct process *p, uint64_t ms)
 {
     (void)p;
-    extend(&disk.slow_until_ms, ms);
+    extend_fault(&disk.slow_until_ms, ms);
     return true;
 }
 
@@ -184,18 +187,20 @@ static bool fail_commit(struct process *p, uint64_t ms)
     return true;
 }
 
-/* Whatever was sent meanwhile must not depend on it. */
+/* A commit is slow and then fails. Nothing that the broker has sent meanwhile may depend on that
+ * commit. */
 static bool hang_commit(struct process *p, uint64_t ms)
 {
     return slow_commits(p, ms) && fail_commit(p, ms);
 }
 
-/* The store sees it coming, or runs into it in the middle of a commit. */
+/* Either the store sees beforehand that the disk is full, or a write fails in the middle of a
+ * commit. */
 static bool fill_disk(struct process *p, uint64_t ms)
 {
     (void)p;
     if (chance(50))
-        extend(&disk.full_until_ms, ms);
+        extend_fault(&disk.full_until_ms, ms);
     else
         disk.mishap = MISHAP_NO_SPACE;
     return true;
@@ -208,13 +213,14 @@ static bool lose_database(struct process *p, uint64_t ms)
     return true;
 }
 
-/* The standby starts when the beat has been silent for long enough, and the old broker lives. */
+/* Keeps the active broker from renewing its lease, by calling `silence`, and starts the standby
+ * when the lease has run out. The old broker stays alive. */
 static bool take_over(void (*silence)(uint64_t ms), uint64_t ms)
 {
-    struct process *standby = broker_standby();
-    if (!standby || process_paused(world.broker)) /* it would inherit a clock that stands */
+    struct process *standby = broker_free_standby();
+    if (!standby || process_is_paused(world.broker)) /* the standby would inherit a stopped clock */
         return false;
-    uint64_t after_ms = SILENCE_MS + below(500);
+    uint64_t after_ms = SILENCE_MS + random_below(500);
     silence(after_ms + 1 + ms);
     process_start(standby, after_ms);
     return true;
@@ -232,7 +238,7 @@ static bool take_over_cut_off(struct process *p, uint64_t ms)
     return take_over(broker_cut_off, ms % OUTAGE_MOST_MS);
 }
 
-/* ---- which, and whom ---- */
+/* ---- choosing a fault and its victim ---- */
 
 enum victim { VICTIM_WORKER, VICTIM_CLIENT, VICTIM_SCHEDULER, VICTIM_PEER, VICTIM_BROKER };
 
@@ -248,23 +254,23 @@ static const struct {
 static struct process *choose_victim(enum victim victim)
 {
     if (victim == VICTIM_PEER)
-        victim = chance(50) ? VICTIM_WORKER : one_of(USES(schedules) ? 3 : 2);
+        victim = chance(50) ? VICTIM_WORKER : random_index(USES(schedules) ? 3 : 2);
     if (victim == VICTIM_WORKER)
-        return world.workers[one_of(world.plan.workers)];
+        return world.workers[random_index(world.plan.workers)];
     if (victim == VICTIM_CLIENT)
-        return world.clients[one_of(world.plan.clients)];
+        return world.clients[random_index(world.plan.clients)];
     if (victim == VICTIM_SCHEDULER)
-        return world.schedulers[world.schedulers[1] ? one_of(SCHEDULERS) : 0];
+        return world.schedulers[world.schedulers[1] ? random_index(SCHEDULERS) : 0];
     return world.broker;
 }
 
 void inject_fault(void)
 {
-    unsigned kind = one_of(FAULT_KINDS);
+    unsigned kind = random_index(FAULT_KINDS);
     while (!(world.plan.faults >> kind & 1))
-        kind = one_of(FAULT_KINDS);
+        kind = random_index(FAULT_KINDS);
     struct process *p = choose_victim(faults[kind].victim);
-    uint64_t ms = 1 + some_ms(2 * world.plan.lease_ms);
+    uint64_t ms = 1 + random_ms(2 * world.plan.lease_ms);
     if (!p || !p->number || !faults[kind].inject(p, ms))
         return;
     TRACE(p, "FAULT %s (%.3f s)", faults[kind].name, (double)ms / 1000);

@@ -1,12 +1,12 @@
-/* faults.h: makes the things of faults.def go wrong. */
+/* faults.h: injects the faults that faults.def lists. */
 #ifndef TESTS_SIM_FAULTS_H
 #define TESTS_SIM_FAULTS_H
 
 #include "tests/sim/world.h"
 
-/* One of the seed's faults, if there is a victim for it now. */
+/* Injects one of the seed's faults at random, or does nothing if that fault cannot happen now. */
 void inject_fault(void);
-/* Sets the broker's wall clock, and tells the judges. */
+/* Moves the broker's wall clock by `by_ms`, and tells the judges that it was set. */
 void set_wall_clock(int64_t by_ms);
 
 #endif

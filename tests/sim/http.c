@@ -1,4 +1,5 @@
-/* http.c: keeps each request until it is answered, and gives it to a client now and then. */
+/* http.c: keeps each simulated HTTP request, and sends it through a random client again and again
+ * until it is answered. */
 #include "tests/sim/http.h"
 
 #include <stdlib.h>
@@ -32,29 +33,29 @@ static void pending_free(struct pending *r)
     free(r);
 }
 
-static void forward(struct pending *r)
+static void forward_to_client(struct pending *r)
 {
-    struct process *client = world.clients[one_of(world.plan.clients)];
+    struct process *client = world.clients[random_index(world.plan.clients)];
     char why[128];
     struct msg m;
     if (wire_decode(buf_slice(&r->frame), &m, why, sizeof why) != 0)
-        violated("simulator", "a request cannot be read: %s", why);
+        fail_seed("simulator", "a request cannot be read: %s", why);
     /* An impatient sender repeats a request that is still on its way. */
-    r->due_ms = world.now_ms + (chance(10) ? some_moment_ms() : 3 * world.plan.pace_ms);
-    if (!process_awake(client))
+    r->due_ms = world.now_ms + (chance(10) ? random_round_trip_ms() : 3 * world.plan.pace_ms);
+    if (!process_is_awake(client))
         return;
     struct process *before = process_enter(client);
     client_forward(client, &m, r->number);
     process_enter(before);
 }
 
-static uint64_t turn(struct process *p)
+static uint64_t run_turn(struct process *p)
 {
     uint64_t next_ms = NEVER;
     (void)p;
     LIST_FOREACH (it, &http.pending) {
         if (pending_of(it)->due_ms <= world.now_ms)
-            forward(pending_of(it));
+            forward_to_client(pending_of(it));
         next_ms = min_u64(next_ms, pending_of(it)->due_ms);
     }
     return next_ms;
@@ -62,7 +63,7 @@ static uint64_t turn(struct process *p)
 
 void http_init(void)
 {
-    static const struct program program = {process_does_nothing, turn, process_does_nothing};
+    static const struct program program = {process_noop, run_turn, process_noop};
     list_init(&http.pending);
     http.sent = 0;
     process_start(world_add(&http.process, &program, "http", 0), 0);
@@ -78,7 +79,7 @@ void http_send(const struct msg *request, uint64_t delay_ms, http_answer_fn *on_
                           .sender = sender};
     buf_init(&r->frame, FRAME_OVERHEAD_BYTES);
     if (wire_encode(&r->frame, request) != 0)
-        violated("simulator", "a %s cannot be written", msg_type_name(request->type));
+        fail_seed("simulator", "a %s cannot be written", msg_type_name(request->type));
     list_push_back(&http.pending, &r->link);
     process_wake(&http.process, r->due_ms);
 }
@@ -91,7 +92,7 @@ void http_cancel(const void *sender)
     }
 }
 
-void http_answered(uint64_t number, int error, struct slice body)
+void http_on_answer(uint64_t number, int error, struct slice body)
 {
     LIST_FOREACH (it, &http.pending) {
         struct pending *r = pending_of(it);
@@ -103,7 +104,7 @@ void http_answered(uint64_t number, int error, struct slice body)
     }
 }
 
-bool http_idle(void)
+bool http_is_idle(void)
 {
     return list_empty(&http.pending);
 }

@@ -6,7 +6,8 @@
 #include "muster/client.h"
 #include "tests/sim/world.h"
 
-/* Gets the first answer: 0 and its body, or the error. Returns false to ask again later. */
+/* A callback for the first answer to a request: 0 and the body, or an error. It returns false to
+ * have the request sent again later. */
 typedef bool http_answer_fn(void *sender, int error, struct slice body);
 
 void http_init(void);
@@ -17,8 +18,8 @@ void http_send(const struct msg *request, uint64_t delay_ms, http_answer_fn *on_
 /* Forgets the sender's requests. Those that a client has already got may still be carried out. */
 void http_cancel(const void *sender);
 /* For client.c: the broker has answered the request with this number. */
-void http_answered(uint64_t number, int error, struct slice body);
-/* No request waits for its time or its answer. */
-bool http_idle(void);
+void http_on_answer(uint64_t number, int error, struct slice body);
+/* Whether no request is waiting to be sent or answered. */
+bool http_is_idle(void);
 
 #endif

@@ -1,4 +1,4 @@
-/* library.c: takes the turns of a client handle's thread. */
+/* library.c: does the work of the client library's I/O thread, one turn at a time. */
 #include "tests/sim/library.h"
 
 #include "tests/sim/system.h"
@@ -10,9 +10,9 @@ void library_open(struct library *l)
     const struct muster_client_options options = {
         .brokers = brokers, .broker_count = 1, .batch = chance(30) ? 2 : 0};
     char why[256];
-    world.running->clocks.monotonic_ms = 1 + (int64_t)below(1u << 30);
+    world.running->clocks.monotonic_ms = 1 + (int64_t)random_below(1u << 30);
     if (muster_client_new(&options, &l->handle, why, sizeof why) != 0)
-        violated("simulator", "there is no client: %s", why);
+        fail_seed("simulator", "there is no client: %s", why);
     l->inside = system_new_client;
 }
 
@@ -23,7 +23,7 @@ uint64_t library_turn(struct library *l)
         (void)client_io_turn(l->inside);
     while (!l->inside->asleep);
     if (l->inside->failed)
-        violated("simulator", "the broker refuses %s: %s", world.running->name,
-                 err_text(l->inside->failed));
+        fail_seed("simulator", "the broker refuses %s: %s", world.running->name,
+                  err_text(l->inside->failed));
     return client_io_deadline(l->inside);
 }

@@ -4,14 +4,15 @@
 
 #include "client/lib/client.h"
 
-/* A handle of the library, and the state behind it, whose thread is the simulator's. */
+/* A handle of the client library and its internal state. The simulator stands in for its I/O
+ * thread. */
 struct library {
     muster_client_t *handle;
     struct client *inside;
 };
 
 void library_open(struct library *l);
-/* Does what its thread would do now, and returns its deadline. */
+/* Does what the library's I/O thread would do now, and returns when that thread would wake next. */
 uint64_t library_turn(struct library *l);
 
 #endif

@@ -35,80 +35,82 @@ static const char help[] =
 
 struct options {
     uint64_t first, seeds, jobs;
-    struct scrutiny scrutiny;
+    struct checks checks;
     bool thorough;
 };
 
-/* A process that runs seeds, in memory that it shares with the first. */
+/* A child process that runs seeds. This struct is in memory that the child shares with its
+ * parent. */
 struct runner {
     pid_t pid;
-    uint64_t seed; /* that it is at */
+    uint64_t seed; /* the seed that the child is running */
     struct tally tally;
 };
 
 /* ---- options ---- */
 
-static _Noreturn void refuse(const char *option, const char *expected, const char *given)
+static _Noreturn void exit_with_usage_error(const char *option, const char *expected,
+                                            const char *given)
 {
     fprintf(stderr, "simulate: %s: expected %s, not \"%s\"\n", option, expected, given);
     exit(EXIT_USAGE);
 }
 
-static uint64_t number_of(const char *option, uint64_t least, uint64_t most)
+static uint64_t parse_number(const char *option, uint64_t least, uint64_t most)
 {
     char *end, expected[80];
     errno = 0;
     uint64_t value = strtoull(optarg, &end, 10);
     snprintf(expected, sizeof expected, "a whole number from %" PRIu64 " to %" PRIu64, least, most);
     if (optarg[0] < '0' || optarg[0] > '9' || *end || errno || value < least || value > most)
-        refuse(option, expected, optarg);
+        exit_with_usage_error(option, expected, optarg);
     return value;
 }
 
-static void take_judge(struct scrutiny *s)
+static void parse_judge(struct checks *s)
 {
     bool both = strcmp(optarg, "both") == 0;
     s->oracle = both || strcmp(optarg, "oracle") == 0;
     s->model = both || strcmp(optarg, "model") == 0;
     if (!s->oracle && !s->model)
-        refuse("--judge", "oracle, model or both", optarg);
+        exit_with_usage_error("--judge", "oracle, model or both", optarg);
 }
 
-static struct options read_options(int argc, char **argv)
+static struct options parse_options(int argc, char **argv)
 {
     static const struct option known[] = {
         {"seed", required_argument, NULL, 's'},  {"seeds", required_argument, NULL, 'n'},
         {"first", required_argument, NULL, 'f'}, {"jobs", required_argument, NULL, 'j'},
         {"judge", required_argument, NULL, 'w'}, {"thorough", no_argument, NULL, 't'},
         {"help", no_argument, NULL, 'h'},        {0}};
-    struct options o = {.first = 1, .seeds = 1000, .jobs = 1, .scrutiny = {true, true}};
+    struct options o = {.first = 1, .seeds = 1000, .jobs = 1, .checks = {true, true}};
     bool several = false;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
         several |= c == 'n' || c == 'f';
-        o.scrutiny.traces |= c == 's';
+        o.checks.traces |= c == 's';
         o.thorough |= c == 't';
         if (c == 's' || c == 'f')
-            o.first = number_of(c == 's' ? "--seed" : "--first", 0, SEED_MOST);
+            o.first = parse_number(c == 's' ? "--seed" : "--first", 0, SEED_MOST);
         else if (c == 'n')
-            o.seeds = number_of("--seeds", 1, SEED_MOST);
+            o.seeds = parse_number("--seeds", 1, SEED_MOST);
         else if (c == 'j')
-            o.jobs = number_of("--jobs", 1, JOBS_MOST);
+            o.jobs = parse_number("--jobs", 1, JOBS_MOST);
         else if (c == 'w')
-            take_judge(&o.scrutiny);
+            parse_judge(&o.checks);
         else if (c != 't')
             exit(fputs(help, c == 'h' ? stdout : stderr) >= 0 && c == 'h' ? 0 : EXIT_USAGE);
     }
     if (optind < argc)
-        refuse("arguments", "an option, such as --seed N", argv[optind]);
-    if (several && o.scrutiny.traces)
-        refuse("--seed", "a single seed", "--seeds or --first beside it");
-    o.scrutiny.recounts = o.thorough || o.scrutiny.traces;
+        exit_with_usage_error("arguments", "an option, such as --seed N", argv[optind]);
+    if (several && o.checks.traces)
+        exit_with_usage_error("--seed", "a single seed", "--seeds or --first beside it");
+    o.checks.recounts = o.thorough || o.checks.traces;
     return o;
 }
 
 /* ---- the summary ---- */
 
-static void add(struct tally *sum, const struct tally *more)
+static void add_tally(struct tally *sum, const struct tally *more)
 {
     sum->seeds += more->seeds;
     sum->virtual_ms += more->virtual_ms;
@@ -124,7 +126,7 @@ static void add(struct tally *sum, const struct tally *more)
         sum->cases[i] += more->cases[i];
 }
 
-/* Returns whether all have occurred. */
+/* Prints one section of the summary, and returns whether every count in it is above 0. */
 static bool print_counts(const char *title, const uint64_t *counts, const char *const *texts,
                          unsigned kinds)
 {
@@ -165,27 +167,29 @@ static bool print_summary(const struct tally *t)
 
 /* ---- running ---- */
 
-/* The second time nobody judges, which must not change anything either. */
-static void repeat(uint64_t seed)
+/* Runs the seed again without judges. The frames must be the same, which also shows that the judges
+ * do not influence a run. */
+static void check_repeatable(uint64_t seed)
 {
     uint64_t digest = world.digest;
-    seed_run(seed, (struct scrutiny){0});
+    seed_run(seed, (struct checks){0});
     if (world.digest != digest)
-        violated("simulator", "the second run differs from the first");
+        fail_seed("simulator", "the second run differs from the first");
 }
 
-static _Noreturn void run_share(const struct options *o, struct runner *r, uint64_t index)
+static _Noreturn void run_share_of_seeds(const struct options *o, struct runner *r, uint64_t index)
 {
     for (r->seed = o->first + index; r->seed < o->first + o->seeds; r->seed += o->jobs) {
-        seed_run(r->seed, o->scrutiny);
-        add(&r->tally, &world.tally);
+        seed_run(r->seed, o->checks);
+        add_tally(&r->tally, &world.tally);
         if (o->thorough && r->seed % REPEAT_EVERY == 0)
-            repeat(r->seed);
+            check_repeatable(r->seed);
     }
     exit(0);
 }
 
-/* Returns the first one that fails, after it has stopped the others; or NULL. */
+/* Waits for all runners. If one fails, kills the others and returns the failed one; otherwise
+ * returns NULL. */
 static const struct runner *await_runners(struct runner *runners, uint64_t count)
 {
     const struct runner *failed = NULL;
@@ -207,7 +211,7 @@ static const struct runner *await_runners(struct runner *runners, uint64_t count
     return failed;
 }
 
-/* In processes of their own, so that even a crash has its seed named. */
+/* Runs the seeds in child processes, so that the parent can name the seed even after a crash. */
 static int run_seeds(const struct options *o)
 {
     struct runner *runners = mmap(NULL, o->jobs * sizeof *runners, PROT_READ | PROT_WRITE,
@@ -220,19 +224,19 @@ static int run_seeds(const struct options *o)
             return 1;
         }
         if (pid == 0)
-            run_share(o, &runners[i], i);
+            run_share_of_seeds(o, &runners[i], i);
         runners[i].pid = pid;
     }
     const struct runner *failed = await_runners(runners, o->jobs);
     if (failed) {
         fprintf(stderr, "replay it with: ./run simulate --seed %" PRIu64 "%s\n", failed->seed,
-                !o->scrutiny.model    ? " --judge oracle"
-                : !o->scrutiny.oracle ? " --judge model"
-                                      : "");
+                !o->checks.model    ? " --judge oracle"
+                : !o->checks.oracle ? " --judge model"
+                                    : "");
         return 1;
     }
     for (uint64_t i = 0; i < o->jobs; i++)
-        add(&sum, &runners[i].tally);
+        add_tally(&sum, &runners[i].tally);
     if (print_summary(&sum) || !o->thorough)
         return 0;
     fprintf(stderr, "simulate: what is counted as 0 has not been tested; run more seeds\n");
@@ -241,16 +245,16 @@ static int run_seeds(const struct options *o)
 
 int main(int argc, char **argv)
 {
-    struct options o = read_options(argc, argv);
-    (void)unsetenv("MUSTER_KEY"); /* the libraries would use them */
+    struct options o = parse_options(argc, argv);
+    (void)unsetenv("MUSTER_KEY"); /* the libraries would use these variables */
     (void)unsetenv("MUSTER_SERVER_KEY");
     (void)unsetenv("NOTIFY_SOCKET");
     (void)mallopt(M_MMAP_THRESHOLD, 16 << 20); /* seeds use the same memory again */
     (void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
-    if (!o.scrutiny.traces)
+    if (!o.checks.traces)
         return run_seeds(&o);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
-    seed_run(o.first, o.scrutiny);
+    seed_run(o.first, o.checks);
     (void)print_summary(&world.tally);
     return 0;
 }

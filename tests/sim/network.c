@@ -1,4 +1,5 @@
-/* network.c: frames between processes. The oracle reads those at the broker's sockets. */
+/* network.c: carries frames between the simulated processes, and shows the oracle those that pass
+ * the broker's sockets. */
 #include "tests/sim/network.h"
 
 #include <stdio.h>
@@ -12,12 +13,12 @@
 #include "tests/sim/system.h"
 #include "tests/sim/trace.h"
 
-#define CONNECT_MS   2000  /* after which an attempt is given up */
+#define CONNECT_MS   2000  /* the timeout of an attempt to connect */
 #define KEEPALIVE_MS 45000 /* as in transport.h */
 
 static struct idmap connections; /* by route */
 
-static uint64_t later(uint64_t a_ms, uint64_t b_ms)
+static uint64_t later_of(uint64_t a_ms, uint64_t b_ms)
 {
     return a_ms > b_ms ? a_ms : b_ms;
 }
@@ -36,24 +37,26 @@ static void frame_free(struct frame *f)
     free(f);
 }
 
-static void decode(struct slice bytes, struct msg *ret)
+static void decode_frame(struct slice bytes, struct msg *ret)
 {
     char why[WHY_BYTES];
     if (wire_decode(bytes, ret, why, sizeof why) != 0)
-        violated("simulator", "a frame cannot be read: %s", why);
+        fail_seed("simulator", "a frame cannot be read: %s", why);
 }
 
-/* When something arrives that is sent now. A partition holds it back, as TCP tries again. */
+/* Returns when a frame that is sent now arrives. A partition delays the frame and does not lose it,
+ * because TCP retransmits. */
 static uint64_t arrival_ms(const struct process *peer, uint64_t cut_until_ms)
 {
     bool slow = world.now_ms < peer->slow_until_ms;
-    uint64_t ms = slow ? some_ms(world.plan.pace_ms) : below(world.plan.network_ms + 1);
+    uint64_t ms = slow ? random_ms(world.plan.pace_ms) : random_below(world.plan.network_ms + 1);
     if (slow)
-        (void)world_trouble(ms);
-    return later(world.now_ms, cut_until_ms) + ms;
+        (void)world_note_fault(ms);
+    return later_of(world.now_ms, cut_until_ms) + ms;
 }
 
-static void post(struct connection *c, struct process *to, struct slice bytes, uint64_t at_ms)
+static void enqueue_frame(struct connection *c, struct process *to, struct slice bytes,
+                          uint64_t at_ms)
 {
     struct list *inbox = &to->inboxes[to == c->broker ? c->side : 0], *before = inbox->prev;
     struct frame *f = allocate(sizeof *f);
@@ -67,14 +70,14 @@ static void post(struct connection *c, struct process *to, struct slice bytes, u
     world.tally.frames++;
 }
 
-static struct frame *arrived(const struct list *inbox)
+static struct frame *first_arrived_frame(const struct list *inbox)
 {
     bool has = !list_empty(inbox) && frame_of(inbox->next)->arrival_ms <= world.now_ms;
     return has ? frame_of(inbox->next) : NULL;
 }
 
-/* Drops the frames of a connection, or of all, that arrive at `from_ms` or later. */
-static void drop(struct list *inbox, const struct connection *c, uint64_t from_ms)
+/* Drops the frames that would arrive at `from_ms` or later: those of `c`, or all if `c` is NULL. */
+static void drop_frames(struct list *inbox, const struct connection *c, uint64_t from_ms)
 {
     LIST_FOREACH_SAFE (it, inbox) {
         if ((!c || frame_of(it)->connection == c) && frame_of(it)->arrival_ms >= from_ms)
@@ -90,7 +93,7 @@ uint64_t network_next_ms(const struct process *p)
         if (list_empty(&p->inboxes[i]))
             continue;
         uint64_t at_ms = frame_of(p->inboxes[i].next)->arrival_ms;
-        if (at_ms > world.now_ms || c) /* a broker knows itself when it reads on */
+        if (at_ms > world.now_ms || c) /* a broker decides itself when to read a backlog */
             next_ms = min_u64(next_ms, at_ms);
     }
     return next_ms;
@@ -104,11 +107,13 @@ uint64_t network_peer(route_t route)
     return c ? c->peer_number : 0;
 }
 
-/* What is on its way to the broker may still be read, even after the next connection's frames. */
-static void lose_broker(struct connection *c, uint64_t known_ms)
+/* The peer learns at `known_ms` that the connection is gone. The broker may still read frames that
+ * were on their way, even after those of the peer's next connection. */
+static void close_broker_end(struct connection *c, uint64_t known_ms)
 {
     if (c->broker && chance(50))
-        drop(&c->broker->inboxes[c->side], c, world.now_ms + below(world.plan.network_ms + 1));
+        drop_frames(&c->broker->inboxes[c->side], c,
+                    world.now_ms + random_below(world.plan.network_ms + 1));
     c->broker = NULL;
     c->broken_ms = min_u64(c->broken_ms, known_ms);
     if (c->peer)
@@ -117,38 +122,38 @@ static void lose_broker(struct connection *c, uint64_t known_ms)
 
 void network_reset(struct connection *c)
 {
-    drop(&c->peer->inboxes[0], c, world.now_ms + below(world.plan.network_ms + 1));
+    drop_frames(&c->peer->inboxes[0], c, world.now_ms + random_below(world.plan.network_ms + 1));
     c->closed_ms = arrival_ms(c->peer, 0);
-    lose_broker(c, arrival_ms(c->peer, c->peer->cut_down_until_ms));
+    close_broker_end(c, arrival_ms(c->peer, c->peer->cut_down_until_ms));
 }
 
-static void hang_up(struct process *peer, bool lingers)
+static void close_peer_end(struct process *peer, bool lingers)
 {
     struct connection *c = peer->connection;
     if (!c)
         return;
-    c->closed_ms = later(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
+    c->closed_ms = later_of(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
     c->peer = NULL;
     peer->connection = NULL;
-    drop(&peer->inboxes[0], NULL, 0);
+    drop_frames(&peer->inboxes[0], NULL, 0);
     if (!lingers)
-        lose_broker(c, NEVER);
+        close_broker_end(c, NEVER);
 }
 
-void network_leave(struct process *p)
+void network_disconnect(struct process *p)
 {
     bool silently = !world.calm && chance(30);
     if (p->connection) {
-        hang_up(p, false);
+        close_peer_end(p, false);
         return;
     }
     for (size_t i = 0; i < COUNT_OF(p->inboxes); i++)
-        drop(&p->inboxes[i], NULL, 0);
+        drop_frames(&p->inboxes[i], NULL, 0);
     for (unsigned i = 0; i < world.process_count; i++) {
         struct connection *c = world.processes[i]->connection;
         if (c && c->broker == p)
-            lose_broker(c, silently ? world_trouble(KEEPALIVE_MS)
-                                    : arrival_ms(c->peer, c->peer->cut_down_until_ms));
+            close_broker_end(c, silently ? world_note_fault(KEEPALIVE_MS)
+                                         : arrival_ms(c->peer, c->peer->cut_down_until_ms));
     }
 }
 
@@ -171,10 +176,10 @@ static bool is_worker(const struct process *p)
 /* Peers know both addresses, and may reach a broker that has been replaced. */
 static struct process *reachable_broker(const struct process *peer)
 {
-    struct process *broker = world.brokers[one_of(BROKERS)];
-    broker = process_awake(broker) ? broker : world.broker;
-    bool cut = world.now_ms < later(peer->cut_up_until_ms, peer->cut_down_until_ms);
-    return process_awake(broker) && !cut ? broker : NULL;
+    struct process *broker = world.brokers[random_index(BROKERS)];
+    broker = process_is_awake(broker) ? broker : world.broker;
+    bool cut = world.now_ms < later_of(peer->cut_up_until_ms, peer->cut_down_until_ms);
+    return process_is_awake(broker) && !cut ? broker : NULL;
 }
 
 void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
@@ -188,7 +193,7 @@ void conn_open(struct conn *conn, uint64_t now)
     struct process *peer = world.running;
     struct connection *c = allocate(sizeof *c);
     (void)now;
-    hang_up(peer, false);
+    close_peer_end(peer, false);
     *c = (struct connection){.route = connections.count + 1,
                              .side = is_worker(peer) ? SIDE_WORKER : SIDE_CLIENT,
                              .peer = peer,
@@ -196,9 +201,9 @@ void conn_open(struct conn *conn, uint64_t now)
                              .broker = reachable_broker(peer),
                              .closed_ms = NEVER};
     c->made_ms = c->broker ? arrival_ms(peer, 0) : NEVER;
-    c->broken_ms = c->broker ? NEVER : world.now_ms + below(CONNECT_MS);
+    c->broken_ms = c->broker ? NEVER : world.now_ms + random_below(CONNECT_MS);
     if (idmap_put(&connections, c->route, c) != 0)
-        violated("simulator", "out of memory");
+        fail_seed("simulator", "out of memory");
     conn->socket = peer;
     peer->connection = c;
 }
@@ -219,14 +224,14 @@ enum conn_event conn_step(struct conn *conn, uint64_t now)
     TRACE(peer, "has no connection");
     conn->trouble = CONN_BROKEN;
     snprintf(conn->why, sizeof conn->why, "no connection");
-    hang_up(peer, false);
+    close_peer_end(peer, false);
     return CONN_DOWN;
 }
 
 uint64_t conn_due(const struct conn *c)
 {
     (void)c;
-    return NEVER; /* network_next_ms() knows */
+    return NEVER; /* network_next_ms() wakes the process instead */
 }
 
 int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)
@@ -239,7 +244,7 @@ int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)
 void conn_close(struct conn *c, int linger_ms)
 {
     (void)c;
-    hang_up(world.running, linger_ms > 0);
+    close_peer_end(world.running, linger_ms > 0);
 }
 
 void conn_fini(struct conn *c, int linger_ms)
@@ -247,7 +252,8 @@ void conn_fini(struct conn *c, int linger_ms)
     conn_close(c, linger_ms);
 }
 
-/* The protocol allows it at any time, although our libraries do it only after a HELLO. */
+/* The protocol lets a peer repeat these frames at any time, although muster's libraries do so only
+ * after a HELLO. */
 static bool may_be_repeated(struct slice frame)
 {
     uint8_t type = frame.data[1];
@@ -262,23 +268,23 @@ bool conn_send(struct conn *conn, struct slice frame)
     (void)conn;
     if (!c || !c->broker)
         return c != NULL;
-    c->up_ms = later(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
-    post(c, c->broker, frame, c->up_ms);
+    c->up_ms = later_of(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
+    enqueue_frame(c, c->broker, frame, c->up_ms);
     if (world.now_ms < peer->repeats_until_ms && may_be_repeated(frame))
-        post(c, c->broker, frame, c->up_ms);
+        enqueue_frame(c, c->broker, frame, c->up_ms);
     return true;
 }
 
 int INSTEAD_OF(zmq_msg_recv)(zmq_msg_t *ret, void *socket, int flags)
 {
     struct process *peer = socket;
-    struct frame *f = arrived(&peer->inboxes[0]);
+    struct frame *f = first_arrived_frame(&peer->inboxes[0]);
     (void)flags;
     if (!f)
         return -1;
     struct slice bytes = f->blob->bytes;
     if (zmq_msg_close(ret) != 0 || zmq_msg_init_size(ret, bytes.len) != 0)
-        violated("simulator", "out of memory");
+        fail_seed("simulator", "out of memory");
     memcpy(zmq_msg_data(ret), bytes.data, bytes.len);
     trace_frame(peer, "reads", f->connection, bytes);
     frame_free(f);
@@ -290,13 +296,13 @@ int INSTEAD_OF(zmq_msg_recv)(zmq_msg_t *ret, void *socket, int flags)
 bool INSTEAD_OF(router_receive)(struct router *r, uint64_t *ret_route,
                                 struct principal **ret_sender, struct blob **ret_frame)
 {
-    struct frame *f = arrived(&r->broker->inboxes[r->side]);
+    struct frame *f = first_arrived_frame(&r->broker->inboxes[r->side]);
     struct msg m;
     if (!f)
         return false;
     trace_frame(r->broker, "reads", f->connection, f->blob->bytes);
     if (world.oracle && r->broker == world.broker) {
-        decode(f->blob->bytes, &m);
+        decode_frame(f->blob->bytes, &m);
         oracle_frame_in(world.oracle, f->connection->route, &m);
     }
     *ret_route = f->connection->route;
@@ -313,12 +319,12 @@ bool INSTEAD_OF(router_send)(struct router *r, uint64_t route, struct slice fram
     struct msg m;
     trace_frame(r->broker, taken ? "sends" : "cannot send", c, frame);
     if (taken && world.oracle) {
-        decode(frame, &m);
+        decode_frame(frame, &m);
         oracle_frame_out(world.oracle, route, &m);
     }
     if (taken && c->peer && c->broker) {
-        c->down_ms = later(c->down_ms, arrival_ms(c->peer, c->peer->cut_down_until_ms));
-        post(c, c->peer, frame, c->down_ms);
+        c->down_ms = later_of(c->down_ms, arrival_ms(c->peer, c->peer->cut_down_until_ms));
+        enqueue_frame(c, c->peer, frame, c->down_ms);
     }
     return taken;
 }

@@ -56,13 +56,13 @@ static void end(struct replay *r, enum outcome outcome, uint64_t delay_ms)
     r->ended = true;
     r->outcome = outcome;
     r->delay_ms = delay_ms;
-    process_wake(r->worker, world.now_ms + some_moment_ms());
+    process_wake(r->worker, world.now_ms + random_round_trip_ms());
 }
 
 static void end_refused(struct replay *r, int error)
 {
     if (error != MUSTER_ESTATE && error != MUSTER_EINVAL)
-        violated("simulator", "a handler's request is refused with %s", err_code(error));
+        fail_seed("simulator", "a handler's request is refused with %s", err_code(error));
     COUNT_CASE(outdated, error == MUSTER_ESTATE);
     end(r, error == MUSTER_EINVAL ? OUTCOME_PARKED : OUTCOME_FAILED, 0);
 }
@@ -113,7 +113,7 @@ static bool on_row(void *replay, int error, struct slice row)
 static void try_step(const struct replay *r, struct msg_step *m, char *text)
 {
     int length = snprintf(text + 1, NAME_BYTES - 1, "run%" PRIu32, r->run);
-    m->took_ms = some_ms(mishap(5) ? 2 * world.plan.lease_ms : world.plan.job_ms);
+    m->took_ms = random_ms(mishap(5) ? 2 * world.plan.lease_ms : world.plan.job_ms);
     if (mishap(20)) {
         m->state = r->tries[r->at] + 1 >= ATTEMPTS ? STEP_FAILED : STEP_OPEN;
         m->code = m->message = slice_str(text + 1);
@@ -137,7 +137,7 @@ static void write_step(struct replay *r)
         signals_expect(r->id, step);
     http_send(&m, m.step.took_ms, on_row, r);
     if (mishap(10)) /* a copy that was held up */
-        http_send(&m, m.step.took_ms + some_ms(3 * world.plan.pace_ms), NULL, NULL);
+        http_send(&m, m.step.took_ms + random_ms(3 * world.plan.pace_ms), NULL, NULL);
 }
 
 /* Now and then it leaves out a step, as new code might. */
@@ -149,7 +149,7 @@ static void go_on(struct replay *r)
     if (r->at == count)
         end(r, OUTCOME_COMPLETED, 0);
     else if (mishap(12)) /* code between the steps */
-        end(r, chance(60) ? OUTCOME_SNOOZED : OUTCOME_FAILED, some_ms(3 * world.plan.pace_ms));
+        end(r, chance(60) ? OUTCOME_SNOOZED : OUTCOME_FAILED, random_ms(3 * world.plan.pace_ms));
     else
         write_step(r);
 }
@@ -200,7 +200,7 @@ void replay_release(struct replay *r)
         return; /* it goes on, and end() frees it */
     http_cancel(r);
     if (!r->ended && chance(70)) /* it goes on when its lease may be over */
-        read_rows(r, below(2 * world.plan.lease_ms));
+        read_rows(r, random_below(2 * world.plan.lease_ms));
     else
         free(r);
 }

@@ -1,5 +1,5 @@
-/* scheduler.c: the session and agenda of `muster scheduler`, on the client library. It has no file:
- * people put the schedules (work_schedules.c). */
+/* scheduler.c: the real session and agenda of `muster scheduler`, on the client library. There is
+ * no file of schedules; work_schedules.c creates them with requests. */
 #include "tests/sim/scheduler.h"
 
 #include "client/scheduler/session.h"
@@ -22,8 +22,9 @@ static void note_wait(uint64_t ms)
     wanted_ms = ms;
 }
 
-/* A turn of the session sends, waits and then reads; so a second one acts on what was read. */
-static uint64_t turn(struct process *p)
+/* A turn of the session sends, waits and then reads. So the session gets two turns, and the second
+ * acts on what the first has read. */
+static uint64_t run_turn(struct process *p)
 {
     struct host *h = CONTAINER_OF(p, struct host, process);
     system_wait = note_wait;
@@ -33,22 +34,22 @@ static uint64_t turn(struct process *p)
     if (!h->library.inside->asleep)
         deadline_ms = library_turn(&h->library);
     if (h->session.failed)
-        violated("simulator", "%s gives up: %s", p->name, err_text(h->session.failed));
+        fail_seed("simulator", "%s gives up: %s", p->name, err_text(h->session.failed));
     return min_u64(deadline_ms, process_now_ms(p) + wanted_ms);
 }
 
-static void start(struct process *p)
+static void start_scheduler(struct process *p)
 {
     struct host *h = CONTAINER_OF(p, struct host, process);
     library_open(&h->library);
     if (zones_new(&h->zones, NULL) != 0 ||
         session_init(&h->session, h->library.handle, -1, h->zones) != 0)
-        violated("simulator", "out of memory");
+        fail_seed("simulator", "out of memory");
     h->session.broker = "its address";
     h->session.firing = true;
 }
 
-static void stop(struct process *p)
+static void stop_scheduler(struct process *p)
 {
     struct host *h = CONTAINER_OF(p, struct host, process);
     session_fini(&h->session);
@@ -58,9 +59,10 @@ static void stop(struct process *p)
 
 void schedulers_init(void)
 {
-    static const struct program program = {start, turn, stop};
-    for (unsigned i = 0, count = USES(schedules) ? 1 + one_of(SCHEDULERS) : 0; i < count; i++) {
+    static const struct program program = {start_scheduler, run_turn, stop_scheduler};
+    for (unsigned i = 0, count = USES(schedules) ? 1 + random_index(SCHEDULERS) : 0; i < count;
+         i++) {
         world.schedulers[i] = world_add(&hosts[i].process, &program, "scheduler", i + 1);
-        process_start(world.schedulers[i], some_ms(world.plan.pace_ms));
+        process_start(world.schedulers[i], random_ms(world.plan.pace_ms));
     }
 }

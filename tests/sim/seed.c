@@ -1,4 +1,5 @@
-/* seed.c: a seed's plan, the storm of work and faults, and the calm in which all comes to rest. */
+/* seed.c: runs one seed. It chooses a plan, runs the storm, a phase of random work and faults, and
+ * then the calm, a phase without either in which the cluster must finish all jobs. */
 #include "tests/sim/seed.h"
 
 #include <inttypes.h>
@@ -19,49 +20,52 @@
 #include "tests/sim/work.h"
 #include "tests/sim/worker.h"
 
-#define MINUTE_MS       UINT64_C(60000)
-#define HOUR_MS         (60 * MINUTE_MS)
-#define REST_MS         (20 * MINUTE_MS) /* for the calm: rates are as low as a job in 2 s */
-#define REST_PACES      500              /* and one slot may have to run all jobs */
-#define ALL_TIMES_MS    15000            /* longer than any rate or hold */
+#define MINUTE_MS UINT64_C(60000)
+#define HOUR_MS   (60 * MINUTE_MS)
+/* The calm may last REST_MS, since a rate can be as low as one job in 2 s. */
+#define REST_MS (20 * MINUTE_MS)
+/* It may last so many heartbeats more, since a single slot may have to run all jobs. */
+#define REST_PACES      500
+#define ALL_TIMES_MS    15000 /* longer than any rate or hold */
 #define FAULT_BIT(name) (1u << FAULT_##name)
 
 /* ---- the plan ---- */
 
-/* Few kinds at a time reach states that all of them together would wash away. */
-static uint32_t some_bits(unsigned count)
+/* Chooses a random subset of faults or features. A few at a time reach states that would never
+ * arise with all of them enabled. */
+static uint32_t random_bits(unsigned count)
 {
-    unsigned percent = 15 + one_of(70);
+    unsigned percent = 15 + random_index(70);
     uint32_t bits = 0;
     for (unsigned i = 0; i < count; i++)
         bits |= (uint32_t)chance(percent) << i;
     return bits;
 }
 
-/* A scheduler, and a client that awaits an end, speak every second whatever the heartbeat is.
- * Slow seeds could not afford that. */
+/* A scheduler, and a client that awaits a job's end, send a frame every second whatever the
+ * heartbeat is. Seeds with a long heartbeat leave them out, or they would take too long. */
 static void choose_pace(struct seed_plan *p)
 {
     static const uint64_t paces_ms[] = {200, 1000, 1000, 1000, 5000, 20000, 60000, 240000};
-    p->pace_ms = paces_ms[one_of(COUNT_OF(paces_ms))];
+    p->pace_ms = paces_ms[random_index(COUNT_OF(paces_ms))];
     if (p->pace_ms > 1000)
         p->features &= ~FEATURE_BIT(schedules);
     if (p->pace_ms > 5000)
         p->features &= ~FEATURE_BIT(notify);
-    p->job_ms = chance(30) ? below(10) : p->pace_ms * (1 + below(4)) / 2;
-    p->network_ms = some_ms(30);
-    p->commit_ms = some_ms(50);
-    p->lease_ms = p->pace_ms * (3 + below(8));
-    p->restart_grace_ms = p->lease_ms * (1 + below(6)) / 2;
+    p->job_ms = chance(30) ? random_below(10) : p->pace_ms * (1 + random_below(4)) / 2;
+    p->network_ms = random_ms(30);
+    p->commit_ms = random_ms(50);
+    p->lease_ms = p->pace_ms * (3 + random_below(8));
+    p->restart_grace_ms = p->lease_ms * (1 + random_below(6)) / 2;
 }
 
 static void choose_sizes(struct seed_plan *p)
 {
-    p->workers = 1 + one_of(WORKERS);
-    p->clients = 1 + one_of(CLIENTS);
-    p->names = 1 + one_of(NAMES);
+    p->workers = 1 + random_index(WORKERS);
+    p->clients = 1 + random_index(CLIENTS);
+    p->names = 1 + random_index(NAMES);
     if (chance(50))
-        p->window_bytes = 1000; /* all bands live on their floor: pages all the time */
+        p->window_bytes = 1000; /* every window has its minimum size, so jobs are paged in often */
     if (chance(15)) {           /* a backlog in one lane, a few jobs a page */
         p->names = 1;
         p->padding = PADDING_BYTES;
@@ -70,7 +74,7 @@ static void choose_sizes(struct seed_plan *p)
     if (chance(20))
         p->out_max = 3;
     if (chance(40)) /* most scheduled jobs are only on disk */
-        p->due_resident = 1 + one_of(4);
+        p->due_resident = 1 + random_index(4);
     if (chance(20))
         p->uncommitted_max = 500;
 }
@@ -79,15 +83,15 @@ static void choose_plan(struct seed_plan *p)
 {
     const uint32_t of_standby =
         FAULT_BIT(outage) | FAULT_BIT(takeover_paused) | FAULT_BIT(takeover_cut_off);
-    p->faults = some_bits(FAULT_KINDS) | FAULT_BIT(reset);
-    p->features = some_bits(FEATURES);
-    p->fault_percent = 3 + one_of(30);
-    p->happenings = 25 + one_of(chance(8) ? 300 : 50);
+    p->faults = random_bits(FAULT_KINDS) | FAULT_BIT(reset);
+    p->features = random_bits(FEATURES);
+    p->fault_percent = 3 + random_index(30);
+    p->happenings = 25 + random_index(chance(8) ? 300 : 50);
     p->standby = chance(30);
     p->watched = chance(50);
     p->forgets = chance(10);
     p->faults = p->standby ? p->faults | of_standby : p->faults & ~of_standby;
-    if (chance(60)) /* after a jump, nobody judges what depends on time */
+    if (chance(60)) /* mostly no clock jumps: they turn off the checks of times */
         p->faults &= ~FAULT_BIT(broker_clock);
     choose_pace(p);
     choose_sizes(p);
@@ -99,25 +103,25 @@ static void replace_client(struct process *p)
 {
     TRACE(p, "leaves");
     process_stop(p);
-    process_start(p, some_ms(world.plan.pace_ms));
+    process_start(p, random_ms(world.plan.pace_ms));
 }
 
 static const struct happening {
     unsigned weight;
-    uint32_t features; /* it needs one of them; 0: none */
-    bool to_worker;    /* otherwise to a client */
+    uint32_t features; /* the seed must use one of these features; 0: always possible */
+    bool to_worker;    /* it happens to a worker; if false, to a client */
     void (*happen)(struct process *p);
 } happenings[] = {
-    {36, 0, false, submit_some},
-    {8, 0, false, ask_something},
+    {36, 0, false, submit_random_jobs},
+    {8, 0, false, send_random_question},
     {1, 0, false, replace_client},
     {2, 0, true, worker_resize},
-    {16, FEATURE_BIT(orders), false, order_something},
-    {5, FEATURE_BIT(drains), false, pause_something},
+    {16, FEATURE_BIT(orders), false, send_random_order},
+    {5, FEATURE_BIT(drains), false, send_random_pause},
     {3, FEATURE_BIT(drains), true, worker_drain},
-    {12, FEATURE_BIT(limits) | FEATURE_BIT(group_limits), false, limit_something},
-    {17, FEATURE_BIT(schedules), false, schedule_something},
-    {20, FEATURE_BIT(steps), false, signal_something},
+    {12, FEATURE_BIT(limits) | FEATURE_BIT(group_limits), false, send_random_limit},
+    {17, FEATURE_BIT(schedules), false, send_random_schedule_request},
+    {20, FEATURE_BIT(steps), false, send_random_signal},
 };
 
 static const struct happening *choose_happening(void)
@@ -127,63 +131,64 @@ static const struct happening *choose_happening(void)
         weights += happenings[i].weight;
     for (;;) {
         const struct happening *h = happenings;
-        for (unsigned dice = one_of(weights); dice >= h->weight; h++)
+        for (unsigned dice = random_index(weights); dice >= h->weight; h++)
             dice -= h->weight;
         if (!h->features || h->features & world.plan.features)
             return h;
     }
 }
 
-static void do_some_work(void)
+static void run_random_happening(void)
 {
     const struct happening *h = choose_happening();
-    struct process *p = h->to_worker ? world.workers[one_of(world.plan.workers)]
-                                     : world.clients[one_of(world.plan.clients)];
-    if (!process_awake(p))
+    struct process *p = h->to_worker ? world.workers[random_index(world.plan.workers)]
+                                     : world.clients[random_index(world.plan.clients)];
+    if (!process_is_awake(p))
         return;
     struct process *before = process_enter(p);
     h->happen(p);
     process_enter(before);
 }
 
-static void weigh_broker(void)
+static void check_broker_memory(void)
 {
     struct core_stats stats = {0};
     const struct core *core = broker_core();
     if (!world.oracle || !core)
         return;
     core_get_stats(core, &stats);
-    oracle_memory(world.oracle, stats.resident_bytes + stats.uncommitted_bytes +
-                                    core->jobs.count * sizeof(struct job));
+    oracle_check_memory(world.oracle, stats.resident_bytes + stats.uncommitted_bytes +
+                                          core->jobs.count * sizeof(struct job));
 }
 
-/* Things come in bursts, so that they meet in one turn or commit. */
-static uint64_t turn_of_fate(struct process *fate)
+/* Injects one fault or starts one piece of work. The next one often follows at once, so that
+ * several meet in one turn or commit of the broker. */
+static uint64_t run_driver_turn(struct process *driver)
 {
     if (world.plan.happenings-- == 0) {
         world.calm = true;
-        process_stop(fate);
+        process_stop(driver);
         return NEVER;
     }
     if (chance(world.plan.fault_percent))
         inject_fault();
     else
-        do_some_work();
+        run_random_happening();
     if (world.plan.happenings % 16 == 0)
-        weigh_broker();
-    return world.now_ms + (chance(60) ? some_moment_ms() : 1 + some_ms(5 * world.plan.pace_ms));
+        check_broker_memory();
+    return world.now_ms +
+           (chance(60) ? random_round_trip_ms() : 1 + random_ms(5 * world.plan.pace_ms));
 }
 
 /* Returns the latest time that the broker's wall clock has shown. */
-static uint64_t storm(void)
+static uint64_t run_storm(void)
 {
-    static const struct program program = {process_does_nothing, turn_of_fate,
-                                           process_does_nothing};
-    static struct process fate;
+    static const struct program program = {process_noop, run_driver_turn, process_noop};
+    static struct process driver;
     uint64_t latest_ms = 0;
-    process_start(world_add(&fate, &program, "fate", 0), 100);
+    process_start(world_add(&driver, &program, "fate", 0), 100);
     while (!world.calm) {
-        world_run(fate.wake_ms);
+        world_run(driver.wake_ms);
         latest_ms = world.wall_ms > latest_ms ? world.wall_ms : latest_ms;
     }
     return latest_ms;
@@ -191,7 +196,7 @@ static uint64_t storm(void)
 
 /* ---- the calm ---- */
 
-static bool schedules_judged(const struct core *core, uint64_t through_ms)
+static bool schedules_decided_through(const struct core *core, uint64_t through_ms)
 {
     size_t at = 0;
     for (const struct schedule *s; (s = idmap_next(&core->schedules.by_number, &at, NULL));)
@@ -200,31 +205,33 @@ static bool schedules_judged(const struct core *core, uint64_t through_ms)
     return true;
 }
 
-static bool is_quiet(void)
+static bool is_cluster_idle(void)
 {
     const struct core *core = broker_core();
     bool quiet = core && core_check_idle(core) && core->out == 0 && !core->grace_until;
     for (unsigned i = 0; i < world.plan.workers; i++)
-        quiet = quiet && worker_idle(world.workers[i]);
+        quiet = quiet && worker_is_idle(world.workers[i]);
     for (unsigned i = 0; i < world.plan.clients; i++)
-        quiet = quiet && client_idle(world.clients[i]);
-    return quiet && http_idle();
+        quiet = quiet && client_is_idle(world.clients[i]);
+    return quiet && http_is_idle();
 }
 
-/* Schedulers go on until every schedule has been judged beyond the storm. */
+/* Stops the schedulers once every schedule has its verdicts up to `through_ms`. Returns true if
+ * they were stopped already. */
 static bool stop_schedulers(uint64_t through_ms)
 {
     if (!world.schedulers[0] || !world.schedulers[0]->number)
         return true;
-    if (!broker_core() || !schedules_judged(broker_core(), through_ms))
+    if (!broker_core() || !schedules_decided_through(broker_core(), through_ms))
         return false;
     for (unsigned i = 0; i < SCHEDULERS && world.schedulers[i]; i++)
         process_stop(world.schedulers[i]);
     return false;
 }
 
-/* Somebody tidies up, and looks, until nothing has been left twice in a row. */
-static bool come_to_rest(void)
+/* Has a client remove whatever holds jobs back, until the cluster is idle and empty in two rounds
+ * in a row. Returns false if that takes too long. */
+static bool run_until_idle(void)
 {
     struct process *client = world.clients[0];
     uint64_t through_ms = world.wall_ms, round_ms = 1000 + world.plan.pace_ms;
@@ -236,34 +243,34 @@ static bool come_to_rest(void)
         if (!client_has_requests(client)) {
             struct process *before = process_enter(client);
             if (!fired)
-                schedules_tidy(client);
-            requests_tidy(client);
+                schedules_resume_all(client);
+            requests_unblock_jobs(client);
             process_enter(before);
         }
         world_run(world.now_ms + round_ms);
-        quiet_rounds = fired && is_quiet() && requests_found_nothing() ? quiet_rounds + 1 : 0;
+        quiet_rounds = fired && is_cluster_idle() && requests_no_jobs_left() ? quiet_rounds + 1 : 0;
     }
     return true;
 }
 
-static void outlast_faults(void)
+static void run_until_faults_end(void)
 {
-    while (world.now_ms <= world.trouble_until_ms || !broker_core())
-        world_run(world.trouble_until_ms > world.now_ms ? world.trouble_until_ms
-                                                        : world.now_ms + 1);
+    while (world.now_ms <= world.faults_until_ms || !broker_core())
+        world_run(world.faults_until_ms > world.now_ms ? world.faults_until_ms : world.now_ms + 1);
 }
 
-/* After jumps, jobs that follow the wall clock come due, and a restart ends holds and rates. */
-static void calm_down(uint64_t latest_wall_ms)
+/* Waits for the faults to end. If the wall clock has jumped, sets it past the latest time it has
+ * shown, so that all jobs come due, and restarts the broker, which resets holds and rates. */
+static void end_faults(uint64_t latest_wall_ms)
 {
-    outlast_faults();
+    run_until_faults_end();
     TRACE(world.broker, "--- the faults are over ---");
     if (!world.tally.faults[FAULT_broker_clock])
         return;
     set_wall_clock((int64_t)(latest_wall_ms - min_u64(world.wall_ms, latest_wall_ms) + HOUR_MS));
     broker_crash();
     world_run(world.now_ms + 1);
-    outlast_faults();
+    run_until_faults_end();
 }
 
 static void run_until_committed(uint64_t ms)
@@ -273,18 +280,19 @@ static void run_until_committed(uint64_t ms)
         world_run(world.now_ms + 1);
 }
 
-static void judge_rest(bool rests)
+static void check_final_state(bool is_idle)
 {
     run_until_committed(ALL_TIMES_MS);
     ORACLE(finish, disk.store);
-    weigh_broker();
-    if (!rests)
-        violated("simulator", "the cluster does not come to rest");
-    MODEL(left_nothing, store_engine(disk.store));
+    check_broker_memory();
+    if (!is_idle)
+        fail_seed("simulator", "the cluster does not come to rest");
+    MODEL(check_nothing_left, store_engine(disk.store));
 }
 
-/* The clocks leap: a tick for each second of a day would take longer than the seed. */
-static void judge_next_day(void)
+/* Checks that the batches of jobs are gone a day later. The clocks leap there, since simulating
+ * each second of a day would take longer than the rest of the seed. */
+static void check_batches_expire(void)
 {
     if (!USES(batches))
         return;
@@ -295,38 +303,38 @@ static void judge_next_day(void)
     process_wake(world.broker, world.now_ms);
     run_until_committed(ALL_TIMES_MS);
     if (world.model)
-        model_batches_gone(store_engine(disk.store));
+        model_batches_check_gone(store_engine(disk.store));
 }
 
 /* ---- a seed ---- */
 
-static void oracle_violated(const char *text)
+static void on_oracle_violation(const char *text)
 {
-    violated("oracle", "%s", text);
+    fail_seed("oracle", "%s", text);
 }
 
-static void model_violated(const char *text)
+static void on_model_violation(const char *text)
 {
-    violated("model", "%s", text);
+    fail_seed("model", "%s", text);
 }
 
-static void call_judges(void)
+static void create_judges(void)
 {
-    if (world.scrutiny.oracle)
+    if (world.checks.oracle)
         world.oracle =
             oracle_new(&(struct oracle_options){.now_ms = &world.now_ms,
                                                 .restart_grace_ms = world.plan.restart_grace_ms,
                                                 .wall_ms = &world.wall_ms,
                                                 .forgets = world.plan.forgets,
-                                                .violated = oracle_violated});
-    if (!world.scrutiny.model)
+                                                .on_violation = on_oracle_violation});
+    if (!world.checks.model)
         return;
     world.model = allocate(sizeof *world.model);
-    model_init(world.model, model_violated, worker_each_run);
+    model_init(world.model, on_model_violation, worker_each_run);
     world.model->workers = world.known_workers;
 }
 
-static void dismiss(void)
+static void free_world(void)
 {
     for (unsigned i = 0; i < world.process_count; i++)
         process_stop(world.processes[i]);
@@ -339,15 +347,17 @@ static void dismiss(void)
     free(world.model);
 }
 
-void seed_run(uint64_t seed, struct scrutiny scrutiny)
+void seed_run(uint64_t seed, struct checks checks)
 {
-    world = (struct world){.seed = seed, .scrutiny = scrutiny, .rng = {seed}};
-    world.rng.state = rng_u64(&world.rng); /* or seeds would be each other's sequels */
+    world = (struct world){.seed = seed, .checks = checks, .rng = {seed}};
+    world.rng.state = rng_u64(&world.rng); /* or seeds would share parts of one random sequence */
     choose_plan(&world.plan);
     trace_plan();
-    call_judges();
+    create_judges();
     brokers_init();
-    process_enter(world.broker); /* between turns, as for the oracle's use of the store */
+    /* Code that runs between turns, as when the oracle reads the store, sees the broker's
+     * clocks. */
+    process_enter(world.broker);
     disk_init();
     workers_init();
     clients_init();
@@ -356,10 +366,10 @@ void seed_run(uint64_t seed, struct scrutiny scrutiny)
     submits_init();
     requests_init();
     schedules_work_init();
-    calm_down(storm());
-    judge_rest(come_to_rest());
-    judge_next_day();
+    end_faults(run_storm());
+    check_final_state(run_until_idle());
+    check_batches_expire();
     world.tally.seeds = 1;
     world.tally.virtual_ms = world.now_ms;
-    dismiss();
+    free_world();
 }

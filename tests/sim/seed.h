@@ -4,7 +4,8 @@
 
 #include "tests/sim/world.h"
 
-/* Returns if all promises were kept, with the run's tally and digest in `world`. */
-void seed_run(uint64_t seed, struct scrutiny scrutiny);
+/* Runs one seed, and leaves its tally and digest in `world`. Exits the program if a promise is
+ * broken. */
+void seed_run(uint64_t seed, struct checks checks);
 
 #endif

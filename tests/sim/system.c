@@ -1,4 +1,5 @@
-/* system.c: the calls by which a run would differ from the next, wait, or leave the program. */
+/* system.c: replaces the system calls that would make a run unrepeatable, block, or reach outside
+ * the program. */
 #include "tests/sim/system.h"
 
 #include <errno.h>
@@ -30,13 +31,13 @@ ssize_t INSTEAD_OF(getrandom)(void *ret, size_t bytes, unsigned flags)
 {
     (void)flags;
     for (size_t i = 0; i < bytes; i++)
-        ((uint8_t *)ret)[i] = (uint8_t)below(256);
+        ((uint8_t *)ret)[i] = (uint8_t)random_below(256);
     return (ssize_t)bytes;
 }
 
 pid_t INSTEAD_OF(getpid)(void)
 {
-    return world.running ? (pid_t)world.running->number : 1; /* gcov asks at the exit */
+    return world.running ? (pid_t)world.running->number : 1; /* gcov calls getpid() at exit */
 }
 
 int INSTEAD_OF(gethostname)(char *ret, size_t size)
@@ -45,7 +46,7 @@ int INSTEAD_OF(gethostname)(char *ret, size_t size)
     return 0;
 }
 
-/* ---- the client library's thread: client.c takes its turns ---- */
+/* ---- the client library's thread, whose work library.c does ---- */
 
 int INSTEAD_OF(pthread_create)(pthread_t *ret, const pthread_attr_t *attributes,
                                void *(*run)(void *), void *client)
@@ -61,7 +62,7 @@ int INSTEAD_OF(pthread_join)(pthread_t thread, void **ret)
 {
     (void)ret;
     if (client_io_turn((struct client *)(uintptr_t)thread))
-        violated("simulator", "the thread of a destroyed client goes on");
+        fail_seed("simulator", "the thread of a destroyed client goes on");
     return 0;
 }
 
@@ -74,7 +75,7 @@ int INSTEAD_OF(pthread_cond_timedwait)(pthread_cond_t *condition, pthread_mutex_
     return ETIMEDOUT;
 }
 
-/* ---- descriptors that only wake somebody ---- */
+/* ---- descriptors that only serve to wake a thread ---- */
 
 int INSTEAD_OF(poll)(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
@@ -103,7 +104,7 @@ ssize_t INSTEAD_OF(write)(int fd, const void *data, size_t bytes)
     return fd == NO_FILE ? (ssize_t)bytes : REAL(write)(fd, data, bytes);
 }
 
-/* ---- what the cluster does without ---- */
+/* ---- stubs for what is not simulated ---- */
 
 void *INSTEAD_OF(transport_context)(void)
 {

@@ -10,9 +10,9 @@
 
 struct client;
 
-/* The client handle for which the library wanted a thread last. */
+/* The client for which the library last called pthread_create(). */
 extern struct client *system_new_client;
-/* What poll() does with its timeout in this turn. */
+/* The replaced poll() calls this with its timeout. A process sets it at the start of its turn. */
 extern void (*system_wait)(uint64_t ms);
 
 #endif

@@ -1,4 +1,5 @@
-/* trace.c: frames with the names of messages.def, commits, and the programs' own logs. */
+/* trace.c: prints the trace of a seed: frames with the field names of messages.def, commits, and
+ * the programs' own logs. */
 #include "tests/sim/trace.h"
 
 #include <inttypes.h>
@@ -52,7 +53,7 @@ void trace_plan(void)
 #include "tests/sim/features.def"
     };
     const struct seed_plan *p = &world.plan;
-    if (!world.scrutiny.traces)
+    if (!world.checks.traces)
         return;
     printf("seed %" PRIu64 ": heartbeat %" PRIu64 " ms, lease %" PRIu64
            " ms, restart-grace %" PRIu64 " ms%s\n",
@@ -64,7 +65,7 @@ void trace_plan(void)
 
 /* ---- names ---- */
 
-static char *name_room(void)
+static char *next_name_buffer(void)
 {
     static char names[NAMES_KEPT][2 * NAME_BYTES];
     static unsigned next;
@@ -73,8 +74,8 @@ static char *name_room(void)
 
 const char *trace_job(uint64_t id)
 {
-    const struct known_job *j = world.model ? model_job(world.model, id) : NULL;
-    char *name = name_room();
+    const struct known_job *j = world.model ? model_find_job(world.model, id) : NULL;
+    char *name = next_name_buffer();
     job_id_format(id, name);
     return j ? j->args : name;
 }
@@ -96,7 +97,7 @@ static const char *name_job(void *ctx, uint64_t id)
 static const char *name_route(void *ctx, route_t route)
 {
     const char *peer = "gone";
-    char *name = name_room();
+    char *name = next_name_buffer();
     (void)ctx;
     for (unsigned i = 0; i < world.process_count; i++)
         if (route && world.processes[i]->number == network_peer(route))
@@ -107,7 +108,7 @@ static const char *name_route(void *ctx, route_t route)
 
 static const char *name_session(void *ctx, const uint8_t *id)
 {
-    char *name = name_room();
+    char *name = next_name_buffer();
     (void)ctx;
     snprintf(name, NAME_BYTES, "%02x%02x%02x%02x", id[0], id[1], id[2], id[3]);
     return name;
@@ -140,7 +141,8 @@ static void print_column(const struct wire_desc *message, const struct wire_fiel
     }
 }
 
-/* Of args, keys and results, the words. */
+/* Prints only the runs of printable characters in args, keys or results, with commas between
+ * them. */
 static void print_words(struct slice bytes)
 {
     bool apart = false, any = false;
@@ -173,13 +175,13 @@ static void print_field(const struct wire_desc *message, const struct wire_field
         print_column(message, f, *bytes);
 }
 
-/* A peer's line only names what it reads: the broker's has shown all of it. */
+/* For a frame that a peer reads, the fields are left out: the broker's line has shown them. */
 void trace_frame(const struct process *who, const char *verb, const struct connection *c,
                  struct slice frame)
 {
     char why[128];
     struct msg m;
-    if (!world.scrutiny.traces || wire_decode(frame, &m, why, sizeof why) != 0)
+    if (!world.checks.traces || wire_decode(frame, &m, why, sizeof why) != 0)
         return;
     const struct wire_desc *message = &wire_descs[m.type];
     const char *fields = (const char *)&m.hello;
@@ -195,9 +197,10 @@ void trace_frame(const struct process *who, const char *verb, const struct conne
     putchar('\n');
 }
 
-/* ---- the broker's inside ---- */
+/* ---- commits, and events that the core ignores ---- */
 
-static void say(const struct process *who, const struct batch *b, const struct ignored *ignored)
+static void print_batch_or_ignored(const struct process *who, const struct batch *b,
+                                   const struct ignored *ignored)
 {
     const struct namer namer = {NULL, broker_core(), name_job, name_route, name_session};
     struct buf line;
@@ -216,14 +219,14 @@ static void say(const struct process *who, const struct batch *b, const struct i
 
 void trace_batch(const struct process *who, const struct batch *b)
 {
-    if (world.scrutiny.traces)
-        say(who, b, NULL);
+    if (world.checks.traces)
+        print_batch_or_ignored(who, b, NULL);
 }
 
 void trace_ignored(void *ctx, const struct ignored *ignored)
 {
     (void)ctx;
-    say(world.running, NULL, ignored);
+    print_batch_or_ignored(world.running, NULL, ignored);
 }
 
 /* ---- logs ---- */
@@ -232,7 +235,7 @@ void INSTEAD_OF(log_write)(enum log_level level, const char *message,
                            const struct log_field *fields)
 {
     (void)level;
-    if (!world.scrutiny.traces)
+    if (!world.checks.traces)
         return;
     begin_line(world.running);
     printf("logs: %s", message);

@@ -1,5 +1,6 @@
-/* work.h: what programs and people ask of the cluster, as far as the seed's features say. They know
- * only what they were told, so a run is the same whoever judges it. `client` is awake. */
+/* work.h: the random requests that simulated users send, limited to the seed's features. They use
+ * only what the broker has replied, never a judge's knowledge, so a run is the same with any judge.
+ * The `client` argument must be awake. */
 #ifndef TESTS_SIM_WORK_H
 #define TESTS_SIM_WORK_H
 
@@ -11,35 +12,37 @@
 
 /* work_submits.c */
 void submits_init(void);
-void submit_some(struct process *client);
-/* A new job is stored. `batch`: of which it is a member, or NO_NAME. */
-void submits_acknowledged(uint64_t id, int batch);
-/* One of the last jobs; 0: there is none. */
-uint64_t submits_some_job(void);
-/* A recent batch, or a pattern for several; mostly nothing. Valid until the next call. */
-struct slice submits_some_batch(void);
+void submit_random_jobs(struct process *client);
+/* Notes that a new job is stored. `batch` is the number of the job's batch, or NO_NAME. */
+void submits_on_ack(uint64_t id, int batch);
+/* Returns the ID of a recently stored job, or 0 if there is none. */
+uint64_t submits_random_job(void);
+/* Returns the name of a recent batch, a pattern for several, or an empty slice. It is valid until
+ * the next call. */
+struct slice submits_random_batch(void);
 
 /* work_requests.c */
 void requests_init(void);
-void ask_something(struct process *client);
-void order_something(struct process *client);
-void pause_something(struct process *client);
-void limit_something(struct process *client);
+void send_random_question(struct process *client);
+void send_random_order(struct process *client);
+void send_random_pause(struct process *client);
+void send_random_limit(struct process *client);
 /* In the calm: ends pauses, drains and limits of 0, retries or deletes parked jobs that may hold up
  * others, and asks what is left. */
-void requests_tidy(struct process *client);
-/* By the answer to that: no job is left, unless it is parked and holds up nothing. */
-bool requests_found_nothing(void);
+void requests_unblock_jobs(struct process *client);
+/* Whether the last answer that requests_unblock_jobs() got shows no jobs, apart from parked ones
+ * that hold up no others. */
+bool requests_no_jobs_left(void);
 
 /* work_signals.c */
-void signal_something(struct process *client);
-/* A handler is about to wait for this step. One without a timeout surely gets a signal. */
+void send_random_signal(struct process *client);
+/* A handler is about to wait for this step. A wait without a timeout is certain to get a signal. */
 void signals_expect(uint64_t id, struct coded_step step);
 
 /* work_schedules.c */
 void schedules_work_init(void);
-void schedule_something(struct process *client);
-/* In the calm: resumes all. */
-void schedules_tidy(struct process *client);
+void send_random_schedule_request(struct process *client);
+/* Resumes all schedules, for the calm phase. */
+void schedules_resume_all(struct process *client);
 
 #endif

@@ -1,4 +1,4 @@
-/* work_requests.c: questions, orders, pauses and limits. */
+/* work_requests.c: sends random questions and orders, and sets random pauses and limits. */
 #include "client/lib/reply_fields.h"
 #include "tests/sim/client.h"
 #include "tests/sim/library.h"
@@ -12,10 +12,10 @@
 #define SCOPES       (LIMIT_OF_GROUP + 1)
 
 static struct {
-    uint8_t cursor[64]; /* of a cancel by filter that has not reached its end */
+    uint8_t cursor[64]; /* where an unfinished cancel by filter goes on */
     size_t cursor_bytes;
     bool closed[SCOPES][NAMES][GROUP_NAMES]; /* a concurrency of 0 was asked for */
-    bool found_nothing;
+    bool no_jobs_left;
 } known;
 
 void requests_init(void)
@@ -23,43 +23,44 @@ void requests_init(void)
     memset(&known, 0, sizeof known);
 }
 
-static struct slice some_name(const char *const *names)
+static struct slice random_name(const char *const *names)
 {
-    return slice_str(names[one_of(world.plan.names)]);
+    return slice_str(names[random_index(world.plan.names)]);
 }
 
-static struct slice some_ids(uint8_t column[8 * IDS_MOST])
+static struct slice random_ids(uint8_t column[8 * IDS_MOST])
 {
-    unsigned count = 1 + one_of(IDS_MOST);
+    unsigned count = 1 + random_index(IDS_MOST);
     struct slice batch;
     for (unsigned i = 0; i < count; i++) {
-        uint64_t running = chance(30) ? workers_some_job(&batch) : 0;
-        column_put_u64(column, i, running ? running : submits_some_job());
+        uint64_t running = chance(30) ? workers_random_running_job(&batch) : 0;
+        column_put_u64(column, i, running ? running : submits_random_job());
     }
     return slice_of(column, 8 * (size_t)count);
 }
 
 /* ---- questions ---- */
 
-void ask_something(struct process *client)
+void send_random_question(struct process *client)
 {
     static const enum msg_type types[] = {MSG_GET,     MSG_WAIT,   MSG_LIST,     MSG_QUEUES,
                                           MSG_WORKERS, MSG_STATS,  MSG_SNAPSHOT, MSG_LIMITS,
                                           MSG_LOG,     MSG_GROUPS, MSG_BATCHES};
-    struct msg m = {.type = types[one_of(COUNT_OF(types))]};
+    struct msg m = {.type = types[random_index(COUNT_OF(types))]};
     uint8_t ids[8 * IDS_MOST];
     if (m.type == MSG_GET)
-        m.get.ids = some_ids(ids);
+        m.get.ids = random_ids(ids);
     if (m.type == MSG_WAIT)
-        m.wait = (struct msg_wait){.ids = some_ids(ids), .hold_ms = WAIT_MS};
+        m.wait = (struct msg_wait){.ids = random_ids(ids), .hold_ms = WAIT_MS};
     if (m.type == MSG_LOG)
-        m.log = (struct msg_log){.id = slice_u64_at(some_ids(ids), 0), .hold_ms = below(WAIT_MS)};
+        m.log = (struct msg_log){.id = slice_u64_at(random_ids(ids), 0),
+                                 .hold_ms = random_below(WAIT_MS)};
     if (m.type == MSG_GROUPS)
-        m.groups.queue = some_name(queue_names);
+        m.groups.queue = random_name(queue_names);
     if (m.type == MSG_LIST) {
         m.list.limit = 10;
-        m.list.queue = chance(30) ? some_name(queue_names) : SLICE_EMPTY;
-        m.list.state = slice_str(chance(70) ? job_state_name(one_of(JOB_STATE_COUNT)) : NULL);
+        m.list.queue = chance(30) ? random_name(queue_names) : SLICE_EMPTY;
+        m.list.state = slice_str(chance(70) ? job_state_name(random_index(JOB_STATE_COUNT)) : NULL);
     }
     client_request(client, &m, 0, NULL);
 }
@@ -72,23 +73,24 @@ static void keep_cursor(const muster_reply_t *reply)
     memcpy(known.cursor, reply->cursor, known.cursor_bytes);
 }
 
-/* The first slice, or the one after the last, perhaps of another filter. */
+/* Chooses a filter for a cancel. The cursor is that of the last unfinished cancel, if any, even if
+ * that had another filter. */
 static void choose_filter(struct msg_cancel *m)
 {
     m->all = 1;
     m->cursor = slice_of(known.cursor, known.cursor_bytes);
-    m->batch = submits_some_batch();
+    m->batch = submits_random_batch();
     if (m->batch.len)
         return;
-    m->queue = some_name(queue_names);
-    m->state = slice_str(chance(70) ? job_state_name(one_of(JOB_RUNNING + 1)) : NULL);
+    m->queue = random_name(queue_names);
+    m->state = slice_str(chance(70) ? job_state_name(random_index(JOB_RUNNING + 1)) : NULL);
     if (chance(30))
-        m->kind = some_name(kind_names);
+        m->kind = random_name(kind_names);
     else if ((USES(groups) || USES(ordered)) && chance(60))
-        m->group_key = some_name(group_names);
+        m->group_key = random_name(group_names);
 }
 
-void order_something(struct process *client)
+void send_random_order(struct process *client)
 {
     static const uint8_t actions[] = {PARKED_RETRY, PARKED_DELETE, PARKED_RUN_NOW,
                                       PARKED_RUN_DELAYED};
@@ -98,15 +100,15 @@ void order_something(struct process *client)
     if (m.type == MSG_CANCEL && by_filter)
         choose_filter(&m.cancel);
     else if (m.type == MSG_CANCEL)
-        m.cancel.ids = some_ids(ids);
+        m.cancel.ids = random_ids(ids);
     else if (by_filter)
-        m.parked = (struct msg_parked){.action = actions[one_of(COUNT_OF(actions) - 1)],
+        m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions) - 1)],
                                        .all = 1,
-                                       .queue = some_name(queue_names),
-                                       .batch = submits_some_batch()};
+                                       .queue = random_name(queue_names),
+                                       .batch = submits_random_batch()};
     else
-        m.parked =
-            (struct msg_parked){.action = actions[one_of(COUNT_OF(actions))], .ids = some_ids(ids)};
+        m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions))],
+                                       .ids = random_ids(ids)};
     if (m.type == MSG_PARKED && USES(steps) && chance(25))
         m.parked.action = chance(50) ? PARKED_FROM_START : PARKED_RETRY_FROM_START;
     client_request(client, &m, FEATURE_BIT(orders),
@@ -129,17 +131,17 @@ static void drain_worker(struct process *client, unsigned worker, bool drained)
     client_request(client, &m, drained ? FEATURE_BIT(drains) : 0, NULL);
 }
 
-void pause_something(struct process *client)
+void send_random_pause(struct process *client)
 {
     if (chance(50))
-        pause_queue(client, one_of(world.plan.names), chance(40));
+        pause_queue(client, random_index(world.plan.names), chance(40));
     else
-        drain_worker(client, one_of(world.plan.workers), chance(40));
+        drain_worker(client, random_index(world.plan.workers), chance(40));
 }
 
 /* ---- limits ---- */
 
-static struct msg limit_of(enum limit_scope scope, unsigned name, unsigned group)
+static struct msg make_limit_request(enum limit_scope scope, unsigned name, unsigned group)
 {
     struct msg m = {.type = MSG_LIMIT_SET};
     if (scope == LIMIT_OF_KIND)
@@ -158,32 +160,33 @@ static void choose_concurrency(struct msg_limit_set *m)
         return;
     }
     m->has |= MSG_BIT(limit_set, concurrency);
-    m->concurrency = chance(10) ? 0 : 1 + below(CONCURRENCY_MOST);
+    m->concurrency = chance(10) ? 0 : 1 + random_below(CONCURRENCY_MOST);
 }
 
 static void choose_rate(struct msg_limit_set *m)
 {
     if (chance(70)) {
-        m->rate_count = chance(20) ? 30 : 1 + below(7);
+        m->rate_count = chance(20) ? 30 : 1 + random_below(7);
         m->rate_period_ms = chance(50) ? PERIOD_MOST_MS : PERIOD_MOST_MS / 2;
-        m->burst = below(BURST_MOST + 1);
+        m->burst = random_below(BURST_MOST + 1);
     }
     m->unset |= m->rate_count ? 0 : MSG_BIT(limit_set, rate_count);
     m->unset |= m->burst ? 0 : MSG_BIT(limit_set, burst);
 }
 
-void limit_something(struct process *client)
+void send_random_limit(struct process *client)
 {
     bool of_groups = USES(group_limits) && (!USES(limits) || chance(65));
-    enum limit_scope scope = (of_groups ? LIMIT_OF_EACH_GROUP : LIMIT_OF_KIND) + one_of(2);
-    unsigned name = one_of(world.plan.names), group = one_of(USES(unique) ? GROUP_NAMES : NAMES);
+    enum limit_scope scope = (of_groups ? LIMIT_OF_EACH_GROUP : LIMIT_OF_KIND) + random_index(2);
+    unsigned name = random_index(world.plan.names),
+             group = random_index(USES(unique) ? GROUP_NAMES : NAMES);
     uint32_t features = of_groups ? FEATURE_BIT(group_limits) : FEATURE_BIT(limits);
-    struct msg m = limit_of(scope, name, group);
+    struct msg m = make_limit_request(scope, name, group);
     struct msg_limit_set *set = &m.limit_set;
     if (USES(holds) && scope != LIMIT_OF_EACH_GROUP && chance(25)) {
         features = FEATURE_BIT(holds);
         set->has = MSG_BIT(limit_set, hold_ms);
-        set->hold_ms = chance(40) ? 0 : below(HOLD_MOST_MS);
+        set->hold_ms = chance(40) ? 0 : random_below(HOLD_MOST_MS);
     } else if (USES(rates) && chance(60)) {
         features |= FEATURE_BIT(rates);
         choose_rate(set);
@@ -199,52 +202,52 @@ void limit_something(struct process *client)
 
 /* ---- the calm ---- */
 
-static void open_limits(struct process *client)
+static void unset_zero_limits(struct process *client)
 {
     for (unsigned i = 0; i < SCOPES * NAMES * GROUP_NAMES; i++) {
         unsigned group = i % GROUP_NAMES, name = i / GROUP_NAMES % NAMES;
         enum limit_scope scope = i / GROUP_NAMES / NAMES;
         if (!known.closed[scope][name][group])
             continue;
-        struct msg m = limit_of(scope, name, group);
+        struct msg m = make_limit_request(scope, name, group);
         m.limit_set.unset = MSG_BIT(limit_set, concurrency);
         client_request(client, &m, 0, NULL);
     }
 }
 
-static bool parked_jobs_hold_up(void)
+static bool parked_jobs_can_block(void)
 {
     return USES(ordered) || USES(unique) || USES(batches);
 }
 
-static void count_left(const muster_reply_t *reply)
+static void count_jobs_left(const muster_reply_t *reply)
 {
     struct field_list queues = field_list_of(reply);
     uint64_t left = 0;
     for (struct slice q; field_list_next(&queues, &q);) {
         left += field_number(q, "scheduled") + field_number(q, "blocked");
         left += field_number(q, "ready") + field_number(q, "running");
-        left += parked_jobs_hold_up() ? field_number(q, "parked") : 0;
+        left += parked_jobs_can_block() ? field_number(q, "parked") : 0;
     }
-    known.found_nothing = left == 0;
+    known.no_jobs_left = left == 0;
 }
 
-void requests_tidy(struct process *client)
+void requests_unblock_jobs(struct process *client)
 {
     struct msg parked = {.type = MSG_PARKED, .parked = {.all = 1}};
     for (unsigned i = 0; USES(drains) && i < world.plan.names; i++)
         pause_queue(client, i, false);
     for (unsigned i = 0; USES(drains) && i < world.plan.workers; i++)
         drain_worker(client, i, false);
-    open_limits(client);
+    unset_zero_limits(client);
     parked.parked.action = chance(50) ? PARKED_RETRY : PARKED_DELETE;
-    if (parked_jobs_hold_up())
+    if (parked_jobs_can_block())
         client_request(client, &parked, 0, NULL);
-    known.found_nothing = false;
-    client_request(client, &(struct msg){.type = MSG_QUEUES}, 0, count_left);
+    known.no_jobs_left = false;
+    client_request(client, &(struct msg){.type = MSG_QUEUES}, 0, count_jobs_left);
 }
 
-bool requests_found_nothing(void)
+bool requests_no_jobs_left(void)
 {
-    return known.found_nothing;
+    return known.no_jobs_left;
 }

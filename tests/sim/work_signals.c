@@ -23,12 +23,12 @@ static void send_signal(uint64_t id, struct coded_step step, uint64_t delay_ms)
     if (chance(10))
         m.signal.code = m.signal.message = slice_str("denied");
     else if (step.type == STEP_CALL || chance(80)) /* a call takes only a list */
-        m.signal.value = slice_str(values[one_of(COUNT_OF(values))]);
+        m.signal.value = slice_str(values[random_index(COUNT_OF(values))]);
     http_send(&m, delay_ms, on_answer, NULL);
     column_put_u64(ids, 0, id);
     if (chance(40))
         http_send(&(struct msg){.type = MSG_GET, .get = {.ids = slice_of(ids, sizeof ids)}},
-                  delay_ms + 2 * some_moment_ms(), NULL, NULL);
+                  delay_ms + 2 * random_round_trip_ms(), NULL, NULL);
 }
 
 void signals_expect(uint64_t id, struct coded_step step)
@@ -38,17 +38,17 @@ void signals_expect(uint64_t id, struct coded_step step)
         return;
     do {
         uint64_t latest_ms = must_come ? 5 * world.plan.pace_ms : 2 * step.timeout_ms;
-        send_signal(id, step, chance(50) ? 3 * some_moment_ms() : some_ms(latest_ms));
+        send_signal(id, step, chance(50) ? 3 * random_round_trip_ms() : random_ms(latest_ms));
     } while (chance(20));
 }
 
 /* Mostly for a step that waits. Its job may be in any state, and may have no steps at all. */
-void signal_something(struct process *client)
+void send_random_signal(struct process *client)
 {
     struct slice batch;
-    uint64_t running = chance(30) ? workers_some_job(&batch) : 0;
-    uint64_t id = running ? running : submits_some_job();
-    struct coded_step step = replay_coded_step(id, one_of(JOB_STEPS_MOST));
+    uint64_t running = chance(30) ? workers_random_running_job(&batch) : 0;
+    uint64_t id = running ? running : submits_random_job();
+    struct coded_step step = replay_coded_step(id, random_index(JOB_STEPS_MOST));
     (void)client;
     if (id && (step.type == STEP_WAIT || step.type == STEP_CALL || chance(20)))
         send_signal(id, step, 0);

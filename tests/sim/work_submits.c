@@ -1,5 +1,5 @@
-/* work_submits.c: jobs and their options. There are few names, so that jobs meet each other: in
- * groups, under keys, and in batches that are open, running, ended or unknown. */
+/* work_submits.c: submits jobs with random options. There are few names, so that jobs often share a
+ * group, a key, or a batch that is open, running, ended or unknown. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -29,7 +29,7 @@ struct draft {
     unsigned count;
     uint32_t features;
     int batch;
-    uint64_t slices; /* of the file that they are from */
+    uint64_t slices; /* how many slices the imported file has */
 };
 
 void submits_init(void)
@@ -37,28 +37,28 @@ void submits_init(void)
     memset(&known, 0, sizeof known);
 }
 
-void submits_acknowledged(uint64_t id, int batch)
+void submits_on_ack(uint64_t id, int batch)
 {
     known.ids[known.id_count++ % IDS_KEPT] = id;
     if (batch != NO_NAME)
         known.members[batch]++;
 }
 
-uint64_t submits_some_job(void)
+uint64_t submits_random_job(void)
 {
-    return known.ids[below(min_u64(known.id_count, IDS_KEPT))];
+    return known.ids[random_below(min_u64(known.id_count, IDS_KEPT))];
 }
 
-static void take_text(struct draft *d, enum job_option option)
+static void parse_option(struct draft *d, enum job_option option)
 {
     char why[JOB_OPTION_WHY_SIZE];
     if (job_option_set(&d->job.options, option, d->texts[option], why) != 0)
-        violated("simulator", "\"%s\" is no value of an option: %s", d->texts[option], why);
+        fail_seed("simulator", "\"%s\" is no value of an option: %s", d->texts[option], why);
 }
 
 #define SET(d, option, ...)                                                                        \
     (snprintf((d)->texts[JOB_OPTION_##option], TEXT_BYTES, __VA_ARGS__),                           \
-     take_text(d, JOB_OPTION_##option))
+     parse_option(d, JOB_OPTION_##option))
 #define SET_MS(d, option, ms) ((d)->job.options.values[JOB_OPTION_##option].number = 1 + (ms))
 #define HAS(d, option)        ((d)->job.options.values[JOB_OPTION_##option].number != 0)
 
@@ -70,19 +70,19 @@ static void choose_times(struct draft *d)
     if (USES(delays) && !HAS(d, debounce) && chance(30)) {
         d->features |= FEATURE_BIT(delays);
         if (chance(70))
-            SET_MS(d, delay, some_ms(5 * pace_ms));
+            SET_MS(d, delay, random_ms(5 * pace_ms));
         else
-            SET_MS(d, at, world.wall_ms + some_ms(5 * pace_ms));
+            SET_MS(d, at, world.wall_ms + random_ms(5 * pace_ms));
     }
     if (USES(expiry) && chance(20))
-        SET_MS(d, expires_in, some_ms(8 * pace_ms));
+        SET_MS(d, expires_in, random_ms(8 * pace_ms));
     if (USES(timeouts) && chance(20))
-        SET_MS(d, run_timeout, some_ms(pace_ms));
+        SET_MS(d, run_timeout, random_ms(pace_ms));
     if (USES(timeouts) && chance(10))
-        SET_MS(d, stall, some_ms(pace_ms));
+        SET_MS(d, stall, random_ms(pace_ms));
     if (USES(timeouts) && chance(15))
-        SET_MS(d, total_timeout, some_ms(8 * pace_ms));
-    SET(d, max_attempts, "%u", 1 + one_of(4));
+        SET_MS(d, total_timeout, random_ms(8 * pace_ms));
+    SET(d, max_attempts, "%u", 1 + random_index(4));
     SET(d, backoff, "%s:%" PRIu64 "ms:%" PRIu64 "ms", chance(50) ? "linear" : "exponential",
         pace_ms / 2, 2 * pace_ms);
 }
@@ -91,12 +91,12 @@ static void choose_times(struct draft *d)
 
 static void choose_unique(struct draft *d)
 {
-    unsigned unique = one_of(NAMES);
+    unsigned unique = random_index(NAMES);
     d->features |= FEATURE_BIT(unique);
     d->count = 1 + d->count / JOBS_MOST;
     SET(d, unique_key, "%s", group_names[NAMES + unique]);
     if (USES(groups) && chance(30))
-        SET(d, group_key, "%s", group_names[one_of(NAMES)]);
+        SET(d, group_key, "%s", group_names[random_index(NAMES)]);
     if (unique == UNIQUE_ENDED)
         SET(d, unique_until, "ended");
     if (unique == UNIQUE_DEBOUNCED) {
@@ -115,10 +115,10 @@ static void choose_order(struct draft *d)
         SET(d, skip_parked, "true");
 }
 
-/* Mostly, ordered jobs keep to themselves. */
+/* Ordered jobs mostly get a group that has no unordered jobs. */
 static void choose_group(struct draft *d)
 {
-    unsigned group = one_of(NAMES);
+    unsigned group = random_index(NAMES);
     if (USES(groups) && USES(ordered) && chance(80))
         group = HAS(d, ordered) ? 0 : 1 + group % (NAMES - 1);
     if (HAS(d, ordered) || (USES(groups) && chance(85)))
@@ -127,47 +127,47 @@ static void choose_group(struct draft *d)
 
 /* ---- batches ---- */
 
-static int recent_batch(void)
+static int pick_recent_batch(void)
 {
     return known.newest_batch -
-           (int)below(min_u64(RECENT_BATCHES, 1 + (uint64_t)known.newest_batch));
+           (int)random_below(min_u64(RECENT_BATCHES, 1 + (uint64_t)known.newest_batch));
 }
 
-static int fresh_batch(void)
+static int pick_new_batch(void)
 {
     known.newest_batch += known.newest_batch + 1 < JOB_BATCHES;
     return known.newest_batch;
 }
 
-/* Mostly one that has members. */
-static int begun_batch(void)
+/* Returns a recent batch, which usually has members already. */
+static int pick_batch_with_members(void)
 {
-    int n = recent_batch();
+    int n = pick_recent_batch();
     while (n > 0 && !known.members[n] && chance(90))
         n--;
     return n;
 }
 
-/* That of a running member, as its handler would name it. */
-static int running_batch(void)
+/* Returns the batch of a job that is running now, as if that job's handler were submitting. */
+static int pick_running_batch(void)
 {
     struct slice name;
-    (void)workers_some_job(&name);
-    return name.len ? (name.data[1] - '0') * 10 + name.data[2] - '0' : begun_batch();
+    (void)workers_random_running_job(&name);
+    return name.len ? (name.data[1] - '0') * 10 + name.data[2] - '0' : pick_batch_with_members();
 }
 
-struct slice submits_some_batch(void)
+struct slice submits_random_batch(void)
 {
     static char name[BATCH_NAME_BYTES];
     if (!USES(batches) || chance(30))
         return SLICE_EMPTY;
-    snprintf(name, sizeof name, "b%02u", (unsigned)begun_batch() % JOB_BATCHES);
+    snprintf(name, sizeof name, "b%02u", (unsigned)pick_batch_with_members() % JOB_BATCHES);
     if (chance(10))
         name[2] = '*';
     return slice_str(name);
 }
 
-static void join(struct draft *d, int batch)
+static void join_batch(struct draft *d, int batch)
 {
     d->batch = batch;
     SET(d, batch, "b%02d", batch);
@@ -175,8 +175,9 @@ static void join(struct draft *d, int batch)
         SET(d, keep_result, "true");
 }
 
-/* Not for its own batch, and for none twice: the library refuses that. */
-static void await(struct draft *d, int batch)
+/* Makes the job wait for `batch`, unless that is its own batch or it waits for it already; the
+ * library refuses both. */
+static void wait_for_batch(struct draft *d, int batch)
 {
     static const char *const conditions[] = {"completed", "ended", "failed"};
     char *names = d->texts[JOB_OPTION_after], name[BATCH_NAME_BYTES];
@@ -185,67 +186,69 @@ static void await(struct draft *d, int batch)
     if (batch == d->batch || strstr(names, name))
         return;
     snprintf(names + used, TEXT_BYTES - used, "%s%s", used ? "," : "", name);
-    take_text(d, JOB_OPTION_after);
-    SET(d, run_if, "%s", conditions[one_of(COUNT_OF(conditions))]);
-    SET(d, expect, "%u", chance(80) ? 1 : one_of(5));
+    parse_option(d, JOB_OPTION_after);
+    SET(d, run_if, "%s", conditions[random_index(COUNT_OF(conditions))]);
+    SET(d, expect, "%u", chance(80) ? 1 : random_index(5));
 }
 
-/* Some slices of a file, or its last job: those that are next, or again, or too early. */
-static void import(struct draft *d)
+/* Makes the draft part of an import: some slices of a file, or the job that waits for them all. The
+ * slices are usually the next ones, but may be repeated or come too early. */
+static void choose_import(struct draft *d)
 {
-    int batch = known.imported_batch && chance(80) ? known.imported_batch : fresh_batch();
+    int batch = known.imported_batch && chance(80) ? known.imported_batch : pick_new_batch();
     uint64_t slices = 2 + (uint64_t)batch % 4, had = known.members[batch];
-    uint64_t position = chance(70) && had <= slices ? had : below(slices + 1);
+    uint64_t position = chance(70) && had <= slices ? had : random_below(slices + 1);
     known.imported_batch = batch;
     d->slices = slices;
     d->job.source = (struct job_source){.hash = chance(95) ? 7 : 8, .position = position};
     d->count = (unsigned)min_u64(d->count, position < slices ? slices - position : 1);
     if (position < slices) {
-        join(d, batch);
+        join_batch(d, batch);
         return;
     }
-    await(d, batch);
+    wait_for_batch(d, batch);
     SET(d, expect, "%" PRIu64, slices);
 }
 
 static void choose_batches(struct draft *d)
 {
-    unsigned dice = one_of(90);
+    unsigned dice = random_index(90);
     d->count = chance(70) ? 1 + d->count % 2 : d->count;
     if (dice < 15) {
-        import(d);
+        choose_import(d);
     } else if (dice < 35) {
-        join(d, chance(60) ? fresh_batch() : recent_batch());
-    } else if (dice < 45) { /* it grows */
-        join(d, running_batch());
-    } else if (dice < 55) { /* it nests */
-        join(d, running_batch());
-        await(d, begun_batch());
+        join_batch(d, chance(60) ? pick_new_batch() : pick_recent_batch());
+    } else if (dice < 45) { /* a running member adds jobs to its batch */
+        join_batch(d, pick_running_batch());
+    } else if (dice < 55) { /* the added jobs wait for another batch */
+        join_batch(d, pick_running_batch());
+        wait_for_batch(d, pick_batch_with_members());
     } else { /* a callback, or a node of a graph */
         if (chance(50))
-            join(d, chance(70) ? fresh_batch() : recent_batch());
-        for (unsigned n = chance(60) ? 1 : 1 + one_of(AFTER_MOST); n > 0; n--)
-            await(d, begun_batch());
+            join_batch(d, chance(70) ? pick_new_batch() : pick_recent_batch());
+        for (unsigned n = chance(60) ? 1 : 1 + random_index(AFTER_MOST); n > 0; n--)
+            wait_for_batch(d, pick_batch_with_members());
     }
 }
 
 /* ---- submitting ---- */
 
-/* A unique job gets a new key, so that any duplicate is a merge. */
+/* A unique job gets an unused idempotency key, so that any duplicate is a merge. */
 static uint32_t choose_key(struct draft *d)
 {
     job_option_unset(&d->job.options, JOB_OPTION_idempotency_key);
     if (!USES(keys) || d->job.source.hash || !chance(25))
         return 0;
-    SET(d, idempotency_key, "key%u", HAS(d, unique_key) ? KEYS + known.key_count++ : one_of(KEYS));
+    SET(d, idempotency_key, "key%u",
+        HAS(d, unique_key) ? KEYS + known.key_count++ : random_index(KEYS));
     return HAS(d, unique_key) ? 0 : FEATURE_BIT(keys);
 }
 
 static void choose_options(struct draft *d)
 {
-    d->job.kind = kind_names[one_of(world.plan.names)];
-    SET(d, queue, "%s", queue_names[one_of(world.plan.names)]);
-    SET(d, priority, "%u", 4 + one_of(world.plan.names));
+    d->job.kind = kind_names[random_index(world.plan.names)];
+    SET(d, queue, "%s", queue_names[random_index(world.plan.names)]);
+    SET(d, priority, "%u", 4 + random_index(world.plan.names));
     if (chance(10))
         SET(d, meta, "trace");
     if (USES(notify) && chance(50))
@@ -259,15 +262,15 @@ static void choose_options(struct draft *d)
     }
     choose_times(d);
     if (USES(failures) && chance(50))
-        SET(d, on_failure, "%s", kind_names[one_of(world.plan.names)]);
+        SET(d, on_failure, "%s", kind_names[random_index(world.plan.names)]);
     if (USES(failures) && chance(30))
         SET(d, discard_failed, "true");
 }
 
-void submit_some(struct process *client)
+void submit_random_jobs(struct process *client)
 {
     struct draft d = {.job.options = job_options_none, .batch = NO_NAME};
-    d.count = 1 + one_of(JOBS_MOST);
+    d.count = 1 + random_index(JOBS_MOST);
     choose_options(&d);
     for (unsigned i = 0; i < d.count; i++) {
         struct job_source *source = &d.job.source;

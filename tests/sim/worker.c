@@ -1,5 +1,5 @@
-/* worker.c: the worker library's link and session, with a pool whose handlers only take time, and
- * end as the dice say. */
+/* worker.c: a simulated worker. It has the real link and session of the worker library, and a pool
+ * whose handlers only take time and end with a random outcome. */
 #include "tests/sim/worker.h"
 
 #include <inttypes.h>
@@ -17,8 +17,8 @@
 #define SHARED_MOST   3
 #define OWN_MOST      2 /* slots of one queue */
 #define SLOTS_MOST    (SHARED_MOST + (NAMES - 1) * OWN_MOST)
-#define DELAY_MOST_MS 3000  /* that a handler asks for */
-#define GIVE_UP_MS    30000 /* of a drain whose handlers have ended */
+#define DELAY_MOST_MS 3000  /* the longest delay that a handler asks for */
+#define GIVE_UP_MS    30000 /* how long a drain goes on after the last handler has ended */
 
 struct slot {
     struct job *job; /* NULL: free */
@@ -36,7 +36,7 @@ struct host {
     struct job *waiting; /* linked by `next`, oldest first */
     struct queue_list queues;
     struct slice kinds[NAMES];
-    uint64_t broken_until_ms; /* the world's time */
+    uint64_t broken_until_ms; /* until then, by the world's time, every run fails to start */
     uint64_t give_up_ms;
 };
 
@@ -54,14 +54,15 @@ static struct oracle_run run_for_oracle(const struct host *h, const struct job *
 
 /* ---- handlers ---- */
 
-/* A short text as one msgpack value. */
+/* Puts a msgpack header before the string of under 32 bytes at `room + 1`, and returns the whole
+ * value. */
 static struct slice text_value(uint8_t *room, int length)
 {
     room[0] = (uint8_t)(0xa0 | length);
     return slice_of(room, 1 + (size_t)length);
 }
 
-static void complete(struct job *job)
+static void set_completed(struct job *job)
 {
     enum { RESULT_BYTES = 32 };
     job->result = allocate(RESULT_BYTES);
@@ -71,17 +72,18 @@ static void complete(struct job *job)
     job->outcome = OUTCOME_COMPLETED;
 }
 
-static void fail(struct job *job, enum outcome outcome, const char *code)
+static void set_failure(struct job *job, enum outcome outcome, const char *code)
 {
     struct job_note *note = job_note(job);
     job->outcome = (uint8_t)outcome;
     snprintf(note->code, sizeof note->code, "%s", code);
-    note->delay_ms = chance(70) ? 1 + below(DELAY_MOST_MS) : 0;
+    note->delay_ms = chance(70) ? 1 + random_below(DELAY_MOST_MS) : 0;
     if (outcome == OUTCOME_SNOOZED && note->delay_ms && USES(holds))
-        note->hold = (uint8_t)(chance(50) ? MUSTER_HOLD_GROUP : one_of(MUSTER_HOLD_QUEUE + 1));
+        note->hold =
+            (uint8_t)(chance(50) ? MUSTER_HOLD_GROUP : random_index(MUSTER_HOLD_QUEUE + 1));
 }
 
-static void decide(const struct host *h, struct job *job)
+static void choose_outcome(const struct host *h, struct job *job)
 {
     static const enum outcome mishaps[] = {OUTCOME_FAILED, OUTCOME_FAILED,  OUTCOME_FAILED,
                                            OUTCOME_PARKED, OUTCOME_SNOOZED, OUTCOME_DISCARDED};
@@ -89,17 +91,17 @@ static void decide(const struct host *h, struct job *job)
     if (!job->decided)
         return;
     if (world.now_ms < h->broken_until_ms)
-        fail(job, OUTCOME_FAILED, "not_executable");
+        set_failure(job, OUTCOME_FAILED, "not_executable");
     else if (!world.calm && USES(holds) && chance(10))
-        fail(job, OUTCOME_SNOOZED, "later");
+        set_failure(job, OUTCOME_SNOOZED, "later");
     else if (!world.calm && USES(retries) && chance(30))
-        fail(job, mishaps[one_of(COUNT_OF(mishaps))], "mishap");
+        set_failure(job, mishaps[random_index(COUNT_OF(mishaps))], "mishap");
     else
-        complete(job);
+        set_completed(job);
 }
 
-/* Returns false unless the handler has ended before its last step. */
-static bool decide_by_steps(const struct replay *r, struct job *job)
+/* If the handler has ended before its last step, gives the job that outcome and returns true. */
+static bool use_outcome_of_steps(const struct replay *r, struct job *job)
 {
     if (!r || !r->ended || r->outcome == OUTCOME_COMPLETED)
         return false;
@@ -113,11 +115,11 @@ static void write_checkpoint(struct job *job)
 {
     uint8_t room[16];
     uint32_t number = job->report ? job->report->checkpoint_number + 1 : 1;
-    int length =
-        snprintf((char *)room + 1, sizeof room - 1, "%" PRIu32, model_checkpoint(job->run, number));
+    int length = snprintf((char *)room + 1, sizeof room - 1, "%" PRIu32,
+                          model_checkpoint_value(job->run, number));
     if (report_checkpoint(job, text_value(room, length)) != 0 ||
         report_progress(job, &(struct progress){.done = number}) != 0)
-        violated("simulator", "out of memory");
+        fail_seed("simulator", "out of memory");
 }
 
 static void count_run(const struct host *h, const struct job *job)
@@ -136,11 +138,11 @@ static void count_run(const struct host *h, const struct job *job)
 static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64_t now_ms)
 {
     bool lasts = !world.calm && chance(5);
-    uint64_t ms = some_ms(lasts ? 2 * world.plan.lease_ms : world.plan.job_ms);
+    uint64_t ms = random_ms(lasts ? 2 * world.plan.lease_ms : world.plan.job_ms);
     struct replay *replay = replay_begin(&h->process, job->id, job->run);
     *slot = (struct slot){job, replay ? NEVER : now_ms + ms, NEVER, replay};
     if (USES(checkpoints) && chance(50))
-        slot->checkpoint_ms = now_ms + below(ms);
+        slot->checkpoint_ms = now_ms + random_below(ms);
     job->started_us = job->alive_us = now_ms * 1000;
     job->place = &h->place;
     count_run(h, job);
@@ -151,8 +153,8 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
 static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
 {
     struct job *job = slot->job;
-    if (!decide_by_steps(slot->replay, job))
-        decide(h, job);
+    if (!use_outcome_of_steps(slot->replay, job))
+        choose_outcome(h, job);
     replay_release(slot->replay);
     *slot = (struct slot){0};
     run_conclude(job);
@@ -168,7 +170,7 @@ static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
 
 /* ---- the pool ---- */
 
-static void submit(struct pool *pool, struct job_bundle *bundle)
+static void queue_bundle(struct pool *pool, struct job_bundle *bundle)
 {
     struct job **end = &CONTAINER_OF(pool, struct host, pool)->waiting;
     while (*end)
@@ -181,29 +183,30 @@ static void submit(struct pool *pool, struct job_bundle *bundle)
 static void ask_to_stop(struct pool *pool, struct job *job)
 {
     struct host *h = CONTAINER_OF(pool, struct host, pool);
-    uint64_t end_ms = process_now_ms(&h->process) + some_ms(world.plan.pace_ms);
+    uint64_t end_ms = process_now_ms(&h->process) + random_ms(world.plan.pace_ms);
     for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
         s->end_ms = s->job == job ? min_u64(s->end_ms, end_ms) : s->end_ms;
 }
 
-static void reported(struct pool *pool, struct report *r)
+static void on_report(struct pool *pool, struct report *r)
 {
     worker_core_reported(&CONTAINER_OF(pool, struct host, pool)->link.core, r);
 }
 
-static void tend(struct host *h, struct slot *s, uint64_t now_ms)
+static void advance_run(struct host *h, struct slot *s, uint64_t now_ms)
 {
     if (now_ms * 1000 >= job_deadline_us(s->job) && job_expire(s->job, now_ms * 1000))
         ask_to_stop(&h->pool, s->job);
     if (now_ms >= s->checkpoint_ms) {
         write_checkpoint(s->job);
-        s->checkpoint_ms = chance(60) ? now_ms + 1 + some_ms(world.plan.job_ms) : NEVER;
+        s->checkpoint_ms = chance(60) ? now_ms + 1 + random_ms(world.plan.job_ms) : NEVER;
     }
     if (now_ms >= s->end_ms || (s->replay && s->replay->ended))
         end_run(h, s, now_ms);
 }
 
-/* Gives the waiting jobs to free slots, and returns those that the session has taken back. */
+/* Starts waiting jobs in free slots. Jobs that the session has taken back are reported as finished
+ * without running. */
 static void start_waiting(struct host *h, uint64_t now_ms)
 {
     struct slot *slot = h->slots, *end = h->slots + h->link.who.slots;
@@ -236,7 +239,7 @@ static uint64_t pool_deadline_ms(const struct host *h)
 
 /* ---- the process ---- */
 
-static bool has_taken_over(const struct host *h)
+static bool runs_job_after_loss(const struct host *h)
 {
     for (const struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
         if (s->job && s->job->run > s->job->attempt)
@@ -244,14 +247,14 @@ static bool has_taken_over(const struct host *h)
     return false;
 }
 
-static uint64_t replace(struct process *p)
+static uint64_t restart_worker(struct process *p)
 {
     process_stop(p);
-    process_start(p, some_ms(world.plan.pace_ms));
+    process_start(p, random_ms(world.plan.pace_ms));
     return NEVER;
 }
 
-static uint64_t turn(struct process *p)
+static uint64_t run_turn(struct process *p)
 {
     struct host *h = host_of(p);
     uint64_t now_ms = process_now_ms(p);
@@ -259,12 +262,12 @@ static uint64_t turn(struct process *p)
         ;
     for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
         if (s->job)
-            tend(h, s, now_ms);
+            advance_run(h, s, now_ms);
     start_waiting(h, now_ms);
-    if (world.now_ms < p->fragile_until_ms && has_taken_over(h)) {
+    if (world.now_ms < p->fragile_until_ms && runs_job_after_loss(h)) {
         TRACE(p, "crashes");
-        network_leave(p);
-        return replace(p);
+        network_disconnect(p);
+        return restart_worker(p);
     }
     if (world.calm) /* a job that other hosts could not start waits for this one's slots */
         h->link.core.usable = UINT32_MAX;
@@ -276,7 +279,7 @@ static uint64_t turn(struct process *p)
         return min_u64(min_u64(link_due(&h->link), pool_ms), h->give_up_ms);
     TRACE(p, "has drained");
     world.tally.features[FEATURE_drains]++;
-    return replace(p);
+    return restart_worker(p);
 }
 
 static void on_log(void *user, bool trouble, const char *text)
@@ -289,19 +292,21 @@ static void choose_slots(struct host *h, struct worker_identity *who)
 {
     bool divides = USES(queue_slots) && chance(70);
     for (uint32_t i = 0; i < h->queues.count; i++)
-        h->queues.slots[i] = divides ? one_of(OWN_MOST + 1) : 0;
-    worker_serve(who, &h->queues, queue_list_total_slots(&h->queues, 1 + one_of(SHARED_MOST)));
+        h->queues.slots[i] = divides ? random_index(OWN_MOST + 1) : 0;
+    worker_serve(who, &h->queues,
+                 queue_list_total_slots(&h->queues, 1 + random_index(SHARED_MOST)));
 }
 
-/* The first worker takes everything. */
+/* Chooses the worker's queues and kinds. The first worker serves all of them, so that every job can
+ * run. */
 static void choose_identity(struct host *h, struct worker_identity *who, struct known_worker *known)
 {
-    unsigned own_queue = one_of(world.plan.names), own_kind = one_of(world.plan.names);
+    unsigned own_queue = random_index(world.plan.names), own_kind = random_index(world.plan.names);
     *who = (struct worker_identity){
         .name = slice_str(h->process.name), .strict = chance(20), .kinds = h->kinds};
     known->runs = true;
     for (size_t i = 0; i < sizeof who->session; i++)
-        known->session[i] = who->session[i] = (uint8_t)below(256);
+        known->session[i] = who->session[i] = (uint8_t)random_below(256);
     for (unsigned i = 0; i < NAMES; i++) {
         known->queues[i] = h == hosts || i == own_queue || chance(50);
         known->kinds[i] = h == hosts || i == own_kind || chance(50);
@@ -313,24 +318,24 @@ static void choose_identity(struct host *h, struct worker_identity *who, struct 
     choose_slots(h, who);
 }
 
-static void start(struct process *p)
+static void start_worker(struct process *p)
 {
     static const struct pool_ops ops = {
-        .submit = submit, .stop = ask_to_stop, .reported = reported};
+        .submit = queue_bundle, .stop = ask_to_stop, .reported = on_report};
     static char endpoint[] = "the broker", *endpoints[] = {endpoint};
     struct host *h = host_of(p);
     *h =
         (struct host){.process = *p, .pool.ops = &ops, .place.pool = &h->pool, .give_up_ms = NEVER};
     h->worker = (struct worker){.brokers = {endpoints, 1}, .pool = &h->pool, .user = p};
-    h->worker.on_log = world.scrutiny.traces ? on_log : NULL;
-    p->clocks.monotonic_ms = 1 + (int64_t)below(1u << 30);
+    h->worker.on_log = world.checks.traces ? on_log : NULL;
+    p->clocks.monotonic_ms = 1 + (int64_t)random_below(1u << 30);
     choose_identity(h, &h->worker.who, &world.known_workers[h - hosts]);
     link_init(&h->link, &h->worker, NULL, 0, rng_u64(&world.rng));
     if (chance(30))
-        h->link.core.part_jobs = 1 + one_of(2);
+        h->link.core.part_jobs = 1 + random_index(2);
 }
 
-static void stop(struct process *p)
+static void stop_worker(struct process *p)
 {
     struct host *h = host_of(p);
     for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
@@ -342,25 +347,25 @@ static void stop(struct process *p)
 
 void workers_init(void)
 {
-    static const struct program program = {start, turn, stop};
+    static const struct program program = {start_worker, run_turn, stop_worker};
     for (unsigned i = 0; i < world.plan.workers; i++) {
         world.workers[i] = world_add(&hosts[i].process, &program, "worker", i + 1);
-        process_start(world.workers[i], some_ms(world.plan.pace_ms));
+        process_start(world.workers[i], random_ms(world.plan.pace_ms));
     }
 }
 
-/* ---- from outside ---- */
+/* ---- what the seed does to workers ---- */
 
-bool worker_idle(const struct process *p)
+bool worker_is_idle(const struct process *p)
 {
     const struct worker_core *c = &host_of(p)->link.core;
     return p->number && c->state == LINK_SERVING && !c->draining && !c->held_jobs &&
            !c->abandoned && results_empty(&c->results);
 }
 
-uint64_t workers_some_job(struct slice *ret_batch)
+uint64_t workers_random_running_job(struct slice *ret_batch)
 {
-    unsigned count = world.plan.workers * SLOTS_MOST, first = one_of(count);
+    unsigned count = world.plan.workers * SLOTS_MOST, first = random_index(count);
     *ret_batch = SLICE_EMPTY;
     for (unsigned i = first; i < first + count; i++) {
         const struct host *h = &hosts[i % count / SLOTS_MOST];
@@ -387,7 +392,8 @@ void worker_resize(struct process *p)
     if (reloads && USES(queue_slots))
         choose_slots(host_of(p), &l->who);
     l->core.share = l->who.slots;
-    l->core.usable = p == world.workers[0] || chance(50) ? UINT32_MAX : one_of(l->who.slots + 1);
+    l->core.usable =
+        p == world.workers[0] || chance(50) ? UINT32_MAX : random_index(l->who.slots + 1);
     TRACE(p, "changes what it offers");
     if (reloads)
         worker_core_changed(&l->core, process_now_ms(p));
@@ -396,7 +402,7 @@ void worker_resize(struct process *p)
 
 void worker_break_host(struct process *p, uint64_t ms)
 {
-    host_of(p)->broken_until_ms = world_trouble(ms);
+    host_of(p)->broken_until_ms = world_note_fault(ms);
 }
 
 static void visit_bundles(const struct list *bundles, model_visit_fn *visit, void *ctx)

@@ -1,4 +1,4 @@
-/* world.c: processes, and whose turn is next. */
+/* world.c: starts and stops the simulated processes, and runs their turns in the order of time. */
 #include "tests/sim/world.h"
 
 #include <inttypes.h>
@@ -14,7 +14,7 @@
 
 struct world world;
 
-void violated(const char *judge, const char *format, ...)
+void fail_seed(const char *judge, const char *format, ...)
 {
     va_list args;
     (void)fflush(stdout);
@@ -30,7 +30,7 @@ void *allocate(size_t bytes)
 {
     void *memory = calloc(1, bytes);
     if (!memory)
-        violated("simulator", "out of memory");
+        fail_seed("simulator", "out of memory");
     return memory;
 }
 
@@ -45,10 +45,10 @@ struct process *world_add(struct process *p, const struct program *program, cons
     return p;
 }
 
-uint64_t world_trouble(uint64_t ms)
+uint64_t world_note_fault(uint64_t ms)
 {
-    if (world.trouble_until_ms < world.now_ms + ms)
-        world.trouble_until_ms = world.now_ms + ms;
+    if (world.faults_until_ms < world.now_ms + ms)
+        world.faults_until_ms = world.now_ms + ms;
     return world.now_ms + ms;
 }
 
@@ -59,14 +59,14 @@ struct process *process_enter(struct process *p)
     return before;
 }
 
-void process_does_nothing(struct process *p)
+void process_noop(struct process *p)
 {
     (void)p;
 }
 
 void process_start(struct process *p, uint64_t after_ms)
 {
-    p->wake_ms = world_trouble(after_ms);
+    p->wake_ms = world_note_fault(after_ms);
 }
 
 void process_stop(struct process *p)
@@ -74,7 +74,7 @@ void process_stop(struct process *p)
     struct process *before = process_enter(p);
     if (p->number) {
         p->program->stop(p);
-        network_leave(p);
+        network_disconnect(p);
     }
     p->number = p->paused_until_ms = 0;
     p->wake_ms = NEVER;
@@ -87,19 +87,20 @@ void process_wake(struct process *p, uint64_t at_ms)
         p->wake_ms = at_ms;
 }
 
-/* A real process whose deadline has passed would spin, and its clock would go on. */
+/* Sets the process's next turn. If its deadline has passed, it gets 1 ms, since a real process
+ * would spin while its clock went on. */
 static void sleep_until(struct process *p, uint64_t deadline_ms)
 {
     uint64_t now_ms = process_now_ms(p);
     p->overdue = deadline_ms > now_ms ? 0 : p->overdue + 1;
     if (p->overdue == OVERDUE_MOST)
-        violated("simulator", "%s asks again and again for a time that has passed", p->name);
+        fail_seed("simulator", "%s asks again and again for a time that has passed", p->name);
     if (deadline_ms != NEVER)
         process_wake(p, world.now_ms + (p->overdue ? 1 : deadline_ms - now_ms));
     process_wake(p, network_next_ms(p));
 }
 
-static void take_turn(struct process *p)
+static void run_turn(struct process *p)
 {
     struct process *before = process_enter(p);
     p->wake_ms = NEVER;
@@ -127,7 +128,7 @@ static struct process *next_to_wake(uint64_t until_ms)
     return next;
 }
 
-static void advance(uint64_t to_ms)
+static void advance_time(uint64_t to_ms)
 {
     if (to_ms > world.now_ms)
         world.now_ms = to_ms;
@@ -137,11 +138,11 @@ static void advance(uint64_t to_ms)
 void world_run(uint64_t until_ms)
 {
     for (struct process *p; (p = next_to_wake(until_ms));) {
-        advance(p->wake_ms);
-        if (process_paused(p))
+        advance_time(p->wake_ms);
+        if (process_is_paused(p))
             p->wake_ms = p->paused_until_ms;
         else
-            take_turn(p);
+            run_turn(p);
     }
-    advance(until_ms);
+    advance_time(until_ms);
 }

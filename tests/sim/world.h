@@ -46,38 +46,38 @@ enum step_case {
 #define FEATURE_BIT(name)         (1u << FEATURE_##name)
 #define USES(name)                ((world.plan.features & FEATURE_BIT(name)) != 0)
 
-/* What has happened, in one seed or in many. */
+/* Counts of what has happened in one seed or in many, for the summary. */
 struct tally {
     uint64_t seeds, virtual_ms, jobs, runs, frames, commits;
     uint64_t faults[FAULT_KINDS], features[FEATURES], cases[CASES];
 };
 
-/* How a seed is looked at. None of this changes its run. */
-struct scrutiny {
-    bool oracle, model; /* who judges */
+/* Which checks and output a seed runs with. None of them changes the course of the run. */
+struct checks {
+    bool oracle, model; /* which of the two judges take part */
     bool recounts;      /* check.c counts the core's state again after every event */
     bool traces;
 };
 
-/* What a seed has chosen. */
+/* The parameters of a run, which are chosen at random from its seed. */
 struct seed_plan {
-    uint32_t faults, features; /* a bit for each */
-    unsigned fault_percent;    /* of all that happens */
-    unsigned happenings;       /* until the calm */
+    uint32_t faults, features; /* a bit for each fault and feature that is enabled */
+    unsigned fault_percent;    /* the share of happenings that are faults */
+    unsigned happenings;       /* faults and requests that are left before the calm phase */
     uint64_t pace_ms;          /* the heartbeat; most other times are multiples of it */
     uint64_t job_ms, network_ms, commit_ms; /* the longest that these usually take */
     unsigned workers, clients;
-    unsigned names;   /* of queues, and of kinds */
-    uint32_t padding; /* bytes that args are longer by */
-    bool standby;     /* the store is shared, as a database is */
-    bool watched;     /* somebody follows the feed */
+    unsigned names;   /* how many queue names, and how many kinds, are in use */
+    uint32_t padding; /* extra bytes in each job's args */
+    bool standby;     /* two brokers share the store, as with PostgreSQL */
+    bool watched;     /* the feed has a subscriber */
     bool forgets;     /* the history keeps only a few jobs */
     uint64_t lease_ms, restart_grace_ms;
     uint64_t window_bytes, uncommitted_max; /* as in core_options; 0: the default */
-    uint32_t out_max, due_resident;         /* the same */
+    uint32_t out_max, due_resident;         /* as in core_options; 0: the default */
 };
 
-/* A machine's clocks, as distances from the world's time. */
+/* A machine's clocks, as offsets from the world's time. */
 struct clocks {
     int64_t monotonic_ms, wall_ms;
     uint64_t slept_ms;
@@ -87,121 +87,127 @@ struct process;
 
 struct program {
     void (*start)(struct process *p);
-    /* Returns when it wants the next turn, by its monotonic clock. */
+    /* Returns the time of the next turn that the process wants, by its monotonic clock. */
     uint64_t (*turn)(struct process *p);
     void (*stop)(struct process *p);
 };
 
-/* A place for one process after the other. It is the first member of each role's own struct. */
+/* A slot in which one simulated process runs at a time; a restart reuses the slot. This is the
+ * first member of each role's own struct. */
 struct process {
     const struct program *program;
     char name[NAME_BYTES];
-    uint64_t number;  /* no other process of the seed has it; 0: none runs here */
-    uint64_t wake_ms; /* of its next turn, or of its start */
+    uint64_t number;  /* unique within the seed; 0: no process runs in this slot */
+    uint64_t wake_ms; /* the time of the process's next turn, or of its start */
     uint64_t paused_until_ms;
     bool in_turn;
     unsigned overdue; /* turns in a row after which its deadline had passed */
     struct clocks clocks;
     /* network.c */
-    struct connection *connection; /* of a peer */
+    struct connection *connection; /* a peer's connection to the broker */
     struct list inboxes[2];        /* frames by arrival; a broker has one for each side */
     uint64_t slow_until_ms, cut_up_until_ms, cut_down_until_ms, repeats_until_ms;
     /* worker.c */
-    uint64_t fragile_until_ms; /* it crashes when it begins a job that another has had */
+    uint64_t fragile_until_ms; /* until then, the worker crashes on a job that had a lost run */
 };
 
 struct world {
     uint64_t seed;
-    struct scrutiny scrutiny;
+    struct checks checks;
     struct seed_plan plan;
     struct rng rng;
     uint64_t now_ms;
-    uint64_t wall_ms;          /* the broker's clock, for the oracle */
-    uint64_t trouble_until_ms; /* until then, some fault has an effect */
-    bool calm;                 /* no more faults, and no new work */
-    uint64_t digest;           /* of all frames and their times */
+    uint64_t wall_ms;         /* the broker's clock, for the oracle */
+    uint64_t faults_until_ms; /* when the last injected fault ceases to have an effect */
+    bool calm;                /* no more faults, and no new work */
+    uint64_t digest;          /* a hash of all frames and their times, to compare two runs */
     struct tally tally;
 
-    struct process *processes[BROKERS + PEERS + 3]; /* with the store, HTTP, and fate */
+    struct process *processes[BROKERS + PEERS + 3]; /* 3: the store, HTTP and the driver */
     unsigned process_count;
     uint64_t started;        /* processes so far */
-    struct process *running; /* whose clocks the product reads */
+    struct process *running; /* the process whose clocks the product's code reads */
     struct process *brokers[BROKERS], *workers[WORKERS], *clients[CLIENTS], *schedulers[SCHEDULERS];
-    struct process *broker; /* the last one that has opened the store */
+    struct process *broker; /* the broker that opened the store last */
 
     struct known_worker known_workers[WORKERS];
-    struct oracle *oracle; /* NULL: it does not judge */
-    struct model *model;   /* the same */
+    struct oracle *oracle; /* NULL if the oracle takes no part */
+    struct model *model;   /* NULL if the model takes no part */
 };
 
 extern struct world world;
 
-/* Calls a function of a judge, if that takes part. */
+/* These macros call a function of the oracle or the model, unless that judge takes no part. */
 #define ORACLE(function, ...)                                                                      \
     (world.oracle ? oracle_##function(world.oracle, __VA_ARGS__) : (void)0)
 #define MODEL(function, ...) (world.model ? model_##function(world.model, __VA_ARGS__) : (void)0)
 
-/* ---- dice ---- */
+/* ---- random numbers ---- */
 
-static inline uint64_t below(uint64_t limit)
+static inline uint64_t random_below(uint64_t limit)
 {
     return rng_below(&world.rng, limit);
 }
 
-static inline unsigned one_of(size_t count)
+static inline unsigned random_index(size_t count)
 {
-    return (unsigned)below(count);
+    return (unsigned)random_below(count);
 }
 
+/* Returns true with a probability of `percent` in 100. */
 static inline bool chance(unsigned percent)
 {
-    return below(100) < percent;
+    return random_below(100) < percent;
 }
 
-/* A time up to `most_ms`, and more often a short one. */
-static inline uint64_t some_ms(uint64_t most_ms)
+/* Returns a random duration of up to `most_ms`. Short ones are more likely. */
+static inline uint64_t random_ms(uint64_t most_ms)
 {
-    return below((most_ms >> (chance(50) ? 0 : below(8))) + 1);
+    return random_below((most_ms >> (chance(50) ? 0 : random_below(8))) + 1);
 }
 
-/* A time in which a frame is answered, or less: things this far apart may meet in a commit. */
-static inline uint64_t some_moment_ms(void)
+/* Returns a random duration of up to about one round trip to the broker, so that two requests this
+ * far apart may end up in the same commit. */
+static inline uint64_t random_round_trip_ms(void)
 {
-    return 1 + some_ms(2 * (world.plan.network_ms + world.plan.commit_ms) + 5);
+    return 1 + random_ms(2 * (world.plan.network_ms + world.plan.commit_ms) + 5);
 }
 
 /* ---- world.c ---- */
 
-/* Says which promise is broken, and ends the program with status 1. */
-_Noreturn void violated(const char *judge, const char *format, ...)
+/* Prints the seed and the promise that was broken, and exits with status 1. */
+_Noreturn void fail_seed(const char *judge, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Zeroed; never NULL. */
+/* Returns zeroed memory, never NULL: the seed fails if there is none. */
 void *allocate(size_t bytes);
 
-/* Gives the place its program and name. Nothing runs there before process_start(). */
+/* Adds the slot `p` to the world, with its program and name. Nothing runs in it before
+ * process_start(). */
 struct process *world_add(struct process *p, const struct program *program, const char *name,
                           unsigned index);
-/* Lets the processes take their turns. May be called within a turn, which then waits. */
+/* Runs the processes' turns until the world's time is `until_ms`. A process may call this within
+ * its own turn, and is then blocked while the others run. */
 void world_run(uint64_t until_ms);
-/* Notes that a fault lasts so long, and returns when it ends. */
-uint64_t world_trouble(uint64_t ms);
+/* Notes that a fault lasts for the next `ms`, and returns the time at which it ends. */
+uint64_t world_note_fault(uint64_t ms);
 
-/* For a program's `start` and `stop`. */
-void process_does_nothing(struct process *p);
+/* A `start` or `stop` function for programs that need none. */
+void process_noop(struct process *p);
 void process_start(struct process *p, uint64_t after_ms);
 void process_stop(struct process *p);
 void process_wake(struct process *p, uint64_t at_ms);
-/* Lets the product read the clocks of `p`, and returns whose they were before. */
+/* Makes `p` the running process, whose clocks the product's code reads. Returns the previous
+ * one. */
 struct process *process_enter(struct process *p);
 
-static inline bool process_paused(const struct process *p)
+static inline bool process_is_paused(const struct process *p)
 {
     return world.now_ms < p->paused_until_ms;
 }
 
-static inline bool process_awake(const struct process *p)
+static inline bool process_is_awake(const struct process *p)
 {
-    return p->number && !process_paused(p);
+    return p->number && !process_is_paused(p);
 }
 
 static inline uint64_t process_now_ms(const struct process *p)

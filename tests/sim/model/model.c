@@ -1,4 +1,5 @@
-/* model.c: jobs as they are sealed and committed, against what the core says of them. */
+/* model.c: follows each job through the batches that are sealed and committed, and checks the
+ * core's messages against that. */
 #include "tests/sim/model/model.h"
 
 #include <stdarg.h>
@@ -13,16 +14,16 @@
 #include "tests/sim/model/model_schedules.h"
 #include "tests/sim/model/model_steps.h"
 
-static void (*tell_violation)(const char *text);
+static void (*violation_handler)(const char *text);
 
-void model_broken(const char *format, ...)
+void model_fail(const char *format, ...)
 {
     char text[512];
     va_list args;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    tell_violation(text);
+    violation_handler(text);
     abort();
 }
 
@@ -31,10 +32,10 @@ static unsigned long long ull(uint64_t value)
     return value;
 }
 
-void model_init(struct model *m, void (*violated)(const char *text), model_runs_fn *each_run)
+void model_init(struct model *m, void (*on_violation)(const char *text), model_runs_fn *each_run)
 {
     *m = (struct model){.each_run = each_run};
-    tell_violation = violated;
+    violation_handler = on_violation;
     list_init(&m->unanswered);
     idmap_init(&m->jobs);
     strmap_init(&m->submits);
@@ -44,7 +45,7 @@ void model_init(struct model *m, void (*violated)(const char *text), model_runs_
     model_schedules_init(m);
 }
 
-struct submit_key { /* what a known_submit is found by; lies before it */
+struct submit_key { /* a known_submit behind the key that it is found by */
     uint8_t bytes[SESSION_ID_BYTES + 8];
     struct known_submit submit;
 };
@@ -63,12 +64,13 @@ void model_fini(struct model *m)
     model_schedules_fini(m);
 }
 
-struct known_job *model_job(const struct model *m, uint64_t id)
+struct known_job *model_find_job(const struct model *m, uint64_t id)
 {
     return idmap_get(&m->jobs, id);
 }
 
-static struct known_submit *submit_of(struct model *m, const uint8_t *session, uint64_t number)
+static struct known_submit *find_or_add_submit(struct model *m, const uint8_t *session,
+                                               uint64_t number)
 {
     uint8_t key[SESSION_ID_BYTES + 8];
     memcpy(key, session, SESSION_ID_BYTES);
@@ -77,35 +79,35 @@ static struct known_submit *submit_of(struct model *m, const uint8_t *session, u
     if (!found) {
         found = calloc(1, sizeof *found);
         if (!found)
-            model_broken("out of memory");
+            model_fail("out of memory");
         memcpy(found->bytes, key, sizeof key);
         if (strmap_put(&m->submits, slice_of(found->bytes, sizeof key), found) != 0)
-            model_broken("out of memory");
+            model_fail("out of memory");
     }
     return &found->submit;
 }
 
-/* ---- what is sealed ---- */
+/* ---- sealed batches ---- */
 
-void model_sealed(struct model *m, const struct batch *b)
+void model_on_batch_sealed(struct model *m, const struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
-        struct known_job *j = op->type == OP_UPDATE ? model_job(m, op->update.head.id) : NULL;
+        struct known_job *j = op->type == OP_UPDATE ? model_find_job(m, op->update.head.id) : NULL;
         if (j && op->update.head.run > j->sealed_run)
             j->sealed_run = op->update.head.run;
         for (uint32_t r = 0; op->type == OP_END && r < op->end.count; r++) {
-            j = model_job(m, op->end.rows[r].id);
+            j = model_find_job(m, op->end.rows[r].id);
             if (!j)
-                model_broken("job %llu ends and was never stored", ull(op->end.rows[r].id));
+                model_fail("job %llu ends and was never stored", ull(op->end.rows[r].id));
             if (j->sealed_end)
-                model_broken("job %s ends twice", j->args);
+                model_fail("job %s ends twice", j->args);
             j->sealed_end = true;
         }
     }
 }
 
-void model_crashed(struct model *m)
+void model_on_crash(struct model *m)
 {
     size_t at = 0;
     for (struct known_job *j; (j = idmap_next(&m->jobs, &at, NULL));) {
@@ -114,10 +116,10 @@ void model_crashed(struct model *m)
         j->overdue_ms = 0;
     }
     known_limits_crash(&m->limits, m->now_ms);
-    model_batches_crashed(m);
+    model_batches_on_crash(m);
 }
 
-/* ---- what is committed ---- */
+/* ---- committed batches ---- */
 
 /* Args and checkpoints are texts in msgpack. */
 static struct slice text_of(struct slice value)
@@ -133,9 +135,9 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     struct known_job *j = calloc(1, sizeof *j);
     uint64_t id = op->submit.first_id + 256 * (uint64_t)at;
     if (!j)
-        model_broken("out of memory");
-    if (model_job(m, id))
-        model_broken("id %llu is issued twice", ull(id));
+        model_fail("out of memory");
+    if (model_find_job(m, id))
+        model_fail("id %llu is issued twice", ull(id));
     snprintf(j->args, sizeof j->args, "%.*s", SLICE_FMT(text_of(args)));
     j->args[strcspn(j->args, " ")] = '\0';
     j->args_hash = hash_bytes(args);
@@ -145,7 +147,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     j->flags = op->submit.flags;
     j->priority = op->submit.priority;
     if (idmap_put(&m->jobs, id, j) != 0)
-        model_broken("out of memory");
+        model_fail("out of memory");
     model_batches_add(j, op->submit.spec);
     model_failures_add(j, op->submit.spec);
     model_flow_add(m, j, op, at);
@@ -157,21 +159,21 @@ static void commit_run(struct model *m, const struct op *op)
 {
     model_commit_run(m, op);
     if (op->result == 0)
-        model_run_known(m, op, add_job(m, op, 0, op->submit.args));
+        model_link_job_to_schedule(m, op, add_job(m, op, 0, op->submit.args));
 }
 
 static void commit_submit(struct model *m, const struct op *op)
 {
-    struct known_submit *s = submit_of(m, op->submit.session, op->submit.number);
+    struct known_submit *s = find_or_add_submit(m, op->submit.session, op->submit.number);
     const uint8_t *args = op->submit.args.data;
     if (op->result != 0)
         return;
     if (s->committed)
-        model_broken("SUBMIT %llu is carried out twice", ull(op->submit.number));
+        model_fail("SUBMIT %llu is carried out twice", ull(op->submit.number));
     for (uint64_t n = 1; op->submit.in_order && n < op->submit.number; n++)
-        if (!submit_of(m, op->submit.session, n)->committed)
-            model_broken("SUBMIT %llu is in order, and overtakes %llu", ull(op->submit.number),
-                         ull(n));
+        if (!find_or_add_submit(m, op->submit.session, n)->committed)
+            model_fail("SUBMIT %llu is in order, and overtakes %llu", ull(op->submit.number),
+                       ull(n));
     s->committed = true;
     s->first_id = op->submit.first_id;
     s->count = op->submit.count;
@@ -183,13 +185,14 @@ static void commit_submit(struct model *m, const struct op *op)
         if (s->outcomes[i] == SUBMIT_NEW)
             add_job(m, op, i, slice_of(args, len));
         else
-            model_flow_merge(m, model_job(m, s->ids[i]), op, i, slice_of(args, len));
+            model_flow_merge(m, model_find_job(m, s->ids[i]), op, i, slice_of(args, len));
         args += len;
     }
 }
 
-/* A host that cannot start a job costs it nothing, three times in a row; then it is a failure. */
-static void judge_fault(struct known_job *j, const struct op *op)
+/* A job that its host cannot start is given back at no cost, up to three times in a row. After
+ * that, it counts as a failure. */
+static void check_host_faults(struct known_job *j, const struct op *op)
 {
     const struct job_head *h = &op->update.head;
     const struct attempt *a = op->update.attempt;
@@ -201,41 +204,40 @@ static void judge_fault(struct known_job *j, const struct op *op)
     if (fault && a->outcome == ATTEMPT_RELEASED)
         j->given_back++;
     else if (fault && j->given_back < 3 && j->state != JOB_PARKED)
-        model_broken("job %s fails by a host, after it was given back %u times", j->args,
-                     j->given_back);
+        model_fail("job %s fails by a host, after it was given back %u times", j->args,
+                   j->given_back);
     else if (revived || (tried && !fault))
         j->given_back = 0;
     if (j->given_back > 3 || job_given_back(h) != j->given_back)
-        model_broken("job %s was given back %u times, and is stored with %u", j->args,
-                     j->given_back, job_given_back(h));
+        model_fail("job %s was given back %u times, and is stored with %u", j->args, j->given_back,
+                   job_given_back(h));
     if (op->update.cause != CAUSE_NONE && j->advanced) {
-        j->failures = 0; /* it had got further: it begins to count anew */
+        j->failures = 0; /* the job has made progress, so the count starts again */
         j->advanced = false;
     }
     if (fault && h->failures != j->failures + (a->outcome == ATTEMPT_FAILED))
-        model_broken("job %s has %u failures after %u", j->args, h->failures, j->failures);
+        model_fail("job %s has %u failures after %u", j->args, h->failures, j->failures);
     j->failures = h->failures;
 }
 
 static void commit_update(struct model *m, const struct op *op)
 {
     const struct job_head *h = &op->update.head;
-    struct known_job *j = model_job(m, h->id);
+    struct known_job *j = model_find_job(m, h->id);
     if (!j)
-        model_broken("job %llu changes and was never stored", ull(h->id));
+        model_fail("job %llu changes and was never stored", ull(h->id));
     if (op->result != 0 || j->ended)
-        model_broken("job %s changes after its end: %s", j->args, err_code(op->result));
+        model_fail("job %s changes after its end: %s", j->args, err_code(op->result));
     if (h->run < j->run)
-        model_broken("job %s: run %u comes after %u", j->args, h->run, j->run);
+        model_fail("job %s: run %u comes after %u", j->args, h->run, j->run);
     if (h->run == j->run && j->flags & JOB_SPENT && !(h->flags & JOB_SPENT) &&
         j->granted_run != h->run)
-        model_broken("job %s: run %u is taken back by a session that never had it", j->args,
-                     h->run);
-    judge_fault(j, op);
+        model_fail("job %s: run %u is taken back by a session that never had it", j->args, h->run);
+    check_host_faults(j, op);
     if (op->update.attempt && op->update.attempt->outcome == ATTEMPT_TIMEOUT)
         j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
-        model_run_parked(m, j, h->state == JOB_PARKED);
+        model_on_run_parked(m, j, h->state == JOB_PARKED);
     model_failures_update(m, j, h);
     model_flow_update(m, j, op);
     model_steps_update(j, op);
@@ -247,21 +249,21 @@ static void commit_update(struct model *m, const struct op *op)
 
 static void commit_checkpoint(const struct model *m, const struct checkpoint *c)
 {
-    struct known_job *j = c->known ? model_job(m, c->id) : NULL;
+    struct known_job *j = c->known ? model_find_job(m, c->id) : NULL;
     if (j)
         j->advanced = true;
 }
 
 static void commit_end(struct model *m, const struct end_row *row)
 {
-    struct known_job *j = model_job(m, row->id);
+    struct known_job *j = model_find_job(m, row->id);
     if (!j || j->ended)
-        model_broken("job %llu ends twice, or without having been stored", ull(row->id));
+        model_fail("job %llu ends twice, or without having been stored", ull(row->id));
     if (row->run != j->run)
-        model_broken("job %s ends in run %u, but its last is %u", j->args, row->run, j->run);
+        model_fail("job %s ends in run %u, but its last is %u", j->args, row->run, j->run);
     if (row->state == JOB_COMPLETED && (j->reported_run != row->run || j->granted_run != row->run))
-        model_broken("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
-                     j->granted_run, j->reported_run);
+        model_fail("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
+                   j->granted_run, j->reported_run);
     model_failures_end(m, j, row);
     model_flow_end(m, j, row);
     model_batches_end(m, j, row);
@@ -270,14 +272,14 @@ static void commit_end(struct model *m, const struct end_row *row)
     m->ended++;
 }
 
-void model_committed(struct model *m, const struct batch *b)
+void model_on_batch_committed(struct model *m, const struct batch *b)
 {
     m->batch = b->number;
     m->batch_wall_ms = b->wall_ms;
     m->disk_full = b->refuse != 0;
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
-        model_batches_before(m, op);
+        model_batches_before_op(m, op);
         if (op->type == OP_SUBMIT && op->submit.verdict)
             commit_run(m, op);
         else if (op->type == OP_SUBMIT && op->submit.failed.id)
@@ -307,7 +309,7 @@ void model_committed(struct model *m, const struct batch *b)
         if (op->type == OP_MARK && op->mark.lane < MODEL_LANES) {
             uint64_t *mark = &m->marks[op->mark.lane][op->mark.priority];
             if (op->mark.seq < *mark)
-                model_broken("the mark of lane %u goes back", op->mark.lane);
+                model_fail("the mark of lane %u goes back", op->mark.lane);
             *mark = op->mark.seq;
         }
     }
@@ -315,9 +317,9 @@ void model_committed(struct model *m, const struct batch *b)
     model_flow_committed(m, b);
 }
 
-/* ---- what is said ---- */
+/* ---- what the core sends ---- */
 
-static uint32_t checkpoint_of(struct slice text)
+static uint32_t parse_checkpoint(struct slice text)
 {
     uint32_t value = 0;
     for (size_t i = 0; i < text.len; i++)
@@ -325,128 +327,132 @@ static uint32_t checkpoint_of(struct slice text)
     return value;
 }
 
-/* One of the last run is durable now; of an older one it was of no use any more. */
-void model_checkpoint_acked(struct model *m, const struct action *a, uint64_t key)
+/* An acknowledged checkpoint of the job's last run must be durable. One of an older run may have
+ * been dropped. */
+void model_on_checkpoint_acked(struct model *m, const struct action *a, uint64_t key)
 {
     for (size_t i = 0; i < a->checkpoint.ids.len / 8; i++) {
-        struct known_job *j = model_job(m, slice_u64_at(a->checkpoint.ids, i));
+        struct known_job *j = model_find_job(m, slice_u64_at(a->checkpoint.ids, i));
         uint32_t run = slice_u32_at(a->checkpoint.runs, i);
-        uint32_t value = model_checkpoint(run, slice_u32_at(a->checkpoint.numbers, i));
+        uint32_t value = model_checkpoint_value(run, slice_u32_at(a->checkpoint.numbers, i));
         if (j && !j->ended && j->run == run && j->granted_to == key && value > j->checkpoint)
             j->checkpoint = value;
     }
 }
 
-void model_granted(struct model *m, const struct core *core, const struct job *job, uint64_t key)
+void model_on_job_sent(struct model *m, const struct core *core, const struct job *job,
+                       uint64_t key)
 {
     struct job_grant g;
     core_job_grant(core, job, &g);
-    struct known_job *j = model_job(m, g.id);
+    struct known_job *j = model_find_job(m, g.id);
     if (!j)
-        model_broken("job %llu is handed out before it is stored", ull(g.id));
+        model_fail("job %llu is handed out before it is stored", ull(g.id));
     if (j->ended || j->sealed_end)
-        model_broken("job %s is handed out after its end", j->args);
+        model_fail("job %s is handed out after its end", j->args);
     if (j->run != g.run || j->sealed_run > g.run)
-        model_broken("job %s is handed out under run %u; committed %u, sealed %u", j->args, g.run,
-                     j->run, j->sealed_run);
+        model_fail("job %s is handed out under run %u; committed %u, sealed %u", j->args, g.run,
+                   j->run, j->sealed_run);
     if (j->state != JOB_READY || j->flags & JOB_SPENT)
-        model_broken("job %s is handed out in state %s%s", j->args, job_state_name(j->state),
-                     j->flags & JOB_SPENT ? " and spent" : "");
+        model_fail("job %s is handed out in state %s%s", j->args, job_state_name(j->state),
+                   j->flags & JOB_SPENT ? " and spent" : "");
     if (j->unique != NO_NAME && !j->start_stored)
-        model_broken("unique job %s is handed out, and its start is not stored", j->args);
+        model_fail("unique job %s is handed out, and its start is not stored", j->args);
     if (j->seq > m->marks[j->lane][j->priority])
-        model_broken("job %s is handed out beyond the durable mark", j->args);
+        model_fail("job %s is handed out beyond the durable mark", j->args);
     if ((g.nominal_ms != 0) != (j->schedule != 0) || g.nominal_ms != j->nominal_ms ||
-        (j->schedule && !slice_eq(g.schedule, slice_str(model_schedule(m, j->schedule)->name))))
-        model_broken("job %s is handed out as a run of %.*s at %llu", j->args,
-                     SLICE_FMT(g.schedule), ull(g.nominal_ms));
+        (j->schedule &&
+         !slice_eq(g.schedule, slice_str(model_find_schedule(m, j->schedule)->name))))
+        model_fail("job %s is handed out as a run of %.*s at %llu", j->args, SLICE_FMT(g.schedule),
+                   ull(g.nominal_ms));
     if (hash_bytes(g.args) != j->args_hash)
-        model_broken("job %s is handed out with the args of another: %.*s", j->args,
-                     SLICE_FMT(g.args));
-    if (checkpoint_of(text_of(g.checkpoint)) < j->checkpoint)
-        model_broken("job %s is handed out with checkpoint %.*s, and %u was acknowledged", j->args,
-                     SLICE_FMT(text_of(g.checkpoint)), j->checkpoint);
+        model_fail("job %s is handed out with the args of another: %.*s", j->args,
+                   SLICE_FMT(g.args));
+    if (parse_checkpoint(text_of(g.checkpoint)) < j->checkpoint)
+        model_fail("job %s is handed out with checkpoint %.*s, and %u was acknowledged", j->args,
+                   SLICE_FMT(text_of(g.checkpoint)), j->checkpoint);
     j->granted_run = g.run;
     j->granted_to = key;
 }
 
-void model_reported(struct model *m, uint64_t id, uint32_t run, uint64_t key)
+void model_on_result(struct model *m, uint64_t id, uint32_t run, uint64_t key)
 {
-    struct known_job *j = model_job(m, id);
+    struct known_job *j = model_find_job(m, id);
     if (j && j->granted_run == run && j->granted_to == key)
         j->reported_run = run;
 }
 
-void model_results_acked(struct model *m, uint64_t id, uint32_t run, uint64_t key)
+void model_on_result_acked(struct model *m, uint64_t id, uint32_t run, uint64_t key)
 {
-    const struct known_job *j = model_job(m, id);
+    const struct known_job *j = model_find_job(m, id);
     if (!j)
-        model_broken("a result of job %llu is acknowledged, which was never stored", ull(id));
+        model_fail("a result of job %llu is acknowledged, which was never stored", ull(id));
     m->acked_results++;
     if (j->granted_to != key || j->granted_run != run)
-        return; /* an older run's: it is refused */
+        return; /* the broker ignores the result of an older run */
     if (!j->ended && j->run <= run && j->state != JOB_PARKED)
-        model_broken("the result of job %s, run %u, is acknowledged, but not stored", j->args, run);
+        model_fail("the result of job %s, run %u, is acknowledged, but not stored", j->args, run);
 }
 
-void model_submit_acked(struct model *m, const uint8_t *session, const struct action *a)
+void model_on_submit_acked(struct model *m, const uint8_t *session, const struct action *a)
 {
-    const struct known_submit *s = submit_of(m, session, a->submit_ack.number);
+    const struct known_submit *s = find_or_add_submit(m, session, a->submit_ack.number);
     if (!s->committed)
-        model_broken("SUBMIT %llu is acknowledged, but not stored", ull(a->submit_ack.number));
+        model_fail("SUBMIT %llu is acknowledged, but not stored", ull(a->submit_ack.number));
     if (s->count != a->submit_ack.count)
-        model_broken("SUBMIT %llu is acknowledged with %u jobs, not %u", ull(a->submit_ack.number),
-                     a->submit_ack.count, s->count);
+        model_fail("SUBMIT %llu is acknowledged with %u jobs, not %u", ull(a->submit_ack.number),
+                   a->submit_ack.count, s->count);
     for (uint32_t i = 0; i < s->count; i++) {
         uint64_t id =
             a->submit_ack.ids ? a->submit_ack.ids[i] : a->submit_ack.first_id + 256 * (uint64_t)i;
         uint8_t outcome = a->submit_ack.outcomes ? a->submit_ack.outcomes[i] : SUBMIT_NEW;
         if (id != s->ids[i] || outcome != s->outcomes[i])
-            model_broken("SUBMIT %llu: job %u is acknowledged as %llu/%u, not %llu/%u",
-                         ull(a->submit_ack.number), i, ull(id), outcome, ull(s->ids[i]),
-                         s->outcomes[i]);
+            model_fail("SUBMIT %llu: job %u is acknowledged as %llu/%u, not %llu/%u",
+                       ull(a->submit_ack.number), i, ull(id), outcome, ull(s->ids[i]),
+                       s->outcomes[i]);
     }
 }
 
-void model_told(struct model *m, const struct done_row *row)
+void model_on_done(struct model *m, const struct done_row *row)
 {
-    const struct known_job *j = model_job(m, row->id);
+    const struct known_job *j = model_find_job(m, row->id);
     if (!j)
-        model_broken("the end of job %llu is told, which was never stored", ull(row->id));
+        model_fail("the end of job %llu is told, which was never stored", ull(row->id));
     if (row->state == JOB_PARKED ? j->run == 1 && !(j->flags & JOB_LOSS_PARKED) && !j->ended
                                  : !j->ended || j->state != row->state)
-        model_broken("job %s is told to be %s, and is not", j->args, job_state_name(row->state));
+        model_fail("job %s is told to be %s, and is not", j->args, job_state_name(row->state));
 }
 
-void model_published(struct model *m, const struct action *a)
+void model_on_feed_event(struct model *m, const struct action *a)
 {
     static const uint8_t ends[TOPIC_COUNT] = {[TOPIC_JOB_COMPLETED] = JOB_COMPLETED,
                                               [TOPIC_JOB_CANCELLED] = JOB_CANCELLED,
                                               [TOPIC_JOB_EXPIRED] = JOB_EXPIRED};
-    model_schedule_published(m, a);
-    /* what a run was skipped for was on its way then, and may have been refused */
+    model_check_schedule_event(m, a);
+    /* The event of a skipped run names the job that was in its way. That job may not have been
+     * stored yet, and may have been refused since. */
     if (a->event.id == 0 || a->event.topic == TOPIC_SCHEDULE_SKIPPED)
         return;
-    const struct known_job *j = model_job(m, a->event.id);
+    const struct known_job *j = model_find_job(m, a->event.id);
     if (!j)
-        model_broken("the feed tells of job %llu, which was never stored", ull(a->event.id));
+        model_fail("the feed tells of job %llu, which was never stored", ull(a->event.id));
     uint8_t end = ends[a->event.topic];
     if (end && (!j->ended || j->state != end))
-        model_broken("the feed tells that job %s is %s, and that is not stored", j->args,
-                     job_state_name(end));
+        model_fail("the feed tells that job %s is %s, and that is not stored", j->args,
+                   job_state_name(end));
     /* A loss may have been taken back by its session in the same commit. */
     bool failed = a->event.topic == TOPIC_JOB_FAILED || a->event.topic == TOPIC_JOB_PARKED;
     if (failed && !j->ended && j->run == 1 && j->state != JOB_PARKED)
-        model_broken("the feed tells that job %s failed, and nothing of that is stored", j->args);
+        model_fail("the feed tells that job %s failed, and nothing of that is stored", j->args);
 }
 
-void model_viewed(struct model *m, const struct job_view *v)
+void model_on_job_shown(struct model *m, const struct job_view *v)
 {
-    const struct known_job *j = model_job(m, v->id);
+    const struct known_job *j = model_find_job(m, v->id);
     if (!j || v->error == MUSTER_ENOTFOUND)
         return;
     bool terminal = v->error == MUSTER_EGONE || v->head.state == JOB_COMPLETED ||
                     v->head.state == JOB_CANCELLED || v->head.state == JOB_EXPIRED;
     if (terminal && !j->ended)
-        model_broken("job %s is shown as ended, and that is not stored", j->args);
+        model_fail("job %s is shown as ended, and that is not stored", j->args);
 }

@@ -1,6 +1,6 @@
-/* model.h: what is known of every job between core and store: what was committed, sent, reported
- * and acknowledged. So it finds a fault at once that the oracle sees only if a crash follows. It
- * ends the process at the first. */
+/* model.h: the model, a judge that stands between the core and the store. It tracks what was
+ * committed, sent, reported and acknowledged for every job. So it finds a bug at once, which the
+ * oracle would see only if a crash followed. The first violation ends the process. */
 #ifndef TESTS_CORE_MODEL_H
 #define TESTS_CORE_MODEL_H
 
@@ -12,13 +12,13 @@
 
 #define MODEL_LANES   64
 #define MODEL_PEERS   512 /* processes in a run */
-#define MODEL_BATCHES 8   /* on their way to the store */
+#define MODEL_BATCHES 8   /* the most batches on their way to the store */
 #define JOB_BATCHES   64
 #define NO_NAME       (-1)
 
 /* The step for which a job has last waited. */
 struct known_wait {
-    uint32_t run; /* that waits; 0: none has */
+    uint32_t run; /* the run that waits; 0: none has waited */
     int step;     /* the number in its name */
     enum { STILL_OPEN, CLOSED_BY_TIME, CLOSED_BY_SIGNAL } closed;
     bool snoozes; /* the job's last change is that run's snooze */
@@ -26,52 +26,52 @@ struct known_wait {
 
 struct known_job {
     uint64_t id;
-    char args[32]; /* how they begin: who submitted it */
+    char args[32]; /* the start of the args: a label that names the submitter */
     uint64_t args_hash;
-    /* as committed */
+    /* ---- as committed ---- */
     uint64_t seq;
     uint32_t lane, run;
     uint32_t flags;
     uint8_t priority, state;
-    uint32_t failures, given_back; /* given back: by hosts that could not start it, in a row */
+    uint32_t failures, given_back; /* given_back: times in a row that a host could not start it */
     bool ended;
-    /* as sealed, perhaps lost by a crash */
+    /* ---- as sealed for the store; a crash may still undo it ---- */
     bool sealed_end;
     uint32_t sealed_run;
-    /* sent to and heard from workers */
+    /* ---- as sent to workers, and reported by them ---- */
     uint32_t granted_run, reported_run;
     uint64_t granted_to;
     uint32_t checkpoint; /* the newest that was acknowledged */
-    bool advanced;       /* it has written one since it last failed or was lost */
-    /* a run of a schedule: its number, else 0 */
+    bool advanced;       /* the job has written a checkpoint since its last failure or loss */
+    /* For a run of a schedule, the schedule's number; otherwise 0. */
     uint32_t schedule;
     uint64_t nominal_ms;
-    uint32_t counts_for; /* the schedule that has an eye on it, else 0 */
+    uint32_t counts_for; /* the schedule whose overlap rule counts this job, or 0 */
     /* limits, groups and unique keys: model_flow.c and model_starts.c */
     struct list link;               /* in `alive` */
     int queue, kind, group, unique; /* numbers of their names, or NO_NAME */
     bool ordered, skip_parked, blocked;
-    bool owns;         /* ordered, and has had its turn: the others wait for its end */
+    bool owns;         /* the job is ordered and has its group's turn until it ends */
     bool start_stored; /* its unique key no longer absorbs a submit that needs a run */
     bool hurried;      /* somebody has asked to run it now */
     bool owed;         /* a submit was merged into it since its last start */
-    bool lease_over;   /* of the granted run */
+    bool lease_over;   /* the granted run has lost its lease */
     uint32_t attempts;
     uint64_t created_ms, expires_ms, not_before_ms; /* Unix ms */
-    uint64_t changed_ms;                            /* when the batch was opened that changed it */
-    uint64_t timeout_ms;                            /* when the granted run's time is up */
-    bool total_timeout; /* then its time is also up if the wall clock is set forward */
+    uint64_t changed_ms; /* when the batch that last changed the job was opened */
+    uint64_t timeout_ms; /* when the granted run's time is up */
+    bool total_timeout;  /* the job has one, so a jump of the wall clock can end its run */
     uint64_t total_timeout_ms, begun_ms;
-    uint64_t overdue_ms; /* since when it has been seen to wait beyond its time; 0: it has not */
-    struct {             /* that a run has asked for */
+    uint64_t overdue_ms; /* since when the job has waited past its expiry or total_timeout, or 0 */
+    struct {             /* the hold that a run has asked for */
         uint32_t run;
         uint8_t scope;
         uint64_t asked_ms, ms;
     } hold;
     /* model_failures.c */
-    int handler;   /* the number of its kind, or NO_NAME */
-    bool discards; /* instead of being parked */
-    bool handled;  /* a handler is stored, and the failure has to follow */
+    int handler;   /* the number of the failure handler's kind, or NO_NAME */
+    bool discards; /* on its last failure, the job is discarded instead of parked */
+    bool handled;  /* its failure handler is stored, so its failure must follow in the batch */
     /* model_steps.c */
     bool has_steps;
     struct known_wait wait;
@@ -81,17 +81,19 @@ struct known_job {
     uint8_t run_if;
     bool keep_result;
     bool awaits, in_line,
-        unwanted;               /* it has not gone; it is due, and blocked; or to be cancelled */
+        /* awaits: the job still waits for its batches. in_line: it is also due, and blocked.
+         * unwanted: it is about to be cancelled. */
+        unwanted;
     bool might_go;              /* its condition has held in this transaction */
     bool seen_running;          /* it is stopping at a worker that has reported since the start */
-    uint64_t went_at, ended_at; /* the model's `moment` */
+    uint64_t went_at, ended_at; /* when it stopped waiting, and ended, by `moment` of the model */
 };
 
 struct known_batch {
-    uint64_t age; /* 1 for the one that began first; 0: it has not */
+    uint64_t age; /* the order in which batches began, from 1; 0: not begun */
     bool sealed, cancelled;
     uint64_t members, completed, lost, results, results_dropped, source, position;
-    uint64_t ever_awaited; /* by its members: a set of batches */
+    uint64_t ever_awaited; /* the set of batches that its members have ever waited for */
     struct {               /* counted anew from the jobs */
         uint64_t pending, parked, waiters, awaited;
     } alive;
@@ -119,10 +121,11 @@ struct model {
     struct idmap schedules; /* number -> struct known_schedule; model_schedules.c */
     uint64_t marks[MODEL_LANES][PRIORITY_COUNT];
     uint64_t submitted, ended, acked_results;
-    uint64_t verdicts[VERDICT_COUNT]; /* stored, and refused by the store */
-    uint64_t started;                 /* runs that waited */
-    uint64_t judged;                  /* changes of ledgers */
-    /* set by the driver */
+    /* counts of verdicts, including those that the store refused */
+    uint64_t verdicts[VERDICT_COUNT];
+    uint64_t started; /* runs that were fired after they had waited */
+    uint64_t judged;  /* how often a ledger has changed */
+    /* Set by the simulator: */
     bool clock_set;                     /* the wall clock was set at some time */
     const struct known_worker *workers; /* MODEL_WORKERS of them */
     model_runs_fn *each_run;
@@ -153,62 +156,66 @@ struct model {
     struct known_batch batches[JOB_BATCHES];
     uint64_t batches_begun, moment;
     bool disk_full;       /* in this transaction */
-    bool batches_may_go;  /* set by the driver: their day is about to pass */
+    bool batches_may_go;  /* set by the simulator: the batches may now be deleted */
     struct list stopping; /* members that were cancelled, and may still run */
 };
 
-/* Tells `violated` what is broken. */
-_Noreturn void model_broken(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Reports a violation to the `on_violation` of model_init(). */
+_Noreturn void model_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* `violated` must not return. */
-void model_init(struct model *m, void (*violated)(const char *text), model_runs_fn *each_run);
+/* `on_violation` must not return. */
+void model_init(struct model *m, void (*on_violation)(const char *text), model_runs_fn *each_run);
 void model_fini(struct model *m);
 
-struct known_job *model_job(const struct model *m, uint64_t id);
+struct known_job *model_find_job(const struct model *m, uint64_t id);
 
-/* ---- model_events.c, for the driver. `peer` is the process at the other end of the route. ---- */
+/* ---- model_events.c, for the simulator. `peer` is the process at the end of the route. ---- */
 
-/* Before the core gets an event, before each action is carried out, and after all of them. */
-void model_event(struct model *m, const struct core *core, const struct event *e, uint64_t peer);
-void model_action(struct model *m, const struct action *a, uint64_t peer);
+/* Call these before the core gets an event, before each of its actions is applied, and after the
+ * last action. */
+void model_before_event(struct model *m, const struct core *core, const struct event *e,
+                        uint64_t peer);
+void model_before_action(struct model *m, const struct action *a, uint64_t peer);
 void model_after_event(struct model *m, const struct event *e, bool recounts);
 /* The socket has taken an ACT_JOBS. */
-void model_jobs_sent(struct model *m, const struct action *a, uint64_t peer);
-void model_transaction(struct model *m, struct batch *const *batches, uint32_t count,
-                       struct engine *e, struct model_time time);
-void model_restarted(struct model *m, struct engine *e, struct model_time time);
-/* When all jobs have ended and all times have passed. */
-void model_left_nothing(const struct model *m, struct engine *e);
+void model_on_jobs_sent(struct model *m, const struct action *a, uint64_t peer);
+void model_on_transaction(struct model *m, struct batch *const *batches, uint32_t count,
+                          struct engine *e, struct model_time time);
+void model_on_restart(struct model *m, struct engine *e, struct model_time time);
+/* Checks that nothing is left in the core or the store. Call it when all jobs have ended and all
+ * timers have run out. */
+void model_check_nothing_left(const struct model *m, struct engine *e);
 void model_forget_requests(struct model *m);
 
 /* ---- model_starts.c ---- */
 
 /* After each event: notes the runs whose lease is over, or holds again. */
-void model_leases(struct model *m);
-void model_abandoned(struct model *m, const struct action *a);
-/* For every ACT_JOBS, and for one that is on its way to the worker. */
-void model_offered(struct model *m, const struct action *a);
-void model_started(struct model *m, const struct action *a);
-/* Nothing is on its way to the store. */
-void model_idle(struct model *m);
+void model_update_leases(struct model *m);
+void model_on_abandon(struct model *m, const struct action *a);
+/* Call the first for every ACT_JOBS, and the second only for one that the socket has accepted. */
+void model_on_jobs_offered(struct model *m, const struct action *a);
+void model_on_jobs_started(struct model *m, const struct action *a);
+/* Checks that no job waits that could go on. Call it when no batch is on its way to the store. */
+void model_check_idle(struct model *m);
 
 /* ---- model.c ---- */
 
-void model_sealed(struct model *m, const struct batch *b);
-void model_committed(struct model *m, const struct batch *b);
-void model_crashed(struct model *m);
-/* A JOBS frame was taken by the connection of the session `key`. */
-void model_granted(struct model *m, const struct core *core, const struct job *job, uint64_t key);
+void model_on_batch_sealed(struct model *m, const struct batch *b);
+void model_on_batch_committed(struct model *m, const struct batch *b);
+void model_on_crash(struct model *m);
+/* Checks a job that was sent in a JOBS frame to the worker process `key`. */
+void model_on_job_sent(struct model *m, const struct core *core, const struct job *job,
+                       uint64_t key);
 /* RESULTS that name this run have reached the core. */
-void model_reported(struct model *m, uint64_t id, uint32_t run, uint64_t key);
-/* They were acknowledged. */
-void model_results_acked(struct model *m, uint64_t id, uint32_t run, uint64_t key);
-void model_checkpoint_acked(struct model *m, const struct action *a, uint64_t key);
-void model_submit_acked(struct model *m, const uint8_t *session, const struct action *a);
+void model_on_result(struct model *m, uint64_t id, uint32_t run, uint64_t key);
+/* The core has acknowledged the result of this run, which must therefore be stored. */
+void model_on_result_acked(struct model *m, uint64_t id, uint32_t run, uint64_t key);
+void model_on_checkpoint_acked(struct model *m, const struct action *a, uint64_t key);
+void model_on_submit_acked(struct model *m, const uint8_t *session, const struct action *a);
 /* A DONE row has reached its client. */
-void model_told(struct model *m, const struct done_row *row);
-/* An event of the feed. */
-void model_published(struct model *m, const struct action *a);
-void model_viewed(struct model *m, const struct job_view *view);
+void model_on_done(struct model *m, const struct done_row *row);
+/* Checks that what an event of the feed reports is stored. */
+void model_on_feed_event(struct model *m, const struct action *a);
+void model_on_job_shown(struct model *m, const struct job_view *view);
 
 #endif

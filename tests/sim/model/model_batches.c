@@ -1,4 +1,5 @@
-/* model_batches.c: whom batches accept, when their waiters go, and their counts. */
+/* model_batches.c: checks which jobs a batch of jobs accepts, when its waiters are released, and
+ * its stored counts. */
 #include "tests/sim/model/model_batches.h"
 
 #include "broker/store/flow/flow_rows.h"
@@ -10,56 +11,56 @@ static unsigned long long ull(uint64_t value)
     return value;
 }
 
-static int first(uint64_t set)
+static int lowest_bit(uint64_t set)
 {
     return __builtin_ctzll(set);
 }
 
-static int number_of(struct slice name)
+static int parse_batch_number(struct slice name)
 {
     return name.len ? (name.data[1] - '0') * 10 + name.data[2] - '0' : NO_NAME;
 }
 
-static uint64_t set_of(struct slice names)
+static uint64_t parse_batch_set(struct slice names)
 {
     uint64_t set = 0;
     while (names.len)
-        set |= 1ull << (unsigned)number_of(job_batch_names_shift(&names)) % JOB_BATCHES;
+        set |= 1ull << (unsigned)parse_batch_number(job_batch_names_shift(&names)) % JOB_BATCHES;
     return set;
 }
 
 /* ---- the rules ---- */
 
-static bool is_spoilt(const struct known_batch *b)
+static bool cannot_complete(const struct known_batch *b)
 {
     return b->lost || b->cancelled;
 }
 
-static bool is_still(const struct known_batch *b)
+static bool is_sealed_and_idle(const struct known_batch *b)
 {
     return b->sealed && !b->alive.pending;
 }
 
 static bool is_completed(const struct known_batch *b)
 {
-    return is_still(b) && !b->cancelled && b->completed == b->members;
+    return is_sealed_and_idle(b) && !b->cancelled && b->completed == b->members;
 }
 
 static bool has_ended(const struct known_batch *b)
 {
-    return is_completed(b) || (is_still(b) && is_spoilt(b));
+    return is_completed(b) || (is_sealed_and_idle(b) && cannot_complete(b));
 }
 
 enum fate { WAITS, GOES, IS_CANCELLED };
 
-static enum fate fate_of(const struct model *m, const struct known_job *j)
+static enum fate waiter_fate(const struct model *m, const struct known_job *j)
 {
     bool completed = true, still = true, spoilt = false, parked = false;
     for (uint64_t rest = j->after; rest; rest &= rest - 1) {
-        const struct known_batch *b = &m->batches[first(rest)];
+        const struct known_batch *b = &m->batches[lowest_bit(rest)];
         completed &= is_completed(b);
-        still &= is_still(b);
-        spoilt |= is_spoilt(b);
+        still &= is_sealed_and_idle(b);
+        spoilt |= cannot_complete(b);
         parked |= b->alive.parked > 0;
     }
     if (j->run_if == RUN_IF_ENDED)
@@ -79,7 +80,7 @@ static void count_alive(struct model *m)
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
         for (uint64_t rest = j->after; rest; rest &= rest - 1)
-            m->batches[first(rest)].alive.waiters++;
+            m->batches[lowest_bit(rest)].alive.waiters++;
         if (j->batch == NO_NAME)
             continue;
         m->batches[j->batch].alive.pending += j->state != JOB_PARKED;
@@ -88,14 +89,15 @@ static void count_alive(struct model *m)
     }
 }
 
-/* These batches, and all that their members wait for, however far: now, or at any time. */
-static uint64_t reach(const struct model *m, uint64_t set, bool now)
+/* Returns `set` and all batches that its members wait for, directly or indirectly. With `now`, only
+ * current waits count; otherwise, past ones do, too. */
+static uint64_t awaited_closure(const struct model *m, uint64_t set, bool now)
 {
     for (uint64_t before = 0; before != set;) {
         before = set;
         for (uint64_t rest = before; rest; rest &= rest - 1)
-            set |=
-                now ? m->batches[first(rest)].alive.awaited : m->batches[first(rest)].ever_awaited;
+            set |= now ? m->batches[lowest_bit(rest)].alive.awaited
+                       : m->batches[lowest_bit(rest)].ever_awaited;
     }
     return set;
 }
@@ -106,78 +108,79 @@ static bool waits_for_older(const struct model *m, int own, uint64_t after)
 {
     bool older = set_has(after, own);
     for (uint64_t rest = m->batches[own].sealed ? after : 0; rest; rest &= rest - 1) {
-        uint64_t all =
-            is_completed(&m->batches[first(rest)]) ? 0 : reach(m, 1ull << first(rest), false);
+        uint64_t all = is_completed(&m->batches[lowest_bit(rest)])
+                           ? 0
+                           : awaited_closure(m, 1ull << lowest_bit(rest), false);
         for (; all; all &= all - 1)
-            older |=
-                m->batches[first(all)].age && m->batches[first(all)].age <= m->batches[own].age;
+            older |= m->batches[lowest_bit(all)].age &&
+                     m->batches[lowest_bit(all)].age <= m->batches[own].age;
     }
     return older;
 }
 
-/* The batch that records its source. */
-static int counts_for(const struct job_spec *spec)
+/* Returns the batch that records which file an imported job came from. */
+static int source_batch(const struct job_spec *spec)
 {
-    return first(set_of(spec->batch.len ? spec->batch : spec->after));
+    return lowest_bit(parse_batch_set(spec->batch.len ? spec->batch : spec->after));
 }
 
-/* A bit for each reason for which the batches must refuse new jobs. */
-static unsigned refusals(const struct model *m, const struct op *op)
+/* Returns a bit for each reason why the batches must refuse the submit's new jobs. */
+static unsigned required_refusals(const struct model *m, const struct op *op)
 {
-    uint64_t after = set_of(op->submit.spec->after);
-    int own = number_of(op->submit.spec->batch);
+    uint64_t after = parse_batch_set(op->submit.spec->after);
+    int own = parse_batch_number(op->submit.spec->batch);
     unsigned must = 0;
     for (uint64_t rest = after; rest; rest &= rest - 1)
-        if (m->batches[first(rest)].members < op->submit.terms.expect)
+        if (m->batches[lowest_bit(rest)].members < op->submit.terms.expect)
             must |= 1u << SUBMIT_TOO_FEW_MEMBERS;
-    if (own != NO_NAME && (m->batches[own].cancelled || is_still(&m->batches[own])))
+    if (own != NO_NAME && (m->batches[own].cancelled || is_sealed_and_idle(&m->batches[own])))
         must |= 1u << SUBMIT_BATCH_ENDED;
-    if (own != NO_NAME && set_has(reach(m, after, true), own))
+    if (own != NO_NAME && set_has(awaited_closure(m, after, true), own))
         must |= 1u << SUBMIT_BATCH_CYCLE;
     return must;
 }
 
-/* A bit for each outcome that the job may have, unless it is a duplicate by its key. */
-static unsigned outcomes_allowed(const struct model *m, const struct op *op, uint32_t at)
+/* Returns a bit for each outcome that job `at` may have, unless it is a duplicate by its key. */
+static unsigned allowed_outcomes(const struct model *m, const struct op *op, uint32_t at)
 {
     const struct job_spec *spec = op->submit.spec;
     uint64_t source = op->submit.terms.source;
-    int own = number_of(spec->batch);
-    unsigned must = refusals(m, op), may = 0;
+    int own = parse_batch_number(spec->batch);
+    unsigned must = required_refusals(m, op), may = 0;
     if (source) {
-        const struct known_batch *b = &m->batches[counts_for(spec)];
+        const struct known_batch *b = &m->batches[source_batch(spec)];
         uint64_t position = op->submit.terms.position + at;
         if ((b->age && b->source != source) || position > b->position)
             must |= 1u << SUBMIT_BATCH_CONFLICT;
         else if (position < b->position)
             return 1u << SUBMIT_DUPLICATE;
     }
-    if (own != NO_NAME && waits_for_older(m, own, set_of(spec->after)))
+    if (own != NO_NAME && waits_for_older(m, own, parse_batch_set(spec->after)))
         may = 1u << SUBMIT_BATCH_CYCLE;
     return may | (must ? must : 1u << SUBMIT_NEW);
 }
 
-static struct known_batch *begin(struct model *m, int n)
+static struct known_batch *begin_batch(struct model *m, int n)
 {
     if (!m->batches[n].age)
         m->batches[n].age = ++m->batches_begun;
     return &m->batches[n];
 }
 
-static void accept(struct model *m, const struct op *op)
+static void accept_job(struct model *m, const struct op *op)
 {
     const struct job_spec *spec = op->submit.spec;
-    uint64_t after = set_of(spec->after);
+    uint64_t after = parse_batch_set(spec->after);
     if (spec->batch.len) {
-        struct known_batch *own = begin(m, number_of(spec->batch));
+        struct known_batch *own = begin_batch(m, parse_batch_number(spec->batch));
         own->members++;
         own->ever_awaited |= after;
     }
     for (uint64_t rest = after; rest; rest &= rest - 1)
-        begin(m, first(rest))->sealed = true;
+        begin_batch(m, lowest_bit(rest))->sealed = true;
     if (op->submit.terms.source) {
-        m->batches[counts_for(spec)].source = op->submit.terms.source;
-        m->batches[counts_for(spec)].position++;
+        m->batches[source_batch(spec)].source = op->submit.terms.source;
+        m->batches[source_batch(spec)].position++;
     }
 }
 
@@ -190,24 +193,25 @@ void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uin
     if (id && (outcome == SUBMIT_DUPLICATE || outcome == SUBMIT_CONFLICT))
         return;
     count_alive(m);
-    unsigned allowed = outcomes_allowed(m, op, at);
+    unsigned allowed = allowed_outcomes(m, op, at);
     if (!(allowed >> outcome & 1) || (id != 0) != (outcome == SUBMIT_NEW))
-        model_broken("job %u of SUBMIT %llu, in \"%.*s\" after \"%.*s\", has outcome %u and ID "
-                     "%llu; allowed are the bits %#x",
-                     at, ull(op->submit.number), SLICE_FMT(spec->batch), SLICE_FMT(spec->after),
-                     outcome, ull(id), allowed);
+        model_fail("job %u of SUBMIT %llu, in \"%.*s\" after \"%.*s\", has outcome %u and ID "
+                   "%llu; allowed are the bits %#x",
+                   at, ull(op->submit.number), SLICE_FMT(spec->batch), SLICE_FMT(spec->after),
+                   outcome, ull(id), allowed);
     if (outcome == SUBMIT_NEW)
-        accept(m, op);
-    /* An input that is repeated seals its batch, too. */
-    bool accepted = outcome == SUBMIT_NEW || (outcome == SUBMIT_DUPLICATE && !refusals(m, op));
+        accept_job(m, op);
+    /* An import that is submitted a second time seals its batch, too. */
+    bool accepted =
+        outcome == SUBMIT_NEW || (outcome == SUBMIT_DUPLICATE && !required_refusals(m, op));
     if (accepted && spec->batch.len && op->submit.terms.seal && at + 1 == op->submit.count)
-        m->batches[number_of(spec->batch)].sealed = true;
+        m->batches[parse_batch_number(spec->batch)].sealed = true;
 }
 
 void model_batches_add(struct known_job *j, const struct job_spec *spec)
 {
-    j->batch = number_of(spec->batch);
-    j->after = set_of(spec->after);
+    j->batch = parse_batch_number(spec->batch);
+    j->after = parse_batch_set(spec->after);
     j->awaits = j->after != 0;
     j->run_if = (uint8_t)spec->run_if;
     j->keep_result = spec->keep_result;
@@ -215,32 +219,33 @@ void model_batches_add(struct known_job *j, const struct job_spec *spec)
 
 /* ---- changes ---- */
 
-/* A job that goes on to wait for its group is seen only after the transaction. */
+/* Notes which waiters' conditions hold now. A waiter that is released and then blocked in its group
+ * is seen only after the transaction, when its condition may no longer hold. */
 static void note_who_may_go(struct model *m, bool anew)
 {
     count_alive(m);
     LIST_FOREACH (it, &m->alive) {
         struct known_job *j = CONTAINER_OF(it, struct known_job, link);
-        j->might_go = j->awaits && ((j->might_go && !anew) || fate_of(m, j) == GOES);
+        j->might_go = j->awaits && ((j->might_go && !anew) || waiter_fate(m, j) == GOES);
     }
 }
 
-void model_batches_enter(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
+void model_batches_set_state(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
 {
     if (flags & JOB_AWAITS && (!j->awaits || state != JOB_SCHEDULED))
-        model_broken("job %s waits for its batches %s", j->args,
-                     j->awaits ? "and is not scheduled" : "a second time");
+        model_fail("job %s waits for its batches %s", j->args,
+                   j->awaits ? "and is not scheduled" : "a second time");
     if (!j->awaits)
         return;
     count_alive(m);
     j->unwanted = flags & JOB_UNWANTED;
     j->in_line = flags & JOB_AWAITS && flags & JOB_BLOCKED;
-    if (j->unwanted && fate_of(m, j) != IS_CANCELLED)
-        model_broken("job %s is to be cancelled, and its batches give no reason", j->args);
+    if (j->unwanted && waiter_fate(m, j) != IS_CANCELLED)
+        model_fail("job %s is to be cancelled, and its batches give no reason", j->args);
     if (j->unwanted || flags & JOB_AWAITS)
         return;
-    if (fate_of(m, j) != GOES && !(j->group != NO_NAME && j->might_go))
-        model_broken("job %s goes, and its condition does not hold", j->args);
+    if (waiter_fate(m, j) != GOES && !(j->group != NO_NAME && j->might_go))
+        model_fail("job %s goes, and its condition does not hold", j->args);
     j->awaits = false;
     j->went_at = ++m->moment;
 }
@@ -249,10 +254,10 @@ void model_batches_end(struct model *m, struct known_job *j, const struct end_ro
 {
     bool not_needed = slice_is(row->code, "not_needed");
     bool by_batch = not_needed || slice_is(row->code, "batch_failed");
-    if (by_batch && (!j->awaits || fate_of(m, j) != IS_CANCELLED ||
+    if (by_batch && (!j->awaits || waiter_fate(m, j) != IS_CANCELLED ||
                      not_needed != (j->run_if == RUN_IF_FAILED) || row->state != JOB_CANCELLED))
-        model_broken("job %s ends with %.*s, and its batches give no reason", j->args,
-                     SLICE_FMT(row->code));
+        model_fail("job %s ends with %.*s, and its batches give no reason", j->args,
+                   SLICE_FMT(row->code));
     if (j->batch == NO_NAME)
         return;
     struct known_batch *b = &m->batches[j->batch];
@@ -272,13 +277,13 @@ void model_batches_cancel(struct model *m, struct slice pattern)
     bool prefix = pattern.data[pattern.len - 1] == '*';
     for (int n = 0; n < JOB_BATCHES; n++) {
         struct known_batch *b = &m->batches[n];
-        bool named = prefix ? n / 10 == pattern.data[1] - '0' : n == number_of(pattern);
+        bool named = prefix ? n / 10 == pattern.data[1] - '0' : n == parse_batch_number(pattern);
         if (named && b->age && !(prefix ? has_ended(b) : is_completed(b)))
             b->cancelled = b->sealed = true;
     }
 }
 
-void model_batches_before(struct model *m, const struct op *op)
+void model_batches_before_op(struct model *m, const struct op *op)
 {
     LIST_FOREACH_SAFE (it, &m->stopping) {
         struct known_job *j = CONTAINER_OF(it, struct known_job, link);
@@ -292,20 +297,20 @@ void model_batches_before(struct model *m, const struct op *op)
         note_who_may_go(m, false);
 }
 
-void model_batches_crashed(struct model *m)
+void model_batches_on_crash(struct model *m)
 {
     LIST_FOREACH (it, &m->stopping) {
         CONTAINER_OF(it, struct known_job, link)->seen_running = false;
     }
 }
 
-void model_batches_idle(const struct model *m)
+void model_batches_check_idle(const struct model *m)
 {
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
-        if (j->awaits && (j->unwanted || (j->in_line && fate_of(m, j) != WAITS)))
-            model_broken("the store is idle, and job %s could %s", j->args,
-                         fate_of(m, j) == GOES ? "go" : "be cancelled");
+        if (j->awaits && (j->unwanted || (j->in_line && waiter_fate(m, j) != WAITS)))
+            model_fail("the store is idle, and job %s could %s", j->args,
+                       waiter_fate(m, j) == GOES ? "go" : "be cancelled");
     }
 }
 
@@ -315,15 +320,15 @@ static void read_waiter(struct model *m, struct engine *e, struct known_job *j)
 {
     struct job_head head;
     if (!model_read_head(e, j->id, &head))
-        model_broken("waiter %s has no row", j->args);
+        model_fail("waiter %s has no row", j->args);
     if (head.state != j->state)
-        model_broken("waiter %s is %s, and the core was not told", j->args,
-                     job_state_name(head.state));
-    model_batches_enter(m, j, head.state, head.flags);
+        model_fail("waiter %s is %s, and the core was not told", j->args,
+                   job_state_name(head.state));
+    model_batches_set_state(m, j, head.state, head.flags);
     j->blocked = head.flags & JOB_BLOCKED && !j->awaits;
 }
 
-static void compare(int n, const struct known_batch *b, const struct job_batch *row)
+static void compare_batch_row(int n, const struct known_batch *b, const struct job_batch *row)
 {
     const struct {
         const char *name;
@@ -344,22 +349,23 @@ static void compare(int n, const struct known_batch *b, const struct job_batch *
                   {"position", row->position, b->position}};
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++)
         if (counts[i].stored != counts[i].counted)
-            model_broken("batch b%02d is stored with %s %llu, and a recount gives %llu", n,
-                         counts[i].name, ull(counts[i].stored), ull(counts[i].counted));
+            model_fail("batch b%02d is stored with %s %llu, and a recount gives %llu", n,
+                       counts[i].name, ull(counts[i].stored), ull(counts[i].counted));
 }
 
-/* Returns the number of rows. Those of BATCH go to `rows`. */
+/* Returns the number of rows in the table. If `rows` is not NULL, decodes them into it as
+ * batches. */
 static uint64_t read_rows(struct engine *e, enum table table, struct job_batch *rows)
 {
     struct cursor c;
     struct dec d;
     uint64_t count = 0;
     if (cursor_open(&c, e, table) != 0)
-        model_broken("out of memory");
+        model_fail("out of memory");
     for (int error = cursor_seek(&c, SLICE_EMPTY); !error; error = cursor_next(&c), count++)
         if (rows && (!frame_open(table, c.key, c.value, &d) ||
-                     !job_batch_decode(&d, &rows[number_of(c.key)])))
-            model_broken("the row of batch %.*s is damaged", SLICE_FMT(c.key));
+                     !job_batch_decode(&d, &rows[parse_batch_number(c.key)])))
+            model_fail("the row of batch %.*s is damaged", SLICE_FMT(c.key));
     cursor_close(&c);
     return count;
 }
@@ -380,19 +386,19 @@ void model_batches_recount(struct model *m, struct engine *e)
     (void)read_rows(e, TABLE_BATCH, rows);
     for (int n = 0; n < JOB_BATCHES; n++) {
         if (m->batches[n].age || rows[n].number)
-            compare(n, &m->batches[n], &rows[n]);
+            compare_batch_row(n, &m->batches[n], &rows[n]);
         results += m->batches[n].results;
     }
     if (read_rows(e, TABLE_RESULT, NULL) != results)
-        model_broken("the store does not have the %llu results that were kept", ull(results));
+        model_fail("the store does not have the %llu results that were kept", ull(results));
 }
 
-void model_batches_gone(struct engine *e)
+void model_batches_check_gone(struct engine *e)
 {
     static const enum table tables[] = {TABLE_BATCH, TABLE_RESULT, TABLE_LINE, TABLE_TURN};
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
         if (read_rows(e, tables[i], NULL) > 0)
-            model_broken("table %s has rows a day after the last job", table_name(tables[i]));
+            model_fail("table %s has rows a day after the last job", table_name(tables[i]));
     if (read_rows(e, TABLE_UNFINISHED, NULL) > 1) /* the totals */
-        model_broken("a batch is unfinished a day after the last job");
+        model_fail("a batch is unfinished a day after the last job");
 }

@@ -1,5 +1,5 @@
 /* model_events.c: gives the core's events and actions, and the store's transactions, to the parts
- * of the model. It keeps what only a request says until its answer comes. */
+ * of the model. It keeps the details of each request until the reply, which lacks them. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -12,7 +12,8 @@
 
 #define SCHEDULE_NAME_BYTES 8
 
-/* A run in a RESULTS, a time in a FIRE, or a LEDGER. */
+/* What waits for its reply: one run of a RESULTS, one nominal time of a FIRE, or a LEDGER
+ * request. */
 struct unanswered {
     struct list link;
     enum event_type type;
@@ -21,21 +22,21 @@ struct unanswered {
     uint32_t run, at, count;
     uint8_t mode;
     char schedule[SCHEDULE_NAME_BYTES];
-    uint64_t judged; /* how much had been then, if nothing was on its way */
+    uint64_t judged; /* the model's `judged` at the request; UINT64_MAX if the store was busy */
 };
 
-static struct unanswered *note(struct model *m, const struct event *e, uint64_t peer)
+static struct unanswered *add_unanswered(struct model *m, const struct event *e, uint64_t peer)
 {
     struct unanswered *u = calloc(1, sizeof *u);
     if (!u)
-        model_broken("out of memory");
+        model_fail("out of memory");
     *u =
         (struct unanswered){.type = e->type, .peer = peer, .route = e->route, .number = e->request};
     list_push_back(&m->unanswered, &u->link);
     return u;
 }
 
-static void forget(struct unanswered *u)
+static void free_unanswered(struct unanswered *u)
 {
     list_remove(&u->link);
     free(u);
@@ -44,24 +45,24 @@ static void forget(struct unanswered *u)
 void model_forget_requests(struct model *m)
 {
     LIST_FOREACH_SAFE (it, &m->unanswered) {
-        forget(CONTAINER_OF(it, struct unanswered, link));
+        free_unanswered(CONTAINER_OF(it, struct unanswered, link));
     }
 }
 
 /* ---- events ---- */
 
-static void hear_results(struct model *m, const struct event *e, uint64_t peer)
+static void on_results(struct model *m, const struct event *e, uint64_t peer)
 {
     for (uint32_t i = 0; i < e->results.jobs.count; i++) {
-        struct unanswered *u = note(m, e, peer);
+        struct unanswered *u = add_unanswered(m, e, peer);
         const struct detail *d = e->results.details ? &e->results.details[i] : NULL;
         u->number = e->results.number;
         u->id = job_refs_id(&e->results.jobs, i);
         u->run = job_refs_run(&e->results.jobs, i);
-        model_reported(m, u->id, u->run, peer);
-        struct known_job *j = model_job(m, u->id);
+        model_on_result(m, u->id, u->run, peer);
+        struct known_job *j = model_find_job(m, u->id);
         if (!j || !d || !d->hold || u->run <= j->hold.run)
-            continue; /* of all the copies of a result, the first may count */
+            continue; /* only the first copy of a repeated result can set a hold */
         j->hold.run = u->run;
         j->hold.scope = d->hold;
         j->hold.asked_ms = m->now_ms;
@@ -81,7 +82,7 @@ static struct known_scope *scope_of(struct known_limits *l, const struct limit_r
     return &l->groups[name][group];
 }
 
-static void hear_limit(struct model *m, const struct limit_change *change)
+static void on_limit_set(struct model *m, const struct limit_change *change)
 {
     const struct limit_row *to = &change->to;
     struct asked_change asked = {.scope = scope_of(&m->limits, to),
@@ -94,21 +95,21 @@ static void hear_limit(struct model *m, const struct limit_change *change)
     asked.limit.capped = cap->capped;
     asked.limit.concurrency = cap->concurrency;
     if (m->limits.change_count == CHANGES_MOST)
-        model_broken("more than %d changes of limits are on their way", CHANGES_MOST);
-    known_limits_ask(&m->limits, &asked);
+        model_fail("more than %d changes of limits are on their way", CHANGES_MOST);
+    known_limits_add_change(&m->limits, &asked);
 }
 
-static void hear_hurry(struct model *m, struct slice ids)
+static void on_run_delayed(struct model *m, struct slice ids)
 {
     for (size_t i = 0; i < ids.len / 8; i++)
-        if (model_job(m, slice_u64_at(ids, i)))
-            model_job(m, slice_u64_at(ids, i))->hurried = true;
+        if (model_find_job(m, slice_u64_at(ids, i)))
+            model_find_job(m, slice_u64_at(ids, i))->hurried = true;
 }
 
-static void hear_fire(struct model *m, const struct event *e, uint64_t peer)
+static void on_fire(struct model *m, const struct event *e, uint64_t peer)
 {
     for (uint32_t i = 0; i < e->fire.count; i++) {
-        struct unanswered *u = note(m, e, peer);
+        struct unanswered *u = add_unanswered(m, e, peer);
         size_t at = 0;
         u->at = i;
         u->count = e->fire.count;
@@ -120,65 +121,66 @@ static void hear_fire(struct model *m, const struct event *e, uint64_t peer)
     }
 }
 
-static void hear_ledger(struct model *m, const struct event *e, uint64_t peer)
+static void on_ledger_request(struct model *m, const struct event *e, uint64_t peer)
 {
-    struct unanswered *u = note(m, e, peer);
+    struct unanswered *u = add_unanswered(m, e, peer);
     snprintf(u->schedule, sizeof u->schedule, "%.*s", SLICE_FMT(e->ask.read->ledger.name));
     u->judged = core_check_idle(m->core) ? m->judged : UINT64_MAX;
 }
 
-static void hear_request(struct model *m, const struct event *e, uint64_t peer)
+static void on_request(struct model *m, const struct event *e, uint64_t peer)
 {
     if (e->type == EV_LIMIT_SET)
-        hear_limit(m, &e->limit_set);
+        on_limit_set(m, &e->limit_set);
     else if (e->type == EV_PARKED && e->parked.action == PARKED_RUN_DELAYED)
-        hear_hurry(m, e->parked.ids);
+        on_run_delayed(m, e->parked.ids);
     else if (e->type == EV_FIRE)
-        hear_fire(m, e, peer);
+        on_fire(m, e, peer);
     else if (e->type == EV_ASK && e->ask.read && e->ask.read->type == OP_LEDGER)
-        hear_ledger(m, e, peer);
+        on_ledger_request(m, e, peer);
 }
 
-void model_event(struct model *m, const struct core *core, const struct event *e, uint64_t peer)
+void model_before_event(struct model *m, const struct core *core, const struct event *e,
+                        uint64_t peer)
 {
     m->core = core;
     m->now_ms = e->now_ms;
     m->wall_ms = e->wall_ms;
     if (peer >= MODEL_PEERS)
-        model_broken("there are more than %d processes", MODEL_PEERS);
+        model_fail("there are more than %d processes", MODEL_PEERS);
     if (e->type == EV_CLIENT_HELLO)
         memcpy(m->sessions[peer], e->client_hello.session, SESSION_ID_BYTES);
     else if (e->type == EV_RESULTS)
-        hear_results(m, e, peer);
+        on_results(m, e, peer);
     else if (e->route && client_on(core, e->route))
-        hear_request(m, e, peer);
+        on_request(m, e, peer);
 }
 
 /* ---- actions ---- */
 
-static void results_acked(struct model *m, uint64_t peer, uint64_t below)
+static void on_results_acked(struct model *m, uint64_t peer, uint64_t next_number)
 {
     LIST_FOREACH_SAFE (it, &m->unanswered) {
         struct unanswered *u = CONTAINER_OF(it, struct unanswered, link);
-        if (u->type != EV_RESULTS || u->peer != peer || u->number >= below)
+        if (u->type != EV_RESULTS || u->peer != peer || u->number >= next_number)
             continue;
-        model_results_acked(m, u->id, u->run, peer);
-        forget(u);
+        model_on_result_acked(m, u->id, u->run, peer);
+        free_unanswered(u);
     }
 }
 
-static void judge_verdict(const struct model *m, const struct unanswered *u, const struct action *a)
+static void check_verdict(const struct model *m, const struct unanswered *u, const struct action *a)
 {
     if (a->fire.count != u->count)
-        model_broken("a FIRE of %u times is answered for %u", u->count, a->fire.count);
-    model_fire_told(m, &(struct fire_told){.name = u->schedule,
-                                           .nominal_ms = u->nominal_ms,
-                                           .through_ms = a->fire.through_ms[u->at],
-                                           .mode = u->mode,
-                                           .verdict = a->fire.verdicts[u->at]});
+        model_fail("a FIRE of %u times is answered for %u", u->count, a->fire.count);
+    model_check_fire_reply(m, &(struct fire_reply){.name = u->schedule,
+                                                   .nominal_ms = u->nominal_ms,
+                                                   .through_ms = a->fire.through_ms[u->at],
+                                                   .mode = u->mode,
+                                                   .verdict = a->fire.verdicts[u->at]});
 }
 
-static void answered(struct model *m, const struct action *a)
+static void on_reply(struct model *m, const struct action *a)
 {
     LIST_FOREACH_SAFE (it, &m->unanswered) {
         struct unanswered *u = CONTAINER_OF(it, struct unanswered, link);
@@ -186,106 +188,107 @@ static void answered(struct model *m, const struct action *a)
             continue;
         bool last = u->at + 1 >= u->count; /* the request may have come twice */
         if (a->type == ACT_REPLY_FIRE)
-            judge_verdict(m, u, a);
+            check_verdict(m, u, a);
         else
-            model_ledger_told(m, u->schedule, a->answer.read, a->answer.read->ledger.limit,
-                              u->judged == m->judged);
-        forget(u);
+            model_check_ledger_reply(m, u->schedule, a->answer.read, a->answer.read->ledger.limit,
+                                     u->judged == m->judged);
+        free_unanswered(u);
         if (last)
             return;
     }
 }
 
-static void schedules_shown(const struct model *m, const struct action *a)
+static void check_schedules_reply(const struct model *m, const struct action *a)
 {
     for (uint32_t i = 0; i < a->schedules.count; i++) {
         const struct schedule_view *v = &a->schedules.views[i];
         char name[SCHEDULE_NAME_BYTES];
         snprintf(name, sizeof name, "%.*s", SLICE_FMT(v->name));
         if (!v->deleted)
-            model_through_told(m, name, v->through_ms);
+            model_check_through_ms(m, name, v->through_ms);
     }
 }
 
-void model_action(struct model *m, const struct action *a, uint64_t peer)
+void model_before_action(struct model *m, const struct action *a, uint64_t peer)
 {
     switch (a->type) {
     case ACT_STORE:
         m->opened_ms[a->batch->number % MODEL_BATCHES] = m->core->open_since_ms;
-        model_sealed(m, a->batch);
+        model_on_batch_sealed(m, a->batch);
         break;
     case ACT_JOBS:
-        model_offered(m, a);
+        model_on_jobs_offered(m, a);
         break;
     case ACT_ABANDON:
-        model_abandoned(m, a);
+        model_on_abandon(m, a);
         break;
     case ACT_WORKER_WELCOME:
     case ACT_RESULTS_ACK:
-        results_acked(m, peer,
-                      a->type == ACT_RESULTS_ACK ? a->number + 1 : a->welcome.results_next);
+        on_results_acked(m, peer,
+                         a->type == ACT_RESULTS_ACK ? a->number + 1 : a->welcome.results_next);
         break;
     case ACT_CHECKPOINT_ACK:
-        model_checkpoint_acked(m, a, peer);
+        model_on_checkpoint_acked(m, a, peer);
         break;
     case ACT_SUBMIT_ACK:
         if (peer)
-            model_submit_acked(m, m->sessions[peer], a);
+            model_on_submit_acked(m, m->sessions[peer], a);
         break;
     case ACT_REPLY_JOBS:
         for (uint32_t i = 0; i < a->reply.count; i++)
-            model_viewed(m, &a->reply.views[i]);
+            model_on_job_shown(m, &a->reply.views[i]);
         break;
     case ACT_REPLY_SCHEDULES:
-        schedules_shown(m, a);
+        check_schedules_reply(m, a);
         break;
     case ACT_REPLY_FIRE:
     case ACT_ANSWER:
-        answered(m, a);
+        on_reply(m, a);
         break;
     case ACT_PUBLISH:
-        model_published(m, a);
+        model_on_feed_event(m, a);
         break;
     default:
         break;
     }
 }
 
-void model_jobs_sent(struct model *m, const struct action *a, uint64_t peer)
+void model_on_jobs_sent(struct model *m, const struct action *a, uint64_t peer)
 {
     for (uint32_t i = 0; i < a->jobs.count; i++)
-        model_granted(m, m->core, a->jobs.jobs[i], peer);
-    model_started(m, a);
+        model_on_job_sent(m, m->core, a->jobs.jobs[i], peer);
+    model_on_jobs_started(m, a);
 }
 
-/* Most events are ticks and heartbeats. What they change is looked at after the next. */
+/* Most events are ticks and heartbeats. To save time, their effects are checked only after the next
+ * event of another type, unless `recounts` is set. */
 void model_after_event(struct model *m, const struct event *e, bool recounts)
 {
     char why[256];
     if (recounts && !core_check(m->core, why))
-        model_broken("after the event %s: %s", event_name(e->type), why);
+        model_fail("after the event %s: %s", event_name(e->type), why);
     bool routine = e->type == EV_TICK || e->type == EV_WORKER_HEARTBEAT ||
                    e->type == EV_CLIENT_HEARTBEAT || e->type == EV_SCHEDULES;
     if (routine && !recounts)
         return;
-    model_leases(m);
+    model_update_leases(m);
     if (!core_check_idle(m->core))
         return;
-    model_schedules_agree(m, m->core);
-    model_idle(m);
+    model_schedules_compare_with_core(m, m->core);
+    model_check_idle(m);
 }
 
 /* ---- the store ---- */
 
-void model_transaction(struct model *m, struct batch *const *batches, uint32_t count,
-                       struct engine *e, struct model_time time)
+void model_on_transaction(struct model *m, struct batch *const *batches, uint32_t count,
+                          struct engine *e, struct model_time time)
 {
     bool writes = false;
     m->now_ms = time.now_ms;
     m->wall_ms = time.wall_ms;
     for (uint32_t i = 0; i < count; i++) {
         m->batch_opened_ms = m->opened_ms[batches[i]->number % MODEL_BATCHES];
-        model_committed(m, batches[i]);
+        model_on_batch_committed(m, batches[i]);
         for (uint32_t o = 0; o < batches[i]->op_count; o++)
             writes |= op_writes(&batches[i]->ops[o]);
     }
@@ -296,19 +299,19 @@ void model_transaction(struct model *m, struct batch *const *batches, uint32_t c
     model_steps_recount(m, e);
 }
 
-void model_restarted(struct model *m, struct engine *e, struct model_time time)
+void model_on_restart(struct model *m, struct engine *e, struct model_time time)
 {
     m->now_ms = time.now_ms;
     model_forget_requests(m);
-    model_crashed(m);
+    model_on_crash(m);
     model_flow_verify(e);
 }
 
-void model_left_nothing(const struct model *m, struct engine *e)
+void model_check_nothing_left(const struct model *m, struct engine *e)
 {
     char why[256];
     if (!core_check_empty(m->core, why))
-        model_broken("at rest: %s", why);
-    model_schedules_at_rest(m);
-    model_flow_at_rest(m, e);
+        model_fail("at rest: %s", why);
+    model_schedules_check_at_rest(m);
+    model_flow_check_at_rest(m, e);
 }

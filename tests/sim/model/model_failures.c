@@ -1,5 +1,6 @@
-/* model_failures.c: each time a job fails for good, the same batch has exactly one handler for it,
- * if it asked for one. A batch is stored as a whole or not at all. */
+/* model_failures.c: checks that each time a job fails for good, the same batch of operations stores
+ * exactly one failure handler, if the job asked for one. A batch is stored as a whole or not at
+ * all. */
 #include "tests/sim/model/model_failures.h"
 
 #include <stdio.h>
@@ -18,27 +19,27 @@ void model_failures_add(struct known_job *j, const struct job_spec *spec)
 void model_failures_submit(struct model *m, const struct op *op, struct known_job *handler)
 {
     char id[JOB_ID_TEXT_BYTES];
-    struct known_job *j = model_job(m, op->submit.failed.id);
+    struct known_job *j = model_find_job(m, op->submit.failed.id);
     const struct job_spec *spec = op->submit.spec;
     job_id_format(op->submit.failed.id, id);
     if (op->result != 0 || !j || j->ended || j->handled)
-        model_broken("a handler of job %s is refused, late, or the second one", id);
+        model_fail("a handler of job %s is refused, late, or the second one", id);
     if (handler->kind != j->handler || handler->queue != j->queue ||
         handler->priority != j->priority || spec->on_failure.len ||
         !memmem(spec->meta.data, spec->meta.len, id, strlen(id)))
-        model_broken("job %s gets a handler that it has not asked for", j->args);
+        model_fail("job %s gets a handler that it has not asked for", j->args);
     memcpy(handler->args, j->args, sizeof j->args);
     handler->args_hash = j->args_hash;
     j->handled = true;
     m->early_handlers++;
 }
 
-static void judge_failure(struct model *m, struct known_job *j, bool discarded)
+static void check_final_failure(struct model *m, struct known_job *j, bool discarded)
 {
     if (j->handler != NO_NAME && !j->handled)
-        model_broken("job %s fails for good without its handler", j->args);
+        model_fail("job %s fails for good without its handler", j->args);
     if (discarded != j->discards)
-        model_broken("job %s is %s", j->args, discarded ? "discarded unasked" : "not discarded");
+        model_fail("job %s is %s", j->args, discarded ? "discarded unasked" : "not discarded");
     m->early_handlers -= j->handled;
     j->handled = false;
 }
@@ -46,7 +47,7 @@ static void judge_failure(struct model *m, struct known_job *j, bool discarded)
 void model_failures_update(struct model *m, struct known_job *j, const struct job_head *head)
 {
     if (head->state == JOB_PARKED && j->state != JOB_PARKED)
-        judge_failure(m, j, false);
+        check_final_failure(m, j, false);
 }
 
 void model_failures_end(struct model *m, struct known_job *j, const struct end_row *row)
@@ -54,11 +55,11 @@ void model_failures_end(struct model *m, struct known_job *j, const struct end_r
     bool unwanted = slice_is(row->code, "discarded") || slice_is(row->code, "batch_failed") ||
                     slice_is(row->code, "not_needed");
     if (row->state == JOB_CANCELLED && !row->by_hand && !unwanted)
-        judge_failure(m, j, true);
+        check_final_failure(m, j, true);
 }
 
 void model_failures_committed(const struct model *m)
 {
     if (m->early_handlers)
-        model_broken("a handler is stored without its failure");
+        model_fail("a handler is stored without its failure");
 }

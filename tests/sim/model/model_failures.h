@@ -6,7 +6,7 @@
 
 void model_failures_add(struct known_job *j, const struct job_spec *spec);
 void model_failures_submit(struct model *m, const struct op *op, struct known_job *handler);
-/* Before the change is applied to `j`. */
+/* Call it before the change is applied to `j`. */
 void model_failures_update(struct model *m, struct known_job *j, const struct job_head *head);
 void model_failures_end(struct model *m, struct known_job *j, const struct end_row *row);
 void model_failures_committed(const struct model *m);

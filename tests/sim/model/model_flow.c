@@ -1,4 +1,5 @@
-/* model_flow.c: the order within groups, what unique keys promise, and the groups' counts. */
+/* model_flow.c: checks the order within groups, the promises of unique keys, and the groups'
+ * counts. */
 #include "tests/sim/model/model_flow.h"
 
 #include "broker/core/jobs/limiter.h"
@@ -8,7 +9,8 @@
 #include "proto/base/compare.h"
 #include "tests/sim/model/model_batches.h"
 
-/* Each may work off the agenda of one group or batch. More of them in a row are polling. */
+/* The most commits in a row that may look for jobs to unblock and find none. Each may clear the
+ * agenda of one group or batch; more than that means that the broker is polling. */
 #define FRUITLESS_MOST (2 * NAMES * GROUP_NAMES)
 
 static unsigned long long ull(uint64_t value)
@@ -34,15 +36,15 @@ void model_commit_lane(struct model *m, const struct op *op)
 
 /* ---- order ---- */
 
-static void judge_order(const struct model *m, const struct known_job *j)
+static void check_order(const struct model *m, const struct known_job *j)
 {
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *other = CONTAINER_OF(it, const struct known_job, link);
-        if (other == j || !other->ordered || !model_together(other, j))
+        if (other == j || !other->ordered || !model_same_group(other, j))
             continue;
         if (other->owns || (!j->owns && other->blocked && other->id < j->id))
-            model_broken("ordered job %s goes before %s, which is %s", j->args, other->args,
-                         other->blocked ? "blocked" : job_state_name(other->state));
+            model_fail("ordered job %s goes before %s, which is %s", j->args, other->args,
+                       other->blocked ? "blocked" : job_state_name(other->state));
     }
 }
 
@@ -56,21 +58,21 @@ static bool holds_key(const struct model *m, const struct known_job *j)
     return j && !j->ended && j->state != JOB_PARKED && !has_expired(m, j);
 }
 
-static void judge_debounce(const struct model *m, const struct known_job *j, const char *what)
+static void check_debounce(const struct model *m, const struct known_job *j, const char *what)
 {
     if (!m->clock_set && !j->hurried && m->batch_wall_ms < j->not_before_ms)
-        model_broken("job %s %s %llu ms before its debounce is over", j->args, what,
-                     ull(j->not_before_ms - m->batch_wall_ms));
+        model_fail("job %s %s %llu ms before its debounce is over", j->args, what,
+                   ull(j->not_before_ms - m->batch_wall_ms));
 }
 
 /* The store has put the job into this state. */
-static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
+static void set_job_state(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
 {
     bool admitted = state == JOB_READY && j->state != JOB_READY;
     if (admitted && j->ordered)
-        judge_order(m, j);
+        check_order(m, j);
     if (j->state != JOB_READY && !j->blocked && (admitted || flags & JOB_BLOCKED))
-        judge_debounce(m, j, "is due");
+        check_debounce(m, j, "is due");
     if (admitted)
         j->owns = j->ordered;
     if (state == JOB_PARKED)
@@ -84,10 +86,10 @@ static void enter(struct model *m, struct known_job *j, uint8_t state, uint32_t 
     if (j->unique != NO_NAME && state != JOB_PARKED &&
         !holds_key(m, m->holders[j->queue][j->kind][j->unique]))
         m->holders[j->queue][j->kind][j->unique] = j;
-    model_batches_enter(m, j, state, flags);
+    model_batches_set_state(m, j, state, flags);
     j->blocked = flags & JOB_BLOCKED && !j->awaits;
     if (j->blocked && (state != JOB_SCHEDULED || j->group == NO_NAME))
-        model_broken("job %s is blocked, and %s", j->args, job_state_name(state));
+        model_fail("job %s is blocked, and %s", j->args, job_state_name(state));
 }
 
 /* ---- submits ---- */
@@ -106,12 +108,12 @@ static int unique_at(const struct op *op, uint32_t at)
     return name == NO_NAME ? NO_NAME : name - NAMES;
 }
 
-static void take_key(struct model *m, struct known_job *j)
+static void acquire_unique_key(struct model *m, struct known_job *j)
 {
     struct known_job **holder = &m->holders[j->queue][j->kind][j->unique];
     const struct known_job *h = *holder;
     if (holds_key(m, h) && (j->unique == UNIQUE_ENDED || !h->start_stored))
-        model_broken("job %s is new, and %s has its unique key", j->args, h->args);
+        model_fail("job %s is new, and %s has its unique key", j->args, h->args);
     *holder = j;
     if (j->unique == UNIQUE_DEBOUNCED)
         j->not_before_ms = j->created_ms + DEBOUNCE_MS;
@@ -136,9 +138,10 @@ void model_flow_add(struct model *m, struct known_job *j, const struct op *op, u
     j->expires_ms = spec->expires_ms;
     j->total_timeout_ms = spec->total_timeout_ms;
     if (j->unique != NO_NAME)
-        take_key(m, j);
+        acquire_unique_key(m, j);
     j->state = JOB_SCHEDULED;
-    enter(m, j, flags & (JOB_BLOCKED | JOB_AWAITS) ? JOB_SCHEDULED : op->submit.state, flags);
+    set_job_state(m, j, flags & (JOB_BLOCKED | JOB_AWAITS) ? JOB_SCHEDULED : op->submit.state,
+                  flags);
 }
 
 void model_flow_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
@@ -146,13 +149,13 @@ void model_flow_merge(struct model *m, struct known_job *j, const struct op *op,
 {
     int unique = unique_at(op, at);
     if (unique == NO_NAME)
-        return; /* by its idempotency key */
+        return; /* a duplicate by its idempotency key */
     if (!j || j->unique != unique || j->lane != op->submit.lane)
-        model_broken("a submit is merged into a job without its unique key");
+        model_fail("a submit is merged into a job without its unique key");
     bool expired = j->expires_ms && j->expires_ms <= op->submit.created_ms && !m->clock_set;
     if (j->ended || j->state == JOB_PARKED || expired)
-        model_broken("a submit is merged into job %s, which is %s", j->args,
-                     expired ? "expired" : job_state_name(j->state));
+        model_fail("a submit is merged into job %s, which is %s", j->args,
+                   expired ? "expired" : job_state_name(j->state));
     j->owed = unique != UNIQUE_ENDED;
     if (unique != UNIQUE_DEBOUNCED)
         return;
@@ -166,7 +169,7 @@ void model_flow_merge(struct model *m, struct known_job *j, const struct op *op,
 
 /* ---- changes ---- */
 
-static void take_hold(struct model *m, const struct known_job *j)
+static void apply_hold(struct model *m, const struct known_job *j)
 {
     struct known_scope *scope = &m->limits.kinds[j->kind];
     if (j->hold.scope == HOLD_QUEUE)
@@ -179,28 +182,28 @@ static void take_hold(struct model *m, const struct known_job *j)
     m->limits.unsettled = true;
 }
 
-static void judge_still(const struct known_job *j, const struct job_head *h)
+static void check_blocked_job_unchanged(const struct known_job *j, const struct job_head *h)
 {
     if ((j->blocked || j->in_line) && (h->run != j->run || h->attempts != j->attempts))
-        model_broken("blocked job %s gains a run or an attempt", j->args);
+        model_fail("blocked job %s gains a run or an attempt", j->args);
 }
 
 void model_flow_update(struct model *m, struct known_job *j, const struct op *op)
 {
     const struct job_head *h = op->update.stored.id ? &op->update.stored : &op->update.head;
     const struct attempt *a = op->update.attempt;
-    if (!a || !slice_is(a->code, "total_timeout")) /* which parks it */
-        judge_still(j, h);
+    if (!a || !slice_is(a->code, "total_timeout")) /* a total_timeout parks even a blocked job */
+        check_blocked_job_unchanged(j, h);
     if (a && a->outcome == ATTEMPT_SNOOZED && j->hold.run == a->run)
-        take_hold(m, j);
-    if (j->state == JOB_READY) { /* it may be a start */
+        apply_hold(m, j);
+    if (j->state == JOB_READY) { /* the update may record a start */
         known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
         known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
         if (j->group != NO_NAME)
             known_scope_charge(model_group(m, j), m->now_ms);
     }
     if (op->update.starts && h->state == JOB_READY) {
-        judge_debounce(m, j, "starts");
+        check_debounce(m, j, "starts");
         j->start_stored = true;
     }
     j->changed_ms = m->batch_opened_ms;
@@ -210,30 +213,29 @@ void model_flow_update(struct model *m, struct known_job *j, const struct op *op
     if (op->update.never_expires)
         j->expires_ms = 0;
     j->seq = h->seq;
-    enter(m, j, h->state, h->flags);
+    set_job_state(m, j, h->state, h->flags);
 }
 
 void model_flow_unblock(struct model *m, const struct op *op)
 {
     for (uint32_t i = 0; i < op->unblock.count; i++) {
         const struct job_head *h = &op->unblock.records[i].head;
-        struct known_job *j = model_job(m, h->id);
+        struct known_job *j = model_find_job(m, h->id);
         if (!j || j->ended || !(j->blocked || j->in_line))
-            model_broken("job %llu is unblocked, and was not blocked", ull(h->id));
-        judge_still(j, h);
+            model_fail("job %llu is unblocked, and was not blocked", ull(h->id));
+        check_blocked_job_unchanged(j, h);
         j->seq = h->seq;
         j->flags = h->flags;
-        enter(m, j, h->state, h->flags);
+        set_job_state(m, j, h->state, h->flags);
     }
 }
 
 void model_flow_end(const struct model *m, struct known_job *j, const struct end_row *row)
 {
     if (row->state == JOB_EXPIRED && !m->clock_set && !has_expired(m, j))
-        model_broken("job %s expires before its time, or that of a submit merged into it", j->args);
+        model_fail("job %s expires before its time, or that of a submit merged into it", j->args);
     if (j->owed && row->state == JOB_COMPLETED)
-        model_broken("job %s completes, and no run began after a submit was merged into it",
-                     j->args);
+        model_fail("job %s completes, and no run began after a submit was merged into it", j->args);
     list_remove(&j->link);
 }
 
@@ -241,14 +243,14 @@ void model_flow_committed(struct model *m, const struct batch *b)
 {
     bool fruitless = true;
     if (b->miscount.len)
-        model_broken("the store has miscounted the %.*s", SLICE_FMT(b->miscount));
+        model_fail("the store has miscounted the %.*s", SLICE_FMT(b->miscount));
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         fruitless &= op->type == OP_MARK || (op->type == OP_UNBLOCK && op->unblock.count == 0);
     }
     m->fruitless = fruitless ? m->fruitless + 1 : 0;
     if (m->fruitless > FRUITLESS_MOST + m->batches_begun)
-        model_broken("%u commits in a row only look for jobs to unblock", m->fruitless);
+        model_fail("%u commits in a row only look for jobs to unblock", m->fruitless);
     known_limits_commit(&m->limits, b->number, m->now_ms);
 }
 
@@ -263,7 +265,7 @@ bool model_read_head(struct engine *e, uint64_t id, struct job_head *ret)
     if (engine_get(e, TABLE_JOB, key_u64(&k, id), &value) != 0)
         return false;
     if (!frame_open(TABLE_JOB, key_slice(&k), value, &d) || !job_decode(&d, &r))
-        model_broken("the row of job %llu is damaged", ull(id));
+        model_fail("the row of job %llu is damaged", ull(id));
     *ret = r.head;
     return true;
 }
@@ -279,14 +281,14 @@ static struct counts *counts_of(struct counts all[NAMES][GROUP_NAMES], struct sl
     int q = key_group_split(key, &queue, &name) ? find_name(queue, queue_names, NAMES) : NO_NAME;
     int g = q == NO_NAME ? NO_NAME : find_name(name, group_names, GROUP_NAMES);
     if (g == NO_NAME)
-        model_broken("the store has a group that nobody named");
+        model_fail("the store has a group that nobody named");
     return &all[q][g];
 }
 
 static void count_stopping(struct counts *c, const struct known_job *j)
 {
     if (!j || !j->ended)
-        model_broken("a job is stopping, and has not ended");
+        model_fail("a job is stopping, and has not ended");
     c->stopping++;
     if (j->owns && c->stored.owner == j->id)
         c->owner = j->id;
@@ -299,7 +301,7 @@ static uint32_t read_rows(const struct model *m, struct engine *e, enum table ta
     struct cursor c;
     uint32_t rows = 0;
     if (cursor_open(&c, e, table) != 0)
-        model_broken("out of memory");
+        model_fail("out of memory");
     for (int error = cursor_seek(&c, SLICE_EMPTY); !error; error = cursor_next(&c), rows++) {
         struct group_record group;
         struct stopping_record stopping;
@@ -309,9 +311,9 @@ static uint32_t read_rows(const struct model *m, struct engine *e, enum table ta
             counts_of(all, c.key)->stored = group.state;
         if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)) &&
             stopping.group.len)
-            count_stopping(counts_of(all, stopping.group), model_job(m, key_u64_at(c.key, 0)));
+            count_stopping(counts_of(all, stopping.group), model_find_job(m, key_u64_at(c.key, 0)));
         if (!good)
-            model_broken("a row of table %s is damaged", table_name(table));
+            model_fail("a row of table %s is damaged", table_name(table));
     }
     cursor_close(&c);
     return rows;
@@ -335,11 +337,11 @@ void model_flow_recount(struct model *m, struct engine *e)
         const struct counts *c = &all[i / GROUP_NAMES][i % GROUP_NAMES];
         const struct group_state *s = &c->stored;
         if (s->active != c->ready + c->stopping || s->blocked != c->blocked || s->owner != c->owner)
-            model_broken("%s is stored with %llu active, %llu blocked and owner %llu; it has %llu "
-                         "ready, %llu stopping, %llu blocked and owner %llu",
-                         m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].name, ull(s->active),
-                         ull(s->blocked), ull(s->owner), ull(c->ready), ull(c->stopping),
-                         ull(c->blocked), ull(c->owner));
+            model_fail("%s is stored with %llu active, %llu blocked and owner %llu; it has %llu "
+                       "ready, %llu stopping, %llu blocked and owner %llu",
+                       m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].name, ull(s->active),
+                       ull(s->blocked), ull(s->owner), ull(c->ready), ull(c->stopping),
+                       ull(c->blocked), ull(c->owner));
         m->groups[i / GROUP_NAMES][i % GROUP_NAMES] = *s;
     }
 }
@@ -348,10 +350,10 @@ void model_flow_verify(struct engine *e)
 {
     struct verify v = {.engine = e};
     if (verify_records(&v) != 0 || v.problems > 0)
-        model_broken("the store does not verify: %s", v.first);
+        model_fail("the store does not verify: %s", v.first);
 }
 
-void model_flow_at_rest(const struct model *m, struct engine *e)
+void model_flow_check_at_rest(const struct model *m, struct engine *e)
 {
     static const enum table tables[] = {TABLE_GROUP, TABLE_LINE, TABLE_TURN, TABLE_STOPPING};
     struct counts all[NAMES][GROUP_NAMES] = {0};
@@ -363,7 +365,7 @@ void model_flow_at_rest(const struct model *m, struct engine *e)
         if (tables[i] == TABLE_TURN) /* when each batch is to be deleted */
             expected = (uint32_t)m->batches_begun;
         if (rows != expected)
-            model_broken("table %s is left with %u rows, not %u", table_name(tables[i]), rows,
-                         expected);
+            model_fail("table %s is left with %u rows, not %u", table_name(tables[i]), rows,
+                       expected);
     }
 }

@@ -1,4 +1,5 @@
-/* model_limits.c: concurrency, rates and holds. It shares no arithmetic with the broker. */
+/* model_limits.c: checks concurrency limits, rates and holds. It shares no arithmetic with the
+ * broker. */
 #include "tests/sim/model/model_limits.h"
 
 #include <stdio.h>
@@ -40,8 +41,8 @@ void known_limits_init(struct known_limits *l)
     }
 }
 
-static void for_all(struct known_limits *l, void (*visit)(struct known_scope *, uint64_t),
-                    uint64_t now_ms)
+static void for_each_scope(struct known_limits *l, void (*visit)(struct known_scope *, uint64_t),
+                           uint64_t now_ms)
 {
     for (int i = 0; i < NAMES; i++) {
         visit(&l->queues[i], now_ms);
@@ -59,8 +60,8 @@ static uint32_t cap_of(const struct limit *limit)
     return limit->capped ? limit->concurrency : UNCAPPED;
 }
 
-/* What a scope does not limit itself comes from `usual`. */
-static void enforce(struct known_scope *s, const struct limit *usual)
+/* A scope that has no rate or concurrency of its own gets that of `usual`. */
+static void update_effective_limit(struct known_scope *s, const struct limit *usual)
 {
     struct limit to = s->asked.rate_count ? s->asked : *usual;
     const struct limit *cap = s->asked.capped ? &s->asked : usual;
@@ -75,25 +76,25 @@ static void enforce(struct known_scope *s, const struct limit *usual)
     s->allowed_ms[cap_of(&to)] = NOT_YET;
 }
 
-static void enforce_all(struct known_limits *l)
+static void update_effective_limits(struct known_limits *l)
 {
     static const struct limit none;
     for (int i = 0; i < NAMES; i++) {
-        enforce(&l->queues[i], &none);
-        enforce(&l->kinds[i], &none);
+        update_effective_limit(&l->queues[i], &none);
+        update_effective_limit(&l->kinds[i], &none);
         for (int g = 0; g < GROUP_NAMES; g++)
-            enforce(&l->groups[i][g], &l->each_group[i].asked);
+            update_effective_limit(&l->groups[i][g], &l->each_group[i].asked);
     }
     l->unsettled = true;
 }
 
-void known_limits_ask(struct known_limits *l, const struct asked_change *change)
+void known_limits_add_change(struct known_limits *l, const struct asked_change *change)
 {
     l->changes[l->change_count++] = *change;
     change->scope->asked = change->limit;
     if (change->holds)
         change->scope->held_since_ms = NOT_YET;
-    enforce_all(l);
+    update_effective_limits(l);
 }
 
 void known_scope_hold(struct known_scope *s, const struct asked_change *hold, uint64_t now_ms)
@@ -123,7 +124,7 @@ void known_limits_commit(struct known_limits *l, uint64_t batch, uint64_t now_ms
     memmove(l->changes, l->changes + done, l->change_count * sizeof l->changes[0]);
 }
 
-static void settle(struct known_scope *s, uint64_t now_ms)
+static void settle_scope(struct known_scope *s, uint64_t now_ms)
 {
     for (uint32_t cap = 0; cap <= UNCAPPED; cap++)
         if (s->allowed_ms[cap] == NOT_YET && cap != cap_of(&s->limit))
@@ -138,24 +139,24 @@ static void settle(struct known_scope *s, uint64_t now_ms)
 
 void known_limits_settle(struct known_limits *l, uint64_t now_ms)
 {
-    known_limits_commit(l, UINT64_MAX, now_ms); /* those that changed nothing */
+    known_limits_commit(l, UINT64_MAX, now_ms); /* changes without effect are never committed */
     if (l->unsettled)
-        for_all(l, settle, now_ms);
+        for_each_scope(l, settle_scope, now_ms);
     l->unsettled = false;
 }
 
-static void crash(struct known_scope *s, uint64_t now_ms)
+static void reset_scope_after_crash(struct known_scope *s, uint64_t now_ms)
 {
     s->asked = s->stored;
     s->hold_batch = 0;
-    known_scope_charge(s, now_ms); /* nothing is saved up */
+    known_scope_charge(s, now_ms); /* a rate has no burst saved up after a restart */
 }
 
 void known_limits_crash(struct known_limits *l, uint64_t now_ms)
 {
     l->change_count = 0;
-    for_all(l, crash, now_ms);
-    enforce_all(l);
+    for_each_scope(l, reset_scope_after_crash, now_ms);
+    update_effective_limits(l);
 }
 
 /* ---- starts ---- */
@@ -167,44 +168,44 @@ void known_scope_charge(struct known_scope *s, uint64_t now_ms)
             max_u64(s->rate_free_ms, now_ms + s->limit.rate_period_ms / s->limit.rate_count + 2);
 }
 
-static void judge_concurrency(const struct known_scope *s, const struct start *start)
+static void check_concurrency(const struct known_scope *s, const struct start *start)
 {
     for (uint32_t cap = (uint32_t)min_u64(start->running, UNCAPPED); cap <= UNCAPPED; cap++)
         if (s->allowed_ms[cap] >= start->passed_ms)
             return;
-    model_broken("with job %s, %u of %s run, and its limit is %u", start->job, start->running,
-                 s->name, s->limit.concurrency);
+    model_fail("with job %s, %u of %s run, and its limit is %u", start->job, start->running,
+               s->name, s->limit.concurrency);
 }
 
 /* In any time t there are at most burst + rate * t starts. */
-static void judge_rate(struct known_scope *s, const struct start *start)
+static void check_rate(struct known_scope *s, const struct start *start)
 {
     uint64_t count = s->limit.rate_count, period = s->limit.rate_period_ms;
     uint64_t burst = s->limit.burst ? s->limit.burst : max_u64(1, count * 100 / period);
     uint64_t from_ms = start->charged_ms;
     if (start->prefetched)
-        model_broken("job %s is prefetched under the rate of %s", start->job, s->name);
+        model_fail("job %s is prefetched under the rate of %s", start->job, s->name);
     s->starts[s->start_count++ % STARTS_KEPT] = start->charged_ms;
     for (uint32_t n = 1; n <= (uint32_t)min_u64(s->start_count, STARTS_KEPT); n++) {
         from_ms = min_u64(from_ms, s->starts[(s->start_count - n) % STARTS_KEPT]);
         if (n > burst + (start->sent_ms - from_ms) * count / period)
-            model_broken("with job %s, %u of %s start in %llu ms; its rate is %llu in %llu ms, "
-                         "its burst %llu",
-                         start->job, n, s->name, ull(start->sent_ms - from_ms), ull(count),
-                         ull(period), ull(burst));
+            model_fail("with job %s, %u of %s start in %llu ms; its rate is %llu in %llu ms, "
+                       "its burst %llu",
+                       start->job, n, s->name, ull(start->sent_ms - from_ms), ull(count),
+                       ull(period), ull(burst));
     }
 }
 
-void known_scope_judge(struct known_scope *s, const struct start *start)
+void known_scope_check_start(struct known_scope *s, const struct start *start)
 {
-    judge_concurrency(s, start);
+    check_concurrency(s, start);
     if (!start->timed)
         return;
     if (s->limit.rate_count && start->passed_ms > s->rate_since_ms)
-        judge_rate(s, start);
+        check_rate(s, start);
     if (start->passed_ms > s->held_since_ms && start->sent_ms < s->held_ms)
-        model_broken("job %s starts, and %s is held until %llu", start->job, s->name,
-                     ull(s->held_ms));
+        model_fail("job %s starts, and %s is held until %llu", start->job, s->name,
+                   ull(s->held_ms));
 }
 
 bool known_scope_allows(const struct known_scope *s, uint64_t used, uint64_t now_ms)

@@ -1,6 +1,6 @@
-/* model_limits.h: the limits and holds that were asked for, and the starts under them. A change may
- * be in force from its arrival on, and must be once the store has been idle. Times are those of the
- * broker. */
+/* model_limits.h: the limits and holds that were asked for, and the starts under them. A changed
+ * limit may apply as soon as its request arrives, and must apply once the store has been idle.
+ * Times are those of the broker. */
 #ifndef TESTS_CORE_MODEL_LIMITS_H
 #define TESTS_CORE_MODEL_LIMITS_H
 
@@ -18,16 +18,17 @@
 struct known_scope {
     char name[24];
     struct limit asked, stored; /* its own limits */
-    struct limit limit;         /* in force; for a group, with those for each group */
-    /* the last time that each concurrency may have been in force; the last entry: none */
+    struct limit limit;         /* the limits in force; a group inherits those for each group */
+    /* For each concurrency, the last time that it may have been in force. The last entry stands for
+     * no limit. */
     uint64_t allowed_ms[CONCURRENCY_MOST + 2];
     uint64_t rate_since_ms;         /* the rate has been in force since then, or NOT_YET */
-    uint64_t rate_free_ms;          /* from then on, it must allow a start */
-    uint64_t starts[STARTS_KEPT];   /* the earliest time at which each may have been charged */
-    uint32_t start_count;           /* under this rate */
-    uint64_t held_since_ms;         /* or NOT_YET */
-    uint64_t held_ms, hold_over_ms; /* it is held until the first, and not after the second */
-    uint64_t hold_batch;            /* the last one in which a handler held it */
+    uint64_t rate_free_ms;          /* from then on, the rate must allow a start */
+    uint64_t starts[STARTS_KEPT];   /* for each recent start, the earliest time of its charge */
+    uint32_t start_count;           /* starts since the rate last changed */
+    uint64_t held_since_ms;         /* since when the hold has surely been in force, or NOT_YET */
+    uint64_t held_ms, hold_over_ms; /* the hold ends between these two times */
+    uint64_t hold_batch;            /* the last batch in which a handler set a hold */
 };
 
 struct known_limits {
@@ -44,7 +45,7 @@ struct known_limits {
 
 void known_limits_init(struct known_limits *l);
 /* A LIMIT_SET has reached the core, and is part of this batch. */
-void known_limits_ask(struct known_limits *l, const struct asked_change *change);
+void known_limits_add_change(struct known_limits *l, const struct asked_change *change);
 /* Call this after known_scope_hold() for the handlers' holds in the batch. */
 void known_limits_commit(struct known_limits *l, uint64_t batch, uint64_t now_ms);
 void known_limits_settle(struct known_limits *l, uint64_t now_ms);
@@ -52,20 +53,20 @@ void known_limits_crash(struct known_limits *l, uint64_t now_ms);
 
 /* A handler's hold is committed. */
 void known_scope_hold(struct known_scope *s, const struct asked_change *hold, uint64_t now_ms);
-/* A start may have been charged to its rate. */
+/* Notes that the broker may have counted a start against the scope's rate just now. */
 void known_scope_charge(struct known_scope *s, uint64_t now_ms);
 
-/* Limits apply to a job as they are when it is handed out. */
+/* One start of a job, which is checked against the limits in force when the job was handed out. */
 struct start {
     const char *job;
     uint64_t passed_ms, charged_ms; /* the earliest times for passing, and for charging the rate */
     uint64_t sent_ms;
-    uint32_t running; /* with this one */
+    uint32_t running; /* running jobs in the scope, including this one */
     bool prefetched;
     bool timed; /* the clock was never set, so rates and holds can be judged */
 };
-void known_scope_judge(struct known_scope *s, const struct start *start);
-/* Whether it must allow another start now. */
+void known_scope_check_start(struct known_scope *s, const struct start *start);
+/* Whether the scope's limits must allow another start now, with `used` jobs running. */
 bool known_scope_allows(const struct known_scope *s, uint64_t used, uint64_t now_ms);
 
 #endif

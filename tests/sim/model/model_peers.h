@@ -1,5 +1,5 @@
-/* model_peers.h: what the peers and the model agree on. It is apart from model.h because the
- * headers of broker and worker have some names in common. */
+/* model_peers.h: the names and types that the simulated peers share with the model. They are not in
+ * model.h because the headers of broker and worker have some names in common. */
 #ifndef TESTS_SIM_MODEL_MODEL_PEERS_H
 #define TESTS_SIM_MODEL_MODEL_PEERS_H
 
@@ -25,8 +25,9 @@ typedef void model_visit_fn(uint64_t id, uint32_t run, void *ctx);
 /* Visits the runs that a worker has not ended, and those on their way to it. */
 typedef void model_runs_fn(unsigned worker, model_visit_fn *visit, void *ctx);
 
-/* A checkpoint as a number that rises with the job's runs, and in each of them. */
-static inline uint32_t model_checkpoint(uint32_t run, uint32_t number)
+/* Returns the value that a handler writes as a checkpoint. It rises with each checkpoint of a job,
+ * also from run to run. */
+static inline uint32_t model_checkpoint_value(uint32_t run, uint32_t number)
 {
     return run * 1000 + number;
 }

@@ -1,6 +1,6 @@
-/* model_schedules.h: what is known of every schedule from outside the core: its ledger as it was
- * committed, and how far it is judged. At most one run for a nominal time; what is told is stored;
- * nothing that was judged becomes unjudged. */
+/* model_schedules.h: the model of schedules: each one's ledger as it was committed, and up to which
+ * time it has verdicts. The model checks that a nominal time has at most one run, that whatever the
+ * broker reports is stored, and that no verdict is lost. */
 #ifndef TESTS_CORE_MODEL_SCHEDULES_H
 #define TESTS_CORE_MODEL_SCHEDULES_H
 
@@ -18,38 +18,41 @@ struct known_schedule {
     bool paused, dropped;
     uint64_t through_ms;
     struct idmap rows;     /* nominal time -> struct known_row */
-    uint32_t row_count;    /* of them */
-    uint32_t waiting_rows; /* of them */
+    uint32_t row_count;    /* in `rows` */
+    uint32_t waiting_rows; /* rows with VERDICT_WAITING */
 };
 
 void model_schedules_init(struct model *m);
 void model_schedules_fini(struct model *m);
-struct known_schedule *model_schedule(const struct model *m, uint32_t number);
+struct known_schedule *model_find_schedule(const struct model *m, uint32_t number);
 
-/* Operations in the order of their commits; OP_SUBMIT: before and after its job is known. */
+/* Call these for operations in the order of their commits. For an OP_SUBMIT, call
+ * model_commit_run() before its job is added to the model, and model_link_job_to_schedule()
+ * after. */
 void model_commit_schedule(struct model *m, const struct op *op);
 void model_commit_state(struct model *m, const struct op *op);
 void model_commit_verdict(struct model *m, const struct op *op);
 void model_commit_run(struct model *m, const struct op *op);
-void model_run_known(struct model *m, const struct op *op, struct known_job *j);
-/* A job is parked, or goes on after that. */
-void model_run_parked(const struct model *m, struct known_job *j, bool parked);
+void model_link_job_to_schedule(struct model *m, const struct op *op, struct known_job *j);
+/* Notes that a job was parked, or that it is no longer parked. */
+void model_on_run_parked(const struct model *m, struct known_job *j, bool parked);
 
-/* An answer to FIRE, for one time. */
-struct fire_told {
+/* The reply to a FIRE for one of its nominal times. */
+struct fire_reply {
     const char *name;
     uint64_t nominal_ms, through_ms;
     uint8_t mode, verdict;
 };
-void model_fire_told(const struct model *m, const struct fire_told *told);
-void model_through_told(const struct model *m, const char *name, uint64_t through_ms);
-/* A page of the ledger from its newest row on; `limit` was asked for. `now`: nothing was judged
- * since it was read. */
-void model_ledger_told(const struct model *m, const char *name, const struct op *read,
-                       uint32_t limit, bool now);
-void model_schedule_published(const struct model *m, const struct action *a);
-/* Nothing is on its way: the core's memory says the same. */
-void model_schedules_agree(const struct model *m, const struct core *core);
-void model_schedules_at_rest(const struct model *m);
+void model_check_fire_reply(const struct model *m, const struct fire_reply *told);
+void model_check_through_ms(const struct model *m, const char *name, uint64_t through_ms);
+/* Checks a reply with the newest rows of a ledger, of which `limit` were requested. `now` says that
+ * no ledger has changed since the request, so the page must match exactly. */
+void model_check_ledger_reply(const struct model *m, const char *name, const struct op *read,
+                              uint32_t limit, bool now);
+void model_check_schedule_event(const struct model *m, const struct action *a);
+/* Checks that the core's schedules equal the stored ones. Call it when no batch is on its way to
+ * the store. */
+void model_schedules_compare_with_core(const struct model *m, const struct core *core);
+void model_schedules_check_at_rest(const struct model *m);
 
 #endif

@@ -1,5 +1,5 @@
-/* model_starts.c: judges each start by what the workers really have, and each pause by what could
- * start. Only leases and free slots are read from the core. */
+/* model_starts.c: checks each start against the jobs that the workers really have, and checks that
+ * no job waits that could start. Only leases and free slots are read from the core. */
 #include "broker/core/state.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
@@ -19,25 +19,25 @@ struct visitor {
 static void visit_if_last(uint64_t id, uint32_t run, void *ctx)
 {
     const struct visitor *v = ctx;
-    struct known_job *j = model_job(v->model, id);
+    struct known_job *j = model_find_job(v->model, id);
     if (j && j->granted_run == run)
         v->visit(j, v->ctx);
 }
 
-static void for_runs(const struct model *m, unsigned worker,
-                     void (*visit)(struct known_job *j, void *ctx), void *ctx)
+static void for_each_run(const struct model *m, unsigned worker,
+                         void (*visit)(struct known_job *j, void *ctx), void *ctx)
 {
     if (m->workers[worker].runs)
         m->each_run(worker, visit_if_last, &(struct visitor){m, visit, ctx});
 }
 
-static void lose(struct known_job *j, void *ctx)
+static void mark_lease_over(struct known_job *j, void *ctx)
 {
     (void)ctx;
     j->lease_over = true;
 }
 
-static void adopt(struct known_job *j, void *ctx)
+static void restore_lease_if_adopted(struct known_job *j, void *ctx)
 {
     const struct core *core = ((const struct model *)ctx)->core;
     const struct job *job = j->lease_over ? job_find(core, j->id) : NULL;
@@ -45,22 +45,22 @@ static void adopt(struct known_job *j, void *ctx)
         j->lease_over = false;
 }
 
-void model_leases(struct model *m)
+void model_update_leases(struct model *m)
 {
     for (unsigned i = 0; i < MODEL_WORKERS; i++) {
         const struct known_worker *k = &m->workers[i];
         const struct session *s = session_find(m->core, k->session);
         if (!s || (s->state == SESSION_LAPSED && !s->awaited))
-            for_runs(m, i, lose, NULL);
+            for_each_run(m, i, mark_lease_over, NULL);
         else if (s->welcomed)
-            for_runs(m, i, adopt, m);
+            for_each_run(m, i, restore_lease_if_adopted, m);
     }
 }
 
-void model_abandoned(struct model *m, const struct action *a)
+void model_on_abandon(struct model *m, const struct action *a)
 {
     for (uint32_t i = 0; i < a->refs.count; i++) {
-        struct known_job *j = model_job(m, a->refs.ids[i]);
+        struct known_job *j = model_find_job(m, a->refs.ids[i]);
         if (j && j->granted_run == a->refs.runs[i])
             j->lease_over = true;
     }
@@ -74,7 +74,7 @@ struct beside {
     uint32_t in_queue, of_kind, in_group;
 };
 
-static void count_beside(struct known_job *other, void *ctx)
+static void count_concurrent_run(struct known_job *other, void *ctx)
 {
     struct beside *b = ctx;
     bool overdue =
@@ -83,21 +83,21 @@ static void count_beside(struct known_job *other, void *ctx)
         return;
     b->in_queue += other->queue == b->job->queue;
     b->of_kind += other->kind == b->job->kind;
-    b->in_group += model_together(other, b->job);
-    if (model_together(other, b->job) && (other->ordered || b->job->ordered))
-        model_broken("job %s starts beside %s of its group%s, and one is ordered", b->job->args,
-                     other->args, other->ended ? ", which is stopping" : "");
+    b->in_group += model_same_group(other, b->job);
+    if (model_same_group(other, b->job) && (other->ordered || b->job->ordered))
+        model_fail("job %s starts beside %s of its group%s, and one is ordered", b->job->args,
+                   other->args, other->ended ? ", which is stopping" : "");
     if (other->ended_at && other->ended_at < b->job->went_at && b->job->run_if == RUN_IF_ENDED &&
         set_has(b->job->after, other->batch))
-        model_broken("job %s starts beside %s, for whose end it waits", b->job->args, other->args);
+        model_fail("job %s starts beside %s, for whose end it waits", b->job->args, other->args);
 }
 
-static void judge_start(struct model *m, const struct job *job)
+static void check_start(struct model *m, const struct job *job)
 {
-    struct known_job *j = model_job(m, job->head.id);
+    struct known_job *j = model_find_job(m, job->head.id);
     struct beside b = {.job = j, .model = m};
     for (unsigned i = 0; i < MODEL_WORKERS; i++)
-        for_runs(m, i, count_beside, &b);
+        for_each_run(m, i, count_concurrent_run, &b);
     /* If JOBS has waited for a commit, it was handed out while that batch was open. */
     const struct batch *waited = m->core->stored;
     uint64_t decided_ms = waited && job->batch == waited->number ? j->changed_ms : m->now_ms;
@@ -108,44 +108,44 @@ static void judge_start(struct model *m, const struct job *job)
                           .running = b.in_queue + 1,
                           .prefetched = job->prefetched,
                           .timed = !m->clock_set};
-    known_scope_judge(&m->limits.queues[j->queue], &start);
+    known_scope_check_start(&m->limits.queues[j->queue], &start);
     start.running = b.of_kind + 1;
-    known_scope_judge(&m->limits.kinds[j->kind], &start);
+    known_scope_check_start(&m->limits.kinds[j->kind], &start);
     start.running = b.in_group + 1;
     start.charged_ms = decided_ms;
     if (j->group != NO_NAME)
-        known_scope_judge(model_group(m, j), &start);
+        known_scope_check_start(model_group(m, j), &start);
 }
 
-void model_started(struct model *m, const struct action *a)
+void model_on_jobs_started(struct model *m, const struct action *a)
 {
     struct job_grant g;
-    model_leases(m);
+    model_update_leases(m);
     for (uint32_t i = 0; i < a->jobs.count; i++) {
-        struct known_job *j = model_job(m, a->jobs.jobs[i]->head.id);
+        struct known_job *j = model_find_job(m, a->jobs.jobs[i]->head.id);
         core_job_grant(m->core, a->jobs.jobs[i], &g);
         j->lease_over = j->owed = false;
         j->timeout_ms = m->now_ms + g.run_timeout_ms;
         j->total_timeout = a->jobs.jobs[i]->spec->total_timeout_ms > 0;
     }
     for (uint32_t i = 0; i < a->jobs.count; i++)
-        judge_start(m, a->jobs.jobs[i]);
+        check_start(m, a->jobs.jobs[i]);
 }
 
-void model_offered(struct model *m, const struct action *a)
+void model_on_jobs_offered(struct model *m, const struct action *a)
 {
     for (uint32_t i = 0; i < a->jobs.count; i++) {
-        const struct known_job *j = model_job(m, a->jobs.jobs[i]->head.id);
+        const struct known_job *j = model_find_job(m, a->jobs.jobs[i]->head.id);
         if (!j)
-            continue; /* model_granted() says so */
+            continue; /* model_on_job_sent() reports that */
         known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
         known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
     }
 }
 
-/* ---- pauses ---- */
+/* ---- jobs that wait ---- */
 
-/* Whether a job would start at once, if its group let it. */
+/* For each queue and kind, whether a job would start at once if its group allowed it. */
 struct openings {
     bool lanes[NAMES][NAMES], any;
     bool unsuspected[NAMES][NAMES]; /* one of the free slots is at a worker without suspects */
@@ -169,7 +169,8 @@ static void find_free_slots(const struct model *m, struct openings *o)
     }
 }
 
-static bool scope_open(const struct model *m, const struct known_scope *s, uint64_t used)
+static bool scope_must_allow_start(const struct model *m, const struct known_scope *s,
+                                   uint64_t used)
 {
     const struct core *core = m->core;
     bool limited = limit_any(&s->limit) || s->held_ms;
@@ -184,56 +185,58 @@ static void apply_limits(const struct model *m, struct openings *o)
     LIST_FOREACH (it, &m->core->sessions) {
         LIST_FOREACH (at, &CONTAINER_OF(it, const struct session, link)->jobs) {
             const struct job *job = CONTAINER_OF(at, const struct job, link);
-            const struct known_job *j = model_job(m, job->head.id);
+            const struct known_job *j = model_find_job(m, job->head.id);
             in_queue[j->queue]++;
             of_kind[j->kind]++;
         }
     }
     for (int q = 0; q < NAMES; q++) {
         const struct queue *queue = strmap_get(&m->core->queues, slice_str(queue_names[q]));
-        bool open = queue && !queue->paused && scope_open(m, &m->limits.queues[q], in_queue[q]);
+        bool open =
+            queue && !queue->paused && scope_must_allow_start(m, &m->limits.queues[q], in_queue[q]);
         for (int k = 0; k < NAMES; k++)
-            o->lanes[q][k] &= open && scope_open(m, &m->limits.kinds[k], of_kind[k]);
+            o->lanes[q][k] &= open && scope_must_allow_start(m, &m->limits.kinds[k], of_kind[k]);
     }
 }
 
-struct line {                        /* of a group */
-    const struct known_job *blocked; /* one for which a slot is free */
-    bool ordered;                    /* one of the blocked jobs is */
-    bool no_slot;                    /* for one of them */
+struct line {                        /* the blocked jobs of one group */
+    const struct known_job *blocked; /* a blocked job for which a slot is free, or NULL */
+    bool ordered;                    /* one of the blocked jobs is ordered */
+    bool no_slot;                    /* one of the blocked jobs has no free slot */
     uint64_t unstarted;              /* ready jobs that no worker has */
 };
 
-/* Without an order, only the group's limits hold a job back. Jobs that are ready and cannot start
- * count against those only for a moment. */
-static void judge_line(const struct model *m, const struct line *line)
+/* Unless jobs are ordered, only the group's limits hold a job back. Jobs that are ready and cannot
+ * start count against those only for a moment. */
+static void check_line(const struct model *m, const struct line *line)
 {
     const struct known_job *j = line->blocked;
     const struct known_scope *group = &m->limits.groups[j->queue][j->group];
     const struct group_state *stored = &m->groups[j->queue][j->group];
-    bool owned = stored->owner && !model_job(m, stored->owner)->blocked;
+    bool owned = stored->owner && !model_find_job(m, stored->owner)->blocked;
     bool settled = m->now_ms > m->group_changed_ms[j->queue][j->group] + UNSTARTED_MOST_MS &&
                    core_knows_runs(m->core);
     uint64_t running = stored->active - line->unstarted;
     if (owned || (line->ordered && (line->no_slot || stored->active > 0)) ||
-        (line->unstarted && limit_any(&group->limit) && !settled) || !scope_open(m, group, running))
+        (line->unstarted && limit_any(&group->limit) && !settled) ||
+        !scope_must_allow_start(m, group, running))
         return;
-    model_broken("a slot is free, and job %s of %s is blocked, with %llu running", j->args,
-                 group->name, (unsigned long long)running);
+    model_fail("a slot is free, and job %s of %s is blocked, with %llu running", j->args,
+               group->name, (unsigned long long)running);
 }
 
-static void judge_waiting(const struct model *m, const struct known_job *j,
-                          const struct openings *o, struct line *line)
+static void check_waiting_job(const struct model *m, const struct known_job *j,
+                              const struct openings *o, struct line *line)
 {
     const struct job *job = job_find(m->core, j->id);
     bool open = o->lanes[j->queue][j->kind];
     bool apart = job && job->place == PLACE_APART && !o->unsuspected[j->queue][j->kind];
     bool waits = j->state == JOB_READY && !(job && job->session) && !apart;
     if (waits && open && !(job && job->place == PLACE_DOUBT))
-        model_broken("a slot is free, and job %s is ready", j->args);
+        model_fail("a slot is free, and job %s is ready", j->args);
     if (j->unique == UNIQUE_DEBOUNCED && j->state == JOB_SCHEDULED && !j->blocked && j->run == 1 &&
         !m->clock_set && m->wall_ms > j->created_ms + DEBOUNCE_MAX_MS)
-        model_broken("job %s is postponed beyond its debounce_max", j->args);
+        model_fail("job %s is postponed beyond its debounce_max", j->args);
     line->unstarted += waits;
     if (j->blocked) {
         line->blocked = open ? j : line->blocked;
@@ -244,7 +247,7 @@ static void judge_waiting(const struct model *m, const struct known_job *j,
 
 /* Wherever a job waits, it ends soon after it expires, and is parked soon after its total_timeout.
  */
-static void judge_expiry(const struct model *m, struct known_job *j)
+static void check_expiry(const struct model *m, struct known_job *j)
 {
     const struct job *job = job_find(m->core, j->id);
     bool waits = j->state != JOB_PARKED && !(job && (job->session || job->place == PLACE_DOUBT));
@@ -255,13 +258,13 @@ static void judge_expiry(const struct model *m, struct known_job *j)
     else if (!j->overdue_ms)
         j->overdue_ms = m->now_ms;
     else if (m->now_ms > j->overdue_ms + OVERDUE_MOST_MS)
-        model_broken("job %s is still %s, %llu ms after its %s", j->args,
-                     j->blocked || j->in_line ? "blocked" : job_state_name(j->state),
-                     (unsigned long long)(m->now_ms - j->overdue_ms),
-                     expired ? "expiry" : "total_timeout");
+        model_fail("job %s is still %s, %llu ms after its %s", j->args,
+                   j->blocked || j->in_line ? "blocked" : job_state_name(j->state),
+                   (unsigned long long)(m->now_ms - j->overdue_ms),
+                   expired ? "expiry" : "total_timeout");
 }
 
-void model_idle(struct model *m)
+void model_check_idle(struct model *m)
 {
     const struct core *core = m->core;
     struct openings o = {0};
@@ -269,10 +272,10 @@ void model_idle(struct model *m)
     known_limits_settle(&m->limits, m->now_ms);
     if (core_wants_turn(core) || m->now_ms >= core_next_deadline(core))
         return;
-    model_batches_idle(m);
-    model_steps_idle(m);
+    model_batches_check_idle(m);
+    model_steps_check_idle(m);
     LIST_FOREACH (it, &m->alive) {
-        judge_expiry(m, CONTAINER_OF(it, struct known_job, link));
+        check_expiry(m, CONTAINER_OF(it, struct known_job, link));
     }
     find_free_slots(m, &o);
     if (!o.any || core->out >= core->options.out_max)
@@ -280,9 +283,9 @@ void model_idle(struct model *m)
     apply_limits(m, &o);
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
-        judge_waiting(m, j, &o, j->group == NO_NAME ? &no_group : &lines[j->queue][j->group]);
+        check_waiting_job(m, j, &o, j->group == NO_NAME ? &no_group : &lines[j->queue][j->group]);
     }
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
         if (lines[i / GROUP_NAMES][i % GROUP_NAMES].blocked)
-            judge_line(m, &lines[i / GROUP_NAMES][i % GROUP_NAMES]);
+            check_line(m, &lines[i / GROUP_NAMES][i % GROUP_NAMES]);
 }

@@ -4,12 +4,12 @@
 
 #include "tests/sim/model/model.h"
 
-/* An OP_STEP. */
+/* Notes a committed OP_STEP, and checks which run has written it. */
 void model_steps_write(struct model *m, const struct op *op);
 void model_steps_update(struct known_job *j, const struct op *op);
-/* After a commit, the stored flags and due times must agree with the model. */
+/* Checks after a commit that the jobs' stored flags and due times agree with the model. */
 void model_steps_recount(struct model *m, struct engine *e);
-/* Nothing is on its way to the store, and the core has nothing to do. */
-void model_steps_idle(const struct model *m);
+/* Checks that no job sleeps on after its signal. Call it when the store and the core are idle. */
+void model_steps_check_idle(const struct model *m);
 
 #endif

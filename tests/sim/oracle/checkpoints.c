@@ -1,4 +1,5 @@
-/* checkpoints.c: a run gets a checkpoint of its own job, and none older than was acknowledged. */
+/* checkpoints.c: checks that a run gets a checkpoint of its own job, and none older than the last
+ * that was acknowledged. */
 #include "tests/sim/oracle/inner.h"
 
 static uint64_t rank_at(struct slice runs, struct slice numbers, uint32_t at)
@@ -6,7 +7,7 @@ static uint64_t rank_at(struct slice runs, struct slice numbers, uint32_t at)
     return (uint64_t)slice_u32_at(runs, at) << 32 | slice_u32_at(numbers, at);
 }
 
-void saw_checkpoint(struct oracle *o, const struct msg_checkpoint *m)
+void on_checkpoint(struct oracle *o, const struct msg_checkpoint *m)
 {
     struct msg_checkpoint rest = *m;
     for (uint32_t i = 0; i < m->ids.len / sizeof(uint64_t); i++) {
@@ -19,8 +20,8 @@ void saw_checkpoint(struct oracle *o, const struct msg_checkpoint *m)
     }
 }
 
-/* Without the lease, the acknowledgement may mean that the checkpoint is of no use. */
-void saw_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m)
+/* If the run has lost its lease, the broker may acknowledge a checkpoint without storing it. */
+void on_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m)
 {
     for (uint32_t i = 0; i < m->ids.len / sizeof(uint64_t); i++) {
         struct seen_job *j = job_for(o, slice_u64_at(m->ids, i));
@@ -31,7 +32,7 @@ void saw_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m)
     }
 }
 
-void judge_checkpoint(const struct oracle *o, const struct start *start)
+void check_checkpoint(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     uint64_t rank = 0;
@@ -40,7 +41,7 @@ void judge_checkpoint(const struct oracle *o, const struct start *start)
             rank = c->rank;
     if (start->checkpoint.len && !rank)
         violation(o, PROMISE_CHECKPOINT, j->id, "gets a checkpoint that it has never written");
-    if (rank < j->acked_checkpoint && !was_ordered(j, FROM_START))
+    if (rank < j->acked_checkpoint && !may_have_order(j, FROM_START))
         violation(o, PROMISE_CHECKPOINT, j->id,
                   "gets number %u of run %u, and number %u of run %u was acknowledged",
                   (uint32_t)rank, (uint32_t)(rank >> 32), (uint32_t)j->acked_checkpoint,

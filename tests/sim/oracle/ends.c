@@ -1,4 +1,4 @@
-/* ends.c: how jobs have ended, as clients are told and as the final store has it. */
+/* ends.c: checks how jobs have ended, both as reported to clients and as the final store has it. */
 #include "broker/store/backup/verify.h"
 #include "broker/store/store.h"
 #include "tests/sim/oracle/inner.h"
@@ -12,14 +12,14 @@ static bool has_cause(const struct oracle *o, const struct seen_job *j, uint8_t 
     if (!m || o->defaults_set)
         return true;
     if (state == JOB_CANCELLED)
-        return was_ordered(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len ||
+        return may_have_order(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len ||
                (m->discard_failed && may_be_parked(j));
     if (state == JOB_EXPIRED)
         return m->expires_in_ms && !j->never_expires;
     return j->run || m->total_timeout_ms; /* it may have been parked before its newest run */
 }
 
-static void judge_end(const struct oracle *o, const struct seen_job *j, uint8_t state,
+static void check_end(const struct oracle *o, const struct seen_job *j, uint8_t state,
                       struct slice result)
 {
     if (state == JOB_COMPLETED &&
@@ -35,7 +35,7 @@ static void judge_end(const struct oracle *o, const struct seen_job *j, uint8_t 
 
 /* ---- what clients are told ---- */
 
-void saw_done(struct oracle *o, const struct msg_done *m)
+void on_done(struct oracle *o, const struct msg_done *m)
 {
     struct msg_done rest = *m;
     for (uint32_t i = 0; i < m->count; i++) {
@@ -47,28 +47,29 @@ void saw_done(struct oracle *o, const struct msg_done *m)
                       j->done_number, number);
         if (j->origin && !j->origin->options->notify)
             violation(o, PROMISE_TOLD, j->id, "has its end told, for which nobody has asked");
-        judge_end(o, j, m->states.data[i], result);
+        check_end(o, j, m->states.data[i], result);
         j->done_number = number;
         j->done_state = m->states.data[i];
     }
 }
 
-void oracle_told(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,
-                 struct slice result)
+void oracle_on_end_reported(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,
+                            struct slice result)
 {
     struct seen_job *j = job_for(o, id);
     if (j->told || !j->done_number || j->done_state != state)
         violation(o, PROMISE_TOLD, id, "is told to be %s in process %" PRIu64 ", %s",
                   job_state_name(state), process,
                   j->told ? "for the second time" : "which the broker has not said");
-    judge_end(o, j, state, result);
+    check_end(o, j, state, result);
     j->told = true;
 }
 
 /* ---- the final store ---- */
 
-/* Whether a submit whose fate is unknown may have created the job. Each one explains only one. */
-static bool take_origin(struct oracle *o, const struct job_view *v)
+/* Looks for an unacknowledged submit that may have created the job, and binds it to the job, since
+ * one submit explains only one job. Returns whether there is one. */
+static bool claim_unacked_origin(struct oracle *o, const struct job_view *v)
 {
     LIST_FOREACH (it, &o->origins) {
         struct origin *from = CONTAINER_OF(it, struct origin, link);
@@ -81,30 +82,30 @@ static bool take_origin(struct oracle *o, const struct job_view *v)
     return false;
 }
 
-static void judge_stored(struct oracle *o, const struct job_view *v)
+static void check_stored_job(struct oracle *o, const struct job_view *v)
 {
     struct seen_job *j = job_for(o, v->id);
     uint8_t state = v->head.state;
-    bool own = failed_job_of(o, v->spec.meta) || v->spec.nominal_ms;
+    bool own = note_failure_handler(o, v->spec.meta) || v->spec.nominal_ms;
     j->needs_handler = state == JOB_PARKED && v->spec.on_failure.len;
-    if (!j->origin && !own && !take_origin(o, v))
+    if (!j->origin && !own && !claim_unacked_origin(o, v))
         violation(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
     if (j->in_store)
         violation(o, PROMISE_ENDS_ONCE, j->id, "is in the store twice");
     j->in_store = true;
     if (state == JOB_SCHEDULED && !(v->head.flags & JOB_BLOCKED))
-        judge_asleep_at_rest(o, j);
+        check_asleep_at_rest(o, j);
     if (state == JOB_READY || state == JOB_SCHEDULED)
         violation(o, PROMISE_LIVENESS, j->id, "is still %s, in run %u",
                   v->head.flags & JOB_BLOCKED ? "blocked" : job_state_name(state), v->head.run);
-    judge_end(o, j, state, v->result);
+    check_end(o, j, state, v->result);
     if (has_reported(j, OUTCOME_COMPLETED) && j->run->counted && state != JOB_COMPLETED &&
-        !was_ordered(j, CANCEL))
+        !may_have_order(j, CANCEL))
         violation(o, PROMISE_ENDS_ONCE, j->id, "is %s, and its completion was acknowledged",
                   job_state_name(state));
 }
 
-static void read_jobs(struct oracle *o, struct store *store)
+static void check_stored_jobs(struct oracle *o, struct store *store)
 {
     char why[VERIFY_TEXT_BYTES];
     struct batch *b = batch_new();
@@ -119,7 +120,7 @@ static void read_jobs(struct oracle *o, struct store *store)
         if (store_commit(store, &b, 1, why, sizeof why) != 0)
             violation(o, PROMISE_STORE, 0, "it cannot be read: %s", why);
         for (uint32_t i = 0; i < op->list.count; i++)
-            judge_stored(o, &op->list.views[i]);
+            check_stored_job(o, &op->list.views[i]);
         after = op->list.last;
         more = op->list.more;
     }
@@ -134,7 +135,7 @@ static void verify_store(const struct oracle *o, struct store *store)
     engine_abort(v.engine);
 }
 
-static void judge_call(const struct oracle *o, const struct call *c)
+static void check_call(const struct oracle *o, const struct call *c)
 {
     const struct origin *from = strmap_get(&o->by_args, c->args);
     const struct seen_job *j = from ? idmap_get(&o->jobs, from->id) : NULL;
@@ -155,13 +156,13 @@ static bool may_be_gone(const struct oracle *o, const struct seen_job *j)
 {
     bool ended = has_reported(j, OUTCOME_COMPLETED) || has_cause(o, j, JOB_CANCELLED) ||
                  has_cause(o, j, JOB_EXPIRED);
-    return (ended && o->options.forgets) || (was_ordered(j, DELETE) && may_be_parked(j));
+    return (ended && o->options.forgets) || (may_have_order(j, DELETE) && may_be_parked(j));
 }
 
 void oracle_finish(struct oracle *o, struct store *store)
 {
     size_t at = 0;
-    read_jobs(o, store);
+    check_stored_jobs(o, store);
     for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));) {
         if (!j->in_store && !may_be_gone(o, j))
             violation(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
@@ -170,7 +171,7 @@ void oracle_finish(struct oracle *o, struct store *store)
     }
     at = 0;
     for (const struct call *c; (c = strmap_next(&o->calls, &at));)
-        judge_call(o, c);
+        check_call(o, c);
     verify_store(o, store);
     o->at_rest = true;
 }

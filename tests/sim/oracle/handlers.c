@@ -2,7 +2,7 @@
 #include "proto/base/text/text.h"
 #include "tests/sim/oracle/inner.h"
 
-struct seen_job *failed_job_of(struct oracle *o, struct slice meta)
+struct seen_job *note_failure_handler(struct oracle *o, struct slice meta)
 {
     static const char begin[] = "{\"id\":\"";
     char text[JOB_ID_TEXT_BYTES] = "";
@@ -17,7 +17,8 @@ struct seen_job *failed_job_of(struct oracle *o, struct slice meta)
     return failed;
 }
 
-void judge_handler(const struct oracle *o, const struct start *start, const struct seen_job *failed)
+void check_failure_handler(const struct oracle *o, const struct start *start,
+                           const struct seen_job *failed)
 {
     const struct msg_submit *m = failed->origin ? failed->origin->options : NULL;
     if (m && (!slice_eq(m->on_failure, start->kind) || !slice_eq(m->queue, start->queue)))

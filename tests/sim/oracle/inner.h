@@ -1,5 +1,6 @@
 /* inner.h: what the oracle remembers. From outside, much is uncertain: a request may have been lost
- * in a crash, a silent worker may have lost its lease. A rule is applied only where it is sure. */
+ * in a crash, a silent worker may have lost its lease. A rule is checked only where the facts are
+ * certain. */
 #ifndef TESTS_SIM_ORACLE_INNER_H
 #define TESTS_SIM_ORACLE_INNER_H
 
@@ -17,18 +18,18 @@ enum promise {
 #include "tests/sim/oracle/promises.def"
 };
 
-/* What somebody has asked for a job, whether or not it was done. */
+/* The orders that were sent for a job, whether or not they were carried out. */
 enum order { CANCEL = 1, DELETE = 2, RETRY = 4, HURRY = 8, FROM_START = 16 };
 
 struct seen_session {
     uint64_t connection, hello; /* the current ones */
-    uint64_t hello_begun;       /* the highest, of which parts may be missing */
+    uint64_t hello_begun;       /* the highest HELLO number seen, even if parts are missing */
     uint64_t lease_ends_ms;
     uint64_t heard_ms;        /* when the broker last renewed the lease */
     uint32_t lapses;          /* how often it had been silent for a whole lease by then */
     uint64_t poll;            /* request number of its last SCHEDULES; 0 unless it is a scheduler */
-    uint64_t credit;          /* the highest */
-    struct seen_slots *slots; /* by `hello`; NULL: all are shared */
+    uint64_t credit;          /* the highest credit that the worker has given */
+    struct seen_slots *slots; /* from the current HELLO; NULL: all slots are shared */
     struct idmap submits;     /* number -> struct origin[] */
 };
 
@@ -37,12 +38,12 @@ struct origin {
     struct list link;                 /* in `origins` */
     const struct msg_submit *options; /* its columns are not kept */
     struct slice args, key, group;
-    uint64_t arrived_ms; /* for the first time */
+    uint64_t arrived_ms; /* when the SUBMIT first reached the broker */
     uint64_t id;         /* of the job that it has created; 0: none, or not known */
     uint64_t acked_id;
     bool acked, ordered, skip_parked;
     bool repeated;   /* another one has the same args and idempotency key */
-    unsigned orders; /* by a filter */
+    unsigned orders; /* orders whose filter may have matched this job */
 };
 
 /* A job as a program has given it to the library. */
@@ -64,22 +65,22 @@ struct seen_run {
     uint32_t number, attempt;
     struct seen_session *holder;
     uint64_t granted_ms;
-    uint64_t limit_ms, timeout_ms; /* how long it may take; when that is over */
-    uint64_t listed;               /* the last HELLO that has it */
-    uint32_t lapses;               /* of its holder, before it was granted */
+    uint64_t limit_ms, timeout_ms; /* the run's time limit, and when that limit is reached */
+    uint64_t listed;               /* the number of the last HELLO that listed the run */
+    uint32_t lapses;               /* the holder's `lapses` when the run was granted */
     bool abandoned;                /* the broker has sent ABANDON for it */
     bool lease_lost;               /* the broker may have taken the job away */
     bool has_total; /* it may have a total_timeout, which a jump of the clock can end */
     bool began, returned;
-    bool reported; /* in RESULTS */
-    bool counted;  /* and these were acknowledged under its lease */
+    bool reported; /* the worker has sent the run's result in RESULTS */
+    bool counted;  /* the result was acknowledged while the run had its lease */
     uint8_t outcome;
     uint64_t results_number, reported_ms;
     struct slice args, result;
     struct msg_detail detail;
     bool advanced;          /* it has written a step, and not only a failed try */
     struct seen_step *wait; /* the last sleep, wait or call that it has written; NULL: none */
-    bool wait_is_open;      /* the broker has answered that it is open */
+    bool wait_is_open;      /* the broker has answered that `wait` is open */
 };
 
 struct seen_job {
@@ -92,12 +93,14 @@ struct seen_job {
     struct seen_checkpoint *checkpoint;
     struct seen_step *steps;
     bool never_expires;        /* a run's write of a step was acknowledged */
-    uint64_t acked_checkpoint; /* its rank */
+    uint64_t acked_checkpoint; /* the rank of the newest acknowledged checkpoint */
     uint64_t done_number;      /* 0: no DONE has named it */
     uint8_t done_state;
-    unsigned orders; /* by its id */
+    unsigned orders; /* orders that named the job's ID */
     bool told, in_store;
-    bool handled, needs_handler; /* one was seen; it is parked at the end, and asked for one */
+    /* handled: a failure handler for the job was seen. needs_handler: the job is parked at the end,
+     * and has asked for one. */
+    bool handled, needs_handler;
 };
 
 struct oracle {
@@ -106,7 +109,7 @@ struct oracle {
     struct strmap sessions;   /* session -> struct seen_session */
     struct idmap connections; /* -> struct seen_session */
     struct strmap calls;      /* args -> struct call */
-    struct idmap ended;       /* the processes that have */
+    struct idmap ended;       /* the processes that have ended */
     struct list origins;
     struct strmap by_args;      /* -> struct origin */
     struct strmap by_key;       /* queue and idempotency key -> struct seen_job */
@@ -118,9 +121,9 @@ struct oracle {
     struct idmap intervals;     /* schedules.c */
     struct idmap step_requests; /* steps.c */
     uint64_t step_frames;       /* steps.c: requests and answers so far */
-    uint64_t lease_ms, fired;   /* nominal times in all FIREs */
+    uint64_t lease_ms, fired;   /* fired: the number of nominal times in all FIREs */
     bool at_rest;
-    bool clock_set, defaults_set; /* at any time */
+    bool clock_set, defaults_set; /* whether that has ever happened in this seed */
 };
 
 static inline uint64_t now_ms(const struct oracle *o)
@@ -130,19 +133,20 @@ static inline uint64_t now_ms(const struct oracle *o)
 
 /* ---- oracle.c ---- */
 
-/* `id` is that of the job, or 0. */
+/* Reports that a promise is broken, which ends the program. `id` is the job concerned, or 0. */
 _Noreturn void violation(const struct oracle *o, enum promise promise, uint64_t id,
                          const char *format, ...) __attribute__((format(printf, 4, 5)));
 void need_memory(const struct oracle *o, bool enough);
-/* Zeroed memory and copies, for as long as the oracle lives. */
+/* These return zeroed memory, or a copy of `bytes`, that lasts as long as the oracle. */
 void *keep_new(struct oracle *o, size_t size);
 struct slice keep(struct oracle *o, struct slice bytes);
-/* The entry for a pair of names, which begins as `size` zeros. */
+/* Returns the map's entry for a pair of names. A missing entry is created as `size` zero bytes. */
 void *entry_for(struct oracle *o, struct strmap *map, struct slice first, struct slice second,
                 size_t size);
 struct seen_job *job_for(struct oracle *o, uint64_t id);
 
-/* The id and the run at an index of a message. */
+/* Returns the job ID at index `at` of a message, which has either a column of IDs or only the
+ * first. */
 static inline uint64_t id_at(struct slice ids, uint64_t first_id, uint32_t at)
 {
     return ids.len ? slice_u64_at(ids, at) : first_id + (uint64_t)ID_STEP * at;
@@ -164,78 +168,80 @@ struct start {
 
 /* ---- submits.c ---- */
 
-void saw_submit(struct oracle *o, struct seen_session *s, const struct msg_submit *m);
-void saw_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m);
-void saw_cancel(struct oracle *o, const struct msg_cancel *m);
-void saw_parked(struct oracle *o, const struct msg_parked *m);
-bool was_ordered(const struct seen_job *j, unsigned orders);
-void judge_origin(struct oracle *o, const struct start *start);
+void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit *m);
+void on_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m);
+void on_cancel(struct oracle *o, const struct msg_cancel *m);
+void on_parked_order(struct oracle *o, const struct msg_parked *m);
+bool may_have_order(const struct seen_job *j, unsigned orders);
+void check_origin(struct oracle *o, const struct start *start);
 
 /* ---- leases.c ---- */
 
-void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m);
-void saw_abandon(struct oracle *o, const struct msg_abandon *m);
+void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m);
+void on_abandon(struct oracle *o, const struct msg_abandon *m);
 void lease_renew(struct oracle *o, struct seen_session *s);
 void leases_end(struct oracle *o, const struct seen_session *s);
 bool lease_holds(const struct oracle *o, const struct seen_run *r);
-void judge_begin(const struct oracle *o, const struct seen_job *j, const struct seen_run *r);
-/* Whether its worker is at it under a lease. */
+void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,
+                             const struct seen_run *r);
+/* Whether the job's newest run has not reported yet and certainly still has its lease. */
 bool is_running(const struct oracle *o, const struct seen_job *j);
 
 /* ---- runs.c ---- */
 
-void saw_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m);
-void saw_results(struct oracle *o, const struct seen_session *s, const struct msg_results *m);
-void saw_results_ack(struct oracle *o, const struct seen_session *s, uint64_t number);
+void on_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m);
+void on_results(struct oracle *o, const struct seen_session *s, const struct msg_results *m);
+void on_results_ack(struct oracle *o, const struct seen_session *s, uint64_t number);
 /* Whether the newest run has reported this outcome. */
 bool has_reported(const struct seen_job *j, enum outcome outcome);
 
 /* ---- the rules for a start ---- */
 
-/* Whether it can have been parked since its newest run began. */
+/* Whether the job may have been parked since its newest run began. */
 bool may_be_parked(const struct seen_job *j);
-void judge_retry(const struct oracle *o, const struct start *start);
-void judge_delay(const struct oracle *o, const struct start *start);
+void check_retry(const struct oracle *o, const struct start *start);
+void check_delay(const struct oracle *o, const struct start *start);
 
-void saw_checkpoint(struct oracle *o, const struct msg_checkpoint *m);
-void saw_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m);
-void judge_checkpoint(const struct oracle *o, const struct start *start);
+void on_checkpoint(struct oracle *o, const struct msg_checkpoint *m);
+void on_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m);
+void check_checkpoint(const struct oracle *o, const struct start *start);
 
-void saw_limit_set(struct oracle *o, uint64_t connection, const struct msg *m);
-void saw_pause(struct oracle *o, uint64_t connection, const struct msg *m);
-void saw_reply(struct oracle *o, uint64_t connection, const struct msg *m);
-void judge_limits(struct oracle *o, const struct start *start);
+void on_limit_set(struct oracle *o, uint64_t connection, const struct msg *m);
+void on_pause(struct oracle *o, uint64_t connection, const struct msg *m);
+void on_limit_reply(struct oracle *o, uint64_t connection, const struct msg *m);
+void check_limits(struct oracle *o, const struct start *start);
 
-void saw_slots(struct oracle *o, struct seen_session *s, const struct msg_hello *m);
-void judge_slots(const struct oracle *o, const struct start *start);
+void record_slots(struct oracle *o, struct seen_session *s, const struct msg_hello *m);
+void check_slots(const struct oracle *o, const struct start *start);
 
-void judge_order(const struct oracle *o, const struct seen_job *j);
-void judge_batches(const struct oracle *o, const struct seen_job *j);
+void check_group_order(const struct oracle *o, const struct seen_job *j);
+void check_awaited_batches(const struct oracle *o, const struct seen_job *j);
 
-void saw_schedule_act(struct oracle *o, const struct msg_schedule_act *m);
-void saw_schedules(struct oracle *o, struct slice body);
-void saw_fire(struct oracle *o, const struct seen_session *s, const struct msg_fire *m);
-void judge_nominal_time(struct oracle *o, const struct start *start);
+void on_schedule_act(struct oracle *o, const struct msg_schedule_act *m);
+void on_schedules_reply(struct oracle *o, struct slice body);
+void on_fire(struct oracle *o, const struct seen_session *s, const struct msg_fire *m);
+void check_nominal_time(struct oracle *o, const struct start *start);
 
-/* Notes that the job has a handler with this meta. NULL: the meta is not that of a handler. */
-struct seen_job *failed_job_of(struct oracle *o, struct slice meta);
-void judge_handler(const struct oracle *o, const struct start *start,
-                   const struct seen_job *failed);
+/* If `meta` is that of a failure handler, marks the failed job that it names as handled, and
+ * returns that job. Otherwise returns NULL. */
+struct seen_job *note_failure_handler(struct oracle *o, struct slice meta);
+void check_failure_handler(const struct oracle *o, const struct start *start,
+                           const struct seen_job *failed);
 
 /* ---- steps.c ---- */
 
 /* A STEPS, STEP or SIGNAL; and any REPLY. */
-void saw_step_request(struct oracle *o, uint64_t connection, const struct msg *m);
-void saw_step_reply(struct oracle *o, uint64_t connection, const struct msg *m);
+void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m);
+void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m);
 /* The body of any REPLY, which may be an array of jobs. */
-void saw_jobs_shown(const struct oracle *o, struct slice body);
+void check_jobs_shown(const struct oracle *o, struct slice body);
 /* Whether its newest run may have snoozed for a step that is closed by now. */
 bool may_be_woken(const struct oracle *o, const struct seen_job *j);
 /* For a job that is scheduled in the final store. */
-void judge_asleep_at_rest(const struct oracle *o, const struct seen_job *j);
+void check_asleep_at_rest(const struct oracle *o, const struct seen_job *j);
 
 /* ---- ends.c ---- */
 
-void saw_done(struct oracle *o, const struct msg_done *m);
+void on_done(struct oracle *o, const struct msg_done *m);
 
 #endif

@@ -1,5 +1,5 @@
-/* leases.c: which runs are surely still their workers'. One that may have lost its lease once is
- * never trusted again, although the broker may give it back. */
+/* leases.c: tracks which runs certainly still have their lease. A run that may have lost it once is
+ * never trusted again, although the broker may give it back to its worker. */
 #include "tests/sim/oracle/inner.h"
 
 #define NOT_LISTED UINT32_MAX
@@ -15,7 +15,7 @@ bool is_running(const struct oracle *o, const struct seen_job *j)
     return j->run && !j->run->reported && lease_holds(o, j->run);
 }
 
-static void lose(struct seen_job *j)
+static void mark_lease_lost(struct seen_job *j)
 {
     j->run->lease_lost = !j->run->counted;
     list_remove(&j->link);
@@ -26,7 +26,7 @@ void leases_end(struct oracle *o, const struct seen_session *s)
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
         if (j->run->holder == s)
-            lose(j);
+            mark_lease_lost(j);
     }
 }
 
@@ -45,7 +45,8 @@ void lease_renew(struct oracle *o, struct seen_session *s)
 }
 
 /* A new lease does not cover a run that the broker has given up since the old one ended. */
-void judge_begin(const struct oracle *o, const struct seen_job *j, const struct seen_run *r)
+void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,
+                             const struct seen_run *r)
 {
     uint64_t silent_ms = now_ms(o) - r->holder->heard_ms;
     if (silent_ms >= o->lease_ms)
@@ -62,7 +63,8 @@ void oracle_broker_restarted(struct oracle *o)
         s->connection = s->hello = s->hello_begun = 0;
         lease_extend(o, s, o->options.restart_grace_ms);
     }
-    /* A stored total_timeout began before the commit that JOBS waited for, which may be long. */
+    /* A stored total_timeout counts from before the commit that the JOBS frame waited for. That
+     * commit may have been slow, so the run's deadline is unknown from now on. */
     LIST_FOREACH (it, &o->out) {
         const struct seen_job *j = CONTAINER_OF(it, const struct seen_job, link);
         if (j->origin && j->run->has_total)
@@ -70,8 +72,8 @@ void oracle_broker_restarted(struct oracle *o)
     }
 }
 
-/* Returns where its newest run is in the columns, or NOT_LISTED. */
-static uint32_t place_in(struct slice ids, struct slice runs, const struct seen_job *j)
+/* Returns the index of the job's newest run in the columns, or NOT_LISTED. */
+static uint32_t index_of_run(struct slice ids, struct slice runs, const struct seen_job *j)
 {
     for (uint32_t i = 0; i < ids.len / sizeof(uint64_t); i++)
         if (slice_u64_at(ids, i) == j->id && u32_or(runs, i, 1) == j->run->number)
@@ -80,14 +82,14 @@ static uint32_t place_in(struct slice ids, struct slice runs, const struct seen_
 }
 
 /* A broker that has restarted believes the worker's clock, which may have jumped. */
-static void saw_held(const struct oracle *o, struct seen_run *r, uint32_t held_ms)
+static void apply_held_time(const struct oracle *o, struct seen_run *r, uint32_t held_ms)
 {
     if (held_ms != UINT32_MAX)
         r->timeout_ms =
             min_u64(r->timeout_ms, now_ms(o) + r->limit_ms - min_u64(held_ms, r->limit_ms));
 }
 
-/* The broker gives a run to others that its worker does not list. */
+/* If a worker's HELLO does not list a run, the broker gives that job to other workers. */
 static void release_unlisted(struct oracle *o, const struct seen_session *s)
 {
     LIST_FOREACH_SAFE (it, &o->out) {
@@ -97,11 +99,11 @@ static void release_unlisted(struct oracle *o, const struct seen_session *s)
         if (j->run->began && lease_holds(o, j->run))
             violation(o, PROMISE_LEASE, j->id, "is forgotten by its worker in run %u",
                       j->run->number);
-        lose(j);
+        mark_lease_lost(j);
     }
 }
 
-void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
+void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
 {
     struct seen_session *s = entry_for(o, &o->sessions, m->session, SLICE_EMPTY, sizeof *s);
     if (m->number <= s->hello || m->number < s->hello_begun)
@@ -109,32 +111,32 @@ void saw_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
     s->hello_begun = m->number;
     LIST_FOREACH (it, &o->out) {
         const struct seen_job *j = CONTAINER_OF(it, const struct seen_job, link);
-        uint32_t at = j->run->holder == s ? place_in(m->held_ids, m->held_runs, j) : NOT_LISTED;
+        uint32_t at = j->run->holder == s ? index_of_run(m->held_ids, m->held_runs, j) : NOT_LISTED;
         if (at == NOT_LISTED)
             continue;
         j->run->listed = m->number;
-        saw_held(o, j->run, slice_u32_at(m->held_ms, at));
+        apply_held_time(o, j->run, slice_u32_at(m->held_ms, at));
     }
     if (m->part + 1 < m->parts)
         return;
     s->hello = m->number;
     s->connection = connection;
-    saw_slots(o, s, m);
+    record_slots(o, s, m);
     need_memory(o, idmap_put(&o->connections, connection, s) == 0);
     lease_renew(o, s);
     release_unlisted(o, s);
 }
 
-void saw_abandon(struct oracle *o, const struct msg_abandon *m)
+void on_abandon(struct oracle *o, const struct msg_abandon *m)
 {
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
-        if (place_in(m->ids, m->runs, j) == NOT_LISTED)
+        if (index_of_run(m->ids, m->runs, j) == NOT_LISTED)
             continue;
         j->run->abandoned = true;
-        if (is_running(o, j) && !was_ordered(j, CANCEL))
+        if (is_running(o, j) && !may_have_order(j, CANCEL))
             violation(o, PROMISE_LEASE, j->id, "is taken from its worker in run %u",
                       j->run->number);
-        lose(j);
+        mark_lease_lost(j);
     }
 }

@@ -1,6 +1,6 @@
-/* limits.c: credit, concurrency, rates, holds and pauses. A setting is sure from the answer to the
- * last request that has changed it. Rates and holds of groups apply when a job becomes ready, which
- * cannot be seen from outside. */
+/* limits.c: checks credit, concurrency, rates, holds and pauses. A setting is certain only once the
+ * last request that changed it has been answered. Rates and holds of groups apply when a job
+ * becomes ready, which cannot be seen from outside. */
 #include "tests/sim/oracle/inner.h"
 
 #define UNSURE UINT64_MAX
@@ -9,7 +9,9 @@ enum part { CONCURRENCY, RATE, HOLD, PAUSE, PART_COUNT };
 
 struct scope { /* a queue, a kind, a group, or each group of a queue */
     struct setting {
-        uint64_t value; /* 0: none. Concurrency + 1, starts in a period, end of the hold, 1 */
+        /* 0: not set. Otherwise, by part: the concurrency + 1, the starts in a period, the end of
+         * the hold, or 1 for a pause. */
+        uint64_t value;
         uint64_t since_ms, request;
     } parts[PART_COUNT];
     uint64_t period_ms;
@@ -17,7 +19,7 @@ struct scope { /* a queue, a kind, a group, or each group of a queue */
     uint64_t debt;  /* when the starts so far are paid for, in ms times the rate's count */
 };
 
-/* No name has a space. */
+/* These keys cannot collide with a group's name, which has no space. */
 #define OF_QUEUE      slice_str(" queue")
 #define OF_KIND       slice_str(" kind")
 #define OF_EACH_GROUP slice_str(" each group")
@@ -29,7 +31,8 @@ static struct scope *scope_for(struct oracle *o, struct slice name, struct slice
 
 /* ---- changes ---- */
 
-/* Returns the number that the answer will be known by; 0 if two answers would have it. */
+/* Returns the key by which the request's reply will be found, or 0 if the request is a repeat and
+ * two replies would have that key. */
 static uint64_t await_reply(struct oracle *o, uint64_t connection, const struct msg *m,
                             struct scope *s)
 {
@@ -39,7 +42,7 @@ static uint64_t await_reply(struct oracle *o, uint64_t connection, const struct 
     return repeated ? 0 : request;
 }
 
-void saw_limit_set(struct oracle *o, uint64_t connection, const struct msg *m)
+void on_limit_set(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     const struct msg_limit_set *l = &m->limit_set;
     struct slice group = l->group_key.len ? l->group_key : l->each_group ? OF_EACH_GROUP : OF_QUEUE;
@@ -58,13 +61,13 @@ void saw_limit_set(struct oracle *o, uint64_t connection, const struct msg *m)
     s->debt = 0;
 }
 
-void saw_pause(struct oracle *o, uint64_t connection, const struct msg *m)
+void on_pause(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     struct scope *s = scope_for(o, m->pause.queue, OF_QUEUE);
     s->parts[PAUSE] = (struct setting){m->pause.paused, UNSURE, await_reply(o, connection, m, s)};
 }
 
-void saw_reply(struct oracle *o, uint64_t connection, const struct msg *m)
+void on_limit_reply(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     uint64_t request = connection << 32 | m->request;
     struct scope *s = idmap_remove(&o->requests, request);
@@ -75,13 +78,13 @@ void saw_reply(struct oracle *o, uint64_t connection, const struct msg *m)
 
 /* ---- starts ---- */
 
-/* Its value if it was surely in force before that time, otherwise 0. */
-static uint64_t in_force(const struct setting *s, uint64_t ms)
+/* Returns the setting's value if it was certainly in force before `ms`, otherwise 0. */
+static uint64_t value_in_force(const struct setting *s, uint64_t ms)
 {
     return s->since_ms < ms ? s->value : 0;
 }
 
-static void judge_concurrency(const struct oracle *o, const struct seen_job *j, const char *scope,
+static void check_concurrency(const struct oracle *o, const struct seen_job *j, const char *scope,
                               uint64_t setting, uint64_t running)
 {
     if (setting && running >= setting)
@@ -90,10 +93,10 @@ static void judge_concurrency(const struct oracle *o, const struct seen_job *j, 
 }
 
 /* In any time t there are at most burst + rate * t starts. */
-static void judge_rate(const struct oracle *o, const struct seen_job *j, const char *scope,
+static void check_rate(const struct oracle *o, const struct seen_job *j, const char *scope,
                        struct scope *s)
 {
-    uint64_t count = in_force(&s->parts[RATE], now_ms(o)), now = now_ms(o) * count;
+    uint64_t count = value_in_force(&s->parts[RATE], now_ms(o)), now = now_ms(o) * count;
     if (!count)
         return;
     uint64_t usual = count * 100 / s->period_ms, burst = s->burst > usual ? s->burst : usual;
@@ -104,30 +107,30 @@ static void judge_rate(const struct oracle *o, const struct seen_job *j, const c
                   s->period_ms);
 }
 
-static void judge_scope(const struct oracle *o, const struct seen_job *j, const char *scope,
+static void check_scope(const struct oracle *o, const struct seen_job *j, const char *scope,
                         struct scope *s, uint64_t running)
 {
-    judge_concurrency(o, j, scope, in_force(&s->parts[CONCURRENCY], now_ms(o)), running);
-    if (in_force(&s->parts[PAUSE], now_ms(o)))
+    check_concurrency(o, j, scope, value_in_force(&s->parts[CONCURRENCY], now_ms(o)), running);
+    if (value_in_force(&s->parts[PAUSE], now_ms(o)))
         violation(o, PROMISE_LIMITS, j->id, "starts while its queue is paused");
     if (o->clock_set)
         return;
-    if (now_ms(o) < in_force(&s->parts[HOLD], now_ms(o)))
+    if (now_ms(o) < value_in_force(&s->parts[HOLD], now_ms(o)))
         violation(o, PROMISE_LIMITS, j->id, "starts while its %s is held", scope);
-    judge_rate(o, j, scope, s);
+    check_rate(o, j, scope, s);
 }
 
 /* A job that was ready before the limit changed may still start. */
-static void judge_group(struct oracle *o, const struct seen_job *j, uint64_t running)
+static void check_group_concurrency(struct oracle *o, const struct seen_job *j, uint64_t running)
 {
     const struct setting *s = &scope_for(o, j->queue, j->group)->parts[CONCURRENCY];
     uint64_t since_ms = j->origin->arrived_ms;
     if (s->since_ms < since_ms && !s->value)
         s = &scope_for(o, j->queue, OF_EACH_GROUP)->parts[CONCURRENCY];
-    judge_concurrency(o, j, "group", in_force(s, since_ms), running);
+    check_concurrency(o, j, "group", value_in_force(s, since_ms), running);
 }
 
-void judge_limits(struct oracle *o, const struct start *start)
+void check_limits(struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     uint64_t at_worker = 0, in_queue = 0, of_kind = 0, in_group = 0;
@@ -140,9 +143,9 @@ void judge_limits(struct oracle *o, const struct start *start)
         of_kind += slice_eq(other->kind, j->kind);
         in_group += slice_eq(other->queue, j->queue) && slice_eq(other->group, j->group);
     }
-    judge_concurrency(o, j, "worker", start->worker->credit + 1, at_worker);
-    judge_scope(o, j, "queue", scope_for(o, j->queue, OF_QUEUE), in_queue);
-    judge_scope(o, j, "kind", scope_for(o, j->kind, OF_KIND), of_kind);
+    check_concurrency(o, j, "worker", start->worker->credit + 1, at_worker);
+    check_scope(o, j, "queue", scope_for(o, j->queue, OF_QUEUE), in_queue);
+    check_scope(o, j, "kind", scope_for(o, j->kind, OF_KIND), of_kind);
     if (j->group.len && j->origin)
-        judge_group(o, j, in_group);
+        check_group_concurrency(o, j, in_group);
 }

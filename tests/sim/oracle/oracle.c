@@ -21,7 +21,7 @@ void violation(const struct oracle *o, enum promise promise, uint64_t id, const 
     job_id_format(id, job);
     snprintf(text, sizeof text, "%s: at %" PRIu64 " ms, %s%s%s%s", texts[promise], now_ms(o),
              id ? "job " : "", id ? job : "", id ? " " : "", what);
-    o->options.violated(text);
+    o->options.on_violation(text);
     abort();
 }
 
@@ -109,20 +109,20 @@ void oracle_free(struct oracle *o)
 
 /* ---- frames ---- */
 
-static void request_in(struct oracle *o, uint64_t connection, const struct msg *m)
+static void on_request(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     if (m->type == MSG_CANCEL)
-        saw_cancel(o, &m->cancel);
+        on_cancel(o, &m->cancel);
     else if (m->type == MSG_PARKED)
-        saw_parked(o, &m->parked);
+        on_parked_order(o, &m->parked);
     else if (m->type == MSG_LIMIT_SET)
-        saw_limit_set(o, connection, m);
+        on_limit_set(o, connection, m);
     else if (m->type == MSG_PAUSE)
-        saw_pause(o, connection, m);
+        on_pause(o, connection, m);
     else if (m->type == MSG_SCHEDULE_ACT)
-        saw_schedule_act(o, &m->schedule_act);
+        on_schedule_act(o, &m->schedule_act);
     else if (m->type == MSG_STEPS || m->type == MSG_STEP || m->type == MSG_SIGNAL)
-        saw_step_request(o, connection, m);
+        on_step_request(o, connection, m);
     else if (m->type == MSG_DEFAULTS_SET)
         o->defaults_set = true;
 }
@@ -131,7 +131,7 @@ void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     struct seen_session *s = idmap_get(&o->connections, connection);
     if (m->type == MSG_HELLO)
-        saw_hello(o, connection, &m->hello);
+        on_hello(o, connection, &m->hello);
     if (!s || s->connection != connection)
         return; /* the broker answers UNKNOWN */
     switch (m->type) {
@@ -147,23 +147,23 @@ void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
     case MSG_RESULTS:
         if (m->results.hello == s->hello)
             lease_renew(o, s);
-        saw_results(o, s, &m->results);
+        on_results(o, s, &m->results);
         break;
     case MSG_CHECKPOINT:
         lease_renew(o, s);
-        saw_checkpoint(o, &m->checkpoint);
+        on_checkpoint(o, &m->checkpoint);
         break;
     case MSG_SCHEDULES:
         s->poll = m->schedules.hold_ms || s->poll ? m->request : 0;
         break;
     case MSG_FIRE:
-        saw_fire(o, s, &m->fire);
+        on_fire(o, s, &m->fire);
         break;
     case MSG_SUBMIT:
-        saw_submit(o, s, &m->submit);
+        on_submit(o, s, &m->submit);
         break;
     default:
-        request_in(o, connection, m);
+        on_request(o, connection, m);
         break;
     }
 }
@@ -177,32 +177,32 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
     case MSG_WELCOME:
         o->lease_ms = m->welcome.lease_ms;
         if (m->welcome.results_next)
-            saw_results_ack(o, s, m->welcome.results_next - 1);
+            on_results_ack(o, s, m->welcome.results_next - 1);
         break;
     case MSG_JOBS:
-        saw_jobs(o, s, &m->jobs);
+        on_jobs(o, s, &m->jobs);
         break;
     case MSG_RESULTS_ACK:
-        saw_results_ack(o, s, m->results_ack.number);
+        on_results_ack(o, s, m->results_ack.number);
         break;
     case MSG_ABANDON:
-        saw_abandon(o, &m->abandon);
+        on_abandon(o, &m->abandon);
         break;
     case MSG_CHECKPOINT_ACK:
-        saw_checkpoint_ack(o, &m->checkpoint_ack);
+        on_checkpoint_ack(o, &m->checkpoint_ack);
         break;
     case MSG_SUBMIT_ACK:
-        saw_submit_ack(o, s, &m->submit_ack);
+        on_submit_ack(o, s, &m->submit_ack);
         break;
     case MSG_DONE:
-        saw_done(o, &m->done);
+        on_done(o, &m->done);
         break;
     case MSG_REPLY:
-        saw_reply(o, connection, m);
-        saw_step_reply(o, connection, m);
-        saw_jobs_shown(o, m->reply.body);
+        on_limit_reply(o, connection, m);
+        on_step_reply(o, connection, m);
+        check_jobs_shown(o, m->reply.body);
         if (m->request == s->poll && !m->reply.code.len)
-            saw_schedules(o, m->reply.body);
+            on_schedules_reply(o, m->reply.body);
         break;
     default:
         break;
@@ -221,8 +221,8 @@ void oracle_clock_set(struct oracle *o)
     o->clock_set = true;
 }
 
-/* Any time of a FIRE may become a job. */
-void oracle_memory(struct oracle *o, size_t bytes)
+/* The bound counts every nominal time of a FIRE, since each may become a job. */
+void oracle_check_memory(struct oracle *o, size_t bytes)
 {
     uint64_t most = o->fired * JOB_BYTES_MOST;
     LIST_FOREACH (it, &o->origins) {

@@ -1,6 +1,6 @@
 /* oracle.h: judges a simulated cluster by what can be seen from outside: the frames at the broker's
  * sockets, what the libraries tell programs and handlers, and the final store. It knows nothing of
- * broker/core. At the first promise that is broken it calls `violated`.
+ * broker/core. At the first promise that is broken it calls `on_violation`.
  *
  * The workload must give every submitted job args of its own, and every completed run a result of
  * its own: that is how they are recognized. All slices and messages are only borrowed. */
@@ -18,7 +18,7 @@ struct oracle_options {
     uint64_t restart_grace_ms; /* the broker's setting */
     bool forgets;              /* the store's history keeps only some jobs */
     /* Gets the promise, the job and the time as one line. Must not return. */
-    void (*violated)(const char *text);
+    void (*on_violation)(const char *text);
 };
 
 struct oracle *oracle_new(const struct oracle_options *options);
@@ -34,12 +34,13 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
 /* ---- programs that use the client library. No two processes have the same number. ---- */
 
 /* The library has accepted a job from the program. */
-void oracle_submitted(struct oracle *o, uint64_t process, struct slice args);
-/* It has answered with the job's id, or with 0: it is refused, and surely not stored. */
-void oracle_answered(struct oracle *o, uint64_t process, struct slice args, uint64_t id);
-/* It has told the program of a job's end. `state` is as in DONE. */
-void oracle_told(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,
-                 struct slice result);
+void oracle_on_submit(struct oracle *o, uint64_t process, struct slice args);
+/* The library has answered a submit with the job's ID, or with 0 if the job was refused and is
+ * certainly not stored. */
+void oracle_on_submit_answer(struct oracle *o, uint64_t process, struct slice args, uint64_t id);
+/* The library has told the program of a job's end. `state` is as in DONE. */
+void oracle_on_end_reported(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,
+                            struct slice result);
 
 /* ---- handlers in workers ---- */
 
@@ -66,7 +67,7 @@ void oracle_clock_set(struct oracle *o);
 
 /* Call it now and then, and after oracle_finish(), with the bytes of the broker's jobs in memory.
  */
-void oracle_memory(struct oracle *o, size_t bytes);
+void oracle_check_memory(struct oracle *o, size_t bytes);
 /* Call it when the cluster is at rest after the faults, or when its time for that is up, with no
  * commit under way: every job must have ended or be parked. It reads and verifies the store. */
 void oracle_finish(struct oracle *o, struct store *store);

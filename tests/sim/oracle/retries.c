@@ -1,5 +1,5 @@
-/* retries.c: whether a job may start again, and how soon. It shares no arithmetic with the broker.
- */
+/* retries.c: checks whether a job may start again, and how soon. It shares no arithmetic with the
+ * broker. */
 #include "tests/sim/oracle/inner.h"
 
 /* The shortest delay that the backoff allows after so many failures. */
@@ -15,7 +15,8 @@ static uint64_t least_backoff_ms(const struct msg_submit *m, uint32_t failures)
     return min_u64(ms, cap_ms) * (1000 - jitter) / 1000;
 }
 
-/* If the host may be to blame, the job is given back at no cost. */
+/* A run that its host could not start is not counted as failed, since the broker may give the job
+ * back at no cost. */
 static bool has_failed(const struct seen_run *r)
 {
     bool by_host =
@@ -45,14 +46,14 @@ bool may_be_parked(const struct seen_job *j)
     return r && (!r->counted || r->outcome == OUTCOME_PARKED || r->attempt >= m->max_attempts);
 }
 
-void judge_retry(const struct oracle *o, const struct start *start)
+void check_retry(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     const struct seen_run *last = j->run;
     if (last->outcome == OUTCOME_COMPLETED || last->outcome == OUTCOME_DISCARDED)
         violation(o, PROMISE_ENDS_ONCE, j->id, "starts again after run %u has ended it",
                   last->number);
-    if (start->attempt == 1 && was_ordered(j, RETRY) && may_be_parked(j))
+    if (start->attempt == 1 && may_have_order(j, RETRY) && may_be_parked(j))
         return;
     if (last->outcome == OUTCOME_PARKED)
         violation(o, PROMISE_ATTEMPTS, j->id, "starts again after its handler has parked it");
@@ -60,20 +61,20 @@ void judge_retry(const struct oracle *o, const struct start *start)
         violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
                   start->attempt, last->attempt);
     uint64_t waited_ms = now_ms(o) - last->reported_ms;
-    bool timed = !o->clock_set && !was_ordered(j, HURRY) && !may_be_woken(o, j);
+    bool timed = !o->clock_set && !may_have_order(j, HURRY) && !may_be_woken(o, j);
     if (timed && waited_ms < least_wait_ms(start))
         violation(o, PROMISE_NOT_EARLY, j->id, "is retried after %" PRIu64 " ms, not %" PRIu64,
                   waited_ms, least_wait_ms(start));
 }
 
-void judge_delay(const struct oracle *o, const struct start *start)
+void check_delay(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     const struct msg_submit *m = j->origin ? j->origin->options : NULL;
     if (m && m->max_attempts && start->attempt > m->max_attempts)
         violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u of %" PRIu64, start->attempt,
                   m->max_attempts);
-    if (!m || o->clock_set || was_ordered(j, HURRY))
+    if (!m || o->clock_set || may_have_order(j, HURRY))
         return;
     if (now_ms(o) < j->origin->arrived_ms + m->delay_ms + m->debounce_ms ||
         *o->options.wall_ms < m->at_ms)

@@ -8,7 +8,7 @@ bool has_reported(const struct seen_job *j, enum outcome outcome)
 
 /* ---- starts ---- */
 
-static void judge_token(const struct oracle *o, const struct start *start)
+static void check_run_may_follow(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     if (j->done_number && j->done_state != JOB_PARKED)
@@ -21,7 +21,7 @@ static void judge_token(const struct oracle *o, const struct start *start)
     if (is_running(o, j))
         violation(o, PROMISE_LEASE, j->id, "gets run %u beside run %u", start->run, j->run->number);
     if (j->run->counted || lease_holds(o, j->run)) /* so its report has been acted on */
-        judge_retry(o, start);
+        check_retry(o, start);
 }
 
 static void begin_run(struct oracle *o, const struct start *start)
@@ -48,26 +48,26 @@ static void begin_run(struct oracle *o, const struct start *start)
     list_push_back(&o->out, &j->link);
 }
 
-static void judge_start(struct oracle *o, const struct start *start)
+static void check_start(struct oracle *o, const struct start *start)
 {
-    const struct seen_job *failed = failed_job_of(o, start->meta);
+    const struct seen_job *failed = note_failure_handler(o, start->meta);
     if (failed)
-        judge_handler(o, start, failed);
+        check_failure_handler(o, start, failed);
     else if (start->schedule.len)
-        judge_nominal_time(o, start);
+        check_nominal_time(o, start);
     else
-        judge_origin(o, start);
-    judge_token(o, start);
-    judge_delay(o, start);
-    judge_checkpoint(o, start);
+        check_origin(o, start);
+    check_run_may_follow(o, start);
+    check_delay(o, start);
+    check_checkpoint(o, start);
     begin_run(o, start);
-    judge_limits(o, start);
-    judge_slots(o, start);
-    judge_order(o, start->job);
-    judge_batches(o, start->job);
+    check_limits(o, start);
+    check_slots(o, start);
+    check_group_order(o, start->job);
+    check_awaited_batches(o, start->job);
 }
 
-/* Counts from 1; 0: none. */
+/* Returns the name with this number, counted from 1, or an empty slice for 0. */
 static struct slice name_at(const struct strs *names, uint32_t number)
 {
     struct slice name = SLICE_EMPTY;
@@ -76,7 +76,7 @@ static struct slice name_at(const struct strs *names, uint32_t number)
     return name;
 }
 
-void saw_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m)
+void on_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m)
 {
     struct msg_jobs rest = *m;
     for (uint32_t i = 0; i < m->count; i++) {
@@ -95,7 +95,7 @@ void saw_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m
             .checkpoint = column_shift(&rest.checkpoint_lengths, &rest.checkpoints),
             .schedule = name_at(&m->schedules, u32_or(m->schedule_of, i, 0)),
             .nominal_ms = m->nominals_ms.len ? slice_u64_at(m->nominals_ms, i) : 0};
-        judge_start(o, &start);
+        check_start(o, &start);
     }
 }
 
@@ -118,7 +118,7 @@ void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice 
                   r->began ? "begun before" : "been given back");
     if (!slice_eq(args, r->args))
         violation(o, PROMISE_ORIGIN, run.id, "reaches its handler with other args");
-    judge_begin(o, job_for(o, run.id), r);
+    check_handler_may_begin(o, job_for(o, run.id), r);
     r->began = true;
 }
 
@@ -133,14 +133,14 @@ void oracle_handler_ended(struct oracle *o, struct oracle_run run, uint8_t outco
 
 /* ---- results ---- */
 
-static bool is_true(const struct seen_run *r, uint8_t outcome, struct slice result)
+static bool report_matches_run(const struct seen_run *r, uint8_t outcome, struct slice result)
 {
     if (!r->began)
         return outcome == OUTCOME_RELEASED || outcome == OUTCOME_CANCELLED;
     return r->returned && outcome == r->outcome && slice_eq(result, r->result);
 }
 
-void saw_results(struct oracle *o, const struct seen_session *s, const struct msg_results *m)
+void on_results(struct oracle *o, const struct seen_session *s, const struct msg_results *m)
 {
     struct msg_results rest = *m;
     for (uint32_t i = 0; i < m->count; i++) {
@@ -149,7 +149,7 @@ void saw_results(struct oracle *o, const struct seen_session *s, const struct ms
         uint8_t outcome = m->outcomes.len ? m->outcomes.data[i] : (uint8_t)OUTCOME_COMPLETED;
         struct slice result = column_shift(&rest.result_lengths, &rest.results);
         struct slice detail = column_shift(&rest.detail_lengths, &rest.details);
-        if (r->holder != s || !is_true(r, outcome, result))
+        if (r->holder != s || !report_matches_run(r, outcome, result))
             violation(o, PROMISE_NEWEST, id, "has a report that run %u has not made", r->number);
         if (r->reported)
             continue;
@@ -162,7 +162,7 @@ void saw_results(struct oracle *o, const struct seen_session *s, const struct ms
     }
 }
 
-void saw_results_ack(struct oracle *o, const struct seen_session *s, uint64_t number)
+void on_results_ack(struct oracle *o, const struct seen_session *s, uint64_t number)
 {
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_run *r = CONTAINER_OF(it, struct seen_job, link)->run;

@@ -1,14 +1,15 @@
-/* schedules.c: the nominal times that schedulers report, and their runs. */
+/* schedules.c: checks the nominal times that schedulers report, and their runs. */
 #include "client/schedules/answers.h"
 #include "tests/sim/oracle/inner.h"
 
-/* A schedule that was deleted and made again is another one. */
+/* Returns the counter of how often this name was deleted. A schedule that is created again is a new
+ * one, and may repeat a nominal time. */
 static uint64_t *deletions_of(struct oracle *o, struct slice name)
 {
     return entry_for(o, &o->nominals, name, SLICE_EMPTY, sizeof(uint64_t));
 }
 
-void saw_schedule_act(struct oracle *o, const struct msg_schedule_act *m)
+void on_schedule_act(struct oracle *o, const struct msg_schedule_act *m)
 {
     struct slice name;
     for (size_t at = 0; m->action == SCHEDULE_DELETE && strs_next(&m->names, &at, &name);)
@@ -21,7 +22,7 @@ static uint64_t version_of(uint64_t epoch, uint64_t revision)
     return epoch << 32 | revision;
 }
 
-void saw_schedules(struct oracle *o, struct slice body)
+void on_schedules_reply(struct oracle *o, struct slice body)
 {
     struct schedules_answer answer;
     struct told_schedule told;
@@ -35,8 +36,9 @@ void saw_schedules(struct oracle *o, struct slice body)
     }
 }
 
-/* The broker knows no rules, and would accept a FIRE that leaves a time out. */
-void saw_fire(struct oracle *o, const struct seen_session *scheduler, const struct msg_fire *m)
+/* Checks that the scheduler skips no nominal time. The broker does not evaluate a schedule's rule,
+ * and would not notice. */
+void on_fire(struct oracle *o, const struct seen_session *scheduler, const struct msg_fire *m)
 {
     o->fired += m->count;
     for (uint32_t i = 0; scheduler->poll && m->mode == FIRE_DUE && i < m->count; i++) {
@@ -55,7 +57,7 @@ void saw_fire(struct oracle *o, const struct seen_session *scheduler, const stru
     }
 }
 
-void judge_nominal_time(struct oracle *o, const struct start *start)
+void check_nominal_time(struct oracle *o, const struct start *start)
 {
     struct slice time = slice_of(&start->nominal_ms, sizeof start->nominal_ms);
     uint64_t *jobs = entry_for(o, &o->nominals, start->schedule, time, sizeof *jobs);

@@ -9,7 +9,7 @@ struct seen_slots {
     uint64_t count;
 };
 
-void saw_slots(struct oracle *o, struct seen_session *s, const struct msg_hello *m)
+void record_slots(struct oracle *o, struct seen_session *s, const struct msg_hello *m)
 {
     s->slots = NULL;
     if (!m->queue_slots.len)
@@ -36,7 +36,7 @@ static const struct seen_slots *slots_of(const struct seen_session *s, struct sl
     return slots;
 }
 
-void judge_slots(const struct oracle *o, const struct start *start)
+void check_slots(const struct oracle *o, const struct start *start)
 {
     const struct seen_session *s = start->worker;
     if (!s->slots || start->hello != s->hello) /* the worker drops JOBS for an earlier HELLO */

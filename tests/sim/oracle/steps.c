@@ -154,7 +154,7 @@ static void saw_signal(struct oracle *o, struct seen_request *q, const struct ms
     q->offer = offer_for(o, q->step, like);
 }
 
-void saw_step_request(struct oracle *o, uint64_t connection, const struct msg *m)
+void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     uint64_t number = connection << 32 | m->request;
     uint64_t id = m->type == MSG_SIGNAL ? m->signal.id
@@ -189,7 +189,7 @@ static void judge_offers(const struct oracle *o, const struct seen_step *s)
     for (const struct offer *offer = s->offers; offer; offer = offer->next) {
         bool returned = closed && returns_offer(s->row, offer);
         explained |= returned && offer->chances;
-        if (was_ordered(s->job, FROM_START))
+        if (may_have_order(s->job, FROM_START))
             continue;
         if (offer->accepted && closed && !returned)
             broken(o, PROMISE_SIGNAL, s, "does not return a signal that was accepted");
@@ -229,7 +229,7 @@ static void judge_change(const struct oracle *o, const struct seen_request *q,
 static void saw_row(struct oracle *o, const struct seen_request *q, struct seen_step *s,
                     struct slice row)
 {
-    if (!was_ordered(q->job, FROM_START))
+    if (!may_have_order(q->job, FROM_START))
         judge_change(o, q, s, row);
     if (!row.len)
         return;
@@ -284,7 +284,7 @@ static void run_refused(const struct oracle *o, const struct seen_request *q, in
 {
     const struct seen_job *j = q->job;
     if (error == MUSTER_ESTATE && j->run->number == q->run && is_running(o, j) &&
-        !was_ordered(j, CANCEL))
+        !may_have_order(j, CANCEL))
         violation(o, PROMISE_LEASE, j->id, "refuses the steps of run %u", q->run);
     if (error == MUSTER_EINVAL && !(q->step && q->step->signalled))
         violation(o, PROMISE_STEP_STAYS, j->id, "has a step of a type that nobody gave it");
@@ -294,7 +294,7 @@ static void signal_accepted(struct oracle *o, const struct seen_request *q, bool
 {
     struct seen_step *s = q->step;
     uint64_t until_ms = field_time_ms(s->row, "until");
-    bool judged = is_new && !was_ordered(q->job, FROM_START);
+    bool judged = is_new && !may_have_order(q->job, FROM_START);
     if (judged && s->signal_accepted)
         broken(o, PROMISE_SIGNAL, s, "accepts a second signal as new");
     if (judged && until_ms && until_ms < q->arrived_wall_ms && !o->clock_set)
@@ -312,7 +312,7 @@ static void signal_refused(const struct oracle *o, const struct seen_request *q,
         judge_deadline(o, q->step);
 }
 
-void saw_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
+void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     const struct seen_request *q = idmap_get(&o->step_requests, connection << 32 | m->request);
     if (!q)
@@ -329,7 +329,7 @@ void saw_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
         signal_refused(o, q, error);
     else
         signal_accepted(o, q, !field_bool(m->reply.body, "duplicate", false));
-    if (q->offer && q->offer->accepted && q->offer->denied && !was_ordered(q->job, FROM_START))
+    if (q->offer && q->offer->accepted && q->offer->denied && !may_have_order(q->job, FROM_START))
         broken(o, PROMISE_SIGNAL, q->step, "has both accepted and refused the same signal");
     if (q->offer)
         judge_offers(o, q->step);
@@ -353,7 +353,7 @@ bool may_be_woken(const struct oracle *o, const struct seen_job *j)
     return !j->run->wait_is_open || s->signalled || now_ms(o) >= s->earliest_end_ms;
 }
 
-void saw_jobs_shown(const struct oracle *o, struct slice body)
+void check_jobs_shown(const struct oracle *o, struct slice body)
 {
     struct field_list jobs = field_entries_of(body);
     for (struct slice shown; field_list_next(&jobs, &shown);) {
@@ -366,7 +366,7 @@ void saw_jobs_shown(const struct oracle *o, struct slice body)
     }
 }
 
-void judge_asleep_at_rest(const struct oracle *o, const struct seen_job *j)
+void check_asleep_at_rest(const struct oracle *o, const struct seen_job *j)
 {
     const struct seen_step *s = awaited_step(j);
     if (s && s->signalled)

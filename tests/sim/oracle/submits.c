@@ -1,9 +1,9 @@
-/* submits.c: where jobs come from, and what people ask for them. */
+/* submits.c: tracks which submit each job comes from, and which orders were sent for it. */
 #include "tests/sim/oracle/inner.h"
 
 #define KEY_KEPT_MS 86400000u
 
-void oracle_submitted(struct oracle *o, uint64_t process, struct slice args)
+void oracle_on_submit(struct oracle *o, uint64_t process, struct slice args)
 {
     struct call *c = entry_for(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
     c->process = process;
@@ -11,7 +11,7 @@ void oracle_submitted(struct oracle *o, uint64_t process, struct slice args)
     c->unanswered++;
 }
 
-void oracle_answered(struct oracle *o, uint64_t process, struct slice args, uint64_t id)
+void oracle_on_submit_answer(struct oracle *o, uint64_t process, struct slice args, uint64_t id)
 {
     struct call *c = entry_for(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
     const struct origin *from = strmap_get(&o->by_args, args);
@@ -36,7 +36,7 @@ static void add_origin(struct oracle *o, struct origin *from)
         need_memory(o, strmap_put(&o->by_args, from->args, from) == 0);
 }
 
-void saw_submit(struct oracle *o, struct seen_session *s, const struct msg_submit *m)
+void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit *m)
 {
     if (idmap_get(&s->submits, m->number))
         return;
@@ -64,21 +64,23 @@ void saw_submit(struct oracle *o, struct seen_session *s, const struct msg_submi
     }
 }
 
-static void judge_key(struct oracle *o, const struct origin *from, const struct seen_job *j)
+static void check_idempotency_key(struct oracle *o, const struct origin *from,
+                                  const struct seen_job *j)
 {
     const struct seen_job **holder =
         entry_for(o, &o->by_key, from->options->queue, from->key, sizeof(struct seen_job *));
     const struct seen_job *first = *holder && (*holder)->id > j->id ? j : *holder;
-    if (first && !was_ordered(first, CANCEL | DELETE) && !first->origin->options->temporary_keys &&
-        !o->clock_set && now_ms(o) < first->origin->arrived_ms + KEY_KEPT_MS)
+    if (first && !may_have_order(first, CANCEL | DELETE) &&
+        !first->origin->options->temporary_keys && !o->clock_set &&
+        now_ms(o) < first->origin->arrived_ms + KEY_KEPT_MS)
         violation(o, PROMISE_ORIGIN, j->id, "is the second with the idempotency key %.*s",
                   SLICE_FMT(from->key));
     if (!first || first == *holder)
         *holder = j;
 }
 
-/* This job was created by that submit. */
-static void bind(struct oracle *o, struct origin *from, struct seen_job *j)
+/* Records that the submit `from` has created job `j`. */
+static void bind_origin(struct oracle *o, struct origin *from, struct seen_job *j)
 {
     if (j->origin == from)
         return;
@@ -92,10 +94,10 @@ static void bind(struct oracle *o, struct origin *from, struct seen_job *j)
     j->kind = from->options->kind;
     j->group = from->group;
     if (from->key.len)
-        judge_key(o, from, j);
+        check_idempotency_key(o, from, j);
 }
 
-void saw_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m)
+void on_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m)
 {
     struct origin *all = idmap_get(&s->submits, m->number);
     if (!all || all->options->count != m->count)
@@ -107,13 +109,13 @@ void saw_submit_ack(struct oracle *o, const struct seen_session *s, const struct
         all[i].acked = true;
         all[i].acked_id = id;
         if (!m->outcomes.len || m->outcomes.data[i] == SUBMIT_NEW)
-            bind(o, &all[i], job_for(o, id));
+            bind_origin(o, &all[i], job_for(o, id));
         else if (id)
-            (void)job_for(o, id); /* it must end, too */
+            (void)job_for(o, id); /* the job that it duplicates must end, too */
     }
 }
 
-void judge_origin(struct oracle *o, const struct start *start)
+void check_origin(struct oracle *o, const struct start *start)
 {
     struct seen_job *j = start->job;
     struct origin *from = strmap_get(&o->by_args, start->args);
@@ -124,8 +126,9 @@ void judge_origin(struct oracle *o, const struct start *start)
     if (!slice_eq(from->options->queue, start->queue) ||
         !slice_eq(from->options->kind, start->kind))
         violation(o, PROMISE_ORIGIN, j->id, "starts in another queue or as another kind");
-    if (!from->options->debounce_ms) /* or these args may have replaced the job's own */
-        bind(o, from, j);
+    /* with a debounce, a later submit may have replaced the args */
+    if (!from->options->debounce_ms)
+        bind_origin(o, from, j);
 }
 
 /* ---- orders ---- */
@@ -139,7 +142,7 @@ static void order_by_ids(struct oracle *o, struct slice ids, unsigned orders)
     }
 }
 
-static bool selects(struct slice filter, struct slice name)
+static bool filter_matches(struct slice filter, struct slice name)
 {
     return !filter.len || slice_eq(filter, name);
 }
@@ -148,21 +151,22 @@ static void order_by_filter(struct oracle *o, const struct msg_cancel *filter, u
 {
     LIST_FOREACH (it, &o->origins) {
         struct origin *from = CONTAINER_OF(it, struct origin, link);
-        if (selects(filter->queue, from->options->queue) &&
-            selects(filter->kind, from->options->kind) && selects(filter->group_key, from->group) &&
+        if (filter_matches(filter->queue, from->options->queue) &&
+            filter_matches(filter->kind, from->options->kind) &&
+            filter_matches(filter->group_key, from->group) &&
             (!filter->batch.len || from->options->batch.len))
             from->orders |= orders;
     }
 }
 
-void saw_cancel(struct oracle *o, const struct msg_cancel *m)
+void on_cancel(struct oracle *o, const struct msg_cancel *m)
 {
     order_by_ids(o, m->ids, CANCEL);
     if (m->all)
         order_by_filter(o, m, CANCEL);
 }
 
-void saw_parked(struct oracle *o, const struct msg_parked *m)
+void on_parked_order(struct oracle *o, const struct msg_parked *m)
 {
     static const unsigned orders[] = {[PARKED_RETRY] = RETRY,
                                       [PARKED_DELETE] = DELETE,
@@ -177,8 +181,8 @@ void saw_parked(struct oracle *o, const struct msg_parked *m)
         order_by_filter(o, &filter, orders[m->action]);
 }
 
-/* Without an origin anything may have been: schedules cancel their own runs. */
-bool was_ordered(const struct seen_job *j, unsigned orders)
+/* A job without an origin may have got any order, since schedules cancel their own runs. */
+bool may_have_order(const struct seen_job *j, unsigned orders)
 {
     return !j->origin || (j->orders | j->origin->orders) & orders;
 }

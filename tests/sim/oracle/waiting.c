@@ -1,12 +1,12 @@
-/* waiting.c: jobs that wait for others: in the order of a group, or for batches. */
+/* waiting.c: checks jobs that wait for other jobs, either in an ordered group or for batches. */
 #include "tests/sim/oracle/inner.h"
 
 static bool may_have_ended(const struct oracle *o, const struct seen_job *j)
 {
     const struct msg_submit *m = j->origin->options;
     return has_reported(j, OUTCOME_COMPLETED) || has_reported(j, OUTCOME_DISCARDED) ||
-           was_ordered(j, CANCEL | DELETE) || m->expires_in_ms || m->after.len || o->defaults_set ||
-           (m->discard_failed && may_be_parked(j));
+           may_have_order(j, CANCEL | DELETE) || m->expires_in_ms || m->after.len ||
+           o->defaults_set || (m->discard_failed && may_be_parked(j));
 }
 
 static bool may_have_parked(const struct oracle *o, const struct seen_job *j)
@@ -34,7 +34,7 @@ static bool holds_up_group(const struct oracle *o, const struct seen_job *j)
            !(j->origin->skip_parked && may_have_parked(o, j));
 }
 
-void judge_order(const struct oracle *o, const struct seen_job *j)
+void check_group_order(const struct oracle *o, const struct seen_job *j)
 {
     size_t at = 0;
     if (!j->group.len)
@@ -74,7 +74,7 @@ static bool holds_up_waiter(const struct oracle *o, const struct seen_job *membe
            !may_have_ended(o, member) && !may_have_parked(o, member);
 }
 
-void judge_batches(const struct oracle *o, const struct seen_job *j)
+void check_awaited_batches(const struct oracle *o, const struct seen_job *j)
 {
     size_t at = 0;
     struct slice after = j->origin ? j->origin->options->after : SLICE_EMPTY;
