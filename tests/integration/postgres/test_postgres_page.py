@@ -1,4 +1,4 @@
-"""docs/postgres.md: its SQL is accepted, and its commands say what stands there."""
+"""docs/postgres.md and sql.md: their SQL is accepted, and their commands print what they show."""
 import os
 import pathlib
 import re
@@ -10,7 +10,8 @@ from lib.main import main
 from lib.pages import COMMAND, agrees
 from lib.programs import bin_folder, wait_for
 
-PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs/postgres.md").read_text()
+DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
+PAGE = (DOCS / "postgres.md").read_text() + (DOCS / "sql.md").read_text()
 BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^ *```$", re.M | re.S)
 # As Rails, Django and Prisma have it: with a place for the args.
 PLACE = re.compile(r"SELECT muster\.submit\('order\.ship', (?:\?|%s|\$\{.*\})(?:::jsonb)?\)")
