@@ -1,8 +1,7 @@
-/* find_bench.c: what a request costs that looks for words nobody has, among many finished jobs, or
- * waiting ones.
+/* find_bench.c: measures a search for words that no job has, among many finished or waiting jobs.
+ * It prints how many jobs each call examines, and the mean and longest time of a call.
  *
- * Prints how many jobs a call looks at, and its time: the mean and the longest. find_bench
- * DIRECTORY [jobs [bytes of args [waiting]]] */
+ * Usage: find_bench DIRECTORY [jobs [bytes of args [waiting]]] */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -33,8 +32,8 @@ static void commit(struct bench *x, struct batch *b)
         fail(why);
 }
 
-/* As the broker asks: a job comes in one commit and has ended in the next. */
-static void fill(struct bench *x, struct batch *b, uint64_t jobs, bool waiting)
+/* Fills the store as the broker would: jobs are submitted in one commit, and end in the next. */
+static void fill_store(struct bench *x, struct batch *b, uint64_t jobs, bool waiting)
 {
     struct job_spec spec = job_spec_default;
     struct op *op = batch_op(b, OP_LANE);
@@ -78,16 +77,16 @@ static void fill(struct bench *x, struct batch *b, uint64_t jobs, bool waiting)
     }
 }
 
-/* Of this thread's work: other programs do not count. */
-static uint64_t worked_us(void)
+/* CPU time is used so that other programs on the machine do not affect the result. */
+static uint64_t thread_cpu_us(void)
 {
     struct timespec t;
     (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
     return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
-static void search(struct bench *x, struct batch *b, uint64_t jobs, const char *words,
-                   const char *kind)
+static void measure_search(struct bench *x, struct batch *b, uint64_t jobs, const char *words,
+                           const char *kind)
 {
     uint64_t before = UINT64_MAX, calls = 0, total_us = 0, longest_us = 0;
     for (bool more = true; more; calls++) {
@@ -98,9 +97,9 @@ static void search(struct bench *x, struct batch *b, uint64_t jobs, const char *
         op->list.limit = 100;
         op->list.kind = slice_str(kind);
         op->list.search.text = slice_str(words);
-        uint64_t from = worked_us();
+        uint64_t from = thread_cpu_us();
         commit(x, b);
-        uint64_t took = worked_us() - from;
+        uint64_t took = thread_cpu_us() - from;
         total_us += took;
         longest_us = took > longest_us ? took : longest_us;
         before = op->list.last;
@@ -132,7 +131,7 @@ int main(int argc, char **argv)
     if (!args || !lengths || !b || payload < 3)
         fail("out of memory");
     memset(args, 'x', (size_t)GROUP * payload);
-    for (uint32_t i = 0; i < GROUP; i++) { /* a text of msgpack each */
+    for (uint32_t i = 0; i < GROUP; i++) { /* each job's args are one msgpack string */
         uint8_t *one = args + (size_t)i * payload;
         one[0] = 0xda;
         one[1] = (uint8_t)((payload - 3) >> 8);
@@ -143,10 +142,10 @@ int main(int argc, char **argv)
     x.lengths = slice_of(lengths, GROUP * 4);
     if (store_open_lmdb(&x.store, &options, why, sizeof(why)) != 0)
         fail(why);
-    fill(&x, b, jobs, argc > 4);
-    search(&x, b, jobs, "", "nothing");
-    search(&x, b, jobs, "refused", "");
-    search(&x, b, jobs, "connection refused 4711", "");
+    fill_store(&x, b, jobs, argc > 4);
+    measure_search(&x, b, jobs, "", "nothing");
+    measure_search(&x, b, jobs, "refused", "");
+    measure_search(&x, b, jobs, "connection refused 4711", "");
     batch_free(b);
     free(args);
     free(lengths);

@@ -1,7 +1,8 @@
-/* skip_locked.c: the least that a queue in PostgreSQL can be: a table, rows put in batches, and
- * taken by DELETE with SKIP LOCKED, whose transaction lasts as long as the work.
+/* skip_locked.c: the simplest possible queue in PostgreSQL, for comparison. Rows are inserted into
+ * one table in batches, and taken by DELETE with SKIP LOCKED, in a transaction that lasts as long
+ * as the work.
  *
- * skip_locked CONNECTION JOBS BATCH PAYLOAD. Prints a line of JSON (tally.h). */
+ * Usage: skip_locked CONNECTION JOBS BATCH PAYLOAD. It prints a line of JSON (tally.h). */
 #include <endian.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -14,7 +15,7 @@
 #include "tests/bench/tally.h"
 
 #define BYTEA_OID 17
-#define EMPTY_MS  1 /* before the worker looks again */
+#define EMPTY_MS  1 /* how long the worker waits after finding the table empty */
 
 struct load {
     struct tally *tally;
@@ -30,7 +31,7 @@ static PGconn *connect(const char *connection)
     return c;
 }
 
-static PGresult *ask(PGconn *c, const char *sql, const struct buf *argument)
+static PGresult *run_sql(PGconn *c, const char *sql, const struct buf *argument)
 {
     const char *values[] = {argument ? (const char *)argument->data : NULL};
     const int lengths[] = {argument ? (int)argument->len : 0}, binary[] = {1};
@@ -46,7 +47,7 @@ static void put_number(struct buf *b, uint32_t number)
     (void)buf_append(b, &big, sizeof big);
 }
 
-/* As PostgreSQL has a bytea[] on the wire. */
+/* Encodes the jobs in PostgreSQL's binary format for a bytea[]. */
 static void put_batch(struct buf *b, const struct load *l, uint64_t first, uint32_t count)
 {
     static uint8_t body[65536];
@@ -73,13 +74,13 @@ static void submit(const struct load *l)
     for (uint64_t sent = 0; sent < jobs; sent += l->batch) {
         uint32_t count = jobs - sent < l->batch ? (uint32_t)(jobs - sent) : l->batch;
         put_batch(&batch, l, sent, count);
-        PQclear(ask(c, "INSERT INTO queue (body) SELECT unnest($1::bytea[])", &batch));
+        PQclear(run_sql(c, "INSERT INTO queue (body) SELECT unnest($1::bytea[])", &batch));
     }
     buf_fini(&batch);
     PQfinish(c);
 }
 
-static int work(void *arg)
+static int run_worker(void *arg)
 {
     const struct load *l = arg;
     PGconn *c = connect(l->connection);
@@ -90,15 +91,15 @@ static int work(void *arg)
                    l->batch);
     l->tally->ready = true;
     for (uint64_t done = 0; done < l->tally->jobs;) {
-        PQclear(ask(c, "BEGIN", NULL));
-        PGresult *rows = ask(c, take, NULL);
+        PQclear(run_sql(c, "BEGIN", NULL));
+        PGresult *rows = run_sql(c, take, NULL);
         for (int i = 0; i < PQntuples(rows); i++)
             tally_mark(l->tally, PQgetvalue(rows, i, 0));
         done += (uint64_t)PQntuples(rows);
         if (!PQntuples(rows))
             (void)poll(NULL, 0, EMPTY_MS);
         PQclear(rows);
-        PQclear(ask(c, "COMMIT", NULL));
+        PQclear(run_sql(c, "COMMIT", NULL));
     }
     l->tally->last_done_us = clock_us();
     PQfinish(c);
@@ -114,9 +115,9 @@ int main(int argc, char **argv)
     l.batch = (uint32_t)tally_number(argv[3], "BATCH", 1, 100000);
     l.payload = (uint32_t)tally_number(argv[4], "PAYLOAD", INDEX_BYTES, 65536);
     PGconn *c = connect(l.connection);
-    PQclear(ask(c, "CREATE TABLE queue (id bigserial PRIMARY KEY, body bytea NOT NULL)", NULL));
+    PQclear(run_sql(c, "CREATE TABLE queue (id bigserial PRIMARY KEY, body bytea NOT NULL)", NULL));
     PQfinish(c);
-    pid_t worker = tally_fork(work, &l);
+    pid_t worker = tally_fork(run_worker, &l);
     tally_await_ready(l.tally, worker);
     submit(&l);
     return tally_finish(l.tally, worker);

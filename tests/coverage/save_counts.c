@@ -32,7 +32,7 @@ static void *save_and_die(void *unused)
     return unused;
 }
 
-__attribute__((constructor)) static void start(void)
+__attribute__((constructor)) static void start_saver_thread(void)
 {
     const char *folder = getenv("MUSTER_UNSAVED");
     sigset_t all, before;

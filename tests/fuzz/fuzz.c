@@ -19,7 +19,7 @@ void fuzz_fail(const char *file, int line, const char *condition)
     abort();
 }
 
-struct slice fuzz_take_until(struct slice *input, char separator)
+struct slice fuzz_read_until(struct slice *input, char separator)
 {
     const uint8_t *end = input->len ? memchr(input->data, separator, input->len) : NULL;
     struct slice line = slice_of(input->data, end ? (size_t)(end - input->data) : input->len);
@@ -27,12 +27,12 @@ struct slice fuzz_take_until(struct slice *input, char separator)
     return line;
 }
 
-struct slice fuzz_take_line(struct slice *input)
+struct slice fuzz_read_line(struct slice *input)
 {
-    return fuzz_take_until(input, '\n');
+    return fuzz_read_until(input, '\n');
 }
 
-uint8_t fuzz_take_byte(struct slice *input)
+uint8_t fuzz_read_byte(struct slice *input)
 {
     uint8_t byte = input->len ? *input->data : 0;
     slice_skip(input, input->len > 0);

@@ -1,4 +1,4 @@
-/* fuzz_cron.c: the input as a cron expression, an interval and a crontab. */
+/* fuzz_cron.c: parses the input as a cron expression, as an interval and as a crontab. */
 #include "client/cron/cron_quartz.h"
 #include "client/cron/crontab_detect.h"
 #include "client/cron/plan.h"
@@ -7,7 +7,8 @@
 #define NOW_S ((int64_t)FUZZ_NOW_MS / 1000)
 #define TIMES 3
 
-/* Times rise and match, and going backward finds none between them. */
+/* Checks that successive times rise and match the rule, and that going backward finds no others
+ * between them. */
 static void check_times(const struct plan *plan, int64_t after)
 {
     struct occurrence next, previous;
@@ -21,7 +22,7 @@ static void check_times(const struct plan *plan, int64_t after)
     }
 }
 
-/* What a message tells people to write is accepted. */
+/* Checks that the expression which an error message suggests is itself accepted. */
 static void check_advice(const struct cron_error *error)
 {
     struct plan plan = {0};
@@ -34,7 +35,7 @@ static void check_advice(const struct cron_error *error)
     CHECK(!error->every[0] || duration_parse(error->every, &ms) == 0);
 }
 
-static void as_expression(struct slice text)
+static void check_as_expression(struct slice text)
 {
     struct plan plan = {0};
     struct cron_error error;
@@ -50,7 +51,7 @@ static void as_expression(struct slice text)
     check_times(&plan, PLAN_LAST - 86400);
 }
 
-static void as_interval(struct slice input)
+static void check_as_interval(struct slice input)
 {
     char *text = slice_dup(input);
     uint64_t ms;
@@ -62,8 +63,8 @@ static void as_interval(struct slice input)
 void fuzz(struct slice input)
 {
     struct crontab_entry entry;
-    as_expression(input);
-    as_interval(input);
+    check_as_expression(input);
+    check_as_interval(input);
     if (crontab_parse_first_entry(input, &entry))
         CHECK(name_valid(slice_str(entry.name)));
 }

@@ -16,8 +16,9 @@
 
 #define NOW_S 1700000000ull
 
-/* Takes as many bytes as are left; the rest of the object stays as it is. */
-static void take(struct slice *input, void *object, size_t size)
+/* Moves up to `size` bytes from the input into the object. If the input is shorter, the rest of the
+ * object is unchanged. */
+static void read_bytes(struct slice *input, void *object, size_t size)
 {
     size_t len = min_u64(input->len, size);
     if (len)
@@ -49,8 +50,9 @@ static void read_manifest(struct slice text)
         CHECK(manifest_format(&manifest, again) > text.len && !memcmp(again, text.data, text.len));
 }
 
-/* Each line is a record: a byte each for its block, its round and the blocks that it claims besides
- * its changes, which follow. */
+/* Each line of the input becomes a record of the log. Its first three bytes give the record's
+ * block, its round, and how many more blocks it claims than its changes fill. The changes
+ * follow. */
 static void read_wal(struct slice input)
 {
     static uint8_t record[WAL_BYTES];
@@ -58,15 +60,15 @@ static void read_wal(struct slice input)
     int fd = open(fuzz_path(WAL_FILE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     CHECK(ftruncate(fd, WAL_BYTES) == 0);
     while (input.len) {
-        struct slice line = fuzz_take_line(&input);
-        size_t block = (size_t)(int8_t)fuzz_take_byte(&line); /* negative: from the end */
+        struct slice line = fuzz_read_line(&input);
+        size_t block = (size_t)(int8_t)fuzz_read_byte(&line); /* negative: from the end */
         off_t at = (off_t)(block * WAL_BLOCK_BYTES % WAL_BYTES);
         column_put_u64(record, 1, round.file);
-        column_put_u64(record, 2, fuzz_take_byte(&line));
-        size_t claimed = (size_t)fuzz_take_byte(&line) * WAL_BLOCK_BYTES;
+        column_put_u64(record, 2, fuzz_read_byte(&line));
+        size_t claimed = (size_t)fuzz_read_byte(&line) * WAL_BLOCK_BYTES;
         size_t len = min_u64(line.len, WAL_CHANGES_MAX);
         memset(record + WAL_HEAD_BYTES + len, 0, claimed);
-        take(&line, record + WAL_HEAD_BYTES, len);
+        read_bytes(&line, record + WAL_HEAD_BYTES, len);
         column_put_u32(record, 1, (uint32_t)(len + claimed));
         column_put_u32(record, 0, crc32c(0, record + 4, WAL_HEAD_BYTES - 4 + len + claimed));
         CHECK(pwrite(fd, record, WAL_HEAD_BYTES + len, at) > 0);
@@ -106,7 +108,8 @@ static void read_calendar(struct slice content)
     calendar_fini(&again);
 }
 
-/* Getting 13 MB for each input would take most of the time. Opening resets each row and column. */
+/* The history's memory is reused, since allocating 13 MB for each input would take most of the
+ * time. Opening the file resets each row and column. */
 static struct queue_history *open_history(struct queue_history_file *file)
 {
     static struct queue_history history;
@@ -125,16 +128,16 @@ static struct queue_history_row *write_history(struct queue_history_file *file,
 {
     struct queue_history_row *row =
         &history->rows[queue_history_row_at(queue_history_spans, NOW_S)];
-    uint32_t at = fuzz_take_byte(input) * 2u % QUEUE_HISTORY_COLUMNS;
+    uint32_t at = fuzz_read_byte(input) * 2u % QUEUE_HISTORY_COLUMNS;
     struct queue_history_column *column = &history->columns[at];
-    struct slice name = fuzz_take_line(input);
+    struct slice name = fuzz_read_line(input);
     column->length = (uint32_t)name.len;
-    take(&name, column->name, sizeof column->name);
-    take(input, &column->since_s, sizeof column->since_s);
+    read_bytes(&name, column->name, sizeof column->name);
+    read_bytes(input, &column->since_s, sizeof column->since_s);
     memset(row, 0, sizeof *row);
-    take(input, &row->step, sizeof row->step);
-    row->used = fuzz_take_byte(input) * 2u % QUEUE_HISTORY_COLUMNS + 1;
-    take(input, row->cells, row->used * sizeof *row->cells);
+    read_bytes(input, &row->step, sizeof row->step);
+    row->used = fuzz_read_byte(input) * 2u % QUEUE_HISTORY_COLUMNS + 1;
+    read_bytes(input, row->cells, row->used * sizeof *row->cells);
     history->renamed[at] = true;
     history->now_s = NOW_S;
     queue_history_file_write(file, history);
@@ -150,7 +153,7 @@ static void read_history(struct slice input)
     struct queue_history_row *row = write_history(&file, open_history(&file), &input);
     const struct queue_history_row written = *row;
     memset(row, 0, sizeof *row);
-    take(&input, &offset, 3);
+    read_bytes(&input, &offset, 3);
     CHECK(pwrite(file.fd, input.data, input.len, offset) == (ssize_t)input.len);
     queue_history_file_fini(&file);
 
@@ -165,7 +168,7 @@ static void read_history(struct slice input)
 
 void fuzz(struct slice input)
 {
-    uint8_t which = fuzz_take_byte(&input);
+    uint8_t which = fuzz_read_byte(&input);
     if (which == 'm')
         read_manifest(input);
     else if (which == 'w')

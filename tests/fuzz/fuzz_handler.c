@@ -14,7 +14,7 @@
 #define WHY_BYTES     200
 
 /* Removes the next piece. Its size depends on the input, so the fuzzer chooses the cuts. */
-static struct slice take_piece(struct slice *text)
+static struct slice next_piece(struct slice *text)
 {
     struct slice piece = slice_of(text->data, min_u64(text->len, 1u + text->data[0] % 32));
     slice_skip(text, piece.len);
@@ -79,11 +79,11 @@ static void read_channel(struct slice text)
     struct app_process process = {.app = &app, .channel = ends[0], .listener = -1};
     buf_init(&process.in, MAX_BYTES);
     for (struct slice expected = text; text.len;) {
-        struct slice piece = take_piece(&text), line;
+        struct slice piece = next_piece(&text), line;
         CHECK(write(ends[1], piece.data, piece.len) == (ssize_t)piece.len);
         CHECK(channel_read(&process));
         for (; channel_next_line(&process, &line); process.greeted = true) {
-            CHECK(slice_eq(line, fuzz_take_line(&expected)));
+            CHECK(slice_eq(line, fuzz_read_line(&expected)));
             if (process.greeted)
                 read_answer(line, true);
             else
@@ -98,7 +98,8 @@ static void read_channel(struct slice text)
 
 /* ---- descriptor 3 ---- */
 
-/* Returns all that came of the text: log, snooze, progress and checkpoint. */
+/* Parses the text as a handler's reports, and returns the resulting log, snooze, progress and
+ * checkpoint in one buffer. */
 static struct buf read_reports(struct slice text, bool in_pieces)
 {
     struct report report = {.is_announced = true, .lock = PTHREAD_MUTEX_INITIALIZER};
@@ -110,7 +111,7 @@ static struct buf read_reports(struct slice text, bool in_pieces)
     run_enter(&job);
     report_lines_init(&lines, run_of(&job), &log);
     while (in_pieces && text.len)
-        report_lines_read(&lines, take_piece(&text));
+        report_lines_read(&lines, next_piece(&text));
     report_lines_read(&lines, text);
     report_lines_end(&lines);
     report_lines_repeat_warnings(&lines);
@@ -137,12 +138,12 @@ static struct buf read_reports(struct slice text, bool in_pieces)
 
 /* ---- standard output and error ---- */
 
-static struct capture capture(struct slice text, bool in_pieces, bool keep_end)
+static struct capture capture_text(struct slice text, bool in_pieces, bool keep_end)
 {
     struct capture c;
     CHECK(capture_init(&c, CAPTURE_BYTES, keep_end) == 0);
     while (in_pieces && text.len) {
-        struct slice piece = take_piece(&text);
+        struct slice piece = next_piece(&text);
         capture_add(&c, piece.data, piece.len);
     }
     capture_add(&c, text.data, text.len);
@@ -151,7 +152,7 @@ static struct capture capture(struct slice text, bool in_pieces, bool keep_end)
 
 static struct buf read_result(struct slice text, bool in_pieces)
 {
-    struct capture output = capture(text, in_pieces, false);
+    struct capture output = capture_text(text, in_pieces, false);
     struct buf result;
     char why[WHY_BYTES];
     buf_init(&result, MAX_BYTES);
@@ -161,10 +162,11 @@ static struct buf read_result(struct slice text, bool in_pieces)
     return result;
 }
 
-/* Why the command failed, which may stand above a stack trace. */
+/* Returns the last line of a command's error output, and the reason for its failure, which may
+ * stand above a stack trace. */
 static struct buf read_reason(struct slice text, bool in_pieces)
 {
-    struct capture log = capture(text, in_pieces, true);
+    struct capture log = capture_text(text, in_pieces, true);
     struct buf lines;
     char last[WHY_BYTES], reason[WHY_BYTES];
     capture_last_line(&log, last, sizeof last);
@@ -186,9 +188,9 @@ static void check_pieces(struct buf (*reader)(struct slice, bool in_pieces), str
 
 void fuzz(struct slice input)
 {
-    uint8_t where = fuzz_take_byte(&input);
+    uint8_t where = fuzz_read_byte(&input);
     if (where == 'a')
-        read_answer(fuzz_take_line(&input), false);
+        read_answer(fuzz_read_line(&input), false);
     else if (where == 'c')
         read_channel(input);
     else if (where == 'd')

@@ -43,7 +43,8 @@ static struct tokens *read_tokens(struct slice text)
     return tokens;
 }
 
-/* Whatever a token signs can be read again, but not as the other kind. */
+/* Checks that a watch token signed with any token of the file verifies as such, and never as a
+ * session token. */
 static void check_token_file(struct slice text)
 {
     struct tokens *tokens = read_tokens(text);
@@ -87,7 +88,7 @@ static void make_tokens(void)
     CHECK(tokens_new_anonymous(NULL, &open_rules.tokens) == 0);
 }
 
-static void hurry(struct web *w, uint64_t until_ms)
+static void ignore_hurry(struct web *w, uint64_t until_ms)
 {
     (void)w;
     (void)until_ms;
@@ -102,7 +103,7 @@ static void start_web(void)
         .brokers = (const char *[]){endpoint}, .broker_count = 1, .own_loop = true};
     web.options = (struct options){
         .base_path = base_path, .timeout_ms = 5000, .max_body = MAX_BYTES, .events_bytes = 65536};
-    web.hurry = hurry;
+    web.hurry = ignore_hurry;
     list_init(&web.pending);
     list_init(&web.queued);
     for (size_t i = 0; i < TURNS_KINDS; i++)
@@ -117,11 +118,11 @@ static void start_web(void)
 /* ---- requests ---- */
 
 /* Removes a line, and returns it with its variables replaced; the caller frees it. */
-static char *take_line(struct slice *input)
+static char *read_expanded_line(struct slice *input)
 {
     struct buf text;
     buf_init(&text, MAX_BYTES);
-    for (struct slice line = fuzz_take_line(input); line.len;) {
+    for (struct slice line = fuzz_read_line(input); line.len;) {
         struct slice part = slice_of(line.data, 1), value = part;
         for (size_t i = 0; i < VARIABLES && *line.data == '$'; i++) {
             size_t len = strlen(names[i]);
@@ -145,7 +146,8 @@ static bool has_secret(const char *text)
     return false;
 }
 
-/* With tokens, only those who show one are served. */
+/* Checks that a server with tokens serves a protected route only if the request contains a valid
+ * token. */
 static void check_admitted(const struct request *r)
 {
     CHECK(web.rules.open || r->route->right == RIGHT_ANYONE ||
@@ -153,8 +155,8 @@ static void check_admitted(const struct request *r)
           has_secret(http_param(r, "token")));
 }
 
-/* As client/web/http/http.c does. */
-static void serve(struct exchange *e, char *address, struct slice body)
+/* Passes the request to the routes, as client/web/http/http.c does. */
+static void route_request(struct exchange *e, char *address, struct slice body)
 {
     struct request *r = &e->request;
     r->body_size = body.len;
@@ -173,7 +175,7 @@ static void serve(struct exchange *e, char *address, struct slice body)
     }
 }
 
-static void finish(struct exchange *e)
+static void finish_request(struct exchange *e)
 {
     char block[16384];
     pending_end(&web, true);
@@ -185,16 +187,16 @@ static void finish(struct exchange *e)
     events_tick(&web, UINT64_MAX / 2);
 }
 
-static void request(struct slice input)
+static void run_request(struct slice input)
 {
-    char *lines[1 + EXCHANGE_HEADERS] = {take_line(&input)}, *address = lines[0];
+    char *lines[1 + EXCHANGE_HEADERS] = {read_expanded_line(&input)}, *address = lines[0];
     struct exchange e = {.request = {.web = &web, .method = strsep(&address, " "), .name = ""}};
     for (size_t i = 0; i < EXCHANGE_HEADERS && input.len && *input.data != '\n'; i++)
-        e.headers[i] = lines[1 + i] = take_line(&input);
-    (void)fuzz_take_byte(&input);
+        e.headers[i] = lines[1 + i] = read_expanded_line(&input);
+    (void)fuzz_read_byte(&input);
     if (address) {
-        serve(&e, address, input);
-        finish(&e);
+        route_request(&e, address, input);
+        finish_request(&e);
     }
     for (size_t i = 0; i <= EXCHANGE_HEADERS; i++)
         free(lines[i]);
@@ -202,12 +204,12 @@ static void request(struct slice input)
 
 void fuzz(struct slice input)
 {
-    uint8_t what = fuzz_take_byte(&input);
+    uint8_t what = fuzz_read_byte(&input);
     if (!web.client)
         start_web();
     web.rules = what == 'o' ? open_rules : token_rules;
     if (what == 'o' || what == 't')
-        request(input);
+        run_request(input);
     else if (what == 'f')
         check_token_file(input);
 }

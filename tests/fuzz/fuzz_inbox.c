@@ -52,7 +52,7 @@ static void submit(struct draft *draft)
     struct blob *frame = draft_end(draft);
     struct refusal refusal;
     struct event event;
-    CHECK(frame); /* the intake would take it for lack of memory, and try forever */
+    CHECK(frame); /* the intake would treat NULL as lack of memory, and retry forever */
     if (translate(&translator, &from, frame, &event, &refusal)) {
         CHECK(*refusal.why);
     } else {
@@ -65,7 +65,7 @@ static void submit(struct draft *draft)
     blob_unref(frame);
 }
 
-static void add(struct draft *draft, const struct inbox_row *row)
+static void add_row(struct draft *draft, const struct inbox_row *row)
 {
     char why[WHY_BYTES] = "";
     int error = draft_add(draft, row, why, sizeof why);
@@ -77,23 +77,23 @@ static void add(struct draft *draft, const struct inbox_row *row)
 }
 
 /* PostgreSQL only has texts without NUL, and the broker gets them as UTF-8. */
-static struct slice take_text(struct slice *line)
+static struct slice read_text_column(struct slice *line)
 {
-    struct slice text = fuzz_take_until(line, '\t');
+    struct slice text = fuzz_read_until(line, '\t');
     return slice_of(text.data, utf8_is_text(text) ? text.len : 0);
 }
 
-static struct inbox_row row_of(struct slice line)
+static struct inbox_row parse_row(struct slice line)
 {
     struct inbox_row row = {.before = ""};
-    row.kind = take_text(&line);
-    row.args = take_text(&line);
-    row.options = take_text(&line);
-    row.key = take_text(&line);
-    row.group_key = take_text(&line);
-    row.unique_key = take_text(&line);
+    row.kind = read_text_column(&line);
+    row.args = read_text_column(&line);
+    row.options = read_text_column(&line);
+    row.key = read_text_column(&line);
+    row.group_key = read_text_column(&line);
+    row.unique_key = read_text_column(&line);
     while (line.len)
-        row.waited_ms = row.waited_ms * 10 + fuzz_take_byte(&line) % 16;
+        row.waited_ms = row.waited_ms * 10 + fuzz_read_byte(&line) % 16;
     return row;
 }
 
@@ -112,8 +112,8 @@ void fuzz(struct slice input)
     draft_init(&draft, MAX_PAYLOAD, MAX_MEMORY);
     start_broker();
     for (unsigned i = 0; i < ROWS_MAX && input.len; i++) {
-        struct inbox_row row = row_of(fuzz_take_line(&input));
-        add(&draft, &row);
+        struct inbox_row row = parse_row(fuzz_read_line(&input));
+        add_row(&draft, &row);
     }
     if (draft.count)
         submit(&draft);

@@ -1,4 +1,5 @@
-/* fuzz_json.c: the input as JSON text, by both readers and with repair, and as a msgpack value. */
+/* fuzz_json.c: parses the input as JSON text, with both strict readers and the lenient ones, and as
+ * a msgpack value. */
 #include "proto/base/wire_read.h"
 #include "proto/json/json.h"
 #include "proto/json/json_direct.h"
@@ -40,7 +41,7 @@ static int read_by_tree(const char *text, size_t len, struct buf *out, char *why
     return json_tree_to_msgpack(slice_of(text, len), out, why, why_size);
 }
 
-static void as_text(struct slice text)
+static void check_as_text(struct slice text)
 {
     struct buf exact = read_with(json_to_msgpack, text), by_tree = read_with(read_by_tree, text);
     CHECK(slice_eq(buf_slice(&exact), buf_slice(&by_tree)));
@@ -57,7 +58,7 @@ static void as_text(struct slice text)
     buf_fini(&exact);
 }
 
-static void as_value(struct slice value)
+static void check_as_value(struct slice value)
 {
     struct buf text;
     buf_init(&text, MAX_BYTES);
@@ -77,6 +78,6 @@ static void as_value(struct slice value)
 
 void fuzz(struct slice input)
 {
-    as_text(input);
-    as_value(input);
+    check_as_text(input);
+    check_as_value(input);
 }

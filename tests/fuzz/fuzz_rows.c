@@ -31,7 +31,8 @@ ssize_t __wrap_read(int fd, void *to, size_t bytes)
     return __real_read(fd, to, piece && piece < bytes ? piece : bytes);
 }
 
-/* The decoder's own steps are larger than any input, so the text is cut once more behind it. */
+/* The decoder reads in steps that are larger than any input, so this cuts its decoded text into
+ * pieces once more. */
 int __real_decoder_read_more(struct decoder *d);
 int __wrap_decoder_read_more(struct decoder *d)
 {
@@ -49,7 +50,7 @@ int __wrap_decoder_read_more(struct decoder *d)
 }
 
 /* Returns the memory of the withheld text, which the caller frees. */
-static char *withhold(struct decoder *d)
+static char *withhold_text(struct decoder *d)
 {
     char *copy = slice_dup(decoder_unread_text(d));
     withheld = slice_of(copy, decoder_unread_text(d).len);
@@ -59,7 +60,7 @@ static char *withhold(struct decoder *d)
     return copy;
 }
 
-static void say(void *log, const char *text)
+static void append_log_line(void *log, const char *text)
 {
     (void)buf_printf(log, "%s\n", text);
 }
@@ -68,10 +69,10 @@ static void log_rows(int fd, struct rows_options options, struct buf *log)
 {
     static struct rows rows;
     options.max_bytes = MAX_BYTES;
-    options.say = say;
+    options.say = append_log_line;
     options.user = log;
     int error = rows_open(&rows, fd, &options);
-    char *text = !error && piece && rows.in.end ? withhold(&rows.in) : NULL;
+    char *text = !error && piece && rows.in.end ? withhold_text(&rows.in) : NULL;
     for (int i = 0; i < ROWS_MAX && !error; i++) {
         struct row row;
         error = rows_next(&rows, &row);
@@ -83,14 +84,14 @@ static void log_rows(int fd, struct rows_options options, struct buf *log)
         (void)buf_append(log, outcome.data, outcome.len);
         error = 0;
     }
-    say(log, rows.in.why);
+    append_log_line(log, rows.in.why);
     rows_close(&rows);
     free(text);
     withheld = SLICE_EMPTY;
 }
 
-/* Logs nothing if the file is not text. That depends on the pieces: a stream is judged by as much
- * as has come with its first line. */
+/* Logs nothing if the file is not taken for text. That can depend on the size of the pieces, since
+ * a stream's format is guessed from the bytes that arrive with its first line. */
 static void log_jobs(int fd, struct buf *log)
 {
     struct lines lines;
@@ -110,15 +111,15 @@ static void log_jobs(int fd, struct buf *log)
             CHECK(why[0] != '\0');
         else
             CHECK(!job.job.args.data || wire_value_check(job.job.args) == 0);
-        say(log, why);
+        append_log_line(log, why);
     }
     if (!lines.other)
-        say(log, "end");
+        append_log_line(log, "end");
     ndjson_fini(&job);
     lines_fini(&lines);
 }
 
-/* Returns all that was read and said, in a buffer that the caller frees. */
+/* Returns a log of all rows and messages, in a buffer that the caller frees. */
 static struct buf read_file(struct slice content, size_t choice, size_t piece_bytes)
 {
     struct buf log;
@@ -154,7 +155,8 @@ void fuzz(struct slice input)
         return;
     size_t choice = input.data[0] % 8, step = input.data[1] % 8;
     slice_skip(&input, 2);
-    bool compress = step == 0 && choice != JOBS && input.data[0] != 0x1f; /* not twice */
+    /* 0x1f: the input may be gzip already */
+    bool compress = step == 0 && choice != JOBS && input.data[0] != 0x1f;
     struct buf whole = read_file(input, choice, 0);
     struct buf cut = read_file(compress ? gzip(input) : input, choice, 1 + step + input.len / 64);
     CHECK(!whole.len || !cut.len || slice_eq(buf_slice(&whole), buf_slice(&cut)));

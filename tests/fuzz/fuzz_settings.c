@@ -127,7 +127,7 @@ void fuzz(struct slice input)
         ['a'] = read_alerts,    ['b'] = read_broker,          ['k'] = read_keys,
         ['s'] = read_schedules, ['w'] = worker_settings_read,
     };
-    struct slice name = fuzz_take_line(&input);
+    struct slice name = fuzz_read_line(&input);
     if (name.len && readers[name.data[0]]) {
         input_path = fuzz_file(input);
         readers[name.data[0]](input_path);

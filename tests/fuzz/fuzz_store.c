@@ -5,7 +5,7 @@
  * w  a write set from the log in PostgreSQL, which is applied to that store
  *
  * A changed store is verified, opened, booted, read and written. These steps may call it damaged
- * only if --verify does. What --salvage makes of it passes them all. */
+ * only if --verify does. The store that --salvage rebuilds from it must pass them all. */
 #include <stdio.h>
 
 #include "broker/run/boot_schedules.h"
@@ -23,8 +23,8 @@
 
 /* ---- single records ---- */
 
-/* Each returns false if the record is damaged, and otherwise encodes it again in exactly the room
- * that its writer reserves. */
+/* Each recode function returns false if the record is damaged, and otherwise encodes it again in
+ * exactly the room that its writer reserves. */
 #define RECODE(name, type, bound)                                                                  \
     static bool recode_##name(struct dec d, struct slice *ret)                                     \
     {                                                                                              \
@@ -49,7 +49,7 @@
     X(schedule, schedule_record, schedule_bound(&r))                                               \
     X(schedule_state, schedule_state, schedule_state_bound(&r))                                    \
     X(group, group_record, GROUP_BOUND)                                                            \
-    X(turn, flow_index_record, FLOW_INDEX_BOUND)                                                   \
+    X(flow_index, flow_index_record, FLOW_INDEX_BOUND)                                             \
     X(stopping, stopping_record, STOPPING_BOUND)
 RECORDS(RECODE)
 
@@ -69,7 +69,7 @@ static void check_record(struct slice input)
 {
 #define ENTRY(name, type, bound) recode_##name,
     static bool (*const sorts[])(struct dec, struct slice *) = {recode_job, RECORDS(ENTRY)};
-    size_t sort = fuzz_take_byte(&input) % (sizeof sorts / sizeof *sorts);
+    size_t sort = fuzz_read_byte(&input) % (sizeof sorts / sizeof *sorts);
     struct slice once, twice;
     if (!sorts[sort](dec_of(input), &once))
         return;
@@ -81,7 +81,7 @@ static void check_record(struct slice input)
 /* ---- changing a store ---- */
 
 /* Appends all rows as a write set. Call within a transaction, like the next two. */
-static void dump(struct engine *engine, struct buf *out)
+static void dump_rows(struct engine *engine, struct buf *out)
 {
     buf_init(out, MAX_BYTES);
     for (enum table table = 0; table < TABLE_COUNT; table++) {
@@ -108,12 +108,12 @@ enum { EDIT_DELETES = 1, EDIT_KEY = 2 }; /* both: moves the row; EDIT_KEY alone:
 
 /* An edit has a byte each for table, row, flags, offset, and how many bytes to remove and to insert
  * there; then those to insert. */
-static void edit(struct engine *engine, struct slice *input)
+static void apply_edit(struct engine *engine, struct slice *input)
 {
-    enum table table = fuzz_take_byte(input) % TABLE_COUNT;
-    unsigned row = fuzz_take_byte(input) % 32, flags = fuzz_take_byte(input) % 4;
-    size_t at = fuzz_take_byte(input), removed = fuzz_take_byte(input);
-    size_t len = fuzz_take_byte(input);
+    enum table table = fuzz_read_byte(input) % TABLE_COUNT;
+    unsigned row = fuzz_read_byte(input) % 32, flags = fuzz_read_byte(input) % 4;
+    size_t at = fuzz_read_byte(input), removed = fuzz_read_byte(input);
+    size_t len = fuzz_read_byte(input);
     struct slice inserted = slice_of(input->data, min_u64(len, input->len));
     slice_skip(input, inserted.len);
 
@@ -145,7 +145,7 @@ static void ignore_note(void *user, enum note note, const char *line)
     (void)user, (void)note, (void)line;
 }
 
-/* `rows` is in a transaction. */
+/* Checks that salvage rebuilds a sound store from `rows`, which must have an open transaction. */
 static void check_salvage(struct engine *rows, const struct store_options *options)
 {
     char why[STORE_WHY_BYTES] = "";
@@ -178,14 +178,14 @@ static void check_store(struct slice input, bool edits)
     if (!small) {
         small = small_store();
         CHECK(engine_begin(small->engine) == 0);
-        dump(small->engine, &rows);
+        dump_rows(small->engine, &rows);
     }
     struct verify verify = {.schedule_valid = boot_schedule_valid};
     CHECK(engine_mem(&verify.engine, 0) == 0 && engine_begin(verify.engine) == 0);
     CHECK(write_set_apply(buf_slice(&rows), verify.engine) == 0);
     bool changed = input.len > 0;
     for (unsigned i = 0; edits && input.len && i < EDITS_MAX; i++)
-        edit(verify.engine, &input);
+        apply_edit(verify.engine, &input);
     int error = edits ? 0 : write_set_apply(input, verify.engine);
     CHECK(!error || error == MUSTER_EDAMAGED || error == MUSTER_ENEWER);
     error = verify_records(&verify);
@@ -199,7 +199,7 @@ static void check_store(struct slice input, bool edits)
 
 void fuzz(struct slice input)
 {
-    uint8_t what = fuzz_take_byte(&input);
+    uint8_t what = fuzz_read_byte(&input);
     if (what == 'r')
         check_record(input);
     else if (what == 'e' || what == 'w')

@@ -1,4 +1,5 @@
-/* fuzz_wire.c: the input as a frame, for the codec and the broker; and as the body of a reply. */
+/* fuzz_wire.c: gives the input to the codec and the broker as a frame, or else to the client as the
+ * body of a reply. */
 #include "broker/run/in/translate.h"
 #include "client/lib/log_part.h"
 #include "client/schedules/status.h"
@@ -6,7 +7,8 @@
 
 #define MAX_BYTES (1 << 20)
 
-/* A peer may write a message in many ways; what we write is read again, and written the same. */
+/* A peer may encode a message in many ways. Our own encoding of it must decode, and encode again to
+ * the same bytes. */
 static void check_round_trip(const struct msg *msg)
 {
     struct buf first, second;
@@ -17,14 +19,14 @@ static void check_round_trip(const struct msg *msg)
     CHECK(wire_encode(&first, msg) == 0);
     CHECK(wire_decode(buf_slice(&first), &again, why, sizeof why) == 0);
     CHECK(again.type == msg->type && again.request == msg->request);
-    CHECK(again.hello.has == msg->hello.has); /* every message begins with it */
+    CHECK(again.hello.has == msg->hello.has); /* `has` is the first field of every message */
     CHECK(wire_encode(&second, &again) == 0);
     CHECK(slice_eq(buf_slice(&first), buf_slice(&second)));
     buf_fini(&first);
     buf_fini(&second);
 }
 
-static void to_broker(struct slice bytes, enum side side, struct principal *key)
+static void check_as_request(struct slice bytes, enum side side, struct principal *key)
 {
     static struct translator translator = {.max_payload = 1024, .now_ms = FUZZ_NOW_MS};
     struct blob frame = {.refs = 1, .bytes = bytes};
@@ -51,7 +53,7 @@ static void read_schedules(struct slice body)
     zones_free(zones);
 }
 
-static void to_client(struct slice body)
+static void check_as_reply(struct slice body)
 {
     struct fire_answer fired;
     struct field_list rows;
@@ -71,7 +73,7 @@ void fuzz(struct slice input)
     char why[WHY_BYTES] = "";
     if (wire_decode(input, &msg, why, sizeof why)) {
         CHECK(why[0] != '\0');
-        to_client(input);
+        check_as_reply(input);
         return;
     }
     check_round_trip(&msg);
@@ -79,7 +81,7 @@ void fuzz(struct slice input)
     struct principal limited = principal_anyone;
     limited.access = (struct access){.patterns = &pattern, .count = 1};
     for (enum side side = 0; side < SIDE_COUNT; side++) {
-        to_broker(input, side, &principal_anyone);
-        to_broker(input, side, &limited);
+        check_as_request(input, side, &principal_anyone);
+        check_as_request(input, side, &limited);
     }
 }

@@ -1,4 +1,4 @@
-/* fuzz_zone.c: the input as a TZif file, or else as the TZ string at the end of one. */
+/* fuzz_zone.c: parses the input as a TZif file, or else as the TZ string at the end of one. */
 #include "client/cron/occurrence.h"
 #include "tests/fuzz/fuzz.h"
 

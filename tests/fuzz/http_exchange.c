@@ -30,7 +30,7 @@ unsigned http_status(const struct request *r)
     return exchange_of(r)->status;
 }
 
-/* 500 would mean that muster web blames itself for a request. */
+/* No request may get status 500, which would mean an internal error in muster web. */
 void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text)
 {
     CHECK(!http_status(r) && status != 500);

@@ -5,7 +5,7 @@
 #include "tests/fuzz/fuzz.h"
 
 /* The copy has exactly the file's size, so that the sanitizer sees a read past its end. */
-static bool replay(const char *path)
+static bool replay_file(const char *path)
 {
     FILE *file = fopen(path, "rbe");
     if (!file)
@@ -26,7 +26,7 @@ int main(int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
         fprintf(stderr, "Running: %s\n", argv[i]);
-        if (!replay(argv[i])) {
+        if (!replay_file(argv[i])) {
             fprintf(stderr, "cannot read %s; usage: %s FILE...\n", argv[i], argv[0]);
             return 2;
         }

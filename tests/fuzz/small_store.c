@@ -1,4 +1,4 @@
-/* small_store.c: fills the store by its own operations. All is in queue "q". */
+/* small_store.c: fills the store through its own operations. All jobs are in queue "q". */
 #include "tests/fuzz/small_store.h"
 
 #include "proto/wire/wire.h"

@@ -8,21 +8,21 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/events.h"
 
-#define ROWS      32 /* that a read or a worker asks for */
+#define ROWS      32 /* the number of rows that a read, or jobs that a worker, asks for */
 #define TURNS_MAX 1000
 #define DAY_MS    86400000ull
-#define CLIENT    9 /* its route */
+#define CLIENT    9 /* the client's route */
 
 struct run {
     struct core *core;
     struct store *store;
-    uint64_t start_ms, now_ms; /* Unix time; since then */
+    uint64_t start_ms, now_ms; /* the Unix time of the start; the time since then */
     bool stopped;              /* core or store have given up */
     struct result_text results[ROWS];
     uint32_t held;
 };
 
-static struct op *add_read(struct batch *b, enum op_type type)
+static struct op *add_op(struct batch *b, enum op_type type)
 {
     struct op *op = batch_op(b, type);
     CHECK(op);
@@ -34,40 +34,40 @@ static void add_reads(struct batch *b)
     static const int states[] = {LIST_ANY, JOB_PARKED, JOB_COMPLETED, LIST_WITH_FAILURES};
     struct op *op;
     for (size_t i = 0; i < sizeof states / sizeof *states; i++) {
-        op = add_read(b, OP_LIST);
+        op = add_op(b, OP_LIST);
         op->list.state = states[i];
         op->list.before = i % 2 ? UINT64_MAX : 0;
         op->list.limit = ROWS;
     }
-    op = add_read(b, OP_PAGE);
+    op = add_op(b, OP_PAGE);
     op->page.lane = 1;
     op->page.priority = PRIORITY_DEFAULT;
     op->page.max_rows = ROWS;
-    op = add_read(b, OP_MATCH);
+    op = add_op(b, OP_MATCH);
     op->match.upto = UINT64_MAX;
     op->match.limit = ROWS;
-    memset(add_read(b, OP_CLIENT)->client.session, 1, SESSION_ID_BYTES);
-    op = add_read(b, OP_DONE);
+    memset(add_op(b, OP_CLIENT)->client.session, 1, SESSION_ID_BYTES);
+    op = add_op(b, OP_DONE);
     memset(op->done.session, 1, SESSION_ID_BYTES);
     op->done.limit = ROWS;
-    op = add_read(b, OP_LEDGER);
+    op = add_op(b, OP_LEDGER);
     op->ledger.schedule = 1;
     op->ledger.before_ms = UINT64_MAX;
     op->ledger.limit = ROWS;
-    op = add_read(b, OP_GROUPS);
+    op = add_op(b, OP_GROUPS);
     op->groups.queue = slice_str("q");
     op->groups.limit = ROWS;
-    op = add_read(b, OP_BATCHES);
+    op = add_op(b, OP_BATCHES);
     op->batches.name = slice_str("b");
     op->batches.state = JOB_BATCH_STATE_COUNT;
     op->batches.limit = ROWS;
-    op = add_read(b, OP_BATCH_RESULTS);
+    op = add_op(b, OP_BATCH_RESULTS);
     op->batch_results.name = slice_str("b");
     op->batch_results.limit = ROWS;
-    add_read(b, OP_BATCH_TOTALS);
+    add_op(b, OP_BATCH_TOTALS);
 }
 
-/* Without a run, it is a signal. */
+/* Adds a request about a step. With `run` 0, the request is a signal. */
 static void add_step(struct batch *b, enum op_type type, uint64_t id, uint32_t run)
 {
     struct step_request *request = batch_alloc(b, sizeof *request);
@@ -80,12 +80,13 @@ static void add_step(struct batch *b, enum op_type type, uint64_t id, uint32_t r
                                      .state = STEP_DONE,
                                      .max_bytes = STEPS_MAX_BYTES,
                                      .timeout_ms = STEP_NO_TIMEOUT};
-    struct op *op = add_read(b, type);
+    struct op *op = add_op(b, type);
     op->step.request = request;
     op->step.known = true;
 }
 
-/* Lack of memory would mean that a length in the store was believed. */
+/* An error must come with a message, and must not be lack of memory: that would mean that a damaged
+ * length in the store was trusted. */
 static bool succeeded(int error, const char *why)
 {
     CHECK(!error || (error != MUSTER_ENOMEM && *why));
@@ -98,7 +99,8 @@ static void check_state(const struct record *jobs, uint32_t count, enum job_stat
         CHECK(jobs[i].head.state == state);
 }
 
-/* The core relies on the state of the jobs that it reads. */
+/* Commits the batch, and checks that the jobs it has read have the state that the core relies
+ * on. */
 static bool commit(struct store *store, struct batch *batch)
 {
     char why[STORE_WHY_BYTES] = "";
@@ -124,7 +126,7 @@ static bool use_steps(struct store *store, const struct batch *reads)
         const struct job_view *job = &list->list.views[i];
         if (job->head.state != JOB_COMPLETED && !(job->head.flags & JOB_STEPS))
             continue;
-        struct op *op = add_read(b, OP_JOBS);
+        struct op *op = add_op(b, OP_JOBS);
         op->jobs.ids = &job->id;
         op->jobs.count = 1;
         op->jobs.with_steps = true;
@@ -137,7 +139,7 @@ static bool use_steps(struct store *store, const struct batch *reads)
     return worked;
 }
 
-static void take_jobs(struct run *r, const struct action *a)
+static void on_jobs(struct run *r, const struct action *a)
 {
     static const uint8_t outcomes[] = {OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_PARKED};
     for (uint32_t i = 0; i < a->jobs.count && r->held < ROWS; i++, r->held++) {
@@ -149,7 +151,7 @@ static void take_jobs(struct run *r, const struct action *a)
 }
 
 /* Gives the event to the core, commits the batch that it seals, and so on until it rests. */
-static void step(struct run *r, struct event event)
+static void step_until_idle(struct run *r, struct event event)
 {
     for (unsigned turns = 0; !r->stopped; turns++) {
         struct batch *sealed = NULL;
@@ -164,7 +166,7 @@ static void step(struct run *r, struct event event)
             if (a.type == ACT_STORE)
                 sealed = a.batch;
             else if (a.type == ACT_JOBS)
-                take_jobs(r, &a);
+                on_jobs(r, &a);
         }
         r->stopped |= sealed && !commit(r->store, sealed);
         if (!sealed && !core_wants_turn(r->core))
@@ -173,14 +175,14 @@ static void step(struct run *r, struct event event)
     }
 }
 
-static void send(struct run *r, struct event event)
+static void send_and_release(struct run *r, struct event event)
 {
-    step(r, event);
+    step_until_idle(r, event);
     event_release(&event);
 }
 
 /* A new worker takes jobs, and answers in several ways. */
-static void work(struct run *r, uint8_t number)
+static void run_worker(struct run *r, uint8_t number)
 {
     const uint8_t session[SESSION_ID_BYTES] = {number};
     const struct slice queue = slice_str("q"), kind = slice_str("*");
@@ -195,11 +197,12 @@ static void work(struct run *r, uint8_t number)
                                      .queue_count = 1,
                                      .kind_count = 1};
     r->held = 0;
-    send(r, event_hello(number, &hello));
-    step(r, (struct event){
-                .type = EV_CREDIT, .route = number, .credit = {.hello = 1, .credit = ROWS}});
+    send_and_release(r, event_hello(number, &hello));
+    step_until_idle(
+        r,
+        (struct event){.type = EV_CREDIT, .route = number, .credit = {.hello = 1, .credit = ROWS}});
     if (r->held)
-        send(r, event_results(number, 1, 1, r->results, r->held));
+        send_and_release(r, event_results(number, 1, 1, r->results, r->held));
 }
 
 /* A day passes after each round of work: jobs fall due, and old rows are deleted. */
@@ -207,21 +210,22 @@ static bool run_core(struct store *store, const struct boot *boot, uint64_t star
 {
     static const uint8_t session[SESSION_ID_BYTES] = "client";
     struct run r = {core_new(&CORE_OPTIONS_DEFAULT), store, start_ms, .now_ms = 1};
-    step(&r, (struct event){.type = EV_BOOT, .boot.boot = boot});
+    step_until_idle(&r, (struct event){.type = EV_BOOT, .boot.boot = boot});
     for (uint8_t round = 1; round <= 2; round++) {
-        work(&r, round);
+        run_worker(&r, round);
         r.now_ms += DAY_MS;
-        step(&r, (struct event){.type = EV_TICK});
+        step_until_idle(&r, (struct event){.type = EV_TICK});
     }
-    step(&r, (struct event){.type = EV_CLIENT_HELLO,
-                            .route = CLIENT,
-                            .client_hello = {.session = session, .number = 1}});
-    step(&r, (struct event){.type = EV_PARKED,
-                            .route = CLIENT,
-                            .request = 1,
-                            .parked = {.action = PARKED_RETRY, .all = true}});
-    step(&r, (struct event){
-                 .type = EV_CANCEL_ALL, .route = CLIENT, .request = 2, .cancel_all.state = -1});
+    step_until_idle(&r, (struct event){.type = EV_CLIENT_HELLO,
+                                       .route = CLIENT,
+                                       .client_hello = {.session = session, .number = 1}});
+    step_until_idle(&r, (struct event){.type = EV_PARKED,
+                                       .route = CLIENT,
+                                       .request = 1,
+                                       .parked = {.action = PARKED_RETRY, .all = true}});
+    step_until_idle(
+        &r, (struct event){
+                .type = EV_CANCEL_ALL, .route = CLIENT, .request = 2, .cancel_all.state = -1});
     core_destroy(&r.core);
     return !r.stopped;
 }

@@ -10,7 +10,7 @@
 struct fake_broker {
     void *zmq, *router;
     char endpoint[64];
-    uint8_t route[255]; /* of the latest message */
+    uint8_t route[255]; /* the sender of the latest message */
     size_t route_len;
     uint64_t epoch, hello;
     struct buf out;
@@ -25,19 +25,20 @@ void fake_broker_down(struct fake_broker *b);
 /* Binds the same port again, with a new epoch. */
 void fake_broker_up(struct fake_broker *b);
 
-/* These three are for any thread. If something is wrong, including a message that cannot be read or
- * written, the process ends, because a test with a broken broker proves nothing. */
+/* The next three functions may be called in any thread. If something is wrong, such as a message
+ * that cannot be decoded or encoded, they end the process, because a test with a broken broker
+ * proves nothing. */
 void fake_broker_must(bool true_here, const char *what);
 
-/* The next message, in b->msg; false: none arrived in this time. */
+/* Receives the next message into b->msg. Returns false if none arrives within `wait_ms`. */
 bool fake_broker_receive(struct fake_broker *b, int wait_ms);
-/* To the sender of the latest message; false: it is gone. */
+/* Sends `m` to the sender of the latest message. Returns false if that peer is gone. */
 bool fake_broker_answer(struct fake_broker *b, const struct msg *m);
 
-/* The others fail the test if something is wrong. */
+/* The functions below fail the running test if something is wrong, so call them in its thread. */
 
-/* The next message of this type, in b->msg. Heartbeats and CREDIT before it are answered or
- * ignored, anything else fails the test. */
+/* Waits for a message of this type, and returns it in b->msg. Meanwhile, heartbeats are answered
+ * and CREDIT is ignored; any other message fails the test. */
 const struct msg *fake_broker_expect(struct fake_broker *b, enum msg_type type);
 void fake_broker_send(struct fake_broker *b, const struct msg *m);
 void fake_broker_send_raw(struct fake_broker *b, const void *bytes, size_t len, bool more);

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <unistd.h>
 
-/* From now on, write() to fds[1] blocks. False after an error. */
+/* Creates a pipe and fills it, so that write() to fds[1] blocks. Returns false after an error. */
 static inline bool full_pipe(int fds[2])
 {
     char zeros[4096] = "";

@@ -1,5 +1,5 @@
-/* sleep_clock.c: a machine that was suspended, for a program that this is preloaded into
- * (LD_PRELOAD): for as many seconds as the file $SLEEP_CLOCK has bytes. */
+/* sleep_clock.c: preloaded into a program (LD_PRELOAD), makes it seem that the machine was
+ * suspended for as many seconds as the file $SLEEP_CLOCK has bytes. */
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>

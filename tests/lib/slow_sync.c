@@ -1,5 +1,5 @@
-/* slow_sync.c: a disk across a network, for programs that it is preloaded into (LD_PRELOAD): each
- * sync takes a millisecond longer, and so does each write with O_DSYNC. */
+/* slow_sync.c: preloaded into a program (LD_PRELOAD), imitates a disk across a network. Each sync
+ * takes a millisecond longer, and so does each write with O_DSYNC. */
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>

@@ -1,10 +1,11 @@
-/* strs_at.h: one entry of an array of strings in a message. The programs only iterate. */
+/* strs_at.h: indexes an array of strings in a message. Only tests need this; the programs
+ * iterate. */
 #ifndef TESTS_LIB_STRS_AT_H
 #define TESTS_LIB_STRS_AT_H
 
 #include "proto/wire/wire.h"
 
-/* Empty if it does not exist. */
+/* Returns the entry at `index`, or an empty slice if there is none. */
 static inline struct slice strs_at(const struct strs *strs, uint32_t index)
 {
     size_t cursor = 0;

@@ -9,7 +9,7 @@
 #include "proto/base/map.h"
 
 #define STACK_DEPTH 8
-#define CALLS_MAX   4096 /* of one round; later ones never fail first */
+#define CALLS_MAX   4096 /* only so many calls of a round are tried as the first to fail */
 
 static struct sweep *_Atomic armed;
 
@@ -82,7 +82,8 @@ SWEEP_WRAP(void *, calloc, (size_t count, size_t size), (count, size), true, NUL
 SWEEP_WRAP(void *, realloc, (void *old, size_t size), (old, size), true, NULL)
 SWEEP_WRAP(char *, strdup, (const char *text), (text), true, NULL)
 
-/* A container allocates only now and then, but any of these calls could be the one. */
+/* A map allocates only when it grows, but any insertion of a new key could be the one, so each can
+ * be made to fail. */
 SWEEP_WRAP(int, idmap_put, (struct idmap * m, uint64_t key, void *value), (m, key, value),
            !idmap_get(m, key), MUSTER_ENOMEM)
 SWEEP_WRAP(int, strmap_put, (struct strmap * m, struct slice key, void *value), (m, key, value),

@@ -23,14 +23,14 @@ struct sweep {
     /* For long work in one thread: skips calls with a stack that this program has tried before,
      * unless MUSTER_EVERY_CALL is set. */
     bool new_stacks_only;
-    unsigned kind;       /* of failure: a stack is tried once for each */
+    unsigned kind;       /* the kind of failure; a stack is tried once for each kind */
     pthread_t spared[2]; /* the calls of these threads do not count */
 
     /* this round */
     uint32_t round;     /* 1: the first */
     uint32_t failing;   /* the number of the call that fails, from 1; 0: none */
     bool lasting;       /* all later calls fail, too */
-    atomic_bool failed; /* it has happened */
+    atomic_bool failed; /* a call has failed in this round */
 
     /* internal */
     atomic_uint calls;
@@ -44,8 +44,8 @@ struct sweep *sweep_arm(struct sweep *s);
 /* Counts a call, and says whether it has to fail. */
 bool sweep_fails(void);
 
-/* Defines what the linker's --wrap calls instead of `name`: it returns `failure` when it is its
- * turn and it `can_fail`. */
+/* Defines the function that the linker's --wrap calls instead of `name`. It returns `failure` if
+ * `can_fail` holds and the sweep has chosen this call. */
 #define SWEEP_WRAP(type, name, parameters, arguments, can_fail, failure)                           \
     type __real_##name parameters;                                                                 \
     type __wrap_##name parameters;                                                                 \

@@ -1,4 +1,5 @@
-/* sweep_store.c: stands between the store and its engine, and between both and a batch's memory. */
+/* sweep_store.c: injects failures into the store's calls of its engine, and into allocations from a
+ * batch. */
 #include "tests/lib/sweep_store.h"
 
 #include <stdio.h>
@@ -14,9 +15,9 @@ static struct engine_type swept;
 static enum harm harm;
 static uint32_t commits;
 static const struct sweep *rehearsal;
-static struct sweep *reading; /* the sweep that only reads of rows count for */
+static struct sweep *reading; /* while rows are damaged, the sweep that counts their reads */
 
-_Noreturn static void stop(const char *what)
+_Noreturn static void abort_rehearsal(const char *what)
 {
     fprintf(stderr, "rehearsal: call %u has failed%s, and %s\n", rehearsal->failing,
             rehearsal->lasting ? " with all later ones" : "", what);
@@ -39,8 +40,10 @@ static struct slice cut_short(enum table table, struct slice key, struct slice v
     return buf_slice(row);
 }
 
-/* What becomes of a row that was found. */
-static int harmed(int error, enum table table, const struct slice *key, struct slice *value)
+/* If the sweep chooses this read, damages, shortens or hides the row that it has found. Returns the
+ * read's new result. */
+static int damage_row_if_chosen(int error, enum table table, const struct slice *key,
+                                struct slice *value)
 {
     if (error || !reading)
         return error;
@@ -63,7 +66,7 @@ static int swept_begin(struct engine *e)
 static int swept_commit(struct engine *e)
 {
     if (rehearsal && rehearsal->failed && harm == HARM_ERROR)
-        stop("the store commits");
+        abort_rehearsal("the store commits");
     bool fails = sweep_fails();
     if (fails || rehearsal) {
         real->abort(e);
@@ -75,27 +78,32 @@ static int swept_commit(struct engine *e)
 
 static int swept_get(struct engine *e, enum table table, struct slice key, struct slice *ret)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->get(e, table, key, ret), table, &key, ret);
+    return sweep_fails() ? MUSTER_EIO
+                         : damage_row_if_chosen(real->get(e, table, key, ret), table, &key, ret);
 }
 
 static int swept_pick(struct engine *e, enum table table, struct slice key, struct slice *ret)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->pick(e, table, key, ret), table, &key, ret);
+    return sweep_fails() ? MUSTER_EIO
+                         : damage_row_if_chosen(real->pick(e, table, key, ret), table, &key, ret);
 }
 
 static int swept_seek(struct cursor *c, struct slice key)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->seek(c, key), c->table, &c->key, &c->value);
+    return sweep_fails() ? MUSTER_EIO
+                         : damage_row_if_chosen(real->seek(c, key), c->table, &c->key, &c->value);
 }
 
 static int swept_next(struct cursor *c)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->next(c), c->table, &c->key, &c->value);
+    return sweep_fails() ? MUSTER_EIO
+                         : damage_row_if_chosen(real->next(c), c->table, &c->key, &c->value);
 }
 
 static int swept_before(struct cursor *c, struct slice key)
 {
-    return sweep_fails() ? MUSTER_EIO : harmed(real->before(c, key), c->table, &c->key, &c->value);
+    return sweep_fails() ? MUSTER_EIO
+                         : damage_row_if_chosen(real->before(c, key), c->table, &c->key, &c->value);
 }
 
 static int swept_drop(struct engine *e, enum table table)
@@ -109,7 +117,8 @@ static void swept_destroy(struct engine *e)
         real->destroy(e);
 }
 
-/* Putting a row and opening a cursor allocate, so they fail as they are. */
+/* Putting a row and opening a cursor need no wrapper: they allocate, so the sweep can fail them
+ * already. */
 void sweep_engine(struct engine *engine)
 {
     real = engine->type;
@@ -143,7 +152,7 @@ static int open_and_work(const struct store *like, int (*work)(struct store *, v
     second->epoch = like->epoch;
     error = work(second, arg);
     if (!store_detach(&second))
-        stop("the store crashes");
+        abort_rehearsal("the store crashes");
     return error;
 }
 
@@ -156,7 +165,7 @@ static void rehearse_harm(struct store *store, int (*work)(struct store *, void 
         int error = open_and_work(store, work, arg);
         sweep_arm(NULL);
         if (harm == HARM_ERROR && s.failed && !error)
-            stop("the store reports success");
+            abort_rehearsal("the store reports success");
     }
     rehearsal = reading = NULL;
 }
@@ -180,7 +189,7 @@ int rehearse_commit(struct store *store, void *batch)
     sweep_arm(armed);
     int error = store_commit(store, &b, 1, why, sizeof why);
     if (error && !why[0])
-        stop("the store does not say why");
+        abort_rehearsal("the store does not say why");
     for (uint32_t i = 0; i < b->op_count; i++) {
         blob_unref(b->ops[i].memory);
         memcpy(&b->ops[i], ops.data + i * sizeof *b->ops, sizeof *b->ops);

@@ -8,14 +8,15 @@
 
 /* From now on, each call of the engine asks sweep_fails(), and fails with MUSTER_EIO. */
 void sweep_engine(struct engine *engine);
-/* How many transactions it has committed since the last call. */
+/* Returns how many transactions the swept engine has committed since the last call. */
 uint32_t sweep_engine_take_commits(void);
 
 /* Sweeps opening a second store on the engine of `store`, and `work` on it; nothing is stored. Ends
  * the program if a call fails and the work does not, or if it tries to commit afterwards. Then
  * sweeps again with damaged, shortened and missing rows, which must not crash it. */
 void rehearse(struct store *store, int (*work)(struct store *, void *arg), void *arg);
-/* Such work: commits a struct batch, and takes the answers out of it again. */
+/* A `work` function for rehearse(): commits a struct batch, and then removes the store's answers
+ * from it, so that it can be committed again. */
 int rehearse_commit(struct store *store, void *batch);
 
 #endif

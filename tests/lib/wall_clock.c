@@ -1,6 +1,6 @@
-/* wall_clock.c: another wall clock for a program that this is preloaded into (LD_PRELOAD): ahead of
- * the machine's by the seconds in the file $WALL_CLOCK, an int64_t. It is mapped, so that all
- * threads see a new value at once and no other. */
+/* wall_clock.c: preloaded into a program (LD_PRELOAD), sets its wall clock ahead by the seconds in
+ * the file $WALL_CLOCK, an int64_t. The file is mapped, so that all threads see a new value at
+ * once, and never a half-written one. */
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>

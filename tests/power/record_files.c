@@ -53,12 +53,13 @@ struct head {
 static int record_fd = -1;
 static dev_t device;
 static atomic_long syncs_left;
-/* Held from a change until it is recorded, so that both have the same order. A file lock on the
- * recording is held as long. A kill waits for one of the two, so no change goes unrecorded. */
+/* This lock is held from a change until it is recorded, so that the recording has the real order. A
+ * file lock on the recording is held as long. A kill waits for one of the two locks, so no change
+ * goes unrecorded. */
 static pthread_mutex_t order = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
-static int depth; /* of `order` */
+static int depth; /* how often the recursive lock `order` is held */
 
-__attribute__((constructor)) static void start(void)
+__attribute__((constructor)) static void open_recording(void)
 {
     struct stat st;
     const char *path = getenv("RECORD_FILE"), *kill_at = getenv("RECORD_KILL_AT");
@@ -69,14 +70,14 @@ __attribute__((constructor)) static void start(void)
     syncs_left = kill_at ? strtol(kill_at, NULL, 10) : 0;
 }
 
-static void begin(void)
+static void lock_recording(void)
 {
     pthread_mutex_lock(&order);
     if (depth++ == 0 && record_fd >= 0)
         (void)flock(record_fd, LOCK_EX);
 }
 
-static int end(int result)
+static int unlock_recording(int result)
 {
     if (--depth == 0 && record_fd >= 0)
         (void)flock(record_fd, LOCK_UN);
@@ -89,13 +90,14 @@ static void record(struct head head, const void *data)
     const struct iovec parts[] = {{&head, sizeof(head)}, {(void *)data, head.bytes}};
     if (!head.inode && head.kind != SENT)
         return;
-    begin();
+    lock_recording();
     if (syscall(SYS_writev, record_fd, parts, 2) != (long)(sizeof(head) + head.bytes))
         abort();
-    end(0);
+    unlock_recording(0);
 }
 
-/* 0 for what is missing, on another filesystem, or neither a file nor a directory. */
+/* Returns the path's inode number, or 0 if it is missing, on another filesystem, or neither a file
+ * nor a directory. */
 static uint64_t inode_at(int directory, const char *path)
 {
     struct stat st;
@@ -114,7 +116,7 @@ ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t offset, int
     uint64_t file = inode_at(fd, "");
     if (!file)
         return syscall(SYS_pwritev2, fd, parts, count, offset, 0L, flags);
-    begin();
+    lock_recording();
     ssize_t written = syscall(SYS_pwritev2, fd, parts, count, offset, 0L, flags);
     size_t left = written > 0 ? (size_t)written : 0, filled = 0;
     char *bytes = left ? malloc(left) : NULL;
@@ -129,7 +131,7 @@ ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t offset, int
         record((struct head){synced ? SYNCED_WRITE : WRITE, file, (uint64_t)at, 0, left}, bytes);
     }
     free(bytes);
-    end(0);
+    unlock_recording(0);
     return written;
 }
 
@@ -153,7 +155,7 @@ ssize_t write(int fd, const void *data, size_t bytes)
     return pwrite(fd, data, bytes, -1);
 }
 
-static int changed(int result, enum kind kind, uint64_t file, off_t a, off_t b)
+static int record_change(int result, enum kind kind, uint64_t file, off_t a, off_t b)
 {
     if (result == 0)
         record((struct head){kind, file, (uint64_t)a, (uint64_t)b, 0}, NULL);
@@ -162,25 +164,27 @@ static int changed(int result, enum kind kind, uint64_t file, off_t a, off_t b)
 
 int ftruncate(int fd, off_t size)
 {
-    begin();
-    return end(changed(REAL(ftruncate)(fd, size), TRUNCATE, inode_at(fd, ""), size, 0));
+    lock_recording();
+    return unlock_recording(
+        record_change(REAL(ftruncate)(fd, size), TRUNCATE, inode_at(fd, ""), size, 0));
 }
 
 int truncate(const char *path, off_t size)
 {
-    begin();
-    return end(changed(REAL(truncate)(path, size), TRUNCATE, inode_at(AT_FDCWD, path), size, 0));
+    lock_recording();
+    return unlock_recording(
+        record_change(REAL(truncate)(path, size), TRUNCATE, inode_at(AT_FDCWD, path), size, 0));
 }
 
 int fallocate(int fd, int mode, off_t offset, off_t length)
 {
-    begin();
+    lock_recording();
     int result = REAL(fallocate)(fd, mode, offset, length);
     if (!(mode & FALLOC_FL_KEEP_SIZE))
-        changed(result, EXTEND, inode_at(fd, ""), offset + length, 0);
+        record_change(result, EXTEND, inode_at(fd, ""), offset + length, 0);
     if (mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE))
-        changed(result, ZERO, inode_at(fd, ""), offset, length);
-    return end(result);
+        record_change(result, ZERO, inode_at(fd, ""), offset, length);
+    return unlock_recording(result);
 }
 
 int posix_fallocate(int fd, off_t offset, off_t length)
@@ -188,11 +192,11 @@ int posix_fallocate(int fd, off_t offset, off_t length)
     return fallocate(fd, 0, offset, length) == 0 ? 0 : errno;
 }
 
-/* Sanitizers call this before they are ready themselves. */
+/* This uses the raw system call, since sanitizers call mmap() before they are initialized. */
 void *mmap(void *address, size_t length, int protection, int flags, int fd, off_t offset)
 {
     if (fd >= 0 && protection & PROT_WRITE && flags & MAP_SHARED)
-        changed(0, MAP, inode_at(fd, ""), offset, (off_t)length);
+        record_change(0, MAP, inode_at(fd, ""), offset, (off_t)length);
     // NOLINTNEXTLINE(performance-no-int-to-ptr): the system call returns an address
     return (void *)syscall(SYS_mmap, address, length, protection, flags, fd, offset);
 }
@@ -203,14 +207,14 @@ int fsync(int fd)
     if (fstat(record_fd, &st) != 0 || fcntl(fd, F_GETFD) < 0)
         return -1;
     if (--syncs_left == 0) {
-        begin();
+        lock_recording();
         (void)raise(SIGKILL);
     }
     (void)nanosleep(&(struct timespec){.tv_nsec = SYNC_NS}, NULL);
-    return changed(0, SYNC, inode_at(fd, ""), st.st_size, 0);
+    return record_change(0, SYNC, inode_at(fd, ""), st.st_size, 0);
 }
 
-/* It leaves out only times, on which nothing here depends. */
+/* fdatasync() differs from fsync() only for timestamps, on which nothing here depends. */
 int fdatasync(int fd)
 {
     return fsync(fd);
@@ -233,7 +237,7 @@ static struct entry entry_at(int directory, const char *path)
     return entry;
 }
 
-static int named(int result, enum kind kind, int directory, const char *path)
+static int record_name(int result, enum kind kind, int directory, const char *path)
 {
     if (result < 0)
         return result;
@@ -246,14 +250,14 @@ static int named(int result, enum kind kind, int directory, const char *path)
 static int open_file(int directory, const char *path, int flags, va_list rest)
 {
     mode_t mode = flags & O_CREAT ? va_arg(rest, mode_t) : 0;
-    begin();
+    lock_recording();
     bool is_new = flags & O_CREAT && !inode_at(directory, path);
     int fd = (int)syscall(SYS_openat, directory, path, flags, mode);
     if (is_new)
-        named(fd, LINK, directory, path);
+        record_name(fd, LINK, directory, path);
     else if (fd >= 0 && flags & O_TRUNC)
-        changed(0, TRUNCATE, inode_at(fd, ""), 0, 0);
-    return end(fd);
+        record_change(0, TRUNCATE, inode_at(fd, ""), 0, 0);
+    return unlock_recording(fd);
 }
 
 int openat(int directory, const char *path, int flags, ...)
@@ -276,20 +280,22 @@ int open(const char *path, int flags, ...)
 
 int mkdirat(int directory, const char *path, mode_t mode)
 {
-    begin();
-    return end(named(REAL(mkdirat)(directory, path, mode), MKDIR, directory, path));
+    lock_recording();
+    return unlock_recording(
+        record_name(REAL(mkdirat)(directory, path, mode), MKDIR, directory, path));
 }
 
 int linkat(int from, const char *old, int to, const char *new, int flags)
 {
-    begin();
-    return end(named(REAL(linkat)(from, old, to, new, flags), LINK, to, new));
+    lock_recording();
+    return unlock_recording(record_name(REAL(linkat)(from, old, to, new, flags), LINK, to, new));
 }
 
 int unlinkat(int directory, const char *path, int flags)
 {
-    begin();
-    return end(named(REAL(unlinkat)(directory, path, flags), UNLINK, directory, path));
+    lock_recording();
+    return unlock_recording(
+        record_name(REAL(unlinkat)(directory, path, flags), UNLINK, directory, path));
 }
 
 int renameat(int from, const char *old, int to, const char *new)
@@ -297,11 +303,11 @@ int renameat(int from, const char *old, int to, const char *new)
     char names[2 * (NAME_MAX + 1)];
     struct entry before = entry_at(from, old), after = entry_at(to, new);
     int length = snprintf(names, sizeof(names), "%s/%s", before.name, after.name);
-    begin();
+    lock_recording();
     int result = REAL(renameat)(from, old, to, new);
     if (result == 0)
         record((struct head){RENAME, before.directory, after.directory, 0, (size_t)length}, names);
-    return end(result);
+    return unlock_recording(result);
 }
 
 int mkdir(const char *path, mode_t mode)

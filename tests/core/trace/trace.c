@@ -1,51 +1,52 @@
-/* trace.c: plays a script against a core and compares what is said with what the script expects.
+/* trace.c: plays a script against a core, and compares the output with what the script expects.
  *
- *   core_trace FILE              0: as expected
- *   core_trace --write FILE      writes what was said into the script, to be read and judged
+ *   core_trace FILE              exits with 0 if the output is as expected
+ *   core_trace --write FILE      writes the output into the script, for a person to review
  *   core_trace --fail FILE...    with failing allocations and engine; see trace_failures.c */
 #include "tests/core/trace/trace.h"
 
 #include <stdlib.h>
 
-static struct buf script; /* the script with what was really said */
+static struct buf script; /* the script with the core's actual output, for --write */
 
-static bool accept_all(struct trace *t, struct slice said, struct slice expected)
+static bool accept_all(struct trace *t, struct slice output, struct slice expected)
 {
     (void)t;
-    (void)said;
+    (void)output;
     (void)expected;
     return true;
 }
 
-static bool compare(struct trace *t, struct slice said, struct slice expected)
+static bool compare_output(struct trace *t, struct slice output, struct slice expected)
 {
-    if (!slice_eq(said, expected)) {
+    if (!slice_eq(output, expected)) {
         fprintf(stderr, "%s:%u: expected\n%.*sbut it said\n%.*s", t->file, t->line,
-                SLICE_FMT(expected), SLICE_FMT(said));
+                SLICE_FMT(expected), SLICE_FMT(output));
         t->wrong++;
     }
     return true;
 }
 
-/* Lines beginning with > after a command are what it expects. */
-static bool end_command(struct trace *t, const struct buf *expected, trace_judge *judge)
+/* Passes a command's output to `check`, with the expected output: the lines after the command that
+ * begin with ">". */
+static bool end_command(struct trace *t, const struct buf *expected, trace_check_fn *check)
 {
     buf_append(&script, t->out.data, t->out.len);
-    bool goes_on = judge(t, buf_slice(&t->out), buf_slice(expected));
+    bool goes_on = check(t, buf_slice(&t->out), buf_slice(expected));
     buf_reset(&t->out);
     return goes_on;
 }
 
-static void play(struct trace *t, const char *line)
+static void run_command(struct trace *t, const char *line)
 {
     static struct command c;
-    bool goes_on = line[0] == '+'; /* the turn does not end after it */
-    command_cut(t, &c, goes_on ? line + 1 : line);
+    bool goes_on = line[0] == '+'; /* with a "+", the turn does not end after this command */
+    command_parse(t, &c, goes_on ? line + 1 : line);
     if (c.count == 0)
         return;
     if (!trace_peer_command(t, &c) && !trace_schedule_command(t, &c) &&
         !trace_broker_command(t, &c))
-        trace_wrong(t, "expected a command of tests/core/README.md, not \"%.40s\"", c.words[0]);
+        trace_fail(t, "expected a command of tests/core/README.md, not \"%.40s\"", c.words[0]);
     if (goes_on)
         return;
     harness_turn(&t->h);
@@ -53,7 +54,7 @@ static void play(struct trace *t, const char *line)
         harness_settle(&t->h);
 }
 
-void trace_run_script(struct trace *t, FILE *file, trace_judge *judge)
+void trace_run_script(struct trace *t, FILE *file, trace_check_fn *check)
 {
     static char line[4096];
     struct buf expected;
@@ -64,13 +65,13 @@ void trace_run_script(struct trace *t, FILE *file, trace_judge *judge)
         bool more = fgets(line, sizeof line, file);
         if (more && line[0] == '>' && !open) {
             t->line = at;
-            trace_wrong(t, "expected a command before this answer");
+            trace_fail(t, "expected a command before this answer");
         }
         if (more && line[0] == '>') {
             buf_printf(&expected, "%s", line);
             continue;
         }
-        if ((open && !end_command(t, &expected, judge)) || !more)
+        if ((open && !end_command(t, &expected, check)) || !more)
             break;
         buf_reset(&expected);
         buf_printf(&script, "%s", line);
@@ -78,11 +79,11 @@ void trace_run_script(struct trace *t, FILE *file, trace_judge *judge)
         open = line[0] != '#' && line[0] != '\n';
         any |= open;
         if (open)
-            play(t, line);
+            run_command(t, line);
     }
     buf_fini(&expected);
     if (!any)
-        trace_wrong(t, "expected a text with commands of tests/core/README.md, and found none");
+        trace_fail(t, "expected a text with commands of tests/core/README.md, and found none");
 }
 
 static int write_back(const char *path)
@@ -99,7 +100,7 @@ static int run_once(struct trace *t, FILE *file, bool writes)
     struct core_options options = CORE_OPTIONS_DEFAULT;
     trace_boot(t, &options);
     buf_reset(&t->out);
-    trace_run_script(t, file, writes ? accept_all : compare);
+    trace_run_script(t, file, writes ? accept_all : compare_output);
     harness_stop(&t->h);
     return writes ? write_back(t->file) : t->wrong != 0;
 }

@@ -1,5 +1,5 @@
-/* trace_broker.c: what happens to the broker itself, as commands: time, the store, crashes; and
- * what it says, as lines. */
+/* trace_broker.c: the script commands that act on the broker itself (time, the store, crashes), and
+ * the hooks that turn the core's output into lines. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,12 +9,12 @@
 #include "tests/lib/say.h"
 #include "tests/lib/sweep.h"
 
-#define REFUSED 0x80 /* in a SUBMIT's priority, or a verdict: the store finds it impossible */
+#define REFUSED 0x80 /* makes a SUBMIT's priority or a verdict invalid, so the store refuses it */
 
-/* ---- what it says ---- */
+/* ---- the core's output ---- */
 
-static void say_line(struct trace *t, const struct action *a, const struct batch *b,
-                     const struct ignored *i)
+static void print_output_line(struct trace *t, const struct action *a, const struct batch *b,
+                              const struct ignored *i)
 {
     struct buf line;
     struct namer n = trace_namer(t);
@@ -33,11 +33,11 @@ static void say_line(struct trace *t, const struct action *a, const struct batch
 static bool on_jobs(void *ctx, const struct action *a)
 {
     struct trace *t = ctx;
-    const struct peer *p = trace_peer_on(t, a->route);
+    const struct peer *p = trace_peer_on_route(t, a->route);
     return p && !p->full;
 }
 
-static void learn_runs(struct trace *t, const struct action *a)
+static void record_runs(struct trace *t, const struct action *a)
 {
     for (uint32_t i = 0; i < a->jobs.count; i++)
         for (uint32_t n = 0; n < t->job_count; n++)
@@ -49,28 +49,28 @@ static void on_action(void *ctx, const struct action *a)
 {
     struct trace *t = ctx;
     if (a->type == ACT_JOBS)
-        learn_runs(t, a);
+        record_runs(t, a);
     if ((a->type == ACT_RESULTS_ACK || a->type == ACT_STOP_JOBS) && !on_jobs(t, a))
         core_worker_missed(t->h.core, a);
-    say_line(t, a, NULL, NULL);
-    trace_schedules_said(t, a);
+    print_output_line(t, a, NULL, NULL);
+    trace_on_schedule_reply(t, a);
 }
 
 static void on_ignored(void *ctx, const struct ignored *i)
 {
-    struct sweep *armed = sweep_arm(NULL); /* we are within the core's step */
-    say_line(ctx, NULL, NULL, i);
+    struct sweep *armed = sweep_arm(NULL); /* no injected failures in the test's own code */
+    print_output_line(ctx, NULL, NULL, i);
     sweep_arm(armed);
 }
 
 static void on_sealed(void *ctx, struct batch *b)
 {
     struct trace *t = ctx;
-    trace_learn(t, b);
-    say_line(t, NULL, b, NULL);
+    trace_assign_ids(t, b);
+    print_output_line(t, NULL, b, NULL);
 }
 
-static uint8_t *refusable(struct op *op)
+static uint8_t *refusal_flag_of(struct op *op)
 {
     if (op->type == OP_SUBMIT)
         return &op->submit.priority;
@@ -81,7 +81,7 @@ static void on_committing(void *ctx, struct batch *b)
 {
     struct trace *t = ctx;
     for (uint32_t i = 0; t->refuse > 0 && i < b->op_count; i++) {
-        uint8_t *flag = refusable(&b->ops[i]);
+        uint8_t *flag = refusal_flag_of(&b->ops[i]);
         if (flag) {
             *flag |= REFUSED;
             t->refuse--;
@@ -93,7 +93,7 @@ static void on_committed(void *ctx, struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++) {
         struct op *op = &b->ops[i];
-        uint8_t *flag = refusable(op);
+        uint8_t *flag = refusal_flag_of(op);
         if (!flag || !(*flag & REFUSED))
             continue;
         *flag &= (uint8_t)~REFUSED;
@@ -101,7 +101,7 @@ static void on_committed(void *ctx, struct batch *b)
     }
     const struct trace *t = ctx;
     b->refuse = t->refusing ? MUSTER_ENOSPACE : 0;
-    trace_learn_stored(ctx, b);
+    trace_confirm_ids(ctx, b);
 }
 
 static void on_stepped(void *ctx, const struct event *e)
@@ -109,7 +109,7 @@ static void on_stepped(void *ctx, const struct event *e)
     struct trace *t = ctx;
     char why[256];
     if (!t->repeats && !core_check(t->h.core, why))
-        trace_wrong(t, "after event %d the core's inside does not agree: %s", (int)e->type, why);
+        trace_fail(t, "after event %d the core's inside does not agree: %s", (int)e->type, why);
 }
 
 static void on_store(void *ctx, struct store_options *options)
@@ -127,33 +127,34 @@ const struct harness_hooks trace_hooks = {.store = on_store,
                                           .committing = on_committing,
                                           .committed = on_committed,
                                           .stepped = on_stepped,
-                                          .failed = trace_failed};
+                                          .failed = trace_on_broker_failure};
 
 void trace_boot(struct trace *t, const struct core_options *options)
 {
     harness_start(&t->h, options, &trace_hooks, t);
 }
 
-/* ---- what happens ---- */
+/* ---- commands ---- */
 
-/* Before anything else: the core starts anew with other options. */
-static void options(struct trace *t, const struct command *c)
+/* Restarts the core with other options and an empty store, so this must be a script's first
+ * command. */
+static void cmd_options(struct trace *t, const struct command *c)
 {
     struct core_options o = CORE_OPTIONS_DEFAULT;
-    o.heartbeat_ms = command_time(t, c, "heartbeat", o.heartbeat_ms);
-    o.lease_ms = command_time(t, c, "lease", o.lease_ms);
-    o.restart_grace_ms = command_time(t, c, "grace", o.restart_grace_ms);
+    o.heartbeat_ms = command_duration(t, c, "heartbeat", o.heartbeat_ms);
+    o.lease_ms = command_duration(t, c, "lease", o.lease_ms);
+    o.restart_grace_ms = command_duration(t, c, "grace", o.restart_grace_ms);
     o.window_bytes = command_number(t, c, "window", o.window_bytes);
     o.out_max = (uint32_t)command_number(t, c, "out", o.out_max);
     o.uncommitted_max = command_number(t, c, "uncommitted", o.uncommitted_max);
     t->parked_bytes = command_number(t, c, "parked", 0);
     harness_stop(&t->h);
     buf_reset(&t->out);
-    t->job_count = t->peer_count = t->told_count = 0;
+    t->job_count = t->peer_count = t->through_count = 0;
     trace_boot(t, &o);
 }
 
-static void store(struct trace *t, const struct command *c)
+static void cmd_store(struct trace *t, const struct command *c)
 {
     (void)c;
     harness_turn(&t->h);
@@ -162,36 +163,36 @@ static void store(struct trace *t, const struct command *c)
         ;
 }
 
-static void commit(struct trace *t, const struct command *c)
+static void cmd_commit(struct trace *t, const struct command *c)
 {
     uint32_t most =
-        command_plain(c) ? (uint32_t)trace_number(t, command_word(t, c, 0)) : UINT32_MAX;
+        command_word_count(c) ? (uint32_t)trace_parse_number(t, command_word(t, c, 0)) : UINT32_MAX;
     harness_turn(&t->h);
     harness_commit(&t->h, most);
 }
 
-static void deliver(struct trace *t, const struct command *c)
+static void cmd_deliver(struct trace *t, const struct command *c)
 {
     (void)c;
     if (!harness_deliver(&t->h))
-        trace_wrong(t, "nothing is durable and not delivered");
+        trace_fail(t, "nothing is durable and not delivered");
 }
 
-static void settle(struct trace *t, const struct command *c)
+static void cmd_settle(struct trace *t, const struct command *c)
 {
     (void)c;
     harness_settle(&t->h);
 }
 
-static void settles(struct trace *t, const struct command *c)
+static void cmd_auto(struct trace *t, const struct command *c)
 {
     t->settles = strcmp(command_word(t, c, 0), "on") == 0;
 }
 
-static void beat_all(struct trace *t, char *text)
+static void send_heartbeats(struct trace *t, char *text)
 {
     char *names[TRACE_PEERS];
-    uint32_t count = trace_list(text, names, TRACE_PEERS);
+    uint32_t count = trace_split_list(text, names, TRACE_PEERS);
     for (uint32_t i = 0; i < count; i++) {
         const struct peer *p = trace_peer(t, names[i]);
         struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_HEARTBEAT : EV_CLIENT_HEARTBEAT,
@@ -200,10 +201,10 @@ static void beat_all(struct trace *t, char *text)
     }
 }
 
-/* advance 10s [beat=w1,c1]: those named say something each second. */
-static void advance(struct trace *t, const struct command *c)
+/* advance 10s [beat=w1,c1]: the named peers send a heartbeat each second. */
+static void cmd_advance(struct trace *t, const struct command *c)
 {
-    uint64_t ms = trace_time(t, command_word(t, c, 0));
+    uint64_t ms = trace_parse_duration(t, command_word(t, c, 0));
     const char *who = command_option(c, "beat");
     while (ms > 0) {
         uint64_t slice = ms < 1000 ? ms : 1000;
@@ -211,54 +212,55 @@ static void advance(struct trace *t, const struct command *c)
         ms -= slice;
         char names[256];
         snprintf(names, sizeof names, "%s", who ? who : "");
-        beat_all(t, names);
+        send_heartbeats(t, names);
     }
 }
 
-/* The broker does not serve for a while. */
-static void stall(struct trace *t, const struct command *c)
+/* Lets time pass without any turn of the broker. */
+static void cmd_stall(struct trace *t, const struct command *c)
 {
-    t->h.now_ms += trace_time(t, command_word(t, c, 0));
+    t->h.now_ms += trace_parse_duration(t, command_word(t, c, 0));
 }
 
-static void wall(struct trace *t, const struct command *c)
+static void cmd_wall(struct trace *t, const struct command *c)
 {
     const char *by = command_word(t, c, 0);
-    int64_t ms = (int64_t)trace_time(t, by + 1);
+    int64_t ms = (int64_t)trace_parse_duration(t, by + 1);
     t->h.wall_offset += by[0] == '-' ? -ms : ms;
 }
 
-static void crash(struct trace *t, const struct command *c)
+static void cmd_crash(struct trace *t, const struct command *c)
 {
     (void)c;
     for (uint32_t i = 0; i < t->peer_count; i++)
         t->peers[i].route = 0;
-    t->told_count = 0; /* schedulers ask anew */
-    trace_unlearn(t);
+    t->through_count = 0; /* schedulers ask anew */
+    trace_drop_unstored_ids(t);
     harness_crash(&t->h);
 }
 
-/* What restoring a backup adds to it; see session_is_unknown(). */
-static void restored(struct trace *t, const struct command *c)
+/* Imitates a restored backup: writes the row that a restore adds, and restarts the broker. See
+ * session_is_unknown(). */
+static void cmd_restored(struct trace *t, const struct command *c)
 {
     core_op(t->h.core, OP_WORKER)->worker.lapsed = true;
     harness_settle(&t->h);
     if (!t->h.down)
-        crash(t, c);
+        cmd_crash(t, c);
 }
 
-static void full(struct trace *t, const struct command *c)
+static void cmd_full_or_room(struct trace *t, const struct command *c)
 {
     trace_peer(t, command_word(t, c, 0))->full = c->words[0][0] == 'f';
 }
 
-static void refuse(struct trace *t, const struct command *c)
+static void cmd_refuse(struct trace *t, const struct command *c)
 {
     t->refusing = command_has(c, "always");
-    t->refuse = t->refusing ? UINT32_MAX : (uint32_t)trace_number(t, command_word(t, c, 0));
+    t->refuse = t->refusing ? UINT32_MAX : (uint32_t)trace_parse_number(t, command_word(t, c, 0));
 }
 
-static void watch(struct trace *t, const struct command *c)
+static void cmd_watch(struct trace *t, const struct command *c)
 {
     struct event e = {.type = EV_WATCH};
     for (uint32_t i = 0; i < TOPIC_COUNT; i++)
@@ -267,20 +269,20 @@ static void watch(struct trace *t, const struct command *c)
     harness_step(&t->h, &e);
 }
 
-static void tick(struct trace *t, const struct command *c)
+static void cmd_tick(struct trace *t, const struct command *c)
 {
     (void)c;
     harness_plain(&t->h, EV_TICK);
 }
 
-static void nothing(struct trace *t, const struct command *c)
+static void cmd_turn(struct trace *t, const struct command *c)
 {
     (void)t;
     (void)c;
 }
 
-/* What the core counts: out, in doubt, in memory. */
-static void counts(struct trace *t, const struct command *c)
+/* Prints the core's counters, such as the jobs that are out, in doubt, and in memory. */
+static void cmd_counts(struct trace *t, const struct command *c)
 {
     struct core_stats s;
     (void)c;
@@ -292,12 +294,12 @@ static void counts(struct trace *t, const struct command *c)
                (unsigned long long)s.duplicate_submits, (unsigned long long)s.lapses);
 }
 
-static void empty(struct trace *t, const struct command *c)
+static void cmd_empty(struct trace *t, const struct command *c)
 {
     char why[256];
     (void)c;
     if (!core_check_empty(t->h.core, why))
-        trace_wrong(t, "the core is not empty: %s", why);
+        trace_fail(t, "the core is not empty: %s", why);
 }
 
 bool trace_broker_command(struct trace *t, const struct command *c)
@@ -306,11 +308,13 @@ bool trace_broker_command(struct trace *t, const struct command *c)
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"options", options}, {"store", store},  {"commit", commit},     {"deliver", deliver},
-        {"settle", settle},   {"auto", settles}, {"advance", advance},   {"stall", stall},
-        {"wall", wall},       {"crash", crash},  {"full", full},         {"room", full},
-        {"refuse", refuse},   {"watch", watch},  {"tick", tick},         {"turn", nothing},
-        {"counts", counts},   {"empty", empty},  {"restored", restored},
+        {"options", cmd_options},   {"store", cmd_store},       {"commit", cmd_commit},
+        {"deliver", cmd_deliver},   {"settle", cmd_settle},     {"auto", cmd_auto},
+        {"advance", cmd_advance},   {"stall", cmd_stall},       {"wall", cmd_wall},
+        {"crash", cmd_crash},       {"full", cmd_full_or_room}, {"room", cmd_full_or_room},
+        {"refuse", cmd_refuse},     {"watch", cmd_watch},       {"tick", cmd_tick},
+        {"turn", cmd_turn},         {"counts", cmd_counts},     {"empty", cmd_empty},
+        {"restored", cmd_restored},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
         if (strcmp(c->words[0], table[i].name) == 0) {

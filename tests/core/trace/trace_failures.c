@@ -1,6 +1,6 @@
 /* trace_failures.c: plays a script again and again, while allocations and calls of the engine fail
- * (sweep.h). The script says what is right, so a broker that stops must have said the beginning of
- * that, and must start again from what it stored when nothing failed. */
+ * (sweep.h). A broker that stops must have given a prefix of the expected output, and its store
+ * must equal that of a round without failures after as many commits. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,8 +13,8 @@
 #define COMMITS_MAX 4096
 
 static struct sweep *sweep;           /* NULL: nothing is to fail */
-static uint32_t commits;              /* in this round */
-static uint64_t digests[COMMITS_MAX]; /* of the store after each commit, when nothing fails */
+static uint32_t commits;              /* the number of commits in this round */
+static uint64_t digests[COMMITS_MAX]; /* the store's hash after each commit, in the first round */
 
 static uint64_t digest_of(struct engine *e)
 {
@@ -34,7 +34,8 @@ static uint64_t digest_of(struct engine *e)
     return digest;
 }
 
-/* After a call that may have committed. A start that fails may have stored its epoch. */
+/* Call this after anything that may have committed. Even a start that fails may have stored its
+ * epoch. */
 static void note_digest(struct store *s)
 {
     uint32_t before = commits;
@@ -102,31 +103,32 @@ WRAP(int, store_commit, (struct store * s, struct batch **all, size_t n, char *w
 
 /* ---- judging ---- */
 
-static void complain(struct trace *t, const char *what)
+static void report_mismatch(struct trace *t, const char *what)
 {
     fprintf(stderr, "%s:%u: call %u has failed%s, and %s\n", t->file, t->line, sweep->failing,
             sweep->lasting ? " with all later ones" : "", what);
     t->wrong++;
 }
 
-void trace_failed(void *ctx, int error, const char *why)
+void trace_on_broker_failure(void *ctx, int error, const char *why)
 {
     if (!sweep || !sweep->failed || (error != MUSTER_ENOMEM && error != MUSTER_EIO) || !why[0])
-        trace_wrong(ctx, "the broker has failed: %s: %s", err_code(error), why);
+        trace_fail(ctx, "the broker has failed: %s: %s", err_code(error), why);
 }
 
-/* A broker may be silent because it has stopped, but never wrong. */
-static bool judge(struct trace *t, struct slice said, struct slice expected)
+/* A broker that has stopped may give less output than expected, but never different output. */
+static bool check_output(struct trace *t, struct slice output, struct slice expected)
 {
-    bool begins = said.len <= expected.len && slice_eq(said, slice_of(expected.data, said.len));
-    if (t->h.down ? begins : slice_eq(said, expected))
+    bool begins =
+        output.len <= expected.len && slice_eq(output, slice_of(expected.data, output.len));
+    if (t->h.down ? begins : slice_eq(output, expected))
         return !t->h.down;
-    complain(t, "the script expected");
-    fprintf(stderr, "%.*sbut it said\n%.*s", SLICE_FMT(expected), SLICE_FMT(said));
+    report_mismatch(t, "the script expected");
+    fprintf(stderr, "%.*sbut it said\n%.*s", SLICE_FMT(expected), SLICE_FMT(output));
     return false;
 }
 
-static bool is_whole(struct engine *e)
+static bool store_verifies(struct engine *e)
 {
     struct verify v = {.engine = e};
     int error = engine_begin(e);
@@ -145,15 +147,15 @@ static void play_round(struct trace *t, FILE *file, struct sweep *s)
     trace_boot(t, &options);
     buf_reset(&t->out);
     if (!t->h.down)
-        trace_run_script(t, file, judge);
+        trace_run_script(t, file, check_output);
     struct engine *engine = t->h.store->engine;
     if (!t->wrong && digest_of(engine) != digests[commits % COMMITS_MAX])
-        complain(t, "the store has other rows than without that");
+        report_mismatch(t, "the store has other rows than without that");
     sweep = NULL;
     harness_crash(&t->h);
     sweep = s;
-    if (!t->wrong && !is_whole(engine))
-        complain(t, "the store is damaged");
+    if (!t->wrong && !store_verifies(engine))
+        report_mismatch(t, "the store is damaged");
     harness_stop(&t->h);
 }
 

@@ -1,4 +1,4 @@
-/* trace_names.c: peers and jobs of a script by name. A job's name is its args. */
+/* trace_names.c: looks up the peers and jobs of a script by name. A job's name is its args. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@ struct peer *trace_peer(struct trace *t, const char *name)
         if (strcmp(t->peers[i].name, name) == 0)
             return &t->peers[i];
     if (t->peer_count == TRACE_PEERS || strlen(name) >= NAME_BYTES)
-        trace_wrong(t, "%s is one peer too many, or its name is too long", name);
+        trace_fail(t, "%s is one peer too many, or its name is too long", name);
     struct peer *p = &t->peers[t->peer_count++];
     *p = (struct peer){.slots = 1};
     memcpy(p->name, name, strlen(name) + 1);
@@ -21,7 +21,7 @@ struct peer *trace_peer(struct trace *t, const char *name)
     return p;
 }
 
-struct peer *trace_peer_on(struct trace *t, route_t route)
+struct peer *trace_peer_on_route(struct trace *t, route_t route)
 {
     for (uint32_t i = 0; route && i < t->peer_count; i++)
         if (t->peers[i].route == route)
@@ -29,7 +29,7 @@ struct peer *trace_peer_on(struct trace *t, route_t route)
     return NULL;
 }
 
-static struct named_job *find(struct trace *t, const char *name, size_t len)
+static struct named_job *find_job(struct trace *t, const char *name, size_t len)
 {
     for (uint32_t i = 0; i < t->job_count; i++)
         if (strlen(t->jobs[i].name) == len && memcmp(t->jobs[i].name, name, len) == 0)
@@ -39,33 +39,33 @@ static struct named_job *find(struct trace *t, const char *name, size_t len)
 
 struct named_job *trace_job(struct trace *t, const char *name)
 {
-    struct named_job *j = find(t, name, strlen(name));
+    struct named_job *j = find_job(t, name, strlen(name));
     if (j)
         return j;
     if (t->job_count == TRACE_JOBS || strlen(name) >= NAME_BYTES)
-        trace_wrong(t, "%s is one job too many, or its name is too long", name);
+        trace_fail(t, "%s is one job too many, or its name is too long", name);
     j = &t->jobs[t->job_count++];
     *j = (struct named_job){.run = 1};
     memcpy(j->name, name, strlen(name) + 1);
     return j;
 }
 
-uint64_t trace_run(struct trace *t, const char *text, uint32_t *ret_run)
+uint64_t trace_parse_run(struct trace *t, const char *text, uint32_t *ret_run)
 {
     const char *dot = strchr(text, '.');
-    const struct named_job *j = find(t, text, dot ? (size_t)(dot - text) : strlen(text));
+    const struct named_job *j = find_job(t, text, dot ? (size_t)(dot - text) : strlen(text));
     if (*text == '#') { /* an id that was never issued, or not by this broker */
-        *ret_run = dot ? (uint32_t)trace_number(t, dot + 1) : 1;
+        *ret_run = dot ? (uint32_t)trace_parse_number(t, dot + 1) : 1;
         return strtoull(text + 1, NULL, 10) << 8;
     }
     if (!j || !j->id)
-        trace_wrong(t, "job %s is not known yet", text);
-    *ret_run = dot ? (uint32_t)trace_number(t, dot + 1) : j->run;
+        trace_fail(t, "job %s is not known yet", text);
+    *ret_run = dot ? (uint32_t)trace_parse_number(t, dot + 1) : j->run;
     return j->id;
 }
 
 /* A schedule's run is called after it and its nominal time: S@60. */
-static struct named_job *run_of(struct trace *t, const struct op *op)
+static struct named_job *schedule_run_job(struct trace *t, const struct op *op)
 {
     struct buf name;
     buf_init(&name, NAME_BYTES);
@@ -73,13 +73,13 @@ static struct named_job *run_of(struct trace *t, const struct op *op)
     say_time(&name, op->submit.spec->nominal_ms);
     buf_append(&name, "", 1);
     if (name.error)
-        trace_wrong(t, "the name of a schedule is too long");
+        trace_fail(t, "the name of a schedule is too long");
     struct named_job *j = trace_job(t, (const char *)name.data);
     buf_fini(&name);
     return j;
 }
 
-void trace_learn(struct trace *t, const struct batch *b)
+void trace_assign_ids(struct trace *t, const struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
@@ -87,7 +87,7 @@ void trace_learn(struct trace *t, const struct batch *b)
         for (uint32_t n = 0; op->type == OP_SUBMIT && n < op->submit.count; n++) {
             size_t len = slice_u32_at(op->submit.arg_lengths, n);
             struct named_job *j =
-                op->submit.verdict ? run_of(t, op) : find(t, (const char *)args, len);
+                op->submit.verdict ? schedule_run_job(t, op) : find_job(t, (const char *)args, len);
             bool anew = j && op->submit.verdict && !j->stored;
             if (j && (!j->id || anew))
                 j->id = op->submit.first_id + 256 * (uint64_t)n;
@@ -96,12 +96,12 @@ void trace_learn(struct trace *t, const struct batch *b)
     }
 }
 
-void trace_learn_stored(struct trace *t, const struct batch *b)
+void trace_confirm_ids(struct trace *t, const struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         if (op->type == OP_SUBMIT && op->submit.verdict && op->result == 0)
-            run_of(t, op)->id = op->submit.first_id;
+            schedule_run_job(t, op)->id = op->submit.first_id;
         for (uint32_t n = 0; op->type == OP_SUBMIT && n < t->job_count; n++) {
             struct named_job *j = &t->jobs[n];
             uint64_t first = op->submit.first_id;
@@ -113,7 +113,7 @@ void trace_learn_stored(struct trace *t, const struct batch *b)
     }
 }
 
-void trace_unlearn(struct trace *t)
+void trace_drop_unstored_ids(struct trace *t)
 {
     for (uint32_t i = 0; i < t->job_count; i++)
         if (!t->jobs[i].stored)
@@ -131,7 +131,7 @@ static const char *job_name(void *ctx, uint64_t id)
 
 static const char *route_name(void *ctx, route_t route)
 {
-    const struct peer *p = trace_peer_on(ctx, route);
+    const struct peer *p = trace_peer_on_route(ctx, route);
     return p ? p->name : "nobody";
 }
 

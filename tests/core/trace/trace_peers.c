@@ -1,4 +1,4 @@
-/* trace_peers.c: what workers and clients say, as commands. */
+/* trace_peers.c: the script commands that send the messages of workers and clients to the core. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -6,15 +6,15 @@
 
 #define ITEMS_MAX 512
 
-static void step(struct trace *t, struct event *e)
+static void send_event(struct trace *t, struct event *e)
 {
-    const struct peer *p = trace_peer_on(t, e->route);
+    const struct peer *p = trace_peer_on_route(t, e->route);
     e->access = p && p->access.owner ? &p->access : NULL;
     harness_step(&t->h, e);
     event_release(e);
 }
 
-static struct peer *who(struct trace *t, const struct command *c)
+static struct peer *command_peer(struct trace *t, const struct command *c)
 {
     struct peer *p = trace_peer(t, command_word(t, c, 0));
     const char *on = command_option(c, "on"); /* another peer's connection */
@@ -27,84 +27,86 @@ static struct peer *who(struct trace *t, const struct command *c)
     return p;
 }
 
-static uint32_t cut_slices(char *text, struct slice *to, uint32_t max)
+static uint32_t split_slices(char *text, struct slice *to, uint32_t max)
 {
     char *items[ITEMS_MAX];
-    uint32_t count = trace_list(text, items, max < ITEMS_MAX ? max : ITEMS_MAX);
+    uint32_t count = trace_split_list(text, items, max < ITEMS_MAX ? max : ITEMS_MAX);
     for (uint32_t i = 0; i < count; i++)
         to[i] = slice_str(items[i]);
     return count;
 }
 
-static void keep(const struct trace *t, char *to, size_t size, const char *from)
+static void copy_text(const struct trace *t, char *to, size_t size, const char *from)
 {
     if (!from)
         return;
     if (strlen(from) >= size)
-        trace_wrong(t, "%s is too long", from);
+        trace_fail(t, "%s is too long", from);
     memcpy(to, from, strlen(from) + 1);
 }
 
 /* ---- keys ---- */
 
 /* key c1 N [queues=a,b*]: the peer has key number N from now on. */
-static void key(struct trace *t, const struct command *c)
+static void cmd_key(struct trace *t, const struct command *c)
 {
     struct peer *p = trace_peer(t, command_word(t, c, 0));
-    keep(t, p->patterns, sizeof p->patterns, command_option(c, "queues"));
-    p->access = (struct access){.owner = trace_number(t, command_word(t, c, 1)),
-                                .patterns = p->pattern_slices,
-                                .count = cut_slices(p->patterns, p->pattern_slices, PEER_PATTERNS)};
+    copy_text(t, p->patterns, sizeof p->patterns, command_option(c, "queues"));
+    p->access =
+        (struct access){.owner = trace_parse_number(t, command_word(t, c, 1)),
+                        .patterns = p->pattern_slices,
+                        .count = split_slices(p->patterns, p->pattern_slices, PEER_PATTERNS)};
 }
 
-static void revoke(struct trace *t, const struct command *c)
+static void cmd_revoke(struct trace *t, const struct command *c)
 {
-    uint64_t owner = trace_number(t, command_word(t, c, 0));
+    uint64_t owner = trace_parse_number(t, command_word(t, c, 0));
     struct event e = {.type = EV_REVOKE, .revoke = {.owners = &owner, .count = 1}};
     harness_step(&t->h, &e);
 }
 
 /* ---- workers ---- */
 
-/* "A.1:5s,B": held jobs with their running time; without: not started. */
-static uint32_t cut_held(struct trace *t, char *text, struct held_text *to)
+/* Parses held jobs such as "A.1:5s,B". The time is how long the job has run; a job without one has
+ * not started. */
+static uint32_t parse_held(struct trace *t, char *text, struct held_text *to)
 {
     char *items[ITEMS_MAX];
-    uint32_t count = trace_list(text, items, ITEMS_MAX);
+    uint32_t count = trace_split_list(text, items, ITEMS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         char *time = strchr(items[i], ':');
         if (time)
             *time++ = '\0';
-        to[i].id = trace_run(t, items[i], &to[i].run);
-        to[i].ms = time ? (uint32_t)trace_time(t, time) : UINT32_MAX;
+        to[i].id = trace_parse_run(t, items[i], &to[i].run);
+        to[i].ms = time ? (uint32_t)trace_parse_duration(t, time) : UINT32_MAX;
     }
     return count;
 }
 
 /* Returns `room`, or NULL for an empty list. */
-static const uint32_t *cut_numbers(struct trace *t, const char *list, uint32_t *room)
+static const uint32_t *parse_numbers(struct trace *t, const char *list, uint32_t *room)
 {
     char text[64], *items[ITEMS_MAX];
-    keep(t, text, sizeof text, list);
-    uint32_t count = trace_list(text, items, ITEMS_MAX);
+    copy_text(t, text, sizeof text, list);
+    uint32_t count = trace_split_list(text, items, ITEMS_MAX);
     for (uint32_t i = 0; i < count; i++)
-        room[i] = (uint32_t)trace_number(t, items[i]);
+        room[i] = (uint32_t)trace_parse_number(t, items[i]);
     return count ? room : NULL;
 }
 
-static void hello(struct trace *t, const struct command *c)
+static void cmd_hello(struct trace *t, const struct command *c)
 {
     static struct held_text held[ITEMS_MAX];
     static struct slice queues[ITEMS_MAX], kinds[ITEMS_MAX];
     static uint32_t weights[ITEMS_MAX], queue_slots[ITEMS_MAX];
-    struct peer *p = who(t, c);
+    struct peer *p = command_peer(t, c);
     const char *part = command_option(c, "part"), *list = command_option(c, "held");
     char text[4096] = "", queue_text[256], kind_text[256];
-    keep(t, p->queues, sizeof p->queues, command_option(c, "queues"));
-    keep(t, p->kinds, sizeof p->kinds, command_option(c, "kinds"));
-    keep(t, p->weights, sizeof p->weights, command_option(c, "weights"));
-    keep(t, p->queue_slots, sizeof p->queue_slots, command_option(c, "queue_slots"));
-    keep(t, text, sizeof text, list);
+    copy_text(t, p->queues, sizeof p->queues, command_option(c, "queues"));
+    copy_text(t, p->kinds, sizeof p->kinds, command_option(c, "kinds"));
+    copy_text(t, p->weights, sizeof p->weights, command_option(c, "weights"));
+    copy_text(t, p->queue_slots, sizeof p->queue_slots, command_option(c, "queue_slots"));
+    copy_text(t, text, sizeof text, list);
     memcpy(queue_text, p->queues, sizeof queue_text);
     memcpy(kind_text, p->kinds, sizeof kind_text);
     p->slots = (uint32_t)command_number(t, c, "slots", p->slots);
@@ -123,24 +125,24 @@ static void hello(struct trace *t, const struct command *c)
                            .name = p->name,
                            .queues = queues,
                            .kinds = kinds,
-                           .weights = cut_numbers(t, p->weights, weights),
-                           .queue_slots = cut_numbers(t, p->queue_slots, queue_slots),
+                           .weights = parse_numbers(t, p->weights, weights),
+                           .queue_slots = parse_numbers(t, p->queue_slots, queue_slots),
                            .held = held};
-    h.queue_count = cut_slices(queue_text, queues, ITEMS_MAX);
-    h.kind_count = cut_slices(kind_text, kinds, ITEMS_MAX);
-    h.held_count = cut_held(t, text, held);
+    h.queue_count = split_slices(queue_text, queues, ITEMS_MAX);
+    h.kind_count = split_slices(kind_text, kinds, ITEMS_MAX);
+    h.held_count = parse_held(t, text, held);
     struct event e = event_hello(p->route, &h);
     e.worker_hello.shows_logs = !command_has(c, "old");
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static void credit(struct trace *t, const struct command *c)
+static void cmd_credit(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     struct event e = {.type = EV_CREDIT, .route = p->route};
     e.credit.hello = command_number(t, c, "hello", p->hello);
-    e.credit.credit = (uint32_t)trace_number(t, command_word(t, c, 1));
-    step(t, &e);
+    e.credit.credit = (uint32_t)trace_parse_number(t, command_word(t, c, 1));
+    send_event(t, &e);
 }
 
 static const struct {
@@ -159,7 +161,7 @@ static const struct {
                 {"timeout", OUTCOME_TIMEOUT, NULL}};
 
 /* "A.2=fail:3s": job, outcome, and a delay. */
-static struct result_text cut_result(struct trace *t, char *text)
+static struct result_text parse_result(struct trace *t, char *text)
 {
     struct result_text r = {0};
     char *outcome = strchr(text, '=');
@@ -167,9 +169,9 @@ static struct result_text cut_result(struct trace *t, char *text)
     char *delay = strchr(outcome, ':');
     if (delay)
         *delay++ = '\0';
-    r.id = trace_run(t, text, &r.run);
+    r.id = trace_parse_run(t, text, &r.run);
     r.has_delay = delay != NULL;
-    r.delay_ms = delay ? trace_time(t, delay) : 0;
+    r.delay_ms = delay ? trace_parse_duration(t, delay) : 0;
     for (size_t i = 0; i < sizeof outcomes / sizeof outcomes[0]; i++)
         if (strcmp(outcome, outcomes[i].name) == 0) {
             r.outcome = outcomes[i].outcome;
@@ -177,21 +179,21 @@ static struct result_text cut_result(struct trace *t, char *text)
             r.result = r.outcome == OUTCOME_COMPLETED ? "done" : NULL;
             return r;
         }
-    trace_wrong(t, "%s is no outcome", outcome);
+    trace_fail(t, "%s is no outcome", outcome);
 }
 
-static void results(struct trace *t, const struct command *c)
+static void cmd_results(struct trace *t, const struct command *c)
 {
     struct result_text texts[TRACE_WORDS];
     uint32_t count = 0;
-    struct peer *p = who(t, c);
+    struct peer *p = command_peer(t, c);
     uint64_t number = command_number(t, c, "number", p->number + 1);
-    uint64_t said = command_number(t, c, "hello", p->hello);
+    uint64_t output = command_number(t, c, "hello", p->hello);
     for (uint32_t i = 2; i < c->count; i++) {
         const char *word = c->words[i];
         if (strchr(word, '=') && strncmp(word, "number=", 7) != 0 &&
             strncmp(word, "hello=", 6) != 0 && strncmp(word, "log", 3) != 0)
-            texts[count++] = cut_result(t, c->words[i]);
+            texts[count++] = parse_result(t, c->words[i]);
     }
     for (uint32_t i = 0; i < count; i++) {
         texts[i].log = command_option(c, "log");
@@ -199,97 +201,97 @@ static void results(struct trace *t, const struct command *c)
     }
     if (number > p->number)
         p->number = number;
-    struct event e = event_results(p->route, said, number, texts, count);
-    step(t, &e);
+    struct event e = event_results(p->route, output, number, texts, count);
+    send_event(t, &e);
 }
 
 /* progress w1 A 3/10 [text]; checkpoint w1 A VALUE [number=N] */
-static void report(struct trace *t, const struct command *c)
+static void cmd_progress_or_checkpoint(struct trace *t, const struct command *c)
 {
-    struct peer *p = who(t, c);
+    struct peer *p = command_peer(t, c);
     bool progress = c->words[0][0] == 'p';
     char *word = c->words[3], *total = strchr(word, '/');
     struct report_text r = {.number = (uint32_t)command_number(t, c, "number", p->checkpoints + 1)};
-    r.id = trace_run(t, c->words[2], &r.run);
+    r.id = trace_parse_run(t, c->words[2], &r.run);
     r.text = progress ? c->count > 4 ? c->words[4] : "" : word;
     if (progress) {
         *total++ = '\0';
-        r.done = trace_number(t, word);
-        r.total = trace_number(t, total);
+        r.done = trace_parse_number(t, word);
+        r.total = trace_parse_number(t, total);
     } else {
         p->checkpoints = r.number;
     }
     struct event e = progress ? event_progress(p->route, &r) : event_checkpoint(p->route, &r);
-    step(t, &e);
+    send_event(t, &e);
 }
 
-/* shows w1 NUMBER TEXT [from=N]: to a question about a log. */
-static void shows(struct trace *t, const struct command *c)
+/* shows w1 NUMBER TEXT [from=N]: the worker's answer to request NUMBER for a job's log. */
+static void cmd_show_log(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     struct event e = {.type = EV_LOG_PART, .route = p->route};
-    e.request = trace_number(t, command_word(t, c, 1));
+    e.request = trace_parse_number(t, command_word(t, c, 1));
     e.log_part.offset = command_number(t, c, "from", 0);
-    if (command_plain(c) > 2)
+    if (command_word_count(c) > 2)
         e.log_part.bytes = slice_str(command_word(t, c, 2));
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static void beat(struct trace *t, const struct command *c)
+static void cmd_beat(struct trace *t, const struct command *c)
 {
-    for (uint32_t i = 0; i < command_plain(c); i++) {
+    for (uint32_t i = 0; i < command_word_count(c); i++) {
         const struct peer *p = trace_peer(t, command_word(t, c, i));
         struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_HEARTBEAT : EV_CLIENT_HEARTBEAT,
                           .route = p->route};
-        step(t, &e);
+        send_event(t, &e);
     }
 }
 
-static void goodbye(struct trace *t, const struct command *c)
+static void cmd_goodbye(struct trace *t, const struct command *c)
 {
-    struct peer *p = who(t, c);
+    struct peer *p = command_peer(t, c);
     struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_GOODBYE : EV_CLIENT_GOODBYE,
                       .route = p->route};
-    step(t, &e);
+    send_event(t, &e);
 }
 
 /* ---- clients ---- */
 
-static void client(struct trace *t, const struct command *c)
+static void cmd_client(struct trace *t, const struct command *c)
 {
-    struct peer *p = who(t, c);
+    struct peer *p = command_peer(t, c);
     struct event e = {.type = EV_CLIENT_HELLO, .route = p->route};
     p->hello = command_number(t, c, "number", p->hello + 1);
     e.client_hello.session = p->session;
     e.client_hello.number = p->hello;
     e.client_hello.submit_confirmed = command_number(t, c, "submit_confirmed", 0);
     e.client_hello.done_confirmed = command_number(t, c, "done_confirmed", 0);
-    step(t, &e);
+    send_event(t, &e);
 }
 
 static uint64_t at_option(const struct trace *t, const struct command *c)
 {
-    uint64_t in = command_time(t, c, "at", 0);
+    uint64_t in = command_duration(t, c, "at", 0);
     return in ? harness_wall_ms(&t->h) + in : 0;
 }
 
-/* submit c1 A,B,C ...; "A*300": A0 to A299 */
-static uint32_t cut_jobs(struct trace *t, char *text, char *keys, struct job_text *to)
+/* Parses the job names of a submit, such as "A,B,C". "A*300" stands for A0 to A299. */
+static uint32_t parse_jobs(struct trace *t, char *text, char *keys, struct job_text *to)
 {
     static char names[BATCH_JOBS_MAX][NAME_BYTES];
     char *items[BATCH_JOBS_MAX], *key_items[BATCH_JOBS_MAX];
-    uint32_t count = trace_list(text, items, BATCH_JOBS_MAX), made = 0;
-    uint32_t key_count = trace_list(keys, key_items, BATCH_JOBS_MAX);
+    uint32_t count = trace_split_list(text, items, BATCH_JOBS_MAX), made = 0;
+    uint32_t key_count = trace_split_list(keys, key_items, BATCH_JOBS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         char *star = strchr(items[i], '*');
-        uint64_t copies = star ? trace_number(t, star + 1) : 1;
+        uint64_t copies = star ? trace_parse_number(t, star + 1) : 1;
         if (star)
             *star = '\0';
         for (uint64_t n = 0; n < copies && made < BATCH_JOBS_MAX; n++, made++) {
             if (star)
                 snprintf(names[made], NAME_BYTES, "%.16s%u", items[i], (unsigned)n);
             else
-                keep(t, names[made], NAME_BYTES, items[i]);
+                copy_text(t, names[made], NAME_BYTES, items[i]);
             trace_job(t, names[made]);
             to[made] = (struct job_text){.args = names[made]};
             if (i < key_count && strcmp(key_items[i], "-") != 0)
@@ -299,7 +301,8 @@ static uint32_t cut_jobs(struct trace *t, char *text, char *keys, struct job_tex
     return made;
 }
 
-static void batch_options(const struct trace *t, const struct command *c, struct submit_text *s)
+static void parse_batch_options(const struct trace *t, const struct command *c,
+                                struct submit_text *s)
 {
     s->spec.batch = slice_str(command_option(c, "batch"));
     s->spec.after = slice_str(command_option(c, "after"));
@@ -311,19 +314,19 @@ static void batch_options(const struct trace *t, const struct command *c, struct
     s->in_order = s->spec.after.len > 0;
 }
 
-static void submit(struct trace *t, const struct command *c)
+static void cmd_submit(struct trace *t, const struct command *c)
 {
     static struct job_text jobs[BATCH_JOBS_MAX];
     char text[4096] = "", keys[4096] = "";
-    struct peer *p = who(t, c);
+    struct peer *p = command_peer(t, c);
     struct submit_text s = {.number = command_number(t, c, "number", p->number + 1),
                             .confirmed = command_number(t, c, "confirmed", 0),
                             .queue = command_option(c, "queue"),
                             .kind = command_option(c, "kind"),
                             .priority = (uint8_t)command_number(t, c, "priority", 5),
-                            .delay_ms = command_time(t, c, "delay", 0),
+                            .delay_ms = command_duration(t, c, "delay", 0),
                             .at_ms = at_option(t, c),
-                            .expires_in_ms = command_time(t, c, "expires", 0),
+                            .expires_in_ms = command_duration(t, c, "expires", 0),
                             .notify = command_has(c, "notify"),
                             .spec = job_spec_default,
                             .jobs = jobs};
@@ -331,34 +334,35 @@ static void submit(struct trace *t, const struct command *c)
     s.queue = s.queue ? s.queue : "q";
     s.kind = s.kind ? s.kind : "a";
     s.spec.max_attempts = (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
-    s.spec.run_timeout_ms = (uint32_t)command_time(t, c, "timeout", RUN_TIMEOUT_DEFAULT_MS);
-    s.spec.total_timeout_ms = command_time(t, c, "total", 0);
+    s.spec.run_timeout_ms = (uint32_t)command_duration(t, c, "timeout", RUN_TIMEOUT_DEFAULT_MS);
+    s.spec.total_timeout_ms = command_duration(t, c, "total", 0);
     s.spec.on_failure = slice_str(command_option(c, "on_failure"));
     s.spec.discard_failed = command_has(c, "discard_failed");
     if (backoff && backoff_parse(backoff, &s.spec.backoff) != 0)
-        trace_wrong(t, "%s is no backoff", backoff);
-    batch_options(t, c, &s);
+        trace_fail(t, "%s is no backoff", backoff);
+    parse_batch_options(t, c, &s);
     if (s.number > p->number)
         p->number = s.number;
-    keep(t, text, sizeof text, command_word(t, c, 1));
-    keep(t, keys, sizeof keys, command_option(c, "keys"));
-    s.count = cut_jobs(t, text, keys, jobs);
+    copy_text(t, text, sizeof text, command_word(t, c, 1));
+    copy_text(t, keys, sizeof keys, command_option(c, "keys"));
+    s.count = parse_jobs(t, text, keys, jobs);
     struct event e = event_submit(p->route, &s);
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static uint32_t cut_ids(struct trace *t, const struct command *c, uint64_t *ids)
+static uint32_t parse_ids(struct trace *t, const struct command *c, uint64_t *ids)
 {
     uint32_t count = 0, run;
-    for (uint32_t i = 1; i < command_plain(c); i++)
-        ids[count++] = trace_run(t, command_word(t, c, i), &run);
+    for (uint32_t i = 1; i < command_word_count(c); i++)
+        ids[count++] = trace_parse_run(t, command_word(t, c, i), &run);
     return count;
 }
 
-/* By filter; one slice. */
-static void cancel_all(struct trace *t, const struct command *c)
+/* Sends one request to cancel by filter. If more jobs match than one request covers, the rest
+ * stay. */
+static void cmd_cancel_all(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     const char *state = command_option(c, "state");
     struct event e = {.type = EV_CANCEL_ALL, .route = p->route};
     enum job_state parsed;
@@ -368,39 +372,39 @@ static void cancel_all(struct trace *t, const struct command *c)
     e.cancel_all.queue = slice_str(command_option(c, "queue"));
     e.cancel_all.kind = slice_str(command_option(c, "kind"));
     e.cancel_all.from.by_id = command_has(c, "by_id");
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static void by_ids(struct trace *t, const struct command *c)
+static void cmd_get_wait_or_cancel(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     char first = c->words[0][0];
     enum event_type type = first == 'g' ? EV_GET : first == 'w' ? EV_WAIT : EV_CANCEL;
-    uint32_t count = cut_ids(t, c, ids);
+    uint32_t count = parse_ids(t, c, ids);
     struct event e = event_ids(type, p->route, ids, count);
-    e.ids.hold_ms = (uint32_t)command_time(t, c, "hold", 0);
-    step(t, &e);
+    e.ids.hold_ms = (uint32_t)command_duration(t, c, "hold", 0);
+    send_event(t, &e);
 }
 
 /* log c1 A [attempt=N] [from=N] [hold=T] */
-static void read_log(struct trace *t, const struct command *c)
+static void cmd_log(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = who(t, c);
-    (void)cut_ids(t, c, ids);
+    const struct peer *p = command_peer(t, c);
+    (void)parse_ids(t, c, ids);
     struct event e = {.type = EV_LOG, .route = p->route};
     e.log.id = ids[0];
     e.log.attempt = (uint32_t)command_number(t, c, "attempt", 0);
     e.log.offset = command_number(t, c, "from", 0);
-    e.log.hold_ms = (uint32_t)command_time(t, c, "hold", 0);
-    step(t, &e);
+    e.log.hold_ms = (uint32_t)command_duration(t, c, "hold", 0);
+    send_event(t, &e);
 }
 
-static void parked(struct trace *t, const struct command *c)
+static void cmd_parked_order(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     char first = c->words[0][0];
     enum parked_action action = first == 'd'   ? PARKED_DELETE
                                 : first == 'n' ? PARKED_RUN_NOW
@@ -408,27 +412,27 @@ static void parked(struct trace *t, const struct command *c)
                                 : first == 'f' ? PARKED_FROM_START
                                                : PARKED_RETRY;
     bool all = command_has(c, "all");
-    uint32_t count = all ? 0 : cut_ids(t, c, ids);
+    uint32_t count = all ? 0 : parse_ids(t, c, ids);
     struct event e = event_parked(p->route, action, ids, count);
     e.parked.all = all;
     e.parked.queue = slice_str(command_option(c, "queue"));
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static void pause_queue(struct trace *t, const struct command *c)
+static void cmd_pause_or_resume(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     struct event e = {.type = EV_PAUSE, .route = p->route};
     e.pause.queue = slice_str(command_word(t, c, 1));
     e.pause.paused = c->words[0][0] == 'p';
-    step(t, &e);
+    send_event(t, &e);
 }
 
 /* defaults C kind=K|queue=Q [priority=N] [max_attempts=N] [delay=T] [expires=T] [unset]; without a
  * name they are listed. */
-static void defaults(struct trace *t, const struct command *c)
+static void cmd_defaults(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     const char *kind = command_option(c, "kind"), *queue = command_option(c, "queue");
     struct event e = {.type = kind || queue ? EV_DEFAULTS_SET : EV_DEFAULTS, .route = p->route};
     struct defaults *set = &e.defaults.set;
@@ -436,27 +440,27 @@ static void defaults(struct trace *t, const struct command *c)
     set->of_kind = kind != NULL;
     set->name = slice_str(kind ? kind : queue);
     set->asked.priority = command_number(t, c, "priority", PRIORITY_DEFAULT);
-    set->asked.delay_ms = command_time(t, c, "delay", 0);
-    set->asked.expires_in_ms = command_time(t, c, "expires", 0);
+    set->asked.delay_ms = command_duration(t, c, "delay", 0);
+    set->asked.expires_in_ms = command_duration(t, c, "expires", 0);
     set->asked.spec.max_attempts =
         (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
     set->asked.said = job_request_unusual(&set->asked);
     e.defaults.unset = command_has(c, "unset") ? UINT32_MAX : 0;
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static void drain(struct trace *t, const struct command *c)
+static void cmd_drain(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     struct event e = {.type = EV_DRAIN, .route = p->route};
     e.drain.who = slice_str(command_word(t, c, 1));
     e.drain.drained = c->words[0][0] == 'd';
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static void list(struct trace *t, const struct command *c)
+static void cmd_list(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     const char *state = command_option(c, "state");
     struct event e = {.type = EV_LIST, .route = p->route};
     enum job_state parsed;
@@ -466,10 +470,10 @@ static void list(struct trace *t, const struct command *c)
     e.list.queue = slice_str(command_option(c, "queue"));
     e.list.kind = slice_str(command_option(c, "kind"));
     e.list.limit = (uint32_t)command_number(t, c, "limit", 100);
-    step(t, &e);
+    send_event(t, &e);
 }
 
-static void ask(struct trace *t, const struct command *c)
+static void cmd_question(struct trace *t, const struct command *c)
 {
     static const struct {
         const char *name;
@@ -478,28 +482,28 @@ static void ask(struct trace *t, const struct command *c)
                  {"workers", EV_WORKERS},
                  {"stats", EV_STATS},
                  {"snapshot", EV_SNAPSHOT}};
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(c->words[0], kinds[i].name) == 0) {
             struct event e = {.type = kinds[i].type, .route = p->route};
-            step(t, &e);
+            send_event(t, &e);
         }
 }
 
-static void kept(struct trace *t, const struct command *c)
+static void cmd_batch_results(struct trace *t, const struct command *c)
 {
     struct op read = {.type = OP_BATCH_RESULTS};
     read.batch_results.name = slice_str(command_word(t, c, 1));
     read.batch_results.limit = 100;
-    harness_ask(&t->h, who(t, c)->route, 0, &read);
+    harness_ask(&t->h, command_peer(t, c)->route, 0, &read);
 }
 
-static void done_ack(struct trace *t, const struct command *c)
+static void cmd_done_ack(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     struct event e = {.type = EV_DONE_ACK, .route = p->route};
-    e.done_ack.number = trace_number(t, command_word(t, c, 1));
-    step(t, &e);
+    e.done_ack.number = trace_parse_number(t, command_word(t, c, 1));
+    send_event(t, &e);
 }
 
 bool trace_peer_command(struct trace *t, const struct command *c)
@@ -508,18 +512,40 @@ bool trace_peer_command(struct trace *t, const struct command *c)
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"key", key},           {"revoke", revoke},      {"hello", hello},
-        {"credit", credit},     {"results", results},    {"progress", report},
-        {"checkpoint", report}, {"beat", beat},          {"client", client},
-        {"goodbye", goodbye},   {"submit", submit},      {"get", by_ids},
-        {"wait", by_ids},       {"cancel", by_ids},      {"cancel_all", cancel_all},
-        {"retry", parked},      {"delete", parked},      {"now", parked},
-        {"hurry", parked},      {"from_start", parked},  {"list", list},
-        {"pause", pause_queue}, {"resume", pause_queue}, {"defaults", defaults},
-        {"drain", drain},       {"undrain", drain},      {"queues", ask},
-        {"workers", ask},       {"stats", ask},          {"snapshot", ask},
-        {"kept", kept},         {"done_ack", done_ack},  {"log", read_log},
-        {"shows", shows},
+        {"key", cmd_key},
+        {"revoke", cmd_revoke},
+        {"hello", cmd_hello},
+        {"credit", cmd_credit},
+        {"results", cmd_results},
+        {"progress", cmd_progress_or_checkpoint},
+        {"checkpoint", cmd_progress_or_checkpoint},
+        {"beat", cmd_beat},
+        {"client", cmd_client},
+        {"goodbye", cmd_goodbye},
+        {"submit", cmd_submit},
+        {"get", cmd_get_wait_or_cancel},
+        {"wait", cmd_get_wait_or_cancel},
+        {"cancel", cmd_get_wait_or_cancel},
+        {"cancel_all", cmd_cancel_all},
+        {"retry", cmd_parked_order},
+        {"delete", cmd_parked_order},
+        {"now", cmd_parked_order},
+        {"hurry", cmd_parked_order},
+        {"from_start", cmd_parked_order},
+        {"list", cmd_list},
+        {"pause", cmd_pause_or_resume},
+        {"resume", cmd_pause_or_resume},
+        {"defaults", cmd_defaults},
+        {"drain", cmd_drain},
+        {"undrain", cmd_drain},
+        {"queues", cmd_question},
+        {"workers", cmd_question},
+        {"stats", cmd_question},
+        {"snapshot", cmd_question},
+        {"kept", cmd_batch_results},
+        {"done_ack", cmd_done_ack},
+        {"log", cmd_log},
+        {"shows", cmd_show_log},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
         if (strcmp(c->words[0], table[i].name) == 0) {

@@ -1,4 +1,4 @@
-/* trace_schedules.c: what schedulers and people say about schedules, as commands. */
+/* trace_schedules.c: the script commands that send requests about schedules to the core. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #define PUT_MOST  512
 #define ITEM_MOST TRACE_FIRED
 
-static struct peer *who(struct trace *t, const struct command *c)
+static struct peer *command_peer(struct trace *t, const struct command *c)
 {
     struct peer *p = trace_peer(t, command_word(t, c, 0));
     if (!p->route)
@@ -19,8 +19,9 @@ static struct peer *who(struct trace *t, const struct command *c)
     return p;
 }
 
-/* "60", "-3600", "59.999": seconds since the world began; "now+5", "now". */
-static uint64_t wall_of(const struct trace *t, const char *text)
+/* Parses a time in seconds since the script began ("60", "-3600", "59.999"), or relative to the
+ * present ("now+5", "now"). */
+static uint64_t parse_wall_time(const struct trace *t, const char *text)
 {
     bool from_now = strncmp(text, "now", 3) == 0;
     uint64_t base = from_now ? harness_wall_ms(&t->h) : HARNESS_START_WALL_MS;
@@ -31,14 +32,14 @@ static uint64_t wall_of(const struct trace *t, const char *text)
         return base;
     at += *at == '-' || *at == '+';
     if (!isdigit((unsigned char)*at))
-        trace_wrong(t, "%s is no time", text);
+        trace_fail(t, "%s is no time", text);
     for (; isdigit((unsigned char)*at); at++)
         ms = ms * 10 + (uint64_t)(*at - '0');
     ms *= 1000;
     if (*at == '.' && strlen(at) == 4) /* three digits */
-        ms += trace_number(t, at + 1);
+        ms += trace_parse_number(t, at + 1);
     else if (*at)
-        trace_wrong(t, "%s is no time", text);
+        trace_fail(t, "%s is no time", text);
     return minus ? base - ms : base + ms;
 }
 
@@ -46,7 +47,7 @@ static uint64_t wall_option(const struct trace *t, const struct command *c, cons
                             uint64_t otherwise)
 {
     const char *value = command_option(c, key);
-    return value ? wall_of(t, value) : otherwise;
+    return value ? parse_wall_time(t, value) : otherwise;
 }
 
 static uint8_t overlap_option(const struct trace *t, const struct command *c,
@@ -55,35 +56,36 @@ static uint8_t overlap_option(const struct trace *t, const struct command *c,
     const char *value = command_option(c, "overlap");
     enum overlap overlap = otherwise;
     if (value && overlap_parse(slice_str(value), &overlap) != 0)
-        trace_wrong(t, "%s is no overlap", value);
+        trace_fail(t, "%s is no overlap", value);
     return (uint8_t)overlap;
 }
 
 /* ---- SCHEDULE_PUT, SCHEDULE_ACT ---- */
 
-static void keep_text(const struct trace *t, char *to, size_t size, const char *value)
+static void copy_text(const struct trace *t, char *to, size_t size, const char *value)
 {
     if (!value)
         return;
     if (strlen(value) >= size)
-        trace_wrong(t, "%s is too long", value);
+        trace_fail(t, "%s is too long", value);
     memset(to, 0, size);
     memcpy(to, value, strlen(value));
 }
 
-static void fill_text(const struct trace *t, const struct command *c, struct schedule_text *to)
+static void parse_schedule_options(const struct trace *t, const struct command *c,
+                                   struct schedule_text *to)
 {
     const char *catch_up = command_option(c, "catch_up");
     enum catch_up parsed = CATCH_UP_LATEST;
     if (catch_up && catch_up_parse(slice_str(catch_up), &parsed) != 0)
-        trace_wrong(t, "%s is no catch_up", catch_up);
-    keep_text(t, to->cron, sizeof to->cron, command_option(c, "cron"));
-    keep_text(t, to->queue, sizeof to->queue, command_option(c, "queue"));
-    keep_text(t, to->kind, sizeof to->kind, command_option(c, "kind"));
-    to->delay_ms = command_time(t, c, "delay", 0);
-    to->expires_in_ms = command_time(t, c, "expires", 0);
-    to->window_ms = command_time(t, c, "window", to->window_ms);
-    to->jitter_ms = command_time(t, c, "jitter", 0);
+        trace_fail(t, "%s is no catch_up", catch_up);
+    copy_text(t, to->cron, sizeof to->cron, command_option(c, "cron"));
+    copy_text(t, to->queue, sizeof to->queue, command_option(c, "queue"));
+    copy_text(t, to->kind, sizeof to->kind, command_option(c, "kind"));
+    to->delay_ms = command_duration(t, c, "delay", 0);
+    to->expires_in_ms = command_duration(t, c, "expires", 0);
+    to->window_ms = command_duration(t, c, "window", to->window_ms);
+    to->jitter_ms = command_duration(t, c, "jitter", 0);
     to->priority = (uint8_t)command_number(t, c, "priority", 5);
     to->overlap = overlap_option(t, c, OVERLAP_SKIP);
     to->catch_up = (uint8_t)parsed;
@@ -91,15 +93,15 @@ static void fill_text(const struct trace *t, const struct command *c, struct sch
     to->salt = (uint32_t)command_number(t, c, "salt", 0);
 }
 
-/* "S*300": S0 to S299 */
-static uint32_t cut_names(const struct trace *t, const char *word, char names[][NAME_BYTES],
-                          uint32_t most)
+/* Expands "S*300" to the names S0 to S299. A word without a star is one name. */
+static uint32_t expand_names(const struct trace *t, const char *word, char names[][NAME_BYTES],
+                             uint32_t most)
 {
     const char *star = strchr(word, '*');
-    uint64_t copies = star ? trace_number(t, star + 1) : 1;
+    uint64_t copies = star ? trace_parse_number(t, star + 1) : 1;
     int len = (int)(star ? star - word : (long)strlen(word));
     if (copies > most || len + 8 > NAME_BYTES)
-        trace_wrong(t, "%s is too much", word);
+        trace_fail(t, "%s is too much", word);
     for (uint64_t i = 0; i < copies; i++)
         if (star)
             snprintf(names[i], NAME_BYTES, "%.*s%u", len, word, (unsigned)i);
@@ -108,21 +110,21 @@ static uint32_t cut_names(const struct trace *t, const char *word, char names[][
     return (uint32_t)copies;
 }
 
-static void put(struct trace *t, const struct command *c)
+static void cmd_put(struct trace *t, const struct command *c)
 {
     static char names[PUT_MOST][NAME_BYTES];
     struct schedule_def defs[PUT_MOST];
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     const char *source = command_option(c, "source");
     uint64_t size = command_number(t, c, "size", sizeof(struct schedule_text));
-    uint32_t count = cut_names(t, command_word(t, c, 1), names, PUT_MOST);
+    uint32_t count = expand_names(t, command_word(t, c, 1), names, PUT_MOST);
     uint8_t *bytes = size < sizeof(struct schedule_text) ? NULL : calloc(count, size);
     if (!bytes)
-        trace_wrong(t, "no definition has %llu bytes", (unsigned long long)size);
+        trace_fail(t, "no definition has %llu bytes", (unsigned long long)size);
     for (uint32_t i = 0; i < count; i++) {
         struct schedule_text text;
         schedule_text_default(&text, names[i]);
-        fill_text(t, c, &text);
+        parse_schedule_options(t, c, &text);
         memcpy(bytes + i * size, &text, sizeof text);
         schedule_text_read(slice_of(bytes + i * size, size), &defs[i]);
     }
@@ -134,21 +136,21 @@ static void put(struct trace *t, const struct command *c)
     free(bytes);
 }
 
-static void act(struct trace *t, const struct command *c)
+static void cmd_act(struct trace *t, const struct command *c)
 {
     static char texts[PUT_MOST][NAME_BYTES];
     static const char *const actions[] = {
         [SCHEDULE_PAUSE] = "pause", [SCHEDULE_RESUME] = "resume", [SCHEDULE_DELETE] = "delete"};
     struct slice names[PUT_MOST];
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     const char *action = command_word(t, c, 1), *source = command_option(c, "source");
-    uint32_t count = cut_names(t, command_word(t, c, 2), texts, PUT_MOST);
+    uint32_t count = expand_names(t, command_word(t, c, 2), texts, PUT_MOST);
     struct event e = {.type = EV_SCHEDULE_ACT, .route = p->route};
     for (int i = SCHEDULE_PAUSE; i <= SCHEDULE_DELETE; i++)
         if (strcmp(action, actions[i]) == 0)
             e.schedule_act.action = (uint8_t)i;
     if (!e.schedule_act.action)
-        trace_wrong(t, "%s is done to no schedule", action);
+        trace_fail(t, "%s is done to no schedule", action);
     for (uint32_t i = 0; i < count; i++)
         names[i] = slice_str(texts[i]);
     e.schedule_act.names = names;
@@ -159,23 +161,23 @@ static void act(struct trace *t, const struct command *c)
 
 /* ---- SCHEDULES, LEDGER, NOTICE ---- */
 
-/* From the beginning, or from where the peer is: poll. */
-static void schedules(struct trace *t, const struct command *c)
+/* "schedules" lists all schedules; "poll" asks only for changes since the peer's last reply. */
+static void cmd_schedules_or_poll(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     bool goes_on = c->words[0][0] == 'p';
     struct event e = {.type = EV_SCHEDULES, .route = p->route};
     e.schedules.name = slice_str(command_option(c, "name"));
     e.schedules.epoch = goes_on ? p->epoch : t->h.core->epoch;
     e.schedules.after = command_number(t, c, "after", goes_on ? p->revision : 0);
     e.schedules.limit = (uint32_t)command_number(t, c, "limit", 1000);
-    e.schedules.hold_ms = (uint32_t)command_time(t, c, "hold", 0);
+    e.schedules.hold_ms = (uint32_t)command_duration(t, c, "hold", 0);
     harness_step(&t->h, &e);
 }
 
-static void ledger(struct trace *t, const struct command *c)
+static void cmd_ledger(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     struct op read = {.type = OP_LEDGER};
     read.ledger.name = slice_str(command_word(t, c, 1));
     read.ledger.before_ms = wall_option(t, c, "before", UINT64_MAX);
@@ -184,9 +186,9 @@ static void ledger(struct trace *t, const struct command *c)
     harness_ask(&t->h, p->route, 0, &read);
 }
 
-static void notice(struct trace *t, const struct command *c)
+static void cmd_notice(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     struct event e = {.type = EV_NOTICE, .route = p->route};
     e.notice.source = slice_str(command_word(t, c, 1));
     e.notice.code = slice_str(command_word(t, c, 2));
@@ -194,10 +196,10 @@ static void notice(struct trace *t, const struct command *c)
     harness_step(&t->h, &e);
 }
 
-/* "file a 1f": it runs with the file of this hash */
-static void file(struct trace *t, const struct command *c)
+/* "file a 1f": the scheduler "a" announces that it runs with the file whose hash is 1f. */
+static void cmd_file(struct trace *t, const struct command *c)
 {
-    const struct peer *p = who(t, c);
+    const struct peer *p = command_peer(t, c);
     const char *source = command_option(c, "source");
     const struct access *access = p->access.owner ? &p->access : NULL;
     struct event e = {.type = EV_SCHEDULE_FILE, .route = p->route, .access = access};
@@ -217,93 +219,96 @@ struct items {
     uint8_t asks[ITEM_MOST];
 };
 
-static const struct schedule *schedule_called(const struct trace *t, const char *name)
+static const struct schedule *find_schedule(const struct trace *t, const char *name)
 {
     return strmap_get(&t->h.core->schedules.by_name, slice_str(name));
 }
 
-static struct through *told(struct trace *t, const struct peer *p, const char *name)
+static struct through *find_through(struct trace *t, const struct peer *p, const char *name)
 {
-    for (uint32_t i = 0; i < t->told_count; i++)
-        if (t->told[i].peer == p && strcmp(t->told[i].name, name) == 0)
-            return &t->told[i];
+    for (uint32_t i = 0; i < t->through_count; i++)
+        if (t->throughs[i].peer == p && strcmp(t->throughs[i].name, name) == 0)
+            return &t->throughs[i];
     return NULL;
 }
 
-static void tell(struct trace *t, const struct peer *p, const char *name, uint64_t ms)
+static void remember_through(struct trace *t, const struct peer *p, const char *name, uint64_t ms)
 {
-    struct through *x = told(t, p, name);
-    if (!x && t->told_count == TRACE_TOLD)
-        return; /* of the hundreds of some scripts nobody fires */
+    struct through *x = find_through(t, p, name);
+    if (!x && t->through_count == TRACE_THROUGHS)
+        return; /* scripts with hundreds of schedules do not fire them */
     if (!x)
-        x = &t->told[t->told_count++];
+        x = &t->throughs[t->through_count++];
     x->peer = p;
     snprintf(x->name, sizeof x->name, "%s", name);
     x->ms = ms;
 }
 
-/* What the one before it in this FIRE would leave, or what the peer was told. */
-static uint64_t previous_of(struct trace *t, const struct peer *p, const struct fired *f,
-                            const struct items *items, const char *name)
+/* Returns the default for an item's previous time: the schedule's last nominal time in this FIRE,
+ * or else the time that was last reported to the peer. */
+static uint64_t previous_nominal_ms(struct trace *t, const struct peer *p, const struct fired *f,
+                                    const struct items *items, const char *name)
 {
     for (uint32_t i = f->count; i-- > 0;)
         if (strcmp(f->names[i], name) == 0)
             return items->nominals_ms[i];
-    const struct through *x = told(t, p, name);
-    const struct schedule *s = schedule_called(t, name);
+    const struct through *x = find_through(t, p, name);
+    const struct schedule *s = find_schedule(t, name);
     return x ? x->ms : s ? s->through_ms : 0;
 }
 
-static uint8_t ask_of(const struct trace *t, const char *text)
+static uint8_t parse_fire_ask(const struct trace *t, const char *text)
 {
     static const char *const asks[FIRE_ASK_COUNT] = {"run", "missed", "gap"};
     for (int i = 0; i < FIRE_ASK_COUNT; i++)
         if (strcmp(asks[i], text) == 0)
             return (uint8_t)i;
-    trace_wrong(t, "%s is not asked for", text);
+    trace_fail(t, "%s is not asked for", text);
 }
 
-/* "S:60", "S:60:missed", "S:60/0" (the one before it is 0), "S:60.001:missed#1+60" (60, the first
- * of them 1) */
-static void cut_item(struct trace *t, const struct peer *p, char *text, struct fired *f,
-                     struct items *items)
+/* Parses one item of a FIRE: "S:60" or "S:60:missed". In "S:60/0", 0 is the previous nominal time.
+ * In "S:60.001:missed#1+60", the number after "#" is how many times were missed, and that after "+"
+ * is the first of them. */
+static void parse_fire_item(struct trace *t, const struct peer *p, char *text, struct fired *f,
+                            struct items *items)
 {
     uint32_t at = f->count;
     char *many = strchr(text, '#'), *previous = strchr(text, '/');
     if (at == ITEM_MOST)
-        trace_wrong(t, "there are too many times");
+        trace_fail(t, "there are too many times");
     if (many)
         *many++ = '\0';
     if (previous)
         *previous++ = '\0';
     char *nominal = strchr(text, ':');
-    if (nominal) /* a trigger need not have any */
+    if (nominal) /* a trigger needs no nominal time */
         *nominal++ = '\0';
     char *ask = nominal ? strchr(nominal, ':') : NULL;
     if (ask)
         *ask++ = '\0';
-    const struct schedule *s = schedule_called(t, text);
+    const struct schedule *s = find_schedule(t, text);
     items->revisions[at] = s ? s->revision : 0;
-    items->nominals_ms[at] = nominal ? wall_of(t, nominal) : 0;
-    items->asks[at] = ask ? ask_of(t, ask) : FIRE_RUN;
-    items->previous_ms[at] = previous ? wall_of(t, previous) : previous_of(t, p, f, items, text);
+    items->nominals_ms[at] = nominal ? parse_wall_time(t, nominal) : 0;
+    items->asks[at] = ask ? parse_fire_ask(t, ask) : FIRE_RUN;
+    items->previous_ms[at] =
+        previous ? parse_wall_time(t, previous) : previous_nominal_ms(t, p, f, items, text);
     if (many) {
         char *first = strchr(many, '+');
         if (!first)
-            trace_wrong(t, "%s says of no first one", many);
+            trace_fail(t, "%s says of no first one", many);
         *first++ = '\0';
-        items->counts[at] = (uint32_t)trace_number(t, many);
-        items->firsts_ms[at] = wall_of(t, first);
+        items->counts[at] = (uint32_t)trace_parse_number(t, many);
+        items->firsts_ms[at] = parse_wall_time(t, first);
     }
     snprintf(f->names[at], NAME_BYTES, "%s", text);
     f->count++;
     items->count++;
 }
 
-static void fire(struct trace *t, const struct command *c)
+static void cmd_fire(struct trace *t, const struct command *c)
 {
     static struct items items;
-    struct peer *p = who(t, c);
+    struct peer *p = command_peer(t, c);
     struct fired *f = &t->fires[++t->last_request % TRACE_FIRES];
     f->request = t->last_request;
     f->peer = p;
@@ -312,7 +317,7 @@ static void fire(struct trace *t, const struct command *c)
     memset(items.firsts_ms, 0, sizeof items.firsts_ms);
     for (uint32_t i = 2; i < c->count; i++)
         if (!strchr(c->words[i], '='))
-            cut_item(t, p, c->words[i], f, &items);
+            parse_fire_item(t, p, c->words[i], f, &items);
     uint64_t revision = command_number(t, c, "revision", 0);
     for (uint32_t i = 0; revision && i < items.count; i++)
         items.revisions[i] = revision;
@@ -332,23 +337,23 @@ static void fire(struct trace *t, const struct command *c)
     harness_step(&t->h, &e);
 }
 
-static void fire_said(struct trace *t, const struct action *a)
+static void on_fire_reply(struct trace *t, const struct action *a)
 {
     const struct fired *f = &t->fires[a->request % TRACE_FIRES];
     if (f->request != a->request || f->count != a->fire.count)
-        trace_wrong(t, "a FIRE is answered that nobody waits for");
+        trace_fail(t, "a FIRE is answered that nobody waits for");
     for (uint32_t i = 0; i < f->count; i++)
         if (a->fire.through_ms[i])
-            tell(t, f->peer, f->names[i], a->fire.through_ms[i]);
+            remember_through(t, f->peer, f->names[i], a->fire.through_ms[i]);
 }
 
-void trace_schedules_said(struct trace *t, const struct action *a)
+void trace_on_schedule_reply(struct trace *t, const struct action *a)
 {
-    struct peer *p = trace_peer_on(t, a->route);
+    struct peer *p = trace_peer_on_route(t, a->route);
     if (!p)
         return;
     if (a->type == ACT_REPLY_FIRE)
-        fire_said(t, a);
+        on_fire_reply(t, a);
     if (a->type != ACT_REPLY_SCHEDULES)
         return;
     p->epoch = a->schedules.epoch;
@@ -356,7 +361,7 @@ void trace_schedules_said(struct trace *t, const struct action *a)
     for (uint32_t i = 0; i < a->schedules.count; i++) {
         char name[NAME_BYTES];
         snprintf(name, sizeof name, "%.*s", SLICE_FMT(a->schedules.views[i].name));
-        tell(t, p, name, a->schedules.views[i].through_ms);
+        remember_through(t, p, name, a->schedules.views[i].through_ms);
     }
 }
 
@@ -366,9 +371,16 @@ bool trace_schedule_command(struct trace *t, const struct command *c)
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"put", put},       {"act", act},      {"schedules", schedules}, {"poll", schedules},
-        {"fire", fire},     {"trigger", fire}, {"backfill", fire},       {"ledger", ledger},
-        {"notice", notice}, {"file", file},
+        {"put", cmd_put},
+        {"act", cmd_act},
+        {"schedules", cmd_schedules_or_poll},
+        {"poll", cmd_schedules_or_poll},
+        {"fire", cmd_fire},
+        {"trigger", cmd_fire},
+        {"backfill", cmd_fire},
+        {"ledger", cmd_ledger},
+        {"notice", cmd_notice},
+        {"file", cmd_file},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
         if (strcmp(c->words[0], table[i].name) == 0) {

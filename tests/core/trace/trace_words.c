@@ -1,4 +1,5 @@
-/* trace_words.c: the words of a command. */
+/* trace_words.c: splits a script command into words, and parses its options, numbers and
+ * durations. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,7 +7,7 @@
 #include "proto/base/text/text.h"
 #include "tests/core/trace/trace.h"
 
-void trace_wrong(const struct trace *t, const char *format, ...)
+void trace_fail(const struct trace *t, const char *format, ...)
 {
     va_list args;
     fprintf(stderr, "%s:%u: ", t->file, t->line);
@@ -17,10 +18,10 @@ void trace_wrong(const struct trace *t, const char *format, ...)
     exit(2);
 }
 
-void command_cut(struct trace *t, struct command *c, const char *line)
+void command_parse(struct trace *t, struct command *c, const char *line)
 {
     if (strlen(line) >= sizeof c->text)
-        trace_wrong(t, "the line is too long");
+        trace_fail(t, "the line is too long");
     memcpy(c->text, line, strlen(line) + 1);
     c->count = 0;
     for (char *at = c->text; *at;) {
@@ -28,7 +29,7 @@ void command_cut(struct trace *t, struct command *c, const char *line)
         if (!*at)
             break;
         if (c->count == TRACE_WORDS)
-            trace_wrong(t, "there are too many words");
+            trace_fail(t, "there are too many words");
         c->words[c->count++] = at;
         at += strcspn(at, " \t\n");
         if (*at)
@@ -53,20 +54,20 @@ bool command_has(const struct command *c, const char *word)
     return false;
 }
 
-uint64_t trace_number(const struct trace *t, const char *text)
+uint64_t trace_parse_number(const struct trace *t, const char *text)
 {
     char *end;
     uint64_t value = strtoull(text, &end, 10);
     if (end == text || *end)
-        trace_wrong(t, "expected a number, not \"%s\"", text);
+        trace_fail(t, "expected a number, not \"%s\"", text);
     return value;
 }
 
-uint64_t trace_time(const struct trace *t, const char *text)
+uint64_t trace_parse_duration(const struct trace *t, const char *text)
 {
     uint64_t ms;
     if (duration_parse(text, &ms) != 0)
-        trace_wrong(t, "expected a duration such as 250ms or 10s, not \"%s\"", text);
+        trace_fail(t, "expected a duration such as 250ms or 10s, not \"%s\"", text);
     return ms;
 }
 
@@ -74,14 +75,14 @@ uint64_t command_number(const struct trace *t, const struct command *c, const ch
                         uint64_t otherwise)
 {
     const char *value = command_option(c, key);
-    return value ? trace_number(t, value) : otherwise;
+    return value ? trace_parse_number(t, value) : otherwise;
 }
 
-uint64_t command_time(const struct trace *t, const struct command *c, const char *key,
-                      uint64_t otherwise)
+uint64_t command_duration(const struct trace *t, const struct command *c, const char *key,
+                          uint64_t otherwise)
 {
     const char *value = command_option(c, key);
-    return value ? trace_time(t, value) : otherwise;
+    return value ? trace_parse_duration(t, value) : otherwise;
 }
 
 const char *command_word(const struct trace *t, const struct command *c, uint32_t n)
@@ -89,10 +90,10 @@ const char *command_word(const struct trace *t, const struct command *c, uint32_
     for (uint32_t i = 1; i < c->count; i++)
         if (!strchr(c->words[i], '=') && n-- == 0)
             return c->words[i];
-    trace_wrong(t, "expected more words after %s; see tests/core/README.md", c->words[0]);
+    trace_fail(t, "expected more words after %s; see tests/core/README.md", c->words[0]);
 }
 
-uint32_t command_plain(const struct command *c)
+uint32_t command_word_count(const struct command *c)
 {
     uint32_t count = 0;
     for (uint32_t i = 1; i < c->count; i++)
@@ -100,7 +101,7 @@ uint32_t command_plain(const struct command *c)
     return count;
 }
 
-uint32_t trace_list(char *text, char **items, uint32_t max)
+uint32_t trace_split_list(char *text, char **items, uint32_t max)
 {
     uint32_t count = 0;
     while (*text && count < max) {
