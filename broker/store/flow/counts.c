@@ -1,11 +1,13 @@
-/* counts.c: reports counts of queues, groups and batches that cannot be right. */
+/* counts.c: reports stored counts of queues, groups and job batches that cannot be right. */
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "broker/store/flow/inner.h"
 
-/* A count that stays wrong is not reported again with each commit. */
-__attribute__((format(printf, 2, 3))) static void note(struct store *s, const char *format, ...)
+/* Keeps the first wrong count of a transaction for its report. The same text is not reported twice
+ * in a row, so a count that stays wrong does not flood the log. */
+__attribute__((format(printf, 2, 3))) static void record_miscount(struct store *s,
+                                                                  const char *format, ...)
 {
     char text[sizeof s->flow.miscount];
     va_list args;
@@ -27,16 +29,17 @@ int miscount_report(struct store *s, struct batch *b)
     return b->miscount.len ? 0 : store_nomem(s);
 }
 
-void queue_miscounted(struct store *s, const struct queue *queue, const char *what)
+void queue_report_miscount(struct store *s, const struct queue *queue, const char *what)
 {
-    note(s, "%s of queue %.*s", what, SLICE_FMT(queue->name));
+    record_miscount(s, "%s of queue %.*s", what, SLICE_FMT(queue->name));
 }
 
-void group_miscounted(struct store *s, const struct group_edit *g, const char *what)
+void group_report_miscount(struct store *s, const struct group_edit *g, const char *what)
 {
     struct slice queue, name;
     if (key_group_split(g->key, &queue, &name))
-        note(s, "%s of group %.*s in queue %.*s", what, SLICE_FMT(name), SLICE_FMT(queue));
+        record_miscount(s, "%s of group %.*s in queue %.*s", what, SLICE_FMT(name),
+                        SLICE_FMT(queue));
 }
 
 void group_count_down(struct store *s, const struct group_edit *g, uint64_t *count,
@@ -45,12 +48,13 @@ void group_count_down(struct store *s, const struct group_edit *g, uint64_t *cou
     if (*count > 0)
         --*count;
     else
-        group_miscounted(s, g, what);
+        group_report_miscount(s, g, what);
 }
 
-void job_batch_miscounted(struct store *s, const struct job_batch_edit *e, const char *what)
+void job_batch_report_miscount(struct store *s, const struct job_batch_edit *e, const char *what)
 {
-    note(s, "%s of batch %.*s in queue %.*s", what, SLICE_FMT(e->name), SLICE_FMT(e->record.queue));
+    record_miscount(s, "%s of batch %.*s in queue %.*s", what, SLICE_FMT(e->name),
+                    SLICE_FMT(e->record.queue));
 }
 
 void job_batch_count_down(struct store *s, const struct job_batch_edit *e, uint64_t *count,
@@ -59,5 +63,5 @@ void job_batch_count_down(struct store *s, const struct job_batch_edit *e, uint6
     if (*count > 0)
         --*count;
     else
-        job_batch_miscounted(s, e, what);
+        job_batch_report_miscount(s, e, what);
 }

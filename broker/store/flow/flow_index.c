@@ -1,12 +1,11 @@
-/* flow_index.c: table TURN, where each group is filed under what its first job waits for, and what
- * the core is told about it. */
+/* flow_index.c: the flow index (table TURN), which lists each group under what its first job waits
+ * for. Each commit reports its changes to the core. */
 #include "broker/store/flow/inner.h"
 
-#define BAND_KEY_BYTES 5
-#define LEVELS_SEEN                                                                                \
-    16 /* different numbers of active jobs that flow_index_waiting_since() looks at */
+#define BAND_KEY_BYTES    5
+#define ACTIVE_COUNTS_MAX 16
 
-int line_from(struct store *s, const struct group_record *group, const struct line_record *from,
+int line_seek(struct store *s, const struct group_record *group, const struct line_record *from,
               struct line_record *ret)
 {
     struct key start, k;
@@ -15,7 +14,7 @@ int line_from(struct store *s, const struct group_record *group, const struct li
         return MUSTER_ENOTFOUND;
     int error = row_first(s, TABLE_LINE, key_line(&start, group->line, from), 8, &k, &d);
     if (error || (k.len == KEY_LINE_BYTES && k.bytes[8] == LINE_OF_JOB_BATCH))
-        return error ? error : MUSTER_ENOTFOUND; /* a batch may have the same number */
+        return error ? error : MUSTER_ENOTFOUND; /* a job batch's line may have the same number */
     bool good = line_decode(&d, key_slice(&k), ret) && k.bytes[8] == line_priority(ret);
     return good ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
 }
@@ -23,19 +22,19 @@ int line_from(struct store *s, const struct group_record *group, const struct li
 int line_first(struct store *s, const struct group_record *group, struct line_record *ret)
 {
     uint64_t owner = group->state.owner;
-    int error = line_from(s, group, &(struct line_record){.id = owner, .ordered = true}, ret);
+    int error = line_seek(s, group, &(struct line_record){.id = owner, .ordered = true}, ret);
     return !error && owner && ret->id != owner ? MUSTER_ENOTFOUND : error;
 }
 
-/* ---- filing ---- */
+/* ---- writing ---- */
 
 int flow_index_note_band(struct store *s, uint64_t band)
 {
     return idmap_put(&s->flow.bands, band, s) != 0 ? store_nomem(s) : 0;
 }
 
-/* For a row that comes or goes. */
-static int note_band(struct store *s, struct slice key)
+/* Call when a row of the index is added or removed, so that the commit reports its band. */
+static int note_band_of_key(struct store *s, struct slice key)
 {
     uint32_t lane = key_u32_at(key, 0);
     return flow_index_note_band(s, lane ? band_number(lane, key.data[4]) : 0);
@@ -44,7 +43,7 @@ static int note_band(struct store *s, struct slice key)
 int flow_index_put(struct store *s, struct slice key, const struct flow_index_record *record)
 {
     struct enc e;
-    int error = note_band(s, key);
+    int error = note_band_of_key(s, key);
     if (!error)
         error = row_begin(s, FLOW_INDEX_BOUND, &e);
     if (error)
@@ -56,28 +55,31 @@ int flow_index_put(struct store *s, struct slice key, const struct flow_index_re
 
 int flow_index_drop(struct store *s, struct slice key)
 {
-    int error = note_band(s, key);
+    int error = note_band_of_key(s, key);
     return error ? error : row_drop(s, TABLE_TURN, key);
 }
 
-/* An empty `key` removes the group from TURN. */
-static int move_to(struct store *s, struct group_edit *g, struct slice key,
-                   const struct flow_index_record *record)
+/* Replaces the group's row in the index. An empty `key` only removes the row. */
+static int move_index_row(struct store *s, struct group_edit *g, struct slice key,
+                          const struct flow_index_record *record)
 {
     struct key k;
     struct slice old = key_group_index(&k, &g->record, g->key);
     if (slice_eq(old, key))
         return 0;
+    uint8_t kept_bytes = record ? KEY_BAND_INDEX_BYTES : KEY_AGENDA_BYTES;
+    if (key.len && key.len < kept_bytes)
+        return store_misuse(s, "a key of the flow index is too short", key.len);
     int error = old.len ? flow_index_drop(s, old) : 0;
-    g->record.index_key_len = !key.len ? 0 : record ? KEY_BAND_INDEX_BYTES : KEY_AGENDA_BYTES;
+    g->record.index_key_len = key.len ? kept_bytes : 0;
     if (error || !key.len)
         return error;
     memcpy(g->record.index_key, key.data, g->record.index_key_len);
     return flow_index_put(s, key, record);
 }
 
-/* A group without jobs stays until its hold and its rate are over. */
-static int file_without_line(struct store *s, struct group_edit *g)
+/* A group without jobs stays on the agenda until its hold is over and its rate has recovered. */
+static int reindex_without_line(struct store *s, struct group_edit *g)
 {
     struct key k;
     const struct group_state *state = &g->record.state;
@@ -85,11 +87,11 @@ static int file_without_line(struct store *s, struct group_edit *g)
     uint64_t over_ms = paid_ms > state->hold.until_ms ? paid_ms : state->hold.until_ms;
     bool lingers = !state->active && !state->owner && over_ms > s->smooth_ms;
     g->record.free_ms = 0;
-    return move_to(s, g, lingers ? key_agenda(&k, over_ms, g->key) : SLICE_EMPTY, NULL);
+    return move_index_row(s, g, lingers ? key_agenda(&k, over_ms, g->key) : SLICE_EMPTY, NULL);
 }
 
-/* A group without an active job does not wait for a free worker. So a newcomer is never behind
- * those with backlogs, and a kind that nobody handles shows up as ready. */
+/* A group without an active job does not wait for a free worker. So a new group never queues behind
+ * groups with backlogs, and a job whose kind has no worker shows up as ready. */
 int group_reindex(struct store *s, struct group_edit *g)
 {
     struct key k;
@@ -97,11 +99,13 @@ int group_reindex(struct store *s, struct group_edit *g)
     struct group_record *r = &g->record;
     int error = line_first(s, r, &first);
     if (error == MUSTER_ENOTFOUND && r->state.blocked && !r->state.owner)
-        group_miscounted(s, g, "blocked jobs");
+        group_report_miscount(s, g, "blocked jobs");
     if (r->state.reserved > r->state.active)
-        group_miscounted(s, g, "reserved starts");
-    if (error == MUSTER_ENOTFOUND)
-        return (error = mixed_reindex(s, g, GROUP_OWNED)) ? error : file_without_line(s, g);
+        group_report_miscount(s, g, "reserved starts");
+    if (error == MUSTER_ENOTFOUND) {
+        error = mixed_reindex(s, g, GROUP_OWNED);
+        return error ? error : reindex_without_line(s, g);
+    }
     if (error)
         return error;
     struct group_verdict v = group_verdict(s, g, first.id, first.ordered);
@@ -111,17 +115,17 @@ int group_reindex(struct store *s, struct group_edit *g)
     if (v.obstacle != GROUP_FREE) {
         r->free_ms = 0;
         bool timed = v.until_ms != UINT64_MAX;
-        return move_to(s, g, timed ? key_agenda(&k, v.until_ms, g->key) : SLICE_EMPTY, NULL);
+        return move_index_row(s, g, timed ? key_agenda(&k, v.until_ms, g->key) : SLICE_EMPTY, NULL);
     }
     if (!r->free_ms)
         r->free_ms = s->now_ms;
     if (!r->state.active)
-        return move_to(s, g, key_agenda(&k, s->smooth_ms, g->key), NULL);
-    struct flow_index_record turn = {.since_ms = waits_since(g, &first), .group = g->key};
-    return move_to(s, g, key_band_index(&k, &first, r->state.active), &turn);
+        return move_index_row(s, g, key_agenda(&k, s->smooth_ms, g->key), NULL);
+    struct flow_index_record row = {.since_ms = group_waiting_since(g, &first), .group = g->key};
+    return move_index_row(s, g, key_band_index(&k, &first, r->state.active), &row);
 }
 
-int agenda_put_sweep(struct store *s, struct slice queue, struct slice after)
+int agenda_put_queue_sweep(struct store *s, struct slice queue, struct slice after)
 {
     struct key k;
     return flow_index_put(s, key_sweep(&k, queue), &(struct flow_index_record){.group = after});
@@ -129,9 +133,9 @@ int agenda_put_sweep(struct store *s, struct slice queue, struct slice after)
 
 /* ---- reading ---- */
 
-/* The first row of a band from the key `from` on. */
-static int turn_from(struct store *s, struct slice from, struct key *ret_key,
-                     struct flow_index_record *ret)
+/* Reads the first row at or after the key `from` that has the same band. */
+static int read_band_row(struct store *s, struct slice from, struct key *ret_key,
+                         struct flow_index_record *ret)
 {
     struct dec d;
     int error = row_first(s, TABLE_TURN, from, BAND_KEY_BYTES, ret_key, &d);
@@ -144,7 +148,7 @@ int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct ke
                      struct flow_index_record *ret)
 {
     struct key from;
-    return turn_from(s, key_mark(&from, lane, priority), ret_key, ret);
+    return read_band_row(s, key_mark(&from, lane, priority), ret_key, ret);
 }
 
 int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key, struct dec *ret)
@@ -156,21 +160,21 @@ int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key, struct 
     return error;
 }
 
-/* Among groups with equally many active jobs, the first has the oldest job. */
+/* Among groups with the same number of active jobs, the first one has the oldest job. */
 int flow_index_waiting_since(struct store *s, uint32_t lane, uint8_t priority, uint64_t *ret_ms)
 {
     struct key from, k;
-    struct flow_index_record turn = {0};
+    struct flow_index_record row = {0};
     const struct line_record band = {.lane = lane, .priority = priority};
     uint64_t active = 0;
     int error = flow_flush(s);
     *ret_ms = 0;
-    for (int n = 0; n < LEVELS_SEEN && !error; n++) {
-        error = turn_from(s, key_band_index(&from, &band, active), &k, &turn);
+    for (int n = 0; n < ACTIVE_COUNTS_MAX && !error; n++) {
+        error = read_band_row(s, key_band_index(&from, &band, active), &k, &row);
         if (error)
             break;
-        if (!*ret_ms || turn.since_ms < *ret_ms)
-            *ret_ms = turn.since_ms;
+        if (!*ret_ms || row.since_ms < *ret_ms)
+            *ret_ms = row.since_ms;
         active = (uint64_t)key_u32_at(key_slice(&k), BAND_KEY_BYTES) + 1;
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
@@ -178,12 +182,12 @@ int flow_index_waiting_since(struct store *s, uint32_t lane, uint8_t priority, u
 
 /* ---- for the core ---- */
 
-/* ret->bands has room for all that were noted. */
-static int report(struct store *s, struct flow_report *ret)
+/* The caller has allocated ret->bands with room for all noted bands. */
+static int fill_report(struct store *s, struct flow_report *ret)
 {
     struct key k;
     struct dec d;
-    struct flow_index_record turn;
+    struct flow_index_record row;
     int error = agenda_first(s, 0, &k, &d);
     ret->agenda_ms = error ? UINT64_MAX : agenda_ms(key_slice(&k));
     if (s->mixed.surveying)
@@ -195,8 +199,8 @@ static int report(struct store *s, struct flow_report *ret)
         struct band_turns band = {.lane = (uint32_t)(noted >> 8), .priority = (uint8_t)noted};
         if (!band.lane)
             continue;
-        error = flow_index_first(s, band.lane, band.priority, &k, &turn);
-        band.waiting = !error || subline_first(s, band.lane, band.priority, &k, &turn.group);
+        error = flow_index_first(s, band.lane, band.priority, &k, &row);
+        band.waiting = !error || subline_first(s, band.lane, band.priority, &k, &row.group);
         ret->bands[ret->band_count++] = band;
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
@@ -205,10 +209,13 @@ static int report(struct store *s, struct flow_report *ret)
 int flow_index_report(struct store *s, struct batch *b)
 {
     b->flow = NULL;
+    if (s->flow.first || s->flow.edits)
+        return store_misuse(s, "the flow index was reported before it was written",
+                            s->flow.edited.count);
     int error = s->mixed.surveying ? flow_index_note_band(s, 0) : 0;
     if (error || !s->flow.bands.count)
         return error;
-    error = mixed_open(s);
+    error = mixed_enqueue_sublines(s);
     if (error)
         return error;
     struct flow_report *r = batch_alloc(b, sizeof(*r));
@@ -217,7 +224,7 @@ int flow_index_report(struct store *s, struct batch *b)
     if (!r || !r->bands)
         return store_nomem(s);
     b->flow = r;
-    return report(s, r);
+    return fill_report(s, r);
 }
 
 /* Skips from band to band, so that the time does not depend on the number of groups. */
@@ -232,7 +239,7 @@ static int note_all_bands(struct store *s)
             return error == MUSTER_ENOTFOUND ? 0 : error;
         if (k.len != KEY_BAND_INDEX_BYTES || k.bytes[4] >= PRIORITY_COUNT)
             return store_damaged(s, TABLE_TURN, key_slice(&k));
-        error = note_band(s, key_slice(&k));
+        error = note_band_of_key(s, key_slice(&k));
         if (error)
             return error;
         key_mark(&from, key_u32_at(key_slice(&k), 0), k.bytes[4] + 1);
@@ -243,7 +250,7 @@ int flow_index_boot(struct store *s, struct page *page, struct boot *boot)
 {
     struct key k;
     struct dec d;
-    mixed_forget(s); /* the new core learns of their bands as they are found again */
+    mixed_forget(s); /* the new core learns of the sublines' bands as they are rebuilt */
     int error = row_first(s, TABLE_STOPPING, SLICE_EMPTY, 0, &k, &d);
     boot->stopping = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)
@@ -251,7 +258,7 @@ int flow_index_boot(struct store *s, struct page *page, struct boot *boot)
     if (error)
         return error;
     boot->flow.bands = page_alloc(page, s->flow.bands.count * sizeof(*boot->flow.bands));
-    error = boot->flow.bands ? report(s, &boot->flow) : store_nomem(s);
+    error = boot->flow.bands ? fill_report(s, &boot->flow) : store_nomem(s);
     flow_forget(s);
     return error;
 }

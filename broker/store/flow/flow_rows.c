@@ -44,8 +44,8 @@ void group_encode(struct enc *e, const struct group_record *r)
     enc_var(e, r->lane);
 }
 
-/* The core is told the band of this key. */
-static bool is_filing(struct slice key)
+/* The band in an index key is passed on to the core, so it must be a possible one. */
+static bool is_valid_index_key(struct slice key)
 {
     if (key.len == KEY_BAND_INDEX_BYTES)
         return key_u32_at(key, 0) != 0 && key.data[4] < PRIORITY_COUNT;
@@ -61,10 +61,10 @@ bool group_decode(struct dec *d, struct group_record *ret)
     if (index_key.len)
         memcpy(ret->index_key, index_key.data, index_key.len);
     limit_decode(d, &ret->state.own, &ret->state.hold);
-    /* Older brokers ignore the lane, and drop it whenever they change the group. */
+    /* The lane is optional: older brokers drop it whenever they change the group. */
     ret->lane = d->at < d->end ? (uint32_t)dec_upto(d, UINT32_MAX) : 0;
     ret->state.idle = 0;
-    return !d->bad && is_filing(index_key);
+    return !d->bad && is_valid_index_key(index_key);
 }
 
 void line_encode(struct enc *e, const struct line_record *r)
@@ -85,7 +85,7 @@ bool line_decode(struct dec *d, struct slice key, struct line_record *ret)
     return !d->bad && ret->id != 0 && ret->lane != 0;
 }
 
-/* The rest of a record is the key of a group. */
+/* Decodes the rest of a record as a group's key. */
 static bool group_key_decode(struct dec *d, struct slice *ret)
 {
     struct slice queue, name;

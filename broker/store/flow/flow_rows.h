@@ -1,11 +1,13 @@
 /* flow_rows.h: the keys and records of the tables GROUP, LINE, TURN and STOPPING.
  *
  * A group's *key* is its queue's name, NUL, and its own name. Its *line* holds its blocked jobs.
- * Each group has at most one row in TURN, which says what its first job waits for: a free worker
- * (lane 1 and up), or a time (lane 0, the *agenda*). Without one, it waits for a job of its own.
+ * Table TURN is the *flow index*. Each group has at most one row there, which says what its first
+ * job waits for: a free worker (lane 1 and up), or a time (lane 0, the *agenda*). A group without
+ * such a row waits until one of its own jobs changes.
  *
- * Batches have lines, too, and a row on the agenda while their line has to be judged again, or
- * until they are deleted. Their names have no NUL, and the records of these rows are empty. */
+ * Job batches have lines too, for their waiters. A job batch has a row on the agenda while its
+ * waiters have to be checked again, or while it waits to be deleted. The keys of these rows have
+ * the batch's name, which contains no NUL, and their records are empty. */
 #ifndef BROKER_STORE_FLOW_FLOW_ROWS_H
 #define BROKER_STORE_FLOW_FLOW_ROWS_H
 
@@ -16,45 +18,46 @@
 
 #define KEY_LINE_BYTES       17
 #define KEY_BAND_INDEX_BYTES 17
-#define KEY_AGENDA_BYTES     12   /* before the group's key */
-#define AGENDA_SWEEP_MS      0    /* the time of the rows that stand for all groups of a queue */
-#define AGENDA_WAITERS_MS    1    /* and of those of batches whose waiters have to be judged */
-#define LINE_OF_JOB_BATCH    0xff /* in place of a priority */
+#define KEY_AGENDA_BYTES     12   /* the part of an agenda key before the group's key */
+#define AGENDA_SWEEP_MS      0    /* the time in rows that stand for all groups of a queue */
+#define AGENDA_WAITERS_MS    1    /* the time in rows of job batches whose waiters need a check */
+#define LINE_OF_JOB_BATCH    0xff /* replaces the priority in the keys of a job batch's line */
 
 struct group_record {
     struct group_state state;
-    uint64_t line;    /* the number of its line: the ID of the job that began it; 0: it is empty */
-    uint64_t free_ms; /* since when no limit keeps its first job back; 0: one does */
-    uint32_t lane;    /* of all its active and blocked jobs; 0: they have several, or may have */
-    /* the key of its row in TURN, on the agenda without the group's key; length 0: no row */
+    uint64_t line;    /* the line's number, which is the ID of the job that began it; 0: no line */
+    uint64_t free_ms; /* since when no limit blocks the first job; 0: a limit blocks it */
+    uint32_t lane;    /* the lane of all active and blocked jobs; 0: they may have several */
+    /* The key of the group's row in the flow index; for a row on the agenda, only the part before
+     * the group's key. The length is 0 if there is no row. */
     uint8_t index_key[KEY_BAND_INDEX_BYTES], index_key_len;
 };
 
-/* A blocked job. */
+/* A blocked job, as a row in its group's line. */
 struct line_record {
-    uint64_t id; /* in the key */
+    uint64_t id; /* stored in the row's key */
     uint64_t due_ms;
     uint32_t lane;
     uint8_t priority;
     bool ordered;
 };
 
-/* A group that waits for a free worker. Rows on the agenda are empty, except the one whose group
- * has no name: it stands for all groups of its queue from `group` on. */
+/* The record of a group that waits for a free worker. Rows on the agenda have no record, except for
+ * a queue's sweep row, where `group` is the last group that the sweep has reindexed. */
 struct flow_index_record {
     uint64_t since_ms;
-    struct slice group; /* its key */
+    struct slice group; /* the group's key */
 };
 
-/* A cancelled run that may still go on, and counts as an active job of its group, and as a pending
- * member of its batch. */
+/* A cancelled run that may not have stopped yet. It still counts as an active job of its group, and
+ * as a pending member of its job batch. */
 struct stopping_record {
-    uint64_t epoch;     /* it is over once the workers from before this epoch have reported */
-    struct slice group; /* its key, or empty */
-    struct slice batch; /* or empty */
+    uint64_t epoch;     /* the run is over once the workers from before this epoch have reported */
+    struct slice group; /* the group's key, or empty */
+    struct slice batch; /* the job batch's name, or empty */
 };
 
-/* GROUP */
+/* Builds a group's key in table GROUP. */
 static inline struct slice key_group(struct key *k, struct slice queue, struct slice name)
 {
     k->len = 0;
@@ -64,13 +67,13 @@ static inline struct slice key_group(struct key *k, struct slice queue, struct s
     return key_slice(k);
 }
 
-/* Ordered jobs stand in the order of their IDs, whatever their priority. */
+/* Ordered jobs are sorted in a line by their IDs, whatever their priority. */
 static inline uint8_t line_priority(const struct line_record *job)
 {
     return job->ordered ? 0 : job->priority;
 }
 
-/* LINE */
+/* Builds the key of a blocked job in table LINE. */
 static inline struct slice key_line(struct key *k, uint64_t line, const struct line_record *job)
 {
     key_u64(k, line);
@@ -79,7 +82,7 @@ static inline struct slice key_line(struct key *k, uint64_t line, const struct l
     return key_slice(k);
 }
 
-/* LINE: a waiter in the line of a batch */
+/* Builds the key of a waiter in a job batch's line. */
 static inline struct slice key_waiter(struct key *k, uint64_t batch, uint64_t id)
 {
     return key_line(k, batch, &(struct line_record){.id = id, .priority = LINE_OF_JOB_BATCH});
@@ -90,7 +93,8 @@ static inline uint64_t line_id(struct slice key)
     return key_u64_at(key, KEY_LINE_BYTES - sizeof(uint64_t));
 }
 
-/* TURN: in each band, the group with the fewest active jobs comes first. */
+/* Builds the index key of a group that waits for a worker. In each band, the group with the fewest
+ * active jobs sorts first. */
 static inline struct slice key_band_index(struct key *k, const struct line_record *first,
                                           uint64_t active)
 {
@@ -100,7 +104,7 @@ static inline struct slice key_band_index(struct key *k, const struct line_recor
     return key_slice(k);
 }
 
-/* TURN: the agenda */
+/* Builds the index key of a group or job batch that waits until `at_ms`. */
 static inline struct slice key_agenda(struct key *k, uint64_t at_ms, struct slice group)
 {
     key_u32(k, 0);
@@ -109,14 +113,14 @@ static inline struct slice key_agenda(struct key *k, uint64_t at_ms, struct slic
     return key_slice(k);
 }
 
-/* TURN: the row on the agenda that stands for all groups of a queue */
+/* Builds the key of the agenda's row that stands for all groups of a queue. */
 static inline struct slice key_sweep(struct key *k, struct slice queue)
 {
     struct key all;
     return key_agenda(k, AGENDA_SWEEP_MS, key_group(&all, queue, SLICE_EMPTY));
 }
 
-/* The parts of a key on the agenda. */
+/* The time in a key on the agenda. */
 static inline uint64_t agenda_ms(struct slice key)
 {
     return key_u64_at(key, 4);
@@ -127,16 +131,16 @@ static inline struct slice agenda_group(struct slice key)
     return slice_of(key.data + KEY_AGENDA_BYTES, key.len - KEY_AGENDA_BYTES);
 }
 
-/* The name of the batch; empty if the row is a group's. */
+/* The name of the job batch in a key on the agenda; empty if the row is a group's. */
 static inline struct slice agenda_job_batch(struct slice key)
 {
     struct slice name = agenda_group(key);
     return memchr(name.data, 0, name.len) ? SLICE_EMPTY : name;
 }
 
-/* Splits a group's key; false if it is not one. */
+/* Splits a group's key into the names of queue and group. Returns false if the key is malformed. */
 bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *ret_name);
-/* The key of the group's row in TURN; empty if it has none. */
+/* Builds the key of the group's current row in the flow index; empty if the group has none. */
 struct slice key_group_index(struct key *k, const struct group_record *r, struct slice group);
 
 /* Decoders return false for damaged records; slices borrow from the record. */
@@ -152,7 +156,7 @@ bool flow_index_decode(struct dec *d, struct flow_index_record *ret);
 #define STOPPING_BOUND (2 * VAR_BYTES_MAX + NAME_MAX_BYTES + KEY_BYTES_MAX)
 void stopping_encode(struct enc *e, const struct stopping_record *r);
 bool stopping_decode(struct dec *d, struct stopping_record *ret);
-#define JOB_BATCH_BOUND 256 /* without its slices */
+#define JOB_BATCH_BOUND 256 /* bytes of a record, not counting `queue` and `after` */
 void job_batch_encode(struct enc *e, const struct job_batch *r);
 bool job_batch_decode(struct dec *d, struct job_batch *ret);
 bool result_decode(struct dec *d, struct slice key, struct kept_result *ret);

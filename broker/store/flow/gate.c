@@ -1,11 +1,11 @@
-/* gate.c: the gate that a job passes to become ready, first that of its batches and then that of
- * its group; and the counts of both. */
+/* gate.c: the gate that a job passes to become ready. The job batches that it waits for are checked
+ * first, and then its group. The gate also keeps the counts of both. */
 #include "broker/store/flow/inner.h"
 
-#define PLACE_FLAGS (JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
+#define GATE_FLAGS (JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED)
 
-static int group_of(struct store *s, const struct lane *lane, const struct job_spec *spec,
-                    struct group_edit **ret)
+static int edit_group_of_job(struct store *s, const struct lane *lane, const struct job_spec *spec,
+                             struct group_edit **ret)
 {
     struct key k;
     if (spec->group_key.len > KEY_MAX_BYTES) {
@@ -15,7 +15,7 @@ static int group_of(struct store *s, const struct lane *lane, const struct job_s
     return group_edit(s, key_group(&k, lane->queue_name, spec->group_key), ret);
 }
 
-static struct line_record in_line(const struct job_head *head, bool ordered)
+static struct line_record line_record_of(const struct job_head *head, bool ordered)
 {
     return (struct line_record){.id = head->id,
                                 .due_ms = head->due_ms,
@@ -31,20 +31,25 @@ static bool is_in_group(const struct job_head *head)
 
 /* ---- counts ---- */
 
-static int enter(struct store *s, struct group_edit *g, const struct job_head *head, bool ordered)
+static int add_to_group(struct store *s, struct group_edit *g, const struct job_head *head,
+                        bool ordered)
 {
     struct key k;
     struct enc e;
     struct group_record *r = &g->record;
-    struct line_record job = in_line(head, ordered);
+    struct line_record job = line_record_of(head, ordered);
     bool blocked = head->flags & JOB_BLOCKED;
-    int error = blocked || head->state == JOB_READY ? mixed_enter(s, g, &job, blocked) : 0;
-    r->state.active += head->state == JOB_READY;
-    r->state.reserved += (head->flags & JOB_RESERVED) != 0;
+    bool ready = head->state == JOB_READY;
+    int error = blocked || ready ? mixed_enter(s, g, &job, blocked) : 0;
+    if (ready)
+        r->state.active++;
+    if (head->flags & JOB_RESERVED)
+        r->state.reserved++;
     if (error || !blocked)
         return error;
-    if (r->state.blocked++ == 0)
+    if (r->state.blocked == 0)
         r->line = head->id;
+    r->state.blocked++;
     error = row_begin(s, LINE_BOUND, &e);
     if (error)
         return error;
@@ -52,7 +57,8 @@ static int enter(struct store *s, struct group_edit *g, const struct job_head *h
     return row_put(s, &e, TABLE_LINE, key_line(&k, r->line, &job), PUT_NEW);
 }
 
-static int leave(struct store *s, struct group_edit *g, const struct job_head *head, bool ordered)
+static int remove_from_group(struct store *s, struct group_edit *g, const struct job_head *head,
+                             bool ordered)
 {
     struct key k;
     struct group_record *r = &g->record;
@@ -62,7 +68,7 @@ static int leave(struct store *s, struct group_edit *g, const struct job_head *h
         group_count_down(s, g, &r->state.reserved, "reserved starts");
     if (!(head->flags & JOB_BLOCKED))
         return 0;
-    struct line_record job = in_line(head, ordered);
+    struct line_record job = line_record_of(head, ordered);
     key_line(&k, r->line, &job);
     group_count_down(s, g, &r->state.blocked, "blocked jobs");
     if (!r->state.blocked)
@@ -73,8 +79,8 @@ static int leave(struct store *s, struct group_edit *g, const struct job_head *h
 int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
               const struct job_head *head, bool ordered)
 {
-    int error = leave(s, g, old, ordered);
-    return error ? error : enter(s, g, head, ordered);
+    int error = remove_from_group(s, g, old, ordered);
+    return error ? error : add_to_group(s, g, head, ordered);
 }
 
 /* ---- the gate ---- */
@@ -82,14 +88,14 @@ int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
 void gate_admit(struct group_edit *g, struct job_head *head, bool ordered)
 {
     head->state = JOB_READY;
-    head->flags &= ~(uint32_t)PLACE_FLAGS;
+    head->flags &= ~(uint32_t)GATE_FLAGS;
     if (group_limit(&g->record.state, &g->each_group).rate_count)
         head->flags |= JOB_RESERVED;
     if (ordered)
         g->record.state.owner = head->id;
 }
 
-static void disown(struct group_edit *g, uint64_t id)
+static void clear_owner(struct group_edit *g, uint64_t id)
 {
     if (g->record.state.owner == id)
         g->record.state.owner = 0;
@@ -98,12 +104,13 @@ static void disown(struct group_edit *g, uint64_t id)
 void gate_block(struct job_head *head)
 {
     head->state = JOB_SCHEDULED;
-    head->flags = (head->flags & ~(uint32_t)PLACE_FLAGS) | JOB_BLOCKED;
+    head->flags = (head->flags & ~(uint32_t)GATE_FLAGS) | JOB_BLOCKED;
 }
 
-/* Only the first job of an idle group goes straight through. The others wait for OP_UNBLOCK, which
- * knows whose turn it is. */
-static void pass(const struct store *s, struct group_edit *g, struct job_head *head, bool ordered)
+/* Only the first job of an idle group becomes ready at once. The others wait for OP_UNBLOCK, which
+ * knows which group is next. */
+static void admit_or_block(const struct store *s, struct group_edit *g, struct job_head *head,
+                           bool ordered)
 {
     const struct group_state *state = &g->record.state;
     if (!state->active && !state->blocked &&
@@ -113,11 +120,11 @@ static void pass(const struct store *s, struct group_edit *g, struct job_head *h
         gate_block(head);
 }
 
-/* A job can be ready for any length of time. So the rate counts from its start, and if the limits
- * no longer allow that, it goes back to the line. One without a reserved start may be prefetched.
- */
-static void start(const struct store *s, struct group_edit *g, struct job_head *head,
-                  const struct job_spec *spec)
+/* A job can stay ready for any length of time, so the rate is charged only when it starts. If the
+ * limits no longer allow the start, the job goes back to the line. So does a job that has not
+ * reserved a start under the rate, because it may have been prefetched. */
+static void confirm_start(const struct store *s, struct group_edit *g, struct job_head *head,
+                          const struct job_spec *spec)
 {
     struct group_state *state = &g->record.state;
     struct limit limit = group_limit(state, &g->each_group);
@@ -132,9 +139,9 @@ static void start(const struct store *s, struct group_edit *g, struct job_head *
     job_note_start(head, spec);
 }
 
-/* For a job that is due and in no line. */
-static int go_through(struct store *s, const struct lane *lane, const struct job_spec *spec,
-                      struct job_head *head)
+/* Makes a job ready or blocks it. The job must be due, and not in any line. */
+static int pass_gate(struct store *s, const struct lane *lane, const struct job_spec *spec,
+                     struct job_head *head)
 {
     struct group_edit *g;
     int error = head->flags & JOB_AWAITS ? job_batch_waiter_check(s, spec, head) : 0;
@@ -142,18 +149,21 @@ static int go_through(struct store *s, const struct lane *lane, const struct job
         return job_batch_waiter_link(s, spec->after, head->id);
     if (error || !is_in_group(head))
         return error;
-    error = group_of(s, lane, spec, &g);
+    error = edit_group_of_job(s, lane, spec, &g);
     if (error)
         return error;
-    pass(s, g, head, spec->ordered);
-    return enter(s, g, head, spec->ordered);
+    admit_or_block(s, g, head, spec->ordered);
+    return add_to_group(s, g, head, spec->ordered);
 }
 
 int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
                 const struct job_spec *spec)
 {
-    head->flags |= (spec->group_key.len ? JOB_GROUPED : 0) | (spec->after.len ? JOB_AWAITS : 0);
-    return head->state == JOB_READY ? go_through(s, lane, spec, head) : 0;
+    if (spec->group_key.len)
+        head->flags |= JOB_GROUPED;
+    if (spec->after.len)
+        head->flags |= JOB_AWAITS;
+    return head->state == JOB_READY ? pass_gate(s, lane, spec, head) : 0;
 }
 
 int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
@@ -166,10 +176,11 @@ int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct j
     if (error || head->state != JOB_READY)
         return error;
     head->due_ms = s->now_ms;
-    return go_through(s, lane, spec, head);
+    return pass_gate(s, lane, spec, head);
 }
 
-/* Like any delayed job, it joins the line when it is due. */
+/* Whether a debounce has postponed the job. Like any delayed job, it joins the line when it is
+ * due. */
 static bool is_postponed(const struct job_head *head, const struct job_spec *spec)
 {
     return head->state == JOB_SCHEDULED && spec->unique_key.len && !(head->flags & JOB_STARTED);
@@ -180,27 +191,27 @@ static int update_in_group(struct store *s, const struct lane *lane, const struc
 {
     struct group_edit *g;
     bool ordered = old->spec.ordered;
-    int error = group_of(s, lane, &old->spec, &g);
+    int error = edit_group_of_job(s, lane, &old->spec, &g);
     if (!error)
-        error = leave(s, g, &old->head, ordered);
+        error = remove_from_group(s, g, &old->head, ordered);
     if (error)
         return error;
     mixed_leave(s, g, &old->head, op->update.ran);
     if (head->state != JOB_READY) {
-        head->flags &= ~(uint32_t)PLACE_FLAGS;
+        head->flags &= ~(uint32_t)GATE_FLAGS;
         if (is_postponed(head, &old->spec))
-            disown(g, head->id);
+            clear_owner(g, head->id);
     } else if (old->head.state != JOB_READY || op->update.requeue) {
-        pass(s, g, head, ordered);
+        admit_or_block(s, g, head, ordered);
     } else if (op->update.starts) {
-        start(s, g, head, &old->spec);
+        confirm_start(s, g, head, &old->spec);
     }
     if (head->state == JOB_PARKED && old->spec.skip_parked)
-        disown(g, head->id);
-    return enter(s, g, head, ordered);
+        clear_owner(g, head->id);
+    return add_to_group(s, g, head, ordered);
 }
 
-static enum member_state member_state(const struct job_head *head)
+static enum member_state member_state_of(const struct job_head *head)
 {
     return head->state == JOB_PARKED ? MEMBER_PARKED : MEMBER_PENDING;
 }
@@ -212,17 +223,18 @@ int gate_update(struct store *s, const struct lane *lane, const struct op *op,
     int error = 0;
     head->flags = (head->flags & ~(uint32_t)JOB_STORE_FLAGS) | (old->head.flags & JOB_STORE_FLAGS);
     if (spec->batch.len)
-        error = job_batch_move_member(s, spec->batch, head->id, member_state(&old->head),
-                                      member_state(head));
-    if (error || !(head->flags & JOB_AWAITS))
-        return error || !is_in_group(head) ? error : update_in_group(s, lane, op, old, head);
+        error = job_batch_move_member(s, spec->batch, head->id, member_state_of(&old->head),
+                                      member_state_of(head));
+    if (error)
+        return error;
+    if (!(head->flags & JOB_AWAITS))
+        return is_in_group(head) ? update_in_group(s, lane, op, old, head) : 0;
     error = job_waits_for_batches(head) ? job_batch_waiter_unlink(s, spec->after, head->id) : 0;
     head->flags &= ~(uint32_t)JOB_BLOCKED;
-    return error || head->state != JOB_READY ? error : go_through(s, lane, spec, head);
+    return error || head->state != JOB_READY ? error : pass_gate(s, lane, spec, head);
 }
 
-/* ---- ends. A cancelled run keeps its slot, its group and its batch for as long as it may go on.
- * ---- */
+/* ---- ends: a cancelled run counts in its group and job batch until it has stopped ---- */
 
 static int stopping_put(struct store *s, uint64_t id, const struct stopping_record *r)
 {
@@ -235,47 +247,48 @@ static int stopping_put(struct store *s, uint64_t id, const struct stopping_reco
     return row_put(s, &e, TABLE_STOPPING, key_u64(&k, id), PUT_SET);
 }
 
-static bool may_go_on(const struct end_row *end)
+static bool may_still_run(const struct end_row *end)
 {
     return end && end->by_hand && (end->ran || end->doubt);
 }
 
-/* Sets `stopping->group`. */
+/* Removes an ended job from its group, and sets `stopping->group` to the group's key. */
 static int end_in_group(struct store *s, const struct lane *lane, const struct record *job,
                         const struct end_row *end, struct stopping_record *stopping)
 {
     struct group_edit *g;
-    int error = group_of(s, lane, &job->spec, &g);
+    int error = edit_group_of_job(s, lane, &job->spec, &g);
     if (!error)
-        error = leave(s, g, &job->head, job->spec.ordered);
+        error = remove_from_group(s, g, &job->head, job->spec.ordered);
     if (error)
         return error;
     mixed_leave(s, g, &job->head, end && end->ran);
     stopping->group = g->key;
-    if (may_go_on(end))
+    if (may_still_run(end))
         g->record.state.active++;
     else
-        disown(g, job->head.id);
+        clear_owner(g, job->head.id);
     return 0;
 }
 
-static int end_in_batch(struct store *s, const struct lane *lane, const struct record *job,
-                        const struct end_row *end)
+static int end_in_job_batch(struct store *s, const struct lane *lane, const struct record *job,
+                            const struct end_row *end)
 {
     bool completed = end && end->state == JOB_COMPLETED;
     bool not_needed = end && !end->by_hand && job->head.flags & JOB_NOT_NEEDED;
-    enum member_state to = completed || not_needed ? MEMBER_COMPLETED
-                           : may_go_on(end)        ? MEMBER_STOPPING
-                                                   : MEMBER_LOST;
+    enum member_state to = may_still_run(end) ? MEMBER_STOPPING : MEMBER_LOST;
+    if (completed || not_needed)
+        to = MEMBER_COMPLETED;
     int error =
-        job_batch_move_member(s, job->spec.batch, job->head.id, member_state(&job->head), to);
+        job_batch_move_member(s, job->spec.batch, job->head.id, member_state_of(&job->head), to);
     if (error || !completed || !job->spec.keep_result)
         return error;
     return job_batch_keep_result(
         s, job->spec.batch, &(struct kept_result){job->head.id, lane->queue_name, end->result});
 }
 
-/* Lets a slice outlast writes; false if it is too long. */
+/* Points `name` to a copy in `to`, so that it stays valid after writes. Returns false if the name
+ * is too long. */
 static bool copy_name(struct slice *name, uint8_t *to, size_t size)
 {
     if (name->len && name->len <= size)
@@ -292,21 +305,22 @@ int gate_end(struct store *s, const struct lane *lane, struct record *job,
     if (!copy_name(&spec->batch, batch, sizeof batch) ||
         !copy_name(&spec->after, after, sizeof after))
         return store_damaged(s, TABLE_JOB, key_u64(&k, job->head.id));
-    struct stopping_record stopping = {.epoch = s->epoch + (end && end->ran), .batch = spec->batch};
+    uint64_t epoch = end && end->ran ? s->epoch + 1 : s->epoch;
+    struct stopping_record stopping = {.epoch = epoch, .batch = spec->batch};
     int error = is_in_group(&job->head) ? end_in_group(s, lane, job, end, &stopping) : 0;
     if (!error && job_waits_for_batches(&job->head))
         error = job_batch_waiter_unlink(s, spec->after, job->head.id);
     if (!error)
         error = job_batch_waiter_count_down(s, spec->after);
     if (!error && spec->batch.len)
-        error = end_in_batch(s, lane, job, end);
-    if (!error && may_go_on(end) && (stopping.group.len || stopping.batch.len))
+        error = end_in_job_batch(s, lane, job, end);
+    if (!error && may_still_run(end) && (stopping.group.len || stopping.batch.len))
         error = stopping_put(s, job->head.id, &stopping);
     spec->batch = spec->after = SLICE_EMPTY;
     return error;
 }
 
-static int stopped(struct store *s, struct slice key, const struct stopping_record *r)
+static int release_stopping(struct store *s, struct slice key, const struct stopping_record *r)
 {
     struct group_edit *g = NULL;
     int error =
@@ -317,7 +331,7 @@ static int stopped(struct store *s, struct slice key, const struct stopping_reco
         return error;
     if (g) {
         group_count_down(s, g, &g->record.state.active, "active jobs");
-        disown(g, key_u64_at(key, 0));
+        clear_owner(g, key_u64_at(key, 0));
     }
     return row_drop(s, TABLE_STOPPING, key);
 }
@@ -333,10 +347,10 @@ int gate_stopped(struct store *s, uint64_t id, bool goes_on)
     if (!stopping_decode(&d, &r))
         return store_damaged(s, TABLE_STOPPING, key_slice(&k));
     r.epoch = s->epoch + 1;
-    return goes_on ? stopping_put(s, id, &r) : stopped(s, key_slice(&k), &r);
+    return goes_on ? stopping_put(s, id, &r) : release_stopping(s, key_slice(&k), &r);
 }
 
-int gate_settle(struct store *s, uint32_t most, bool *ret_more)
+int gate_release_stopping(struct store *s, uint32_t most, bool *ret_more)
 {
     struct key from = {0}, k;
     struct dec d;
@@ -346,9 +360,14 @@ int gate_settle(struct store *s, uint32_t most, bool *ret_more)
         if (k.len != sizeof(uint64_t) || !stopping_decode(&d, &r))
             return store_damaged(s, TABLE_STOPPING, key_slice(&k));
         bool over = r.epoch <= s->epoch;
-        *ret_more = over && most-- == 0;
-        error = over && !*ret_more ? stopped(s, key_slice(&k), &r) : 0;
-        if (error || *ret_more)
+        *ret_more = over && most == 0;
+        if (*ret_more)
+            return 0;
+        if (over) {
+            most--;
+            error = release_stopping(s, key_slice(&k), &r);
+        }
+        if (error)
             return error;
         key_after(&from, key_slice(&k));
     }

@@ -1,11 +1,11 @@
 /* groups.c: table GROUP, and changes of limits. Many jobs of a transaction share a group, so groups
- * are changed in memory, and each is filed and written once. */
+ * are changed in memory, and each is indexed and written only once. */
 #include <stdlib.h>
 
 #include "broker/store/flow/inner.h"
 #include "broker/store/tables/limit_rows.h"
 
-#define EDITED_MAX 4096 /* groups in memory */
+#define EDITED_MAX 4096 /* changed groups that are kept in memory before they are written */
 
 int group_read(struct store *s, struct slice key, struct group_record *ret)
 {
@@ -15,7 +15,7 @@ int group_read(struct store *s, struct slice key, struct group_record *ret)
         return error;
     if (!group_decode(&d, ret))
         return store_damaged(s, TABLE_GROUP, key);
-    ret->state.idle = mixed_idle(s, key);
+    ret->state.idle = mixed_idle_count(s, key);
     return 0;
 }
 
@@ -35,8 +35,8 @@ struct group_verdict group_verdict(const struct store *s, const struct group_edi
     return group_judge(&g->record.state, &limit, id, ordered, s->smooth_ms);
 }
 
-/* Forgets a hold that is over, and starts that the present rate no longer counts. */
-static void update_times(const struct store *s, struct group_edit *g)
+/* Clears a hold that is over, and forgets starts that no longer count under the current rate. */
+static void expire_hold_and_rate(const struct store *s, struct group_edit *g)
 {
     struct group_state *state = &g->record.state;
     struct limit limit = group_limit(state, &g->each_group);
@@ -47,7 +47,7 @@ static void update_times(const struct store *s, struct group_edit *g)
         state->hold = (struct hold){0};
 }
 
-static int load(struct store *s, struct group_edit *g)
+static int load_group(struct store *s, struct group_edit *g)
 {
     struct slice queue, name;
     if (!key_group_split(g->key, &queue, &name))
@@ -57,11 +57,12 @@ static int load(struct store *s, struct group_edit *g)
     if (!error || error == MUSTER_ENOTFOUND)
         error = limit_of_each_group(s, queue, &g->each_group);
     if (!error)
-        update_times(s, g);
+        expire_hold_and_rate(s, g);
     return error;
 }
 
-/* A group exists only while something would be lost without it. */
+/* A group has a row only while it has jobs, an owner, a limit of its own or a row in the flow
+ * index. */
 static int write_group(struct store *s, const struct group_edit *g)
 {
     struct enc e;
@@ -78,7 +79,7 @@ static int write_group(struct store *s, const struct group_edit *g)
     return row_put(s, &e, TABLE_GROUP, g->key, PUT_SET);
 }
 
-static void free_first(struct flow *flow)
+static void free_first_group(struct flow *flow)
 {
     struct group_edit *g = flow->first;
     flow->first = g->next;
@@ -93,8 +94,10 @@ static int groups_flush(struct store *s)
         error = group_reindex(s, s->flow.first);
         if (!error)
             error = write_group(s, s->flow.first);
-        free_first(&s->flow);
+        free_first_group(&s->flow);
     }
+    if (!error && s->flow.edited.count != 0)
+        return store_misuse(s, "changed groups were not written", s->flow.edited.count);
     return error;
 }
 
@@ -110,14 +113,17 @@ int group_edit(struct store *s, struct slice key, struct group_edit **ret)
     g->key = slice_of(memcpy(g + 1, key.data, key.len), key.len);
     int error = flow->edited.count < EDITED_MAX ? 0 : groups_flush(s);
     if (!error)
-        error = load(s, g);
+        error = load_group(s, g);
     if (!error && strmap_put(&flow->edited, g->key, g) != 0)
         error = store_nomem(s);
     if (error) {
         free(g);
         return error;
     }
-    *(flow->first ? &flow->last->next : &flow->first) = g;
+    if (flow->first)
+        flow->last->next = g;
+    else
+        flow->first = g;
     *ret = flow->last = g;
     return 0;
 }
@@ -132,7 +138,7 @@ void flow_forget(struct store *s)
 {
     job_batches_forget(s);
     while (s->flow.first)
-        free_first(&s->flow);
+        free_first_group(&s->flow);
     idmap_fini(&s->flow.bands);
     idmap_init(&s->flow.bands);
 }
@@ -145,8 +151,9 @@ int op_limit(struct store *s, struct batch *b, struct op *op)
     int error = limit_row_put(s, row);
     if (error || row->scope != LIMIT_OF_EACH_GROUP)
         return error;
-    error = flow_flush(s); /* they have a copy of the old limit */
-    return error ? error : agenda_put_sweep(s, row->name, key_group(&k, row->name, SLICE_EMPTY));
+    error = flow_flush(s); /* the groups in memory have a copy of the old limit */
+    return error ? error
+                 : agenda_put_queue_sweep(s, row->name, key_group(&k, row->name, SLICE_EMPTY));
 }
 
 int op_group_limit(struct store *s, struct batch *b, struct op *op)
@@ -161,7 +168,7 @@ int op_group_limit(struct store *s, struct batch *b, struct op *op)
         return error;
     struct group_state *state = &g->record.state;
     op->result = limit_apply(change, &state->own, &state->hold) ? 0 : MUSTER_EINVAL;
-    update_times(s, g);
+    expire_hold_and_rate(s, g);
     *view = (struct limit_view){.row = change->to, .used = state->active};
     view->row.limit = state->own;
     view->row.hold = state->hold;

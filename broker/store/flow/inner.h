@@ -1,4 +1,5 @@
-/* inner.h: what the files of this folder share. */
+/* inner.h: what the files of store/flow share: groups and job batches in memory, and their
+ * indexes. */
 #ifndef BROKER_STORE_FLOW_INNER_H
 #define BROKER_STORE_FLOW_INNER_H
 
@@ -9,118 +10,134 @@ struct group_edit {
     struct group_edit *next;
     struct slice key; /* owned */
     struct group_record record;
-    struct limit each_group; /* of its queue */
-    bool stored;             /* it has a row */
-    bool counted;            /* nothing but the number of its idle jobs has changed */
+    struct limit each_group; /* the queue's limit for each group */
+    bool stored;             /* the group has a row in table GROUP */
+    bool counted;            /* only the number of the group's idle jobs has changed */
 };
 
-/* Finds or creates a group, to be written by flow_flush(). The pointer is valid until that is
- * called, or this function for another group. */
+/* Finds or creates a group in memory; flow_flush() writes it. The pointer is valid until the next
+ * flow_flush(), or the next call of this function for another group. */
 int group_edit(struct store *s, struct slice key, struct group_edit **ret) MUSTER_MUSTCHECK;
-/* What keeps this job of the group back now, if it is the first. */
+/* Says what would block this job now if it were the first in its group's line. */
 struct group_verdict group_verdict(const struct store *s, const struct group_edit *g, uint64_t id,
                                    bool ordered);
-/* Moves the group's row in TURN to where it belongs now. */
+/* Moves the group's row in the flow index to match what the group waits for now. */
 int group_reindex(struct store *s, struct group_edit *g) MUSTER_MUSTCHECK;
 
-/* Unix ms: since when nothing but the lack of a worker keeps the group's first job back. */
-static inline uint64_t waits_since(const struct group_edit *g, const struct line_record *first)
+/* Returns since when (Unix ms) the group's first job has waited for nothing but a worker. */
+static inline uint64_t group_waiting_since(const struct group_edit *g,
+                                           const struct line_record *first)
 {
     return first->due_ms > g->record.free_ms ? first->due_ms : g->record.free_ms;
 }
 
-/* Change the head of a job that may go, or that joins the line. */
+/* Makes the job's head ready. An ordered job becomes the owner of its group. */
 void gate_admit(struct group_edit *g, struct job_head *head, bool ordered);
+/* Makes the job's head blocked. The caller adds the job to the line. */
 void gate_block(struct job_head *head);
 /* Updates the group's counts and line for the new head of a job. */
 int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
               const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;
-/* Puts a blocked waiter through the gate again. If it stays blocked by its batches, nothing has
- * changed. `spec` must outlast writes. */
+/* Puts a blocked waiter through the gate again. If its job batches still block it, nothing changes.
+ * The slices of `spec` must stay valid after writes. */
 int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
                         struct job_head *head) MUSTER_MUSTCHECK;
-/* Ends up to `most` cancelled runs that no worker has reported since the broker started. */
-int gate_settle(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
+/* Releases up to `most` cancelled runs that no worker has reported since the broker started.
+ * *ret_more says whether more are left. */
+int gate_release_stopping(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
 
 static inline uint64_t band_number(uint32_t lane, uint8_t priority)
 {
     return (uint64_t)lane << 8 | priority;
 }
 
-/* The first job in the group's line from the place of `from` on. MUSTER_ENOTFOUND: none. */
-int line_from(struct store *s, const struct group_record *group, const struct line_record *from,
+/* Reads the first job in the group's line at or after the position of `from`. Returns
+ * MUSTER_ENOTFOUND if there is none. */
+int line_seek(struct store *s, const struct group_record *group, const struct line_record *from,
               struct line_record *ret) MUSTER_MUSTCHECK;
-/* Makes sure that the commit reports on this band; 0: only on the agenda. */
+/* Makes the commit report this band to the core. With band 0, it reports only the agenda. */
 int flow_index_note_band(struct store *s, uint64_t band) MUSTER_MUSTCHECK;
-/* Reads the first group that waits for the band. MUSTER_ENOTFOUND: none. */
+/* Reads the first group that waits for a worker in the band. Returns MUSTER_ENOTFOUND if there is
+ * none. */
 int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
                      struct flow_index_record *ret) MUSTER_MUSTCHECK;
-/* `record` is NULL for a group or batch on the agenda. */
+/* Writes a row of the flow index. `record` is NULL for a group or job batch on the agenda. */
 int flow_index_put(struct store *s, struct slice key,
                    const struct flow_index_record *record) MUSTER_MUSTCHECK;
 int flow_index_drop(struct store *s, struct slice key) MUSTER_MUSTCHECK;
-/* Reads the agenda's first row from `from_ms` on. MUSTER_ENOTFOUND: none. */
+/* Reads the agenda's first row at or after `from_ms`. Returns MUSTER_ENOTFOUND if there is none. */
 int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key,
                  struct dec *ret) MUSTER_MUSTCHECK;
-/* Puts those groups of a queue on the agenda whose keys follow `after`. */
-int agenda_put_sweep(struct store *s, struct slice queue, struct slice after) MUSTER_MUSTCHECK;
+/* Puts a row on the agenda that makes OP_UNBLOCK reindex the queue's groups whose keys follow
+ * `after`. */
+int agenda_put_queue_sweep(struct store *s, struct slice queue,
+                           struct slice after) MUSTER_MUSTCHECK;
 
 /* ---- mixed.c ---- */
 
 struct subline;
-/* Call before a job is counted as ready or blocked. */
+/* Notices whether a job gives its group a second kind, and adds a blocked job to its subline. Call
+ * before the job is counted as ready or blocked. */
 int mixed_enter(struct store *s, struct group_edit *g, const struct line_record *job,
                 bool blocked) MUSTER_MUSTCHECK;
-/* A blocked job has become ready. */
-void mixed_admit(const struct store *s, const struct group_edit *g);
-/* Call when a job changes or ends. `ran`: a worker had it. */
+/* Call when a blocked job of the group has become ready. */
+void mixed_on_admit(const struct store *s, const struct group_edit *g);
+/* Call when a job of the group changes or ends. `ran` says whether a worker had the job. */
 void mixed_leave(const struct store *s, struct group_edit *g, const struct job_head *old, bool ran);
-uint64_t mixed_idle(const struct store *s, struct slice key);
-/* For group_reindex(). `obstacle` keeps its jobs without an order back. */
+uint64_t mixed_idle_count(const struct store *s, struct slice key);
+/* Updates a group's sublines, as part of group_reindex(). `obstacle` is what blocks the group's
+ * unordered jobs. */
 int mixed_reindex(struct store *s, const struct group_edit *g,
                   enum group_obstacle obstacle) MUSTER_MUSTCHECK;
-/* At the end of a transaction, lets the sublines of free groups wait for their bands. */
-int mixed_open(struct store *s) MUSTER_MUSTCHECK;
-/* Parts of OP_UNBLOCK, between two calls of flow_flush(). */
-int mixed_count(struct store *s, struct op *op) MUSTER_MUSTCHECK;
-int mixed_survey(struct store *s) MUSTER_MUSTCHECK;
-/* The first subline that waits for the band, and the key that it would have in TURN; or NULL. */
+/* Lets the sublines of groups that no limit blocks wait for their bands. Call at the end of a
+ * transaction. */
+int mixed_enqueue_sublines(struct store *s) MUSTER_MUSTCHECK;
+/* Recounts the idle jobs of groups from the list of running jobs in an OP_UNBLOCK. Call
+ * flow_flush() before and afterwards. */
+int mixed_count_idle(struct store *s, struct op *op) MUSTER_MUSTCHECK;
+/* Rebuilds some more sublines from the stored lines after a start. Call flow_flush() afterwards. */
+int mixed_load_sublines(struct store *s) MUSTER_MUSTCHECK;
+/* Returns the first subline that waits for the band, or NULL. *ret_key is the key that it would
+ * have in the flow index. */
 struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t priority,
                               struct key *ret_key, struct slice *ret_group);
-/* Finds its first job. MUSTER_ENOTFOUND: it has none and is freed, or no looks are left. */
+/* Finds the subline's first job. Returns MUSTER_ENOTFOUND if *reads_left rows were not enough, or
+ * if the subline has no job; in that case, the subline is freed. */
 int subline_seek(struct store *s, const struct group_edit *g, struct subline *sub,
-                 uint32_t *looks_left, struct line_record *ret) MUSTER_MUSTCHECK;
+                 uint32_t *reads_left, struct line_record *ret) MUSTER_MUSTCHECK;
 
 /* ---- job_batches.c ---- */
 
-/* A batch that this transaction changes. */
+/* A job batch that this transaction changes. */
 struct job_batch_edit {
     struct job_batch_edit *next;
     struct slice name;       /* owned */
     struct job_batch record; /* owns its slices */
     struct buf after;
-    enum job_batch_state stored_state; /* JOB_BATCH_STATE_COUNT: it has no row */
+    enum job_batch_state stored_state; /* JOB_BATCH_STATE_COUNT: the batch has no row */
     bool expires, deleted;
 };
 
-/* The first two are pending. One that is stopping is lost already. */
+/* How a member counts in its job batch. A stopping member counts as both pending and lost. */
 enum member_state { MEMBER_PENDING, MEMBER_STOPPING, MEMBER_PARKED, MEMBER_COMPLETED, MEMBER_LOST };
 
-/* Like job_batch_read(), with the changes that are not written yet. */
+/* Like job_batch_read(), but includes the changes that are not written yet. */
 int job_batch_find(struct store *s, struct slice name, struct job_batch *ret) MUSTER_MUSTCHECK;
-/* Finds a batch, or creates it from `fresh`; if that is NULL, it has to exist. Writes nothing: the
- * pointer is valid until job_batches_flush() does. */
+/* Finds a job batch, or creates it from `fresh`. If `fresh` is NULL, the batch must exist. This
+ * writes nothing, and the pointer is valid until job_batches_flush(). */
 int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
                    struct job_batch_edit **ret) MUSTER_MUSTCHECK;
 int job_batches_flush(struct store *s) MUSTER_MUSTCHECK;
 void job_batches_forget(struct store *s);
-/* The only place where the counts change after a submit. */
+/* Moves a member from one of the job batch's counts to another. After a submit, only this function
+ * changes those counts. */
 int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum member_state from,
                           enum member_state to) MUSTER_MUSTCHECK;
 /* Keeps a member's result, unless the disk is nearly full. */
 int job_batch_keep_result(struct store *s, struct slice name,
                           const struct kept_result *r) MUSTER_MUSTCHECK;
-/* For its `row` on the agenda: deletes results, one per step, and after them the batch. */
+/* Deletes an expired job batch, given its `row` on the agenda. The results go first, and each uses
+ * up one of *steps_left, which must not be 0. */
 int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left) MUSTER_MUSTCHECK;
 
 static inline void job_batch_seal(const struct store *s, struct job_batch *job_batch)
@@ -129,27 +146,30 @@ static inline void job_batch_seal(const struct store *s, struct job_batch *job_b
         job_batch->sealed_ms = s->now_ms ? s->now_ms : 1;
 }
 
-/* ---- job_batch_waiters.c. `names` are the waiter's batches, and must outlast writes. ---- */
+/* ---- job_batch_waiters.c: `names` lists the job batches that a job waits for, and must stay valid
+ * after writes ---- */
 
-/* Changes the head of a waiter that is due: it is ready, blocked, or unwanted. */
+/* Checks the job batches of a waiter that is due, and makes its head ready, blocked or unwanted. */
 int job_batch_waiter_check(struct store *s, const struct job_spec *spec,
                            struct job_head *head) MUSTER_MUSTCHECK;
+/* Adds the waiter to the line of each of its job batches that has not completed. */
 int job_batch_waiter_link(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
 int job_batch_waiter_unlink(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
-/* It leaves the store. */
+/* Lowers the count of waiters in each job batch. Call when the waiter leaves the store. */
 int job_batch_waiter_count_down(struct store *s, struct slice names) MUSTER_MUSTCHECK;
-/* The first in the batch's line from `sweep_from` on. MUSTER_ENOTFOUND: none. */
+/* Finds the first waiter in the job batch's line whose ID is at least `sweep_from`. Returns
+ * MUSTER_ENOTFOUND if there is none. */
 int job_batch_waiter_next(struct store *s, const struct job_batch *job_batch,
                           uint64_t *ret_id) MUSTER_MUSTCHECK;
 
-/* ---- counts.c: checks of the counts. A wrong one is reported with the commit, and never passes 0.
- * It does not stop the broker: it may have been stored long ago, and would stop every restart.
- * `what` names it. ---- */
+/* ---- counts.c: a wrong count is reported with the commit, and never falls below 0. It does not
+ * stop the broker, because it may have been stored long ago, and would then stop every restart.
+ * `what` is the name of the count. ---- */
 
-void group_miscounted(struct store *s, const struct group_edit *g, const char *what);
+void group_report_miscount(struct store *s, const struct group_edit *g, const char *what);
 void group_count_down(struct store *s, const struct group_edit *g, uint64_t *count,
                       const char *what);
-void job_batch_miscounted(struct store *s, const struct job_batch_edit *e, const char *what);
+void job_batch_report_miscount(struct store *s, const struct job_batch_edit *e, const char *what);
 void job_batch_count_down(struct store *s, const struct job_batch_edit *e, uint64_t *count,
                           const char *what);
 

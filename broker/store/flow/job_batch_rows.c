@@ -1,8 +1,9 @@
-/* job_batch_rows.c: the records in BATCH, UNFINISHED and RESULT, and reading them. */
+/* job_batch_rows.c: encodes, decodes and reads the records of the tables BATCH, UNFINISHED and
+ * RESULT. */
 #include "broker/store/flow/inner.h"
 #include "proto/base/text/text.h"
 
-/* In the order in which they are written. */
+/* The numeric fields of a job batch's record, in the order in which they are written. */
 #define JOB_BATCH_FIELDS(FIELD)                                                                    \
     FIELD(number)                                                                                  \
     FIELD(low)                                                                                     \
@@ -57,7 +58,9 @@ int job_batch_read(struct store *s, struct slice name, struct job_batch *ret)
 {
     struct dec d;
     int error = row_get(s, TABLE_BATCH, name, &d);
-    return error || job_batch_decode(&d, ret) ? error : store_damaged(s, TABLE_BATCH, name);
+    if (error)
+        return error;
+    return job_batch_decode(&d, ret) ? 0 : store_damaged(s, TABLE_BATCH, name);
 }
 
 int job_batch_first(struct store *s, struct slice from, size_t same, struct key *ret_name,

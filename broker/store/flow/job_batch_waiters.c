@@ -1,9 +1,10 @@
-/* job_batch_waiters.c: jobs that wait for batches. A waiter has no counter: it is judged by reading
- * all of its batches, and while it is blocked, it is in the line of each. */
+/* job_batch_waiters.c: jobs that wait for job batches. A waiter has no counter: it is checked by
+ * reading all of its batches. While it is blocked, it is in the line of each batch. */
 #include "broker/store/flow/inner.h"
 
-/* A batch is kept as long as a waiter names it. */
-static int next_batch(struct store *s, struct slice *names, struct job_batch *ret)
+/* Removes the first name from `names`, and reads that job batch. A batch is kept as long as a
+ * waiter names it, so a missing one means damage. */
+static int read_next_job_batch(struct store *s, struct slice *names, struct job_batch *ret)
 {
     struct slice name = job_batch_names_shift(names);
     int error = job_batch_find(s, name, ret);
@@ -15,7 +16,7 @@ int job_batch_waiter_check(struct store *s, const struct job_spec *spec, struct 
     struct job_batch job_batch;
     enum waiter_verdict all = WAITER_MAY_GO;
     for (struct slice names = spec->after; names.len;) {
-        int error = next_batch(s, &names, &job_batch);
+        int error = read_next_job_batch(s, &names, &job_batch);
         if (error)
             return error;
         enum waiter_verdict one = job_batch_judge(&job_batch, spec->run_if);
@@ -34,14 +35,14 @@ int job_batch_waiter_check(struct store *s, const struct job_spec *spec, struct 
     return 0;
 }
 
-/* A completed batch will never have news. */
+/* A completed job batch never changes again, so the waiter need not be in its line. */
 int job_batch_waiter_link(struct store *s, struct slice names, uint64_t id)
 {
     struct key k;
     struct job_batch job_batch;
     int error = 0;
     while (names.len && !error) {
-        error = next_batch(s, &names, &job_batch);
+        error = read_next_job_batch(s, &names, &job_batch);
         if (!error && !job_batch_is_complete(&job_batch))
             error = row_put_empty(s, TABLE_LINE, key_waiter(&k, job_batch.number, id));
     }
@@ -54,7 +55,7 @@ int job_batch_waiter_unlink(struct store *s, struct slice names, uint64_t id)
     struct job_batch job_batch;
     int error = 0;
     while (names.len && !error) {
-        error = next_batch(s, &names, &job_batch);
+        error = read_next_job_batch(s, &names, &job_batch);
         if (!error)
             error = row_drop(s, TABLE_LINE, key_waiter(&k, job_batch.number, id));
     }

@@ -1,10 +1,12 @@
-/* job_batches.c: the counts of batches, and what follows from them. Many jobs of a transaction
- * share a batch, so batches are changed in memory, and each is filed and written once. */
+/* job_batches.c: keeps the counts and states of job batches, and cancels and deletes them. Many
+ * jobs of a transaction share a batch, so batches are changed in memory, and each is written only
+ * once. */
 #include <stdlib.h>
 
 #include "broker/store/flow/inner.h"
 
-#define KEPT_MS (24 * 3600000ull) /* after its last member and waiter have gone */
+/* How long a job batch is kept after its last member and waiter have gone. */
+#define KEPT_MS (24 * 3600000ull)
 
 /* ---- in memory ---- */
 
@@ -14,7 +16,7 @@ static void edit_free(struct job_batch_edit *e)
     free(e);
 }
 
-/* Keeps it, with copies of the record's slices. */
+/* Adds a job batch to those in memory, with copies of the record's slices. */
 static int edit_add(struct store *s, struct slice name, const struct job_batch *job_batch,
                     bool stored, struct job_batch_edit **ret)
 {
@@ -29,8 +31,10 @@ static int edit_add(struct store *s, struct slice name, const struct job_batch *
     e->record.queue.data = text.at;
     enc_raw(&text, job_batch->queue);
     buf_init(&e->after, AFTER_MAX_BYTES);
-    if (buf_append(&e->after, job_batch->after.data, job_batch->after.len) ||
-        strmap_put(&s->flow.batches, e->name, e)) {
+    int error = buf_append(&e->after, job_batch->after.data, job_batch->after.len);
+    if (!error)
+        error = strmap_put(&s->flow.batches, e->name, e);
+    if (error) {
         edit_free(e);
         return store_nomem(s);
     }
@@ -61,7 +65,7 @@ int job_batch_edit(struct store *s, struct slice name, const struct job_batch *f
     return error ? error : edit_add(s, name, &job_batch, true, ret);
 }
 
-static void free_first(struct flow *flow)
+static void free_first_edit(struct flow *flow)
 {
     struct job_batch_edit *e = flow->edits;
     flow->edits = e->next;
@@ -72,12 +76,12 @@ static void free_first(struct flow *flow)
 void job_batches_forget(struct store *s)
 {
     while (s->flow.edits)
-        free_first(&s->flow);
+        free_first_edit(&s->flow);
 }
 
 /* ---- writing ---- */
 
-static int file_on_agenda(struct store *s, struct job_batch_edit *e)
+static int update_agenda_row(struct store *s, struct job_batch_edit *e)
 {
     struct key k;
     struct job_batch *job_batch = &e->record;
@@ -122,7 +126,8 @@ static int put_unfinished(struct store *s, const struct job_batch_edit *edit)
     return row_put(s, &e, TABLE_UNFINISHED, key_u64(&k, edit->record.number), PUT_SET);
 }
 
-/* Either state is JOB_BATCH_STATE_COUNT if the batch has no row. */
+/* Updates the totals and table UNFINISHED. `from` is JOB_BATCH_STATE_COUNT for a new job batch, and
+ * `to` is for a deleted one. */
 static int change_state(struct store *s, struct job_batch_edit *e, enum job_batch_state from,
                         enum job_batch_state to)
 {
@@ -143,14 +148,14 @@ static int change_state(struct store *s, struct job_batch_edit *e, enum job_batc
     return error ? error : put_totals(s, &totals);
 }
 
-static int write_batch(struct store *s, struct job_batch_edit *edit)
+static int write_job_batch(struct store *s, struct job_batch_edit *edit)
 {
     struct enc e;
     struct job_batch *job_batch = &edit->record;
     enum job_batch_state state = edit->deleted ? JOB_BATCH_STATE_COUNT : job_batch_state(job_batch);
     int error = state != edit->stored_state ? change_state(s, edit, edit->stored_state, state) : 0;
     if (!error)
-        error = file_on_agenda(s, edit);
+        error = update_agenda_row(s, edit);
     if (error || edit->deleted)
         return error ? error : row_drop(s, TABLE_BATCH, edit->name);
     error = row_begin(s, JOB_BATCH_BOUND + job_batch->queue.len + job_batch->after.len, &e);
@@ -163,31 +168,37 @@ static int write_batch(struct store *s, struct job_batch_edit *edit)
 int job_batches_flush(struct store *s)
 {
     int error = 0;
-    for (; s->flow.edits && !error; free_first(&s->flow))
-        error = write_batch(s, s->flow.edits);
+    while (s->flow.edits && !error) {
+        error = write_job_batch(s, s->flow.edits);
+        free_first_edit(&s->flow);
+    }
+    if (!error && s->flow.batches.count != 0)
+        return store_misuse(s, "changed job batches were not written", s->flow.batches.count);
     return error;
 }
 
 /* ---- counts ---- */
 
-/* The bits of those conditions that the batch no longer keeps waiting. */
-static unsigned decided(const struct job_batch *job_batch)
+/* Returns a bit for each value of `run_if` whose waiters the job batch no longer blocks. */
+static unsigned decided_conditions(const struct job_batch *job_batch)
 {
     unsigned bits = 0;
     for (enum run_if run_if = 0; job_batch->waiters && run_if <= RUN_IF_FAILED; run_if++)
-        bits |= (unsigned)(job_batch_judge(job_batch, run_if) != WAITER_WAITS) << run_if;
+        if (job_batch_judge(job_batch, run_if) != WAITER_WAITS)
+            bits |= 1u << run_if;
     return bits;
 }
 
-/* Each change counts, not only their sum: a waiter may have been blocked between two. */
+/* Has the waiters checked again if the job batch has decided a condition since `before`. Call this
+ * after each change, because a waiter may have been blocked between two changes that cancel out. */
 static void sweep_if_decided(struct job_batch *job_batch, unsigned before)
 {
-    if (decided(job_batch) & ~before)
+    if (decided_conditions(job_batch) & ~before)
         job_batch->sweep_from = 1;
 }
 
 /* A member that is stopping is both pending and lost. */
-static bool job_batch_adds_up(const struct job_batch *job_batch)
+static bool counts_add_up(const struct job_batch *job_batch)
 {
     uint64_t rest = job_batch->parked + job_batch->completed;
     return rest + job_batch->pending <= job_batch->members &&
@@ -199,21 +210,29 @@ int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum 
                           enum member_state to)
 {
     struct job_batch_edit *e;
-    int error = from != to ? job_batch_edit(s, name, NULL, &e) : 0;
-    if (error || from == to)
+    if (from == MEMBER_COMPLETED || from == MEMBER_LOST)
+        return store_misuse(s, "a member of a job batch changed after its end", id);
+    if (from == to)
+        return 0;
+    int error = job_batch_edit(s, name, NULL, &e);
+    if (error)
         return error;
     struct job_batch *job_batch = &e->record;
-    unsigned before = decided(job_batch);
+    unsigned before = decided_conditions(job_batch);
     if (from == MEMBER_PARKED)
         job_batch_count_down(s, e, &job_batch->parked, "parked members");
     else
         job_batch_count_down(s, e, &job_batch->pending, "pending members");
-    job_batch->pending += to <= MEMBER_STOPPING;
-    job_batch->parked += to == MEMBER_PARKED;
-    job_batch->completed += to == MEMBER_COMPLETED;
-    job_batch->lost += to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING);
-    if (!job_batch_adds_up(job_batch))
-        job_batch_miscounted(s, e, "members");
+    if (to == MEMBER_PENDING || to == MEMBER_STOPPING)
+        job_batch->pending++;
+    else if (to == MEMBER_PARKED)
+        job_batch->parked++;
+    else if (to == MEMBER_COMPLETED)
+        job_batch->completed++;
+    if (to == MEMBER_STOPPING || (to == MEMBER_LOST && from != MEMBER_STOPPING))
+        job_batch->lost++;
+    if (!counts_add_up(job_batch))
+        job_batch_report_miscount(s, e, "members");
     if (!job_batch->failed_job && to != MEMBER_PENDING && to != MEMBER_COMPLETED) {
         job_batch->failed_job = id;
         job_batch->failed_ms = s->now_ms;
@@ -224,7 +243,7 @@ int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum 
 
 /* ---- cancelling ---- */
 
-static int cancel(struct store *s, struct slice name, const struct access *access)
+static int cancel_by_name(struct store *s, struct slice name, const struct access *access)
 {
     struct job_batch found;
     struct job_batch_edit *e;
@@ -237,11 +256,11 @@ static int cancel(struct store *s, struct slice name, const struct access *acces
         return error;
     e->record.cancelled = true;
     job_batch_seal(s, &e->record);
-    sweep_if_decided(&e->record, decided(&found));
+    sweep_if_decided(&e->record, decided_conditions(&found));
     return 0;
 }
 
-/* A pattern looks only at batches that have not ended. */
+/* A pattern of names matches only job batches that have not ended. */
 int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
@@ -250,7 +269,7 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
     uint64_t last = op->batch_cancel.after;
     op->batch_cancel.last = 0;
     if (job_batch_is_exact(op->batch_cancel.name))
-        return cancel(s, op->batch_cancel.name, op->access);
+        return cancel_by_name(s, op->batch_cancel.name, op->access);
     int error = job_batches_flush(s);
     for (int n = 0; n < LOOK_MAX && s->flow.batches.count < JOB_BATCH_CANCEL_MAX && !error; n++) {
         key_after(&from, key_u64(&k, last));
@@ -262,7 +281,8 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
         if (k.len != sizeof last || !name.len)
             return store_damaged(s, TABLE_UNFINISHED, key_slice(&k));
         last = key_u64_at(key_slice(&k), 0);
-        error = job_batch_selects(op->batch_cancel.name, name) ? cancel(s, name, op->access) : 0;
+        error = job_batch_selects(op->batch_cancel.name, name) ? cancel_by_name(s, name, op->access)
+                                                               : 0;
     }
     op->batch_cancel.last = last;
     return error;
@@ -278,9 +298,11 @@ int job_batch_keep_result(struct store *s, struct slice name, const struct kept_
     int error = job_batch_edit(s, name, NULL, &edit);
     if (error)
         return error;
-    ++*(s->refuse ? &edit->record.results_dropped : &edit->record.results);
-    if (s->refuse)
+    if (s->refuse) {
+        edit->record.results_dropped++;
         return 0;
+    }
+    edit->record.results++;
     error = row_begin(s, VAR_BYTES_MAX + r->queue.len + r->result.len, &e);
     if (error)
         return error;
@@ -289,12 +311,14 @@ int job_batch_keep_result(struct store *s, struct slice name, const struct kept_
     return row_put(s, &e, TABLE_RESULT, key_pair(&k, edit->record.number, r->id), PUT_SET);
 }
 
-/* Deleted results count as dropped, so that nobody takes the rest for all of them. */
+/* Deleted results count as dropped, so that nobody mistakes the remaining ones for all results. */
 int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
 {
     struct key k;
     struct job_batch_edit *e;
     struct kept_result r = {0};
+    if (*steps_left == 0)
+        return store_misuse(s, "no step is left to delete a job batch", 0);
     int error = job_batch_edit(s, agenda_job_batch(row), NULL, &e);
     if (error)
         return error;

@@ -1,38 +1,40 @@
-/* mixed.c: groups with jobs of several kinds, so that a kind that cannot start stops no other.
+/* mixed.c: groups with jobs of several kinds. A kind that cannot start must not hold up the others.
  *
- * In TURN, a group waits only for the band of its first job. Here it also waits for the others: a
- * *subline* says where in its line the jobs of one band are. And its ready jobs that no worker has
- * are *idle*: the core says which run, the others stop counting against its limits, and the store
- * has to confirm their starts.
+ * In the flow index, a group waits only for the band of its first job. Here it also waits for the
+ * other bands: a *subline* says where in the group's line the jobs of one band are. Also, a group's
+ * ready jobs that no worker has are *idle*. The core says which jobs run; the others stop counting
+ * against the group's limits, and the store has to confirm their starts.
  *
- * All of this is in memory only. After a start, the lines of such groups are read in slices. */
+ * All of this is in memory only. After a start, the lines of such groups are read a part at a
+ * time. */
 #include <stdlib.h>
 
 #include "broker/store/flow/inner.h"
 #include "proto/base/compare.h"
 
-#define SLICE 4096 /* rows that one operation surveys; it counts half as many groups */
+/* One operation reads this many rows to rebuild sublines, and recounts half as many groups. */
+#define ROWS_PER_OP 4096
 
 struct mixed_group {
     struct slice key; /* owned */
     struct list sublines;
-    uint64_t active;               /* as last filed */
-    uint64_t idle;                 /* as in its state */
-    uint64_t idle_below;           /* the idle jobs have lower sequence numbers */
-    uint64_t fresh;                /* ready jobs with higher ones: they have had no time to start */
-    uint8_t counts_due;            /* how often its idle jobs are still to be counted */
-    struct list opening, counting; /* in the lists of struct mixed_groups */
+    uint64_t active;               /* active jobs that are not idle, at the last reindexing */
+    uint64_t idle;                 /* a copy of `idle` in the group's state */
+    uint64_t idle_below;           /* all idle jobs have sequence numbers below this */
+    uint64_t fresh;                /* jobs that became ready since then, too recently to be idle */
+    uint8_t counts_due;            /* how many more times the idle jobs have to be counted */
+    struct list opening, counting; /* links in the lists of struct mixed_groups */
 };
 
 struct subline {
-    struct list link;      /* in its group */
-    struct heap_node node; /* in its band's heap, while the group's limits allow a job */
+    struct list link;      /* in the group's list of sublines */
+    struct heap_node node; /* in the band's heap, while the group's limits allow a job */
     struct mixed_group *group;
-    struct line_record first; /* its band, and the lowest ID that its jobs can have */
-    uint64_t last_id;         /* the highest */
+    struct line_record first; /* the subline's band, and the lowest ID that its jobs can have */
+    uint64_t last_id;         /* the highest ID that the subline's jobs can have */
 };
 
-static struct mixed_group *find(const struct store *s, struct slice key)
+static struct mixed_group *find_mixed_group(const struct store *s, struct slice key)
 {
     return strmap_get(&s->mixed.by_key, key);
 }
@@ -42,8 +44,8 @@ static struct heap *heap_of(const struct store *s, uint32_t lane, uint8_t priori
     return idmap_get(&s->mixed.heaps, band_number(lane, priority));
 }
 
-/* The order of TURN. */
-static bool goes_before(const struct heap_node *a, const struct heap_node *b)
+/* Sublines have the same order as rows of the flow index: by active jobs, and then by first job. */
+static bool subline_is_before(const struct heap_node *a, const struct heap_node *b)
 {
     const struct subline *x = CONTAINER_OF(a, const struct subline, node);
     const struct subline *y = CONTAINER_OF(b, const struct subline, node);
@@ -53,7 +55,7 @@ static bool goes_before(const struct heap_node *a, const struct heap_node *b)
 
 /* ---- sublines ---- */
 
-static int enqueue(struct store *s, struct subline *sub)
+static int subline_enqueue(struct store *s, struct subline *sub)
 {
     uint64_t band = band_number(sub->first.lane, sub->first.priority);
     struct heap *heap = idmap_get(&s->mixed.heaps, band);
@@ -63,20 +65,23 @@ static int enqueue(struct store *s, struct subline *sub)
             free(heap);
             return store_nomem(s);
         }
-        heap_init(heap, goes_before);
+        heap_init(heap, subline_is_before);
     }
     return heap_push(heap, &sub->node) != 0 ? store_nomem(s) : flow_index_note_band(s, band);
 }
 
-static int dequeue(struct store *s, struct subline *sub)
+static int subline_dequeue(struct store *s, struct subline *sub)
 {
     if (!heap_has(&sub->node))
         return 0;
-    heap_remove(heap_of(s, sub->first.lane, sub->first.priority), &sub->node);
+    struct heap *heap = heap_of(s, sub->first.lane, sub->first.priority);
+    if (!heap)
+        return store_misuse(s, "a subline waits for a band without a heap", sub->first.lane);
+    heap_remove(heap, &sub->node);
     return flow_index_note_band(s, band_number(sub->first.lane, sub->first.priority));
 }
 
-static void reorder(const struct store *s, struct subline *sub)
+static void subline_reorder(const struct store *s, struct subline *sub)
 {
     if (heap_has(&sub->node))
         heap_update(heap_of(s, sub->first.lane, sub->first.priority), &sub->node);
@@ -84,7 +89,7 @@ static void reorder(const struct store *s, struct subline *sub)
 
 static int subline_drop(struct store *s, struct subline *sub)
 {
-    int error = dequeue(s, sub);
+    int error = subline_dequeue(s, sub);
     list_remove(&sub->link);
     free(sub);
     return error;
@@ -92,9 +97,12 @@ static int subline_drop(struct store *s, struct subline *sub)
 
 static struct mixed_group *find_or_add(struct store *s, struct slice key)
 {
-    struct mixed_group *m = find(s, key);
-    if (m || !(m = calloc(1, sizeof *m + key.len)))
+    struct mixed_group *m = find_mixed_group(s, key);
+    if (m)
         return m;
+    m = calloc(1, sizeof *m + key.len);
+    if (!m)
+        return NULL;
     m->key = slice_of(memcpy(m + 1, key.data, key.len), key.len);
     list_init(&m->sublines);
     list_init(&m->opening);
@@ -105,9 +113,10 @@ static struct mixed_group *find_or_add(struct store *s, struct slice key)
     return NULL;
 }
 
-/* Makes the subline of the band of `first` reach from that job to `last_id`. */
-static int cover(struct store *s, const struct group_edit *g, const struct line_record *first,
-                 uint64_t last_id)
+/* Extends or creates the subline for the band of `first`, so that it covers the jobs from `first`
+ * to `last_id`. */
+static int subline_extend(struct store *s, const struct group_edit *g,
+                          const struct line_record *first, uint64_t last_id)
 {
     struct mixed_group *m = find_or_add(s, g->key);
     if (!m)
@@ -118,7 +127,7 @@ static int cover(struct store *s, const struct group_edit *g, const struct line_
             continue;
         sub->first.id = min_u64(sub->first.id, first->id);
         sub->last_id = last_id > sub->last_id ? last_id : sub->last_id;
-        reorder(s, sub);
+        subline_reorder(s, sub);
         return 0;
     }
     struct subline *sub = malloc(sizeof *sub);
@@ -129,16 +138,17 @@ static int cover(struct store *s, const struct group_edit *g, const struct line_
     return 0;
 }
 
-/* The jobs in the line are all of one lane, so the first of each priority stands for the others. */
-static int cover_line(struct store *s, const struct group_edit *g)
+/* Creates the sublines of a group that is getting a second kind. So far, all jobs in its line have
+ * the same lane, so only the first job of each priority has to be read. */
+static int add_sublines_for_line(struct store *s, const struct group_edit *g)
 {
     int error = 0;
     for (struct line_record at = {0}; g->record.state.blocked && !error; at.priority++) {
-        error = line_from(s, &g->record, &(struct line_record){.priority = at.priority}, &at);
+        error = line_seek(s, &g->record, &(struct line_record){.priority = at.priority}, &at);
         if (!error && at.ordered)
             at.priority = 0;
         else if (!error)
-            error = cover(s, g, &at, s->id_high_new);
+            error = subline_extend(s, g, &at, s->id_high_new);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -151,12 +161,13 @@ int mixed_enter(struct store *s, struct group_edit *g, const struct line_record 
         r->lane = job->lane;
     } else if (r->lane && r->lane != job->lane) {
         r->lane = 0;
-        error = cover_line(s, g);
+        error = add_sublines_for_line(s, g);
     }
-    return error || r->lane || !blocked || job->ordered ? error : cover(s, g, job, job->id);
+    bool needs_subline = !r->lane && blocked && !job->ordered;
+    return !error && needs_subline ? subline_extend(s, g, job, job->id) : error;
 }
 
-/* ---- filing ---- */
+/* ---- reindexing ---- */
 
 static void free_group(struct mixed_group *m)
 {
@@ -168,9 +179,10 @@ static void free_group(struct mixed_group *m)
     free(m);
 }
 
-/* Two counts: the first leaves out fresh jobs, and starts that the store has just refused. */
-static void plan_count(struct store *s, const struct group_edit *g, struct mixed_group *m,
-                       bool wanted)
+/* A group's idle jobs are counted twice, because the first count leaves out fresh jobs and starts
+ * that the store has just refused. */
+static void plan_idle_count(struct store *s, const struct group_edit *g, struct mixed_group *m,
+                            bool wanted)
 {
     if (!wanted)
         m->counts_due = 0;
@@ -182,12 +194,13 @@ static void plan_count(struct store *s, const struct group_edit *g, struct mixed
         list_push_back(&s->mixed.counting, &m->counting);
 }
 
-/* Its sublines join their heaps only at the end of the transaction. Then the core asks for all of
- * their bands at once, and the band that has freed a slot of the group does not always get it. */
+/* The group's sublines join their heaps only at the end of the transaction. The core then asks for
+ * all of their bands at once, so the band that has freed a slot of the group does not always get
+ * it. */
 int mixed_reindex(struct store *s, const struct group_edit *g, enum group_obstacle obstacle)
 {
     const struct group_state *state = &g->record.state;
-    struct mixed_group *m = find(s, g->key);
+    struct mixed_group *m = find_mixed_group(s, g->key);
     if (!m)
         return 0;
     int error = flow_index_note_band(s, 0);
@@ -198,9 +211,9 @@ int mixed_reindex(struct store *s, const struct group_edit *g, enum group_obstac
         if (!error && !state->blocked)
             error = subline_drop(s, sub);
         else if (!error && obstacle != GROUP_FREE)
-            error = dequeue(s, sub);
+            error = subline_dequeue(s, sub);
         else
-            reorder(s, sub);
+            subline_reorder(s, sub);
     }
     list_remove(&m->opening);
     if (obstacle == GROUP_FREE)
@@ -209,13 +222,13 @@ int mixed_reindex(struct store *s, const struct group_edit *g, enum group_obstac
         (obstacle == GROUP_FULL && state->active) || (obstacle == GROUP_RATE && state->reserved);
     /* An idle job's start would be refused for a ready one that has not been counted yet. */
     bool partly_idle = state->idle && state->idle < state->active;
-    plan_count(s, g, m, ready_jobs_hinder || partly_idle);
+    plan_idle_count(s, g, m, ready_jobs_hinder || partly_idle);
     if (list_empty(&m->sublines) && !m->idle)
         free_group(strmap_remove(&s->mixed.by_key, m->key));
     return error;
 }
 
-int mixed_open(struct store *s)
+int mixed_enqueue_sublines(struct store *s)
 {
     int error = 0;
     LIST_FOREACH_SAFE (at, &s->mixed.opening) {
@@ -223,13 +236,13 @@ int mixed_open(struct store *s)
         LIST_FOREACH (it, &CONTAINER_OF(at, struct mixed_group, opening)->sublines) {
             struct subline *sub = CONTAINER_OF(it, struct subline, link);
             if (!error && !heap_has(&sub->node))
-                error = enqueue(s, sub);
+                error = subline_enqueue(s, sub);
         }
     }
     return error;
 }
 
-/* ---- taking turns ---- */
+/* ---- finding the next job ---- */
 
 struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t priority,
                               struct key *ret_key, struct slice *ret_group)
@@ -244,55 +257,62 @@ struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t prio
 }
 
 int subline_seek(struct store *s, const struct group_edit *g, struct subline *sub,
-                 uint32_t *looks_left, struct line_record *ret)
+                 uint32_t *reads_left, struct line_record *ret)
 {
     int error = 0;
-    for (; *looks_left > 0; sub->first.id = ret->id + 1) {
-        --*looks_left;
-        error = line_from(s, &g->record, &sub->first, ret);
+    if (!slice_eq(sub->group->key, g->key))
+        return store_misuse(s, "a subline belongs to another group", sub->first.id);
+    for (; *reads_left > 0; sub->first.id = ret->id + 1) {
+        --*reads_left;
+        error = line_seek(s, &g->record, &sub->first, ret);
         if (!error && (line_priority(ret) != sub->first.priority || ret->id > sub->last_id))
             error = MUSTER_ENOTFOUND;
-        if (error == MUSTER_ENOTFOUND)
-            return (error = subline_drop(s, sub)) ? error : MUSTER_ENOTFOUND;
+        if (error == MUSTER_ENOTFOUND) {
+            error = subline_drop(s, sub);
+            return error ? error : MUSTER_ENOTFOUND;
+        }
         if (error)
             return error;
         if (ret->lane == sub->first.lane && !ret->ordered) {
             sub->first.id = ret->id;
-            reorder(s, sub);
+            subline_reorder(s, sub);
             return 0;
         }
     }
-    reorder(s, sub);
+    subline_reorder(s, sub);
     return MUSTER_ENOTFOUND;
 }
 
 /* ---- idle jobs ---- */
 
-uint64_t mixed_idle(const struct store *s, struct slice key)
+uint64_t mixed_idle_count(const struct store *s, struct slice key)
 {
-    const struct mixed_group *m = find(s, key);
+    const struct mixed_group *m = find_mixed_group(s, key);
     return m ? m->idle : 0;
 }
 
-void mixed_admit(const struct store *s, const struct group_edit *g)
+void mixed_on_admit(const struct store *s, const struct group_edit *g)
 {
-    struct mixed_group *m = find(s, g->key);
+    struct mixed_group *m = find_mixed_group(s, g->key);
     if (m)
         m->fresh++;
 }
 
-/* Too few idle jobs are safe, and the next count corrects that. */
+/* Counting too few idle jobs is safe, and the next count corrects it. */
 void mixed_leave(const struct store *s, struct group_edit *g, const struct job_head *old, bool ran)
 {
-    struct mixed_group *m = old->state == JOB_READY ? find(s, g->key) : NULL;
-    if (m && old->seq >= m->idle_below)
-        m->fresh -= m->fresh > 0;
-    else if (m && !ran)
-        g->record.state.idle -= g->record.state.idle > 0;
+    struct mixed_group *m = old->state == JOB_READY ? find_mixed_group(s, g->key) : NULL;
+    if (!m)
+        return;
+    bool is_fresh = old->seq >= m->idle_below;
+    if (is_fresh && m->fresh > 0)
+        m->fresh--;
+    else if (!is_fresh && !ran && g->record.state.idle > 0)
+        g->record.state.idle--;
 }
 
-/* How many jobs of the group run. The hashes in `op` must be sorted. */
-static uint64_t runs_of(const struct op *op, struct slice key)
+/* Returns how many jobs of the group are running. The hashes in `op` must be sorted. */
+static uint64_t count_running(const struct op *op, struct slice key)
 {
     struct slice queue, name;
     const uint64_t *runs = op->unblock.runs, *end = runs + op->unblock.run_count;
@@ -308,19 +328,23 @@ static uint64_t runs_of(const struct op *op, struct slice key)
     return (uint64_t)(last - first);
 }
 
-int mixed_count(struct store *s, struct op *op)
+int mixed_count_idle(struct store *s, struct op *op)
 {
     struct list *due = &s->mixed.counting;
+    if (s->flow.first)
+        return store_misuse(s, "idle jobs were counted in unwritten groups", s->flow.edited.count);
     int error = flow_index_note_band(s, 0);
     qsort(op->unblock.runs, op->unblock.run_count, sizeof *op->unblock.runs, order_u64);
-    for (uint32_t n = 0; n < SLICE / 2 && !error && !list_empty(due); n++) {
+    for (uint32_t n = 0; n < ROWS_PER_OP / 2 && !error && !list_empty(due); n++) {
         struct mixed_group *m = CONTAINER_OF(due->next, struct mixed_group, counting);
         struct group_edit *g;
+        if (m->counts_due == 0)
+            return store_misuse(s, "a group's idle jobs were counted too often", m->idle);
         error = group_edit(s, m->key, &g);
         if (error)
             break;
         struct group_state *state = &g->record.state;
-        uint64_t runs = runs_of(op, m->key);
+        uint64_t runs = count_running(op, m->key);
         state->idle = state->active - min_u64(runs > m->fresh ? runs : m->fresh, state->active);
         m->fresh = 0;
         g->counted = true;
@@ -333,7 +357,7 @@ int mixed_count(struct store *s, struct op *op)
 
 /* ---- after a start ---- */
 
-static int survey_line(struct store *s, const struct group_record *r, uint32_t *rows_left)
+static int load_line_sublines(struct store *s, const struct group_record *r, uint32_t *rows_left)
 {
     struct mixed_groups *all = &s->mixed;
     struct line_record job;
@@ -341,25 +365,28 @@ static int survey_line(struct store *s, const struct group_record *r, uint32_t *
     int error = 0;
     for (; *rows_left > 0 && !error; --*rows_left) {
         const struct line_record from = {.id = all->survey_id, .priority = all->survey_priority};
-        error = line_from(s, r, &from, &job);
+        error = line_seek(s, r, &from, &job);
         if (error)
             break;
         all->survey_id = job.id + 1;
         all->survey_priority = line_priority(&job);
-        if (!job.ordered && !(error = group_edit(s, key_slice(&all->survey_group), &g)))
-            error = cover(s, g, &job, job.id);
+        if (job.ordered)
+            continue;
+        error = group_edit(s, key_slice(&all->survey_group), &g);
+        if (!error)
+            error = subline_extend(s, g, &job, job.id);
     }
     return error;
 }
 
-int mixed_survey(struct store *s)
+int mixed_load_sublines(struct store *s)
 {
     struct mixed_groups *all = &s->mixed;
     struct key k;
     struct dec d;
     struct group_record r;
     int error = flow_index_note_band(s, 0);
-    for (uint32_t rows_left = SLICE; rows_left-- > 0 && !error;) {
+    for (uint32_t rows_left = ROWS_PER_OP; rows_left-- > 0 && !error;) {
         error = row_first(s, TABLE_GROUP, key_slice(&all->survey_group), 0, &k, &d);
         all->surveying = error != MUSTER_ENOTFOUND;
         if (error)
@@ -369,7 +396,8 @@ int mixed_survey(struct store *s)
         if (!slice_eq(key_slice(&k), key_slice(&all->survey_group)))
             all->survey_id = all->survey_priority = 0;
         all->survey_group = k;
-        error = r.lane || !r.state.blocked ? MUSTER_ENOTFOUND : survey_line(s, &r, &rows_left);
+        error =
+            r.lane || !r.state.blocked ? MUSTER_ENOTFOUND : load_line_sublines(s, &r, &rows_left);
         if (error != MUSTER_ENOTFOUND)
             break;
         key_after(&all->survey_group, key_slice(&k));
@@ -394,5 +422,6 @@ void mixed_forget(struct store *s)
     list_init(&all->counting);
     at = 0;
     for (const struct queue *q; (q = strmap_next(&s->queues, &at));)
-        all->surveying |= q->record.counters.blocked > 0;
+        if (q->record.counters.blocked > 0)
+            all->surveying = true;
 }

@@ -1,5 +1,5 @@
-/* rejoin.c: puts groups, batches and their jobs back into a store that is being rebuilt. The rows
- * may be from different commits, so the gate's rules are applied to them again. */
+/* rejoin.c: puts groups, job batches and their jobs back into a store that is being rebuilt. The
+ * rows may be from different commits, so the gate's rules are applied to them again. */
 #include "broker/store/flow/inner.h"
 
 int group_rebuild(struct store *s, struct slice key, const struct group_state *old)
@@ -12,7 +12,8 @@ int group_rebuild(struct store *s, struct slice key, const struct group_state *o
     return error;
 }
 
-/* A batch ends at the time of the commit that writes it, and alerts go by that time. */
+/* Writing an ended job batch sets its end time to the store's clock. Alerts depend on that time, so
+ * the clock is set back to the original end meanwhile. */
 int job_batch_rebuild(struct store *s, struct slice name, const struct job_batch *job_batch)
 {
     struct job_batch_edit *e;
@@ -27,14 +28,14 @@ int job_batch_rebuild(struct store *s, struct slice name, const struct job_batch
     return error;
 }
 
-static bool holds_its_group(const struct job_head *head, const struct job_spec *spec)
+static bool should_own_group(const struct job_head *head, const struct job_spec *spec)
 {
     bool skipped = head->state == JOB_PARKED && spec->skip_parked;
     return spec->ordered && !skipped && (head->state == JOB_READY || job_has_failed(head));
 }
 
-static int rejoin_group(struct store *s, const struct lane *lane, struct job_head *head,
-                        const struct job_spec *spec)
+static int add_job_to_group(struct store *s, const struct lane *lane, struct job_head *head,
+                            const struct job_spec *spec)
 {
     static const struct job_head outside = {.state = JOB_PARKED};
     struct key k;
@@ -45,9 +46,9 @@ static int rejoin_group(struct store *s, const struct lane *lane, struct job_hea
     enum group_obstacle obstacle = group_verdict(s, g, head->id, spec->ordered).obstacle;
     if (head->state == JOB_READY && (obstacle == GROUP_OWNED || obstacle == GROUP_FULL)) {
         gate_block(head);
-        head->run++; /* its worker may still have the last run */
+        head->run++; /* a worker may still have the previous run */
     }
-    if (!g->record.state.owner && holds_its_group(head, spec))
+    if (!g->record.state.owner && should_own_group(head, spec))
         g->record.state.owner = head->id;
     return gate_move(s, g, &outside, head, spec->ordered);
 }
@@ -60,5 +61,5 @@ int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *
         return gate_submit(s, lane, head, spec);
     }
     bool in_group = spec->group_key.len && !(head->flags & JOB_AWAITS);
-    return in_group ? rejoin_group(s, lane, head, spec) : 0;
+    return in_group ? add_job_to_group(s, lane, head, spec) : 0;
 }

@@ -38,7 +38,7 @@ int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
     return 0;
 }
 
-int members_begin(struct store *s, struct slice wanted, uint64_t *after)
+int job_batch_narrow_id_range(struct store *s, struct slice wanted, uint64_t *after)
 {
     struct job_batch batch;
     if (!job_batch_is_exact(wanted))

@@ -546,7 +546,8 @@ static int list(struct listing *l)
     l->op->list.more = false;
     int error = history_flush(l->s);
     error = error ? error : flow_flush(l->s);
-    error = error ? error : members_begin(l->s, l->op->list.search.batch, &l->op->list.after);
+    error = error ? error
+                  : job_batch_narrow_id_range(l->s, l->op->list.search.batch, &l->op->list.after);
     l->op->list.last = l->falling ? l->op->list.before : l->op->list.after;
     if (l->falling && l->end < l->op->list.last)
         l->op->list.last = l->end;
