@@ -124,7 +124,7 @@ static void look_at_data(struct broker *b)
              "%.100s was deleted or replaced; do not stop the broker, but save its jobs with "
              "muster backup",
              path);
-    serving_note(&b->serving, SERVING_COMMIT, there ? NULL : why);
+    serving_set_problem(&b->serving, SERVING_COMMIT, there ? NULL : why);
 }
 
 void resources_warn_no_wal(const char *reason)

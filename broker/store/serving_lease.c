@@ -1,4 +1,5 @@
-/* serving_lease.c: keeps what is wrong with the database, and counts the standbys. */
+/* serving_lease.c: records the current problems with the database, and counts the standbys that are
+ * ready. */
 #include "broker/store/serving_lease.h"
 
 #include <stdio.h>
@@ -7,11 +8,12 @@ uint32_t standbys_ready(const struct standbys *all)
 {
     uint32_t ready = 0;
     for (uint32_t i = 0; i < all->count; i++)
-        ready += standby_is_ready(&all->list[i]);
+        if (standby_is_ready(&all->list[i]))
+            ready++;
     return ready;
 }
 
-void serving_note(struct serving *s, enum serving_part part, const char *why)
+void serving_set_problem(struct serving *s, enum serving_part part, const char *why)
 {
     (void)pthread_mutex_lock(&s->lock);
     if (!why)
@@ -23,7 +25,7 @@ void serving_note(struct serving *s, enum serving_part part, const char *why)
     (void)pthread_mutex_unlock(&s->lock);
 }
 
-uint64_t serving_trouble(struct serving *s, char ret_why[SERVING_WHY_BYTES])
+uint64_t serving_oldest_problem(struct serving *s, char ret_why[SERVING_WHY_BYTES])
 {
     uint64_t oldest_ms = 0;
     (void)pthread_mutex_lock(&s->lock);
@@ -36,5 +38,7 @@ uint64_t serving_trouble(struct serving *s, char ret_why[SERVING_WHY_BYTES])
     }
     (void)pthread_mutex_unlock(&s->lock);
     uint64_t now_ms = clock_ms();
-    return !oldest_ms ? 0 : now_ms > oldest_ms ? now_ms - oldest_ms : 1;
+    if (!oldest_ms)
+        return 0;
+    return now_ms > oldest_ms ? now_ms - oldest_ms : 1;
 }

@@ -13,7 +13,7 @@
 #define SERVING_ALWAYS    UINT64_MAX /* no other broker can serve */
 #define SERVING_WHY_BYTES 256
 
-/* Each connection reports its own problems. */
+/* The connections to the database. Each reports its own problems. */
 enum serving_part { SERVING_BEAT, SERVING_COMMIT, SERVING_PARTS };
 
 #define STANDBYS_MAX    8
@@ -25,8 +25,8 @@ struct standbys {
     uint32_t count;
     struct standby_host {
         char name[STANDBY_BYTES];
-        uint64_t lag_ms; /* since it last had the whole log and asked for the lock */
-        bool has_room;   /* on its own disk, with a margin */
+        uint64_t lag_ms; /* time since the standby last had the whole log and asked for the lock */
+        bool has_room;   /* the standby's own disk has enough space, with a margin */
     } list[STANDBYS_MAX];
 };
 
@@ -35,14 +35,14 @@ static inline bool standby_is_ready(const struct standby_host *standby)
     return standby->lag_ms < STANDBY_LAGS_MS;
 }
 
-/* Returns how many are ready to take over. */
+/* Returns how many standbys are ready to take over. */
 uint32_t standbys_ready(const struct standbys *all);
 
 /* Written by the store's threads, read by the loop. */
 struct serving {
-    _Atomic uint64_t until_ms; /* CLOCK_BOOTTIME, which includes the machine's sleep */
-    const char *_Atomic over;  /* why this broker has to stop; NULL: it does not */
-    atomic_bool stood_by;      /* this one has had to wait for another broker */
+    _Atomic uint64_t until_ms; /* when the lease ends, by serving_clock_ms() */
+    const char *_Atomic over;  /* why this broker has to stop; NULL: it may go on */
+    atomic_bool stood_by;      /* this broker has had to wait for another one */
     atomic_bool disk_full;     /* new jobs are refused because of this broker's own disk */
     /* Written by the loop when this broker shuts down: from this time on (clock_ms()), the store no
      * longer waits for its database. 0: it is not shutting down. */
@@ -55,27 +55,29 @@ struct serving {
     } troubles[SERVING_PARTS];
 };
 
+/* Unlike clock_ms(), this clock includes the time for which the machine was asleep. */
 static inline uint64_t serving_clock_ms(void)
 {
     return clock_read_us(CLOCK_BOOTTIME) / 1000;
 }
 
-static inline bool serving_now(const struct serving *s)
+static inline bool serving_lease_is_valid(const struct serving *s)
 {
     uint64_t until_ms = s->until_ms;
     return until_ms == SERVING_ALWAYS || serving_clock_ms() < until_ms;
 }
 
-static inline bool serving_ends(const struct serving *s)
+static inline bool serving_is_past_shutdown(const struct serving *s)
 {
     uint64_t ends_ms = s->ends_ms;
     return ends_ms && clock_ms() >= ends_ms;
 }
 
-/* Sets the current problem; NULL: none any more. */
-void serving_note(struct serving *s, enum serving_part part, const char *why);
-/* Returns for how long there has been a problem, in ms, and its description; 0: there is none. */
-uint64_t serving_trouble(struct serving *s, char ret_why[SERVING_WHY_BYTES]);
+/* Sets the current problem of a connection; NULL clears it. Any thread may call this. */
+void serving_set_problem(struct serving *s, enum serving_part part, const char *why);
+/* Returns the age of the oldest current problem in ms, and copies its description. Returns 0 if
+ * there is none. */
+uint64_t serving_oldest_problem(struct serving *s, char ret_why[SERVING_WHY_BYTES]);
 
 static inline struct standbys serving_standbys(struct serving *s)
 {

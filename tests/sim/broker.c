@@ -107,7 +107,8 @@ static void renew_lease(struct host *h)
     if (!world.plan.standby)
         return;
     h->renews_lease = world.now_ms >= h->cut_until_ms && &h->process == world.broker;
-    serving_note(serving, SERVING_BEAT, h->renews_lease ? NULL : "the database does not answer");
+    serving_set_problem(serving, SERVING_BEAT,
+                        h->renews_lease ? NULL : "the database does not answer");
     if (h->renews_lease)
         serving->until_ms = process_now_ms(&h->process) + h->process.clocks.slept_ms + SPEAK_MS;
     else if (world.now_ms >= h->cut_until_ms)

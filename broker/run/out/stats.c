@@ -227,6 +227,7 @@ void reply_stats(struct buf *out, struct broker *b, const struct queue_view *que
     put_totals(&map, queues ? &totals : NULL);
     reply_figures(&map, &figures);
     /* Another broker may know better by now. */
-    put_figures(&map, core_figures, CORE_FIGURES, serving_now(&b->serving) ? &stats : NULL);
+    put_figures(&map, core_figures, CORE_FIGURES,
+                serving_lease_is_valid(&b->serving) ? &stats : NULL);
     wire_map_end(&map);
 }

@@ -163,10 +163,10 @@ static void answer_clients(struct broker *b)
 bool fence_may_send(struct broker *b)
 {
     struct pollfd signals = {.fd = b->signal_fd, .events = POLLIN};
-    if (serving_now(&b->serving))
+    if (serving_lease_is_valid(&b->serving))
         return true;
     uint64_t since_ms = clock_ms();
-    while (!serving_now(&b->serving) && b->exit_code == EXIT_NOT_YET) {
+    while (!serving_lease_is_valid(&b->serving) && b->exit_code == EXIT_NOT_YET) {
         uint64_t before_ms = clock_ms();
         if (poll(&signals, 1, CHECK_MS) > 0)
             broker_read_signals(b);
@@ -185,5 +185,5 @@ bool fence_may_send(struct broker *b)
             b->waited_ms += b->now_ms - before_ms;
         probe_record_heartbeat(b->config->data, PROBE_WAITING, b->now_ms);
     }
-    return serving_now(&b->serving);
+    return serving_lease_is_valid(&b->serving);
 }

@@ -1,5 +1,5 @@
-/* compact.c: LMDB reuses free pages, but never returns them to the filesystem. Copying the records
- * in key order to a new file fills its pages completely. */
+/* compact.c: shrinks a data file. LMDB reuses free pages, but never returns them to the filesystem.
+ * Copying the records to a new file in key order fills its pages completely. */
 #include "broker/store/backup/compact.h"
 
 #include <stdio.h>
@@ -24,7 +24,7 @@ struct compacting {
     size_t why_size;
 };
 
-static int failed(struct compacting *x, int error, const struct engine *e, const char *path)
+static int describe_error(struct compacting *x, int error, const struct engine *e, const char *path)
 {
     if (error)
         snprintf(x->why, x->why_size, "%.200s: %s%s", path, e->error,
@@ -48,30 +48,30 @@ static int copy_record(struct compacting *x, const struct cursor *at)
 static int copy_table(struct compacting *x, enum table table)
 {
     struct cursor at;
-    int error = failed(x, cursor_open(&at, x->from, table), x->from, x->old);
+    int error = describe_error(x, cursor_open(&at, x->from, table), x->from, x->old);
     if (error)
         return error;
     int moved = cursor_seek(&at, SLICE_EMPTY);
     while (!moved && !error) {
-        error = failed(x, copy_record(x, &at), x->to, x->new);
+        error = describe_error(x, copy_record(x, &at), x->to, x->new);
         if (!error)
             moved = cursor_next(&at);
     }
     cursor_close(&at);
-    return error || moved == MUSTER_ENOTFOUND ? error : failed(x, moved, x->from, x->old);
+    return error || moved == MUSTER_ENOTFOUND ? error : describe_error(x, moved, x->from, x->old);
 }
 
 static int copy_tables(struct compacting *x)
 {
-    int error = failed(x, engine_begin(x->from), x->from, x->old);
+    int error = describe_error(x, engine_begin(x->from), x->from, x->old);
     if (!error)
-        error = failed(x, engine_begin(x->to), x->to, x->new);
+        error = describe_error(x, engine_begin(x->to), x->to, x->new);
     for (int t = 0; t < TABLE_COUNT && !error; t++)
         error = copy_table(x, (enum table)t);
     if (!error)
-        error = failed(x, engine_commit(x->to), x->to, x->new);
+        error = describe_error(x, engine_commit(x->to), x->to, x->new);
     if (!error)
-        error = failed(x, engine_lmdb_sync(x->to), x->to, x->new);
+        error = describe_error(x, engine_lmdb_sync(x->to), x->to, x->new);
     if (!error && x->records != x->c->found.verify.records) {
         snprintf(x->why, x->why_size, "%.200s changed while it was copied", x->old);
         error = MUSTER_EINUSE;
@@ -79,14 +79,14 @@ static int copy_tables(struct compacting *x)
     return error;
 }
 
-/* Releases the preallocated end of the old file first. On a full disk, that may be the only space
- * for the new file. */
-static int cut_tail(struct compacting *x)
+/* Releases the preallocated end of the old file. On a full disk, that may be the only space for the
+ * new file. */
+static int truncate_unused_end(struct compacting *x)
 {
     uint64_t used;
     int error = engine_lmdb_used(x->from, &used);
     if (error)
-        return failed(x, error, x->from, x->old);
+        return describe_error(x, error, x->from, x->old);
     return truncate(x->old, (off_t)used) ? file_failed(x->why, x->why_size, "cut", x->old) : 0;
 }
 
@@ -94,7 +94,7 @@ static int copy_file(struct compacting *x)
 {
     int error = engine_lmdb_file(&x->from, x->old, FILE_READ, x->why, x->why_size);
     if (!error)
-        error = cut_tail(x);
+        error = truncate_unused_end(x);
     if (!error)
         error = engine_lmdb_file(&x->to, x->new, FILE_WRITE, x->why, x->why_size);
     if (!error)
@@ -117,13 +117,13 @@ static int copy_guarded(struct compacting *x)
     return error;
 }
 
-static uint64_t size_of(const char *path)
+static uint64_t file_size(const char *path)
 {
     struct stat st;
     return stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
-static int replace(struct compacting *x)
+static int replace_data_file(struct compacting *x)
 {
     const char *data = x->c->data;
     int error = file_path(x->old, data, DATA_FILE, x->why, x->why_size);
@@ -131,7 +131,7 @@ static int replace(struct compacting *x)
         error = file_path(x->new, data, DATA_UNREADY, x->why, x->why_size);
     if (error)
         return error;
-    x->c->before = size_of(x->old);
+    x->c->before = file_size(x->old);
     (void)unlink(x->new); /* left by an interrupted run */
     error = copy_guarded(x);
     if (!error)
@@ -140,12 +140,12 @@ static int replace(struct compacting *x)
         (void)unlink(x->new);
         return error;
     }
-    x->c->after = size_of(x->old);
+    x->c->after = file_size(x->old);
     lmdb_file_hand_over(data);
     return lmdb_file_sync_directory(data, x->why, x->why_size);
 }
 
-static int check(struct compacting *x)
+static int check_data_file(struct compacting *x)
 {
     struct inspection *found = &x->c->found;
     int error = inspect(found, x->c->data, x->why, x->why_size);
@@ -164,13 +164,13 @@ int compact_run(struct compact *c, char *why, size_t why_size)
 {
     struct compacting x = {.c = c, .why = why, .why_size = why_size};
     int lock = -1;
-    int error = check(&x);
+    int error = check_data_file(&x);
     if (!error)
         error = wal_recover(c->data, why, why_size);
     if (!error)
         error = lmdb_file_claim(c->data, CLAIM_WRITE, &lock, why, why_size);
     if (!error)
-        error = replace(&x);
+        error = replace_data_file(&x);
     if (lock >= 0)
         close(lock);
     return error;

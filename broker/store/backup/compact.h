@@ -6,7 +6,7 @@
 
 struct compact {
     const char *data;        /* the data directory */
-    struct inspection found; /* in: functions of found.verify; out */
+    struct inspection found; /* in: the callbacks of found.verify; out: what the check has found */
     uint64_t before, after;  /* out: file size in bytes */
 };
 

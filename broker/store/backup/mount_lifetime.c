@@ -15,8 +15,8 @@ struct mount {
     bool from_host; /* propagated from another mount namespace */
 };
 
-/* "36 35 98:0 /mnt1 /mnt2 rw,noatime master:1 - ext3 /dev/root rw,errors=continue" */
-static bool read_mount(const char *line, struct mount *ret)
+/* Parses a line such as "36 35 98:0 /mnt1 /mnt2 rw,noatime master:1 - ext3 /dev/root rw". */
+static bool parse_mount_line(const char *line, struct mount *ret)
 {
     const char *rest = strstr(line, " - "), *tag;
     *ret = (struct mount){0};
@@ -28,8 +28,8 @@ static bool read_mount(const char *line, struct mount *ret)
     return true;
 }
 
-/* The mount that contains a folder; 0: unknown. */
-static int mount_id(const char *directory)
+/* Returns the ID of the mount that contains a folder, or 0 if it is unknown. */
+static int find_mount_id(const char *directory)
 {
     char path[64], line[128];
     int id = 0, fd = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -52,7 +52,7 @@ static void find_mounts(int id, struct mount *ret_root, struct mount *ret_folder
     struct mount m;
     FILE *file = fopen("/proc/self/mountinfo", "re");
     while (file && getline(&line, &size, file) > 0) {
-        if (!read_mount(line, &m))
+        if (!parse_mount_line(line, &m))
             continue;
         if (strcmp(m.point, "/") == 0)
             *ret_root = m;
@@ -64,21 +64,21 @@ static void find_mounts(int id, struct mount *ret_root, struct mount *ret_folder
         (void)fclose(file);
 }
 
-static bool in_memory(const struct mount *m)
+static bool is_in_memory(const struct mount *m)
 {
     return strcmp(m->type, "tmpfs") == 0 || strcmp(m->type, "ramfs") == 0;
 }
 
-/* Whether systemd created the folder for this service, or it is in memory that the host cannot
- * see. */
+/* Whether systemd has created the mount for this service, or the mount is in memory that the host
+ * cannot see. */
 static bool is_private(const struct mount *root, const struct mount *m)
 {
     return strstr(m->root, "/systemd-private-") ||
-           (root->from_host && !m->from_host && in_memory(m));
+           (root->from_host && !m->from_host && is_in_memory(m));
 }
 
-/* systemd deletes this directory when the service stops. */
-static bool in_runtime_directory(const char *directory)
+/* systemd deletes a service's runtime directory when the service stops. */
+static bool is_in_runtime_directory(const char *directory)
 {
     const char *runtime = getenv("RUNTIME_DIRECTORY");
     size_t len = runtime ? strcspn(runtime, ":") : 0;
@@ -88,10 +88,10 @@ static bool in_runtime_directory(const char *directory)
 enum mount_lifetime mount_lifetime_of(const char *directory)
 {
     struct mount root = {0}, folder = {0};
-    int id = mount_id(directory);
+    int id = find_mount_id(directory);
     if (id)
         find_mounts(id, &root, &folder);
-    if (in_runtime_directory(directory) || (folder.id && is_private(&root, &folder)))
+    if (is_in_runtime_directory(directory) || (folder.id && is_private(&root, &folder)))
         return MOUNT_UNTIL_STOP;
-    return in_memory(&folder) ? MOUNT_UNTIL_REBOOT : MOUNT_PERMANENT;
+    return is_in_memory(&folder) ? MOUNT_UNTIL_REBOOT : MOUNT_PERMANENT;
 }

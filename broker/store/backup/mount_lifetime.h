@@ -1,4 +1,5 @@
-/* mount_lifetime.h: how long the files in a folder last. */
+/* mount_lifetime.h: finds out whether the files in a folder survive a reboot, and the stop of this
+ * service. */
 #ifndef BROKER_STORE_BACKUP_MOUNT_LIFETIME_H
 #define BROKER_STORE_BACKUP_MOUNT_LIFETIME_H
 

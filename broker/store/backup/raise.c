@@ -1,5 +1,6 @@
-/* raise.c: the time that has passed limits how far the original broker can have come: a start takes
- * more than a millisecond, and fewer than 2^14 id counters are used per millisecond. */
+/* raise.c: raises the epoch and the IDs of a copy above any that the original broker can have used.
+ * The elapsed time limits those: a start takes more than a millisecond, and fewer than 2^14 values
+ * of the ID counter are used per millisecond. */
 #include "broker/store/backup/raise.h"
 
 #include "broker/store/tables/meta.h"
@@ -9,27 +10,27 @@
 #define ID_SKEW_MS   600000ull /* maximum difference between the clocks of two hosts */
 #define COUNTER_BITS 14        /* bits of the id counter below its milliseconds */
 
-static uint64_t passed_ms(const struct raise *r)
+static uint64_t elapsed_ms(const struct raise *r)
 {
     return r->now_ms > r->taken_ms ? r->now_ms - r->taken_ms : 0;
 }
 
 uint64_t raised_epoch(const struct raise *r)
 {
-    return r->epoch + passed_ms(r) + EPOCH_GAP;
+    return r->epoch + elapsed_ms(r) + EPOCH_GAP;
 }
 
 static uint64_t raised_id(const struct raise *r)
 {
     uint64_t counter = r->id_high >> SHARD_BITS, clock = r->taken_ms << COUNTER_BITS;
-    uint64_t since = (passed_ms(r) + ID_SKEW_MS) << COUNTER_BITS;
+    uint64_t since = (elapsed_ms(r) + ID_SKEW_MS) << COUNTER_BITS;
     counter = min_u64((counter > clock ? counter : clock) + since, ID_MAX >> SHARD_BITS);
     return counter << SHARD_BITS | (r->id_high & ((1u << SHARD_BITS) - 1));
 }
 
-/* Ends are numbered consecutively in each client session, and only the session knows its current
- * number. A very high number makes op_client() ask for it. */
-static int loosen_client(struct store *s, const struct cursor *c, struct key *session)
+/* The job ends that a client session is told about are numbered consecutively, and only the session
+ * knows its current number. A very high number makes op_client() ask for it. */
+static int raise_client_end_number(struct store *s, const struct cursor *c, struct key *session)
 {
     struct dec d;
     struct enc e;
@@ -48,7 +49,7 @@ static int loosen_client(struct store *s, const struct cursor *c, struct key *se
     return row_put(s, &e, TABLE_CLIENT, key_slice(session), PUT_SET);
 }
 
-static int loosen_clients(struct store *s)
+static int raise_client_end_numbers(struct store *s)
 {
     struct cursor c;
     struct key at = {0};
@@ -56,7 +57,7 @@ static int loosen_clients(struct store *s)
     if (!error)
         error = cursor_seek(&c, SLICE_EMPTY);
     while (!error) {
-        error = loosen_client(s, &c, &at);
+        error = raise_client_end_number(s, &c, &at);
         key_add_u8(&at, 0); /* the next possible key */
         if (!error)
             error = cursor_seek(&c, key_slice(&at));
@@ -65,7 +66,8 @@ static int loosen_clients(struct store *s)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-/* Jobs that were in doubt in the copy may have run since, at workers that it does not know. */
+/* Adds a placeholder for a lapsed worker. Jobs that were in doubt in the copy may have run since,
+ * on workers that the copy does not know. */
 static int add_unknown_worker(struct store *s)
 {
     static const uint8_t zeros[SESSION_ID_BYTES];
@@ -85,6 +87,6 @@ int raise_numbers(struct store *s, const struct raise *r)
     if (!error)
         error = meta_put_number(s, META_ID_HIGH, raised_id(r));
     if (!error)
-        error = loosen_clients(s);
+        error = raise_client_end_numbers(s);
     return error ? error : add_unknown_worker(s);
 }

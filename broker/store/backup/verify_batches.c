@@ -1,4 +1,4 @@
-/* verify_batches.c: recounts batches of jobs, with balances like those in verify_flow.c, and checks
+/* verify_batches.c: recounts job batches, with balances like those in verify_flow.c, and checks
  * that no waiter has been forgotten. */
 #include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow.h"
@@ -9,23 +9,25 @@ static uint64_t weight_of_number(uint64_t number)
     return verify_weight(key_u64(&k, number));
 }
 
-/* It is in the line of each batch that may have news, and either has to wait or will be judged. */
-static int check_blocked(struct verify *v, struct slice key, const struct record *job)
+/* A blocked waiter must be in the line of each of its job batches that has not completed. Also,
+ * either its batches still block it, or one of them is about to check it again. */
+static int check_blocked_waiter(struct verify *v, struct slice key, const struct record *job)
 {
     struct key k;
     struct dec d;
-    struct job_batch b;
+    struct job_batch job_batch;
     enum waiter_verdict all = WAITER_MAY_GO;
     bool swept = false;
     for (struct slice names = job->spec.after; names.len;) {
-        int error = job_batch_read(v->reader, job_batch_names_shift(&names), &b);
-        if (!error && !job_batch_is_complete(&b))
-            error = row_get(v->reader, TABLE_LINE, key_waiter(&k, b.number, job->head.id), &d);
+        int error = job_batch_read(v->reader, job_batch_names_shift(&names), &job_batch);
+        if (!error && !job_batch_is_complete(&job_batch))
+            error =
+                row_get(v->reader, TABLE_LINE, key_waiter(&k, job_batch.number, job->head.id), &d);
         if (error)
             return verify_demand(v, TABLE_JOB, key, error, false, "it is not in its batch's line");
-        enum waiter_verdict one = job_batch_judge(&b, job->spec.run_if);
+        enum waiter_verdict one = job_batch_judge(&job_batch, job->spec.run_if);
         all = one > all ? one : all;
-        swept = swept || (b.sweep_from && b.sweep_from <= job->head.id);
+        swept = swept || (job_batch.sweep_from && job_batch.sweep_from <= job->head.id);
     }
     return verify_demand(v, TABLE_JOB, key, 0, swept || all == WAITER_WAITS,
                          "it is blocked, and its batches do not keep it back");
@@ -35,36 +37,37 @@ int verify_job_in_batches(struct verify *v, struct slice key, const struct recor
                           struct queue_tally *q)
 {
     const struct job_head *head = &job->head;
-    if (job->spec.batch.len)
-        *(head->state == JOB_PARKED ? &v->batches.parked : &v->batches.pending) +=
-            verify_weight(job->spec.batch);
+    if (job->spec.batch.len && head->state == JOB_PARKED)
+        v->batches.parked += verify_weight(job->spec.batch);
+    else if (job->spec.batch.len)
+        v->batches.pending += verify_weight(job->spec.batch);
     for (struct slice names = job->spec.after; names.len;)
         v->batches.waiters += verify_weight(job_batch_names_shift(&names));
     if (!q || !job_waits_for_batches(head))
         return 0;
     q->in_lines++;
-    return check_blocked(v, key, job);
+    return check_blocked_waiter(v, key, job);
 }
 
 int verify_waiter_in_line(struct verify *v, struct slice key)
 {
     struct record job;
-    struct job_batch b;
+    struct job_batch job_batch;
     bool good = false;
     int error = job_get(v->reader, line_id(key), &job);
     struct slice names = !error && job_waits_for_batches(&job.head) ? job.spec.after : SLICE_EMPTY;
     while (names.len && !error && !good) {
-        error = job_batch_read(v->reader, job_batch_names_shift(&names), &b);
-        good = !error && b.number == key_u64_at(key, 0);
+        error = job_batch_read(v->reader, job_batch_names_shift(&names), &job_batch);
+        good = !error && job_batch.number == key_u64_at(key, 0);
     }
     return verify_demand(v, TABLE_LINE, key, error, good, "no such job waits for this batch");
 }
 
 int verify_batch_on_agenda(struct verify *v, struct slice key)
 {
-    struct job_batch b;
-    int error = job_batch_read(v->reader, agenda_job_batch(key), &b);
-    return verify_demand(v, TABLE_TURN, key, error, !error && b.agenda_ms == agenda_ms(key),
+    struct job_batch job_batch;
+    int error = job_batch_read(v->reader, agenda_job_batch(key), &job_batch);
+    return verify_demand(v, TABLE_TURN, key, error, !error && job_batch.agenda_ms == agenda_ms(key),
                          "no batch has this time");
 }
 
@@ -72,22 +75,25 @@ int verify_batch(struct verify *v, struct slice key, struct slice value)
 {
     struct key k;
     struct dec d;
-    struct job_batch b;
+    struct job_batch job_batch;
     if (key.len > NAME_MAX_BYTES || !frame_open(TABLE_BATCH, key, value, &d) ||
-        !job_batch_decode(&d, &b))
+        !job_batch_decode(&d, &job_batch))
         return verify_damaged(v, TABLE_BATCH, key);
-    uint64_t one = verify_weight(key), by_number = weight_of_number(b.number);
-    verify_saw_id(v, b.number);
-    v->batches.pending -= b.pending * one;
-    v->batches.parked -= b.parked * one;
-    v->batches.stopping -= (b.pending + b.parked + b.completed + b.lost - b.members) * one;
-    v->batches.waiters -= b.waiters * one;
-    v->batches.results -= b.results * by_number;
-    v->batches.in_state[job_batch_state(&b)]++;
-    v->batches.unfinished += job_batch_state(&b) < JOB_BATCH_FAILED ? one * by_number : 0;
-    if (!b.sweep_from && !job_batch_is_idle(&b))
+    uint64_t weight = verify_weight(key), by_number = weight_of_number(job_batch.number);
+    verify_saw_id(v, job_batch.number);
+    v->batches.pending -= job_batch.pending * weight;
+    v->batches.parked -= job_batch.parked * weight;
+    v->batches.stopping -= (job_batch.pending + job_batch.parked + job_batch.completed +
+                            job_batch.lost - job_batch.members) *
+                           weight;
+    v->batches.waiters -= job_batch.waiters * weight;
+    v->batches.results -= job_batch.results * by_number;
+    v->batches.in_state[job_batch_state(&job_batch)]++;
+    v->batches.unfinished +=
+        job_batch_state(&job_batch) < JOB_BATCH_FAILED ? weight * by_number : 0;
+    if (!job_batch.sweep_from && !job_batch_is_idle(&job_batch))
         return 0;
-    uint64_t at_ms = b.sweep_from ? AGENDA_WAITERS_MS : b.agenda_ms;
+    uint64_t at_ms = job_batch.sweep_from ? AGENDA_WAITERS_MS : job_batch.agenda_ms;
     int error = row_get(v->reader, TABLE_TURN, key_agenda(&k, at_ms, key), &d);
     return verify_demand(v, TABLE_BATCH, key, error, !error, "it is not on the agenda");
 }

@@ -1,24 +1,24 @@
-/* verify_flow.c: checks limits, groups with their lines and turns, and unique keys.
+/* verify_flow.c: checks limits, groups with their lines and index rows, and unique keys.
  *
  * There can be more groups than fit in memory, and a group's active jobs are not stored together.
- * So each queue has a balance for each count: a job adds the hash of its group's key, and the group
- * takes it off as many times as it counts. All balances have to end at 0. */
+ * So each queue has a *balance* for each count: a job adds the hash of its group's key, and the
+ * group's row subtracts that hash once for each job that it counts. All balances must end at 0. */
 #include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/tables/limit_rows.h"
 
 /* The key of a job's group; empty if its lane is unknown. */
-static struct slice group_of(struct verify *v, const struct record *job, struct key *k)
+static struct slice group_key_of_job(struct verify *v, const struct record *job, struct key *k)
 {
     const struct lane_tally *lane = idmap_get(&v->lanes, job->head.lane);
     bool fits = lane && lane->queue->name.len + job->spec.group_key.len < KEY_BYTES_MAX;
     return fits ? key_group(k, lane->queue->name, job->spec.group_key) : SLICE_EMPTY;
 }
 
-static int group_of_job(struct verify *v, const struct record *job, struct group_record *ret)
+static int read_group_of_job(struct verify *v, const struct record *job, struct group_record *ret)
 {
     struct key k;
-    struct slice key = group_of(v, job, &k);
+    struct slice key = group_key_of_job(v, job, &k);
     return key.len ? group_read(v->reader, key, ret) : MUSTER_ENOTFOUND;
 }
 
@@ -41,20 +41,21 @@ int verify_job_in_group(struct verify *v, struct slice key, const struct record 
     bool ready = job->head.state == JOB_READY;
     if (!(flags & JOB_GROUPED) || flags & JOB_AWAITS)
         return 0;
-    uint64_t one = verify_weight(group_of(v, job, &k));
-    q->balance.active += ready ? one : 0;
-    q->balance.blocked += flags & JOB_BLOCKED ? one : 0;
-    q->balance.reserved += flags & JOB_RESERVED ? one : 0;
+    uint64_t weight = verify_weight(group_key_of_job(v, job, &k));
+    q->balance.active += ready ? weight : 0;
+    q->balance.blocked += flags & JOB_BLOCKED ? weight : 0;
+    q->balance.reserved += flags & JOB_RESERVED ? weight : 0;
     if (!ready || !job->spec.ordered)
         return 0;
-    int error = group_of_job(v, job, &g);
+    int error = read_group_of_job(v, job, &g);
     return verify_demand(v, TABLE_JOB, key, error, !error && g.state.owner == job->head.id,
                          "it is ordered and ready, and does not own its group");
 }
 
-/* A job that waits only for a time or a worker would be forgotten without a row in TURN. */
-static int check_filing(struct verify *v, struct slice key, struct slice queue,
-                        const struct group_record *g)
+/* A group that waits only for a time or a worker would be forgotten without a row in the flow
+ * index. */
+static int check_index_row(struct verify *v, struct slice key, struct slice queue,
+                           const struct group_record *g)
 {
     struct key k;
     struct dec d;
@@ -74,9 +75,10 @@ static int check_filing(struct verify *v, struct slice key, struct slice queue,
             group_judge(&g->state, &limit, first.id, first.ordered, 0).until_ms == UINT64_MAX)
             return verify_demand(v, TABLE_GROUP, key, error, true, "");
     }
-    /* After a change of the limit for each group, one row stands for those not yet filed again. */
-    struct slice turn = g->index_key_len ? key_group_index(&k, g, key) : key_sweep(&k, queue);
-    error = row_get(v->reader, TABLE_TURN, turn, &d);
+    /* After the limit for each group has changed, one row stands for all groups that are not yet
+     * reindexed. */
+    struct slice index_row = g->index_key_len ? key_group_index(&k, g, key) : key_sweep(&k, queue);
+    error = row_get(v->reader, TABLE_TURN, index_row, &d);
     return verify_demand(v, TABLE_GROUP, key, error, !error, "its turn is not there");
 }
 
@@ -96,21 +98,22 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
         q->balance.blocked -= g.state.blocked * verify_weight(key);
         q->balance.reserved -= g.state.reserved * verify_weight(key);
     }
-    int error = check_filing(v, key, queue, &g);
+    int error = check_index_row(v, key, queue, &g);
     if (error || !g.state.owner)
         return error;
     error = row_get(v->reader, TABLE_STOPPING, key_u64(&k, g.state.owner), &d);
     if (!error)
-        return 0; /* it was cancelled, and its run may still go on */
+        return 0; /* the owner was cancelled, and its run may not have stopped */
     if (error != MUSTER_ENOTFOUND)
         return verify_demand(v, TABLE_GROUP, key, error, true, "");
     error = job_get(v->reader, g.state.owner, &owner);
-    bool good = !error && owner.spec.ordered && slice_eq(group_of(v, &owner, &k), key);
+    bool good = !error && owner.spec.ordered && slice_eq(group_key_of_job(v, &owner, &k), key);
     return verify_demand(v, TABLE_GROUP, key, error, good,
                          "its owner is not one of its ordered jobs");
 }
 
-/* Each row names another blocked job, so none is missing if their numbers are equal. */
+/* Each row names a different blocked job. So no row is missing if there are as many rows as blocked
+ * jobs. */
 int verify_line(struct verify *v, struct slice key, struct slice value)
 {
     struct key k;
@@ -127,7 +130,7 @@ int verify_line(struct verify *v, struct slice key, struct slice value)
     if (lane)
         lane->queue->in_lines++;
     int error = job_get(v->reader, r.id, &job);
-    error = error ? error : group_of_job(v, &job, &g);
+    error = error ? error : read_group_of_job(v, &job, &g);
     bool good = !error && (job.head.flags & (JOB_BLOCKED | JOB_AWAITS)) == JOB_BLOCKED &&
                 job.head.lane == r.lane && job.head.priority == r.priority &&
                 job.spec.ordered == r.ordered && slice_eq(key_line(&k, g.line, &r), key);
@@ -186,7 +189,7 @@ int verify_limit(struct verify *v, struct slice key, struct slice value)
     return limit_row_decode(key, value, &r) ? 0 : verify_damaged(v, TABLE_LIMIT, key);
 }
 
-/* The row may outlive its job. */
+/* The row of a unique key may outlive its job, so a missing job is no problem. */
 int verify_unique_key(struct verify *v, struct slice key, uint64_t id)
 {
     struct key k;

@@ -64,7 +64,7 @@ static int check_totals(struct verify *v, struct slice key, struct slice value)
                          "no such job has steps");
 }
 
-/* Finds rows that are too many. Those that are missing are found from their job. */
+/* Finds surplus rows of steps. Missing rows are found when their job is checked. */
 int verify_step(struct verify *v, struct slice key, struct slice value)
 {
     struct step step;

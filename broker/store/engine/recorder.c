@@ -1,7 +1,8 @@
-/* recorder.c: see recorder.h. Nothing is encoded once the changes exceed their buffer. */
+/* recorder.c: forwards an engine's calls, and records its writes. Recording stops once the changes
+ * exceed their buffer. */
 #include "broker/store/engine/recorder.h"
 
-#define CHANGES_KEPT (16u << 20) /* larger buffers are freed */
+#define CHANGES_KEPT (16u << 20) /* a larger buffer is freed between transactions */
 
 static struct recorder *recorder_of(struct engine *e)
 {
@@ -15,7 +16,7 @@ void recorder_reset(struct recorder *r)
 }
 
 /* A missing or existing key is not a failure. */
-int recorder_passed(struct engine *e, int error)
+int recorder_forward_error(struct engine *e, int error)
 {
     if (error && error != MUSTER_ENOTFOUND && error != MUSTER_EINVAL)
         memcpy(e->error, e->copy->error, sizeof e->error);
@@ -24,7 +25,7 @@ int recorder_passed(struct engine *e, int error)
 
 int recorder_get(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
 {
-    return recorder_passed(e, engine_get(e->copy, table, key, ret_value));
+    return recorder_forward_error(e, engine_get(e->copy, table, key, ret_value));
 }
 
 int recorder_put(struct engine *e, enum table table, struct slice key, struct slice value,
@@ -35,7 +36,7 @@ int recorder_put(struct engine *e, enum table table, struct slice key, struct sl
     int error = engine_put(e->copy, table, key, value, mode);
     if (!error && !r->changes.error)
         (void)write_set_put(&r->changes, table, key, value);
-    return recorder_passed(e, error);
+    return recorder_forward_error(e, error);
 }
 
 int recorder_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
@@ -46,7 +47,7 @@ int recorder_pick(struct engine *e, enum table table, struct slice key, struct s
         r->picked[table].len = key.len;
         memcpy(r->picked[table].key, key.data, key.len);
     }
-    return recorder_passed(e, error);
+    return recorder_forward_error(e, error);
 }
 
 int recorder_drop(struct engine *e, enum table table)
@@ -57,10 +58,10 @@ int recorder_drop(struct engine *e, enum table table)
     int error = engine_drop(e->copy, table);
     if (!error && !r->changes.error)
         (void)write_set_delete(&r->changes, table, slice_of(picked->key, picked->len));
-    return recorder_passed(e, error);
+    return recorder_forward_error(e, error);
 }
 
-/* From here on, the cursor belongs to the copy. */
+/* The cursor is opened on the inner engine, so its moves bypass the recorder. */
 int recorder_open(struct cursor *c)
 {
     return cursor_open(c, c->engine->copy, c->table);

@@ -1,5 +1,5 @@
-/* recorder.h: the part of an engine that passes reads and writes on to another one, its `copy`, and
- * records the writes as a write set. */
+/* recorder.h: the common part of engines that wrap another one, which is their `copy`. It forwards
+ * reads and writes to that inner engine, and records the writes as a write set. */
 #ifndef BROKER_STORE_ENGINE_RECORDER_H
 #define BROKER_STORE_ENGINE_RECORDER_H
 
@@ -7,18 +7,19 @@
 
 struct recorder {
     struct engine base;
-    struct buf changes; /* of the current transaction; incomplete once it has an error */
-    bool wrote;         /* it has tried to write, even if that failed */
+    struct buf changes; /* the transaction's writes; incomplete if the buffer has an error */
+    bool wrote;         /* the transaction has tried to write, even if that failed */
     struct picked {
         size_t len;
         uint8_t key[KEY_BYTES_MAX];
-    } picked[TABLE_COUNT]; /* what a drop will delete */
+    } picked[TABLE_COUNT]; /* the key that a drop will delete in each table */
 };
 
 /* Call when a transaction begins. */
 void recorder_reset(struct recorder *r);
-/* Returns the copy's result, and takes over its description. */
-int recorder_passed(struct engine *e, int error);
+/* Returns `error`, a result of the inner engine. For a failure, also copies that engine's error
+ * text. */
+int recorder_forward_error(struct engine *e, int error);
 
 /* ---- for struct engine_type ---- */
 

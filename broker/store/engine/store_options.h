@@ -8,18 +8,18 @@
 struct store_options {
     const char *directory;  /* LMDB: created if missing (0700) */
     uint64_t now_ms;        /* Unix ms, for deleting old data when opening */
-    uint64_t retain_age_ms; /* history */
+    uint64_t retain_age_ms; /* this and the next two limit the history of finished jobs */
     uint64_t retain_jobs;
     uint64_t retain_bytes;
     uint64_t retain_args;   /* per job; larger args are deleted when it ends */
-    bool speed_before_args; /* keep none while history_turns_over() */
+    bool speed_before_args; /* keep no args in the history while history_turns_over() */
     uint64_t parked_age_ms;
     uint64_t parked_bytes; /* 0: a quarter of the filesystem */
     uint64_t disk_reserve; /* bytes kept free for completions */
-    uint64_t key_age_ms;   /* idempotency keys and client sessions: 24 h */
-    uint64_t map_bytes;    /* of address space; 0: as much as possible (tests use little) */
-    bool copy; /* a copy of data that is stored elsewhere: never synced (pg/local_copy.h) */
-    void (*warn)(const char *text); /* of what may have been lost, when opening; may be NULL */
+    uint64_t key_age_ms;   /* how long idempotency keys and client sessions are kept */
+    uint64_t map_bytes;    /* address space to map; 0: as much as possible */
+    bool copy; /* the data is also stored elsewhere, so it is never synced (pg/local_copy.h) */
+    void (*warn)(const char *text); /* called if opening may have lost data; may be NULL */
 };
 
 #define STORE_OPTIONS_DEFAULT                                                                      \

@@ -1,10 +1,12 @@
-/* write_set.c: the encoding of a change: table (1 byte), 1 if it deletes (1 byte), length of the
- * key (2 bytes) and of the value (4 bytes), key, value. Numbers are little-endian. */
+/* write_set.c: encodes and applies write sets. Each change has: table (1 byte), 1 if it deletes (1
+ * byte), length of the key (2 bytes) and of the value (4 bytes), key, value. Numbers are
+ * little-endian. */
 #include "broker/store/engine/write_set.h"
 
 #define HEAD_BYTES 8
 
-static int add(struct buf *b, enum table table, bool deletes, struct slice key, struct slice value)
+static int append_change(struct buf *b, enum table table, bool deletes, struct slice key,
+                         struct slice value)
 {
     uint8_t *at = buf_reserve(b, HEAD_BYTES + key.len + value.len);
     if (!at)
@@ -21,12 +23,12 @@ static int add(struct buf *b, enum table table, bool deletes, struct slice key, 
 
 int write_set_put(struct buf *b, enum table table, struct slice key, struct slice value)
 {
-    return add(b, table, false, key, value);
+    return append_change(b, table, false, key, value);
 }
 
 int write_set_delete(struct buf *b, enum table table, struct slice key)
 {
-    return add(b, table, true, key, SLICE_EMPTY);
+    return append_change(b, table, true, key, SLICE_EMPTY);
 }
 
 uint64_t write_set_count(struct slice changes)
@@ -38,7 +40,7 @@ uint64_t write_set_count(struct slice changes)
     return count;
 }
 
-static int apply_one(struct engine *to, uint32_t head, struct slice key, struct slice value)
+static int apply_change(struct engine *to, uint32_t head, struct slice key, struct slice value)
 {
     enum table table = (enum table)(head & 0xff);
     if (!(head >> 8 & 1))
@@ -60,8 +62,8 @@ int write_set_apply(struct slice changes, struct engine *to)
             return MUSTER_EDAMAGED;
         if ((head & 0xff) >= TABLE_COUNT)
             return MUSTER_ENEWER;
-        error = apply_one(to, head, slice_of(changes.data, key_len),
-                          slice_of(changes.data + key_len, value_len));
+        error = apply_change(to, head, slice_of(changes.data, key_len),
+                             slice_of(changes.data + key_len, value_len));
         changes = slice_of(changes.data + key_len + value_len, changes.len - key_len - value_len);
     }
     return error;

@@ -8,13 +8,15 @@
 
 #define WRITE_SET_BYTES_MAX (1000u << 20) /* PostgreSQL values must be smaller than 1 GiB */
 
-/* Returns 0, MUSTER_EFULL or MUSTER_ENOMEM; `b` keeps the error. */
+/* These two append a change to `b`. They return 0, MUSTER_EFULL or MUSTER_ENOMEM, and `b` keeps the
+ * error. */
 int write_set_put(struct buf *b, enum table table, struct slice key, struct slice value);
 int write_set_delete(struct buf *b, enum table table, struct slice key);
-/* The number of puts and deletes. Only for changes that this process has encoded. */
+/* Counts the puts and deletes. It does not validate, so the changes must have been encoded by this
+ * process. */
 uint64_t write_set_count(struct slice changes);
-/* Applies the changes in the engine's current transaction. MUSTER_EDAMAGED: they are invalid.
- * MUSTER_ENEWER: a newer version has written them. */
+/* Applies the changes in the engine's current transaction. Returns MUSTER_EDAMAGED if they are
+ * invalid, and MUSTER_ENEWER if a newer version has written them. */
 int write_set_apply(struct slice changes, struct engine *to) MUSTER_MUSTCHECK;
 
 #endif

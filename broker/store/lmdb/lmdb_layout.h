@@ -1,5 +1,5 @@
-/* lmdb_layout.h: how tables lie in the trees of a data file, and the layout of its pages: that of
- * LMDB 0.9 (data version 1) on 64-bit machines. For the code that reads pages without LMDB. */
+/* lmdb_layout.h: which tree of a data file holds each table, and the layout of the file's pages, as
+ * in LMDB 0.9 (data version 1) on 64-bit machines. It is for code that reads pages without LMDB. */
 #ifndef BROKER_STORE_LMDB_LMDB_LAYOUT_H
 #define BROKER_STORE_LMDB_LMDB_LAYOUT_H
 
@@ -32,7 +32,8 @@ struct meta {
     struct db free_db, main_db;
 };
 
-/* The first byte of the table's keys in a tree that it shares; 0: it has its own. */
+/* Returns the first byte of the table's keys in a shared tree, or 0 if the table has a tree of its
+ * own. */
 static inline char table_prefix(enum table table)
 {
     static const char prefixes[TABLE_COUNT] = {
@@ -66,13 +67,13 @@ static inline struct db db_at(const uint8_t *p)
                        .root = number_at(p + 40, 8)};
 }
 
-/* Whether the page says that it has this number and is of this sort. */
-static inline bool page_is(const uint8_t *page, uint64_t number, unsigned sort)
+/* Whether the page's header has this page number and this type, such as PAGE_LEAF. */
+static inline bool page_is(const uint8_t *page, uint64_t number, unsigned type)
 {
-    return number_at(page, 8) == number && number_at(page + 10, 2) == sort;
+    return number_at(page, 8) == number && number_at(page + 10, 2) == type;
 }
 
-/* The pages that a value of this size takes if it is not in its leaf. */
+/* Returns how many pages a value of this size takes if it is stored outside of its leaf. */
 static inline uint64_t large_pages(uint64_t size, uint32_t page_bytes)
 {
     return (PAGE_HEAD - 1 + size) / page_bytes + 1;

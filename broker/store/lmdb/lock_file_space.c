@@ -1,4 +1,5 @@
-/* lock_file_space.c: runs in a signal handler, so it only uses system calls and plain memory.
+/* lock_file_space.c: moves a page of LMDB's lock file to memory. This code runs in a signal
+ * handler, so it uses only system calls and plain memory.
  *
  * The lock file is the only file that this process maps for writing, which distinguishes it from
  * the data file in /proc/self/maps. */
@@ -11,14 +12,14 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define LINE_HEAD 128 /* of a line in /proc/self/maps: the part before the file name */
+#define LINE_HEAD 128 /* bytes of a line in /proc/self/maps that cover all but the file name */
 
 enum page_kind { PAGE_OTHER, PAGE_OF_FILE, PAGE_IN_MEMORY };
 
 static atomic_flag busy = ATOMIC_FLAG_INIT;
 static _Thread_local volatile bool copying;
 
-static uint64_t hex(const char **at)
+static uint64_t parse_hex(const char **at)
 {
     uint64_t value = 0;
     for (;; (*at)++) {
@@ -32,12 +33,14 @@ static uint64_t hex(const char **at)
     }
 }
 
-/* "7f0000000000-7f0000002000 rw-s 00000000 fe:00 1234   /var/lib/muster/lock.mdb" */
-static bool line_has(const char *line, uint64_t address, enum page_kind *ret)
+/* Returns whether the mapping in this line of /proc/self/maps contains the address, and if so,
+ * classifies it. Example: "7f0000000000-7f0000002000 rw-s 00000000 fe:00 1234 /data/lock.mdb". */
+static bool classify_if_in_line(const char *line, uint64_t address, enum page_kind *ret)
 {
-    uint64_t from = hex(&line);
-    line += *line == '-';
-    uint64_t to = hex(&line);
+    uint64_t from = parse_hex(&line);
+    if (*line == '-')
+        line++;
+    uint64_t to = parse_hex(&line);
     if (address < from || address >= to)
         return false;
     bool writable = strlen(line) > 4 && line[2] == 'w';
@@ -48,7 +51,7 @@ static bool line_has(const char *line, uint64_t address, enum page_kind *ret)
     return true;
 }
 
-static enum page_kind kind_of(uint64_t address)
+static enum page_kind classify_address(uint64_t address)
 {
     enum page_kind kind = PAGE_OTHER;
     char piece[1024], line[LINE_HEAD] = "";
@@ -64,7 +67,7 @@ static enum page_kind kind_of(uint64_t address)
             }
             line[len] = '\0';
             len = 0;
-            found = line_has(line, address, &kind);
+            found = classify_if_in_line(line, address, &kind);
         }
     }
     if (fd >= 0)
@@ -74,7 +77,7 @@ static enum page_kind kind_of(uint64_t address)
 
 /* Replaces the page atomically, so that other threads never find it unmapped. If even reading it
  * fails, another SIGBUS leads to lock_file_space_keep() again. */
-static bool move(uint8_t *page, size_t size)
+static bool move_page_to_memory(uint8_t *page, size_t size)
 {
     void *copy = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (copy == MAP_FAILED)
@@ -95,10 +98,10 @@ bool lock_file_space_keep(void *address)
     size_t size = (size_t)sysconf(_SC_PAGESIZE);
     while (atomic_flag_test_and_set(&busy)) {
     }
-    /* Another thread has already replaced it. */
-    enum page_kind kind = kind_of((uintptr_t)address);
+    /* PAGE_IN_MEMORY means that another thread has already replaced the page. */
+    enum page_kind kind = classify_address((uintptr_t)address);
     uint8_t *page = (uint8_t *)address - (uintptr_t)address % size;
-    bool kept = kind == PAGE_IN_MEMORY || (kind == PAGE_OF_FILE && move(page, size));
+    bool kept = kind == PAGE_IN_MEMORY || (kind == PAGE_OF_FILE && move_page_to_memory(page, size));
     atomic_flag_clear(&busy);
     return kept;
 }

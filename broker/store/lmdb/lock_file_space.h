@@ -9,8 +9,9 @@
 #include <stdbool.h>
 
 /* Call from a SIGBUS handler, in any thread. Returns true if the page at this address is now in
- * memory, with its content: return from the handler to repeat the write. Returns false if the
- * signal has another cause. From then on, other processes that open the data are not noticed. */
+ * memory, with its content; returning from the handler then repeats the write. Returns false if the
+ * signal has another cause. Once a page has moved, this process no longer notices other processes
+ * that open the data. */
 bool lock_file_space_keep(void *address);
 
 #endif

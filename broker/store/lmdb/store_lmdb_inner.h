@@ -10,7 +10,7 @@
  * page, so adjacent keys need no search from the root. */
 struct place {
     MDB_dbi dbi;
-    char prefix; /* of its keys in the tree shared by small tables; 0: it has its own tree */
+    char prefix; /* the first byte of its keys in a shared tree; 0: it has its own tree */
     MDB_cursor *put, *pick;
     bool tail_known;
     size_t tail_len; /* the table's last key, once known; higher keys are appended */
@@ -22,10 +22,10 @@ struct lmdb_engine {
     MDB_env *env;
     MDB_txn *txn;
     uint64_t map_bytes, reserve, page_bytes;
-    uint64_t reusable, looked_ms; /* bytes of free pages inside the file; when they were counted */
+    uint64_t reusable, looked_ms; /* bytes of free pages in the file, and when they were counted */
     int lock_fd, data_fd;
     int failed;         /* the last error; 0: none yet */
-    unsigned txn_flags; /* MDB_RDONLY: it only reads */
+    unsigned txn_flags; /* MDB_RDONLY if the engine only reads */
     bool borrowed;      /* the environment belongs to another engine */
     bool copies;        /* the filesystem is copy-on-write: rewriting a page needs a free block */
     struct place places[TABLE_COUNT];
@@ -36,7 +36,7 @@ static inline struct lmdb_engine *lmdb_of(struct engine *e)
     return (struct lmdb_engine *)(void *)e;
 }
 
-/* Returns 0 or the error for LMDB's return code, and sets e->error. */
+/* Converts LMDB's return code to 0 or an error, and describes the error in e->error. */
 int lmdb_failed(struct engine *e, int rc, const char *what);
 int lmdb_begin(struct engine *e);
 void lmdb_abort(struct engine *e);

@@ -13,13 +13,14 @@
 
 #define GROW_STEP    (16ull << 20) /* step by which the file grows */
 #define RELEASE_STEP (16ull << 20)
-#define PATH_PAGES   4u   /* from a leaf to the root */
-#define LOOK_MS      1000 /* between checks of the free pages, while there is enough space */
+#define PATH_PAGES   4u   /* pages on the path from a leaf to the root */
+#define RECOUNT_MS   1000 /* between counts of the free pages, while there is enough space */
 
 /* ---- free pages inside the file ---- */
 
-/* A line of mdb_reader_list(): process, thread and transaction, or "-". */
-static int note_reader(const char *line, void *user)
+/* Lowers *user to the transaction of a reader. A line of mdb_reader_list() has the reader's
+ * process, thread, and transaction or "-". */
+static int on_reader_line(const char *line, void *user)
 {
     unsigned long long txn;
     uint64_t *oldest = user;
@@ -30,12 +31,12 @@ static int note_reader(const char *line, void *user)
 
 /* LMDB lists free pages by the transaction that freed them, and only reuses those from before the
  * oldest transaction that is still being read. */
-static uint64_t count_free(struct lmdb_engine *l, MDB_txn *txn)
+static uint64_t count_reusable_bytes(struct lmdb_engine *l, MDB_txn *txn)
 {
     MDB_cursor *cursor = NULL;
     MDB_val k, v;
     uint64_t pages = 0, oldest = mdb_txn_id(txn), freed;
-    (void)mdb_reader_list(l->env, note_reader, &oldest);
+    (void)mdb_reader_list(l->env, on_reader_line, &oldest);
     if (mdb_cursor_open(txn, 0, &cursor) != 0)
         return 0;
     while (mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0) {
@@ -52,7 +53,7 @@ static uint64_t count_free(struct lmdb_engine *l, MDB_txn *txn)
     return pages * l->page_bytes;
 }
 
-static void look_at_free_pages(struct lmdb_engine *l)
+static void update_reusable(struct lmdb_engine *l)
 {
     MDB_txn *txn = NULL;
     (void)mdb_reader_check(l->env, NULL); /* removes readers whose process is gone */
@@ -60,7 +61,7 @@ static void look_at_free_pages(struct lmdb_engine *l)
     l->reusable = 0;
     if (mdb_txn_begin(l->env, NULL, MDB_RDONLY, &txn) != 0)
         return;
-    l->reusable = count_free(l, txn);
+    l->reusable = count_reusable_bytes(l, txn);
     mdb_txn_abort(txn);
 }
 
@@ -70,12 +71,12 @@ struct extent {                         /* total of all tables */
     uint64_t records, leaves, branches; /* leaves: pages with rows */
 };
 
-static int measure(struct lmdb_engine *l, struct extent *ret)
+static int measure_tables(struct lmdb_engine *l, struct extent *ret)
 {
     for (int t = 0; t < TABLE_COUNT; t++) {
         MDB_stat stat;
         if (l->places[t].prefix && t != TABLE_META && t != TABLE_GROUP)
-            continue; /* shares the tree of one of these */
+            continue; /* the table shares the tree of one of these two */
         int rc = mdb_stat(l->txn, l->places[t].dbi, &stat);
         if (rc)
             return lmdb_failed(&l->base, rc, "reading");
@@ -87,16 +88,16 @@ static int measure(struct lmdb_engine *l, struct extent *ret)
 }
 
 /* A change copies the pages from its leaf to the root, and each may be split or merged. But no page
- * is copied twice, so the number of pages is a limit. They are only counted if the estimate exceeds
- * a growth step of the file. */
+ * is copied twice, so the number of existing pages is an upper bound. The existing pages are
+ * counted only if the estimate exceeds a growth step of the file. */
 uint64_t lmdb_spread(struct engine *e, uint64_t places)
 {
     struct lmdb_engine *l = lmdb_of(e);
     uint64_t leaves = places, branches = places * (PATH_PAGES - 1);
     struct extent all = {0};
     if (2 * (leaves + branches) * l->page_bytes > GROW_STEP) {
-        bool open = l->txn != NULL; /* kept so by the write-ahead log */
-        if ((open || lmdb_begin(e) == 0) && measure(l, &all) == 0) {
+        bool open = l->txn != NULL; /* the write-ahead log keeps a transaction open */
+        if ((open || lmdb_begin(e) == 0) && measure_tables(l, &all) == 0) {
             leaves = leaves < all.leaves ? leaves : all.leaves;
             branches = branches < all.branches ? branches : all.branches;
         }
@@ -106,7 +107,7 @@ uint64_t lmdb_spread(struct engine *e, uint64_t places)
     return 2 * (leaves + branches) * l->page_bytes;
 }
 
-/* ---- what there is ---- */
+/* ---- the space that is available ---- */
 
 int engine_lmdb_used(struct engine *e, uint64_t *ret)
 {
@@ -118,17 +119,17 @@ int engine_lmdb_used(struct engine *e, uint64_t *ret)
     return lmdb_failed(&l->base, rc, "looking at the environment");
 }
 
-/* Returns the bytes available for new pages. Counting free pages is slow, so it is only done if
- * there are fewer than `wanted` without them, or from time to time. */
-static uint64_t spare(struct lmdb_engine *l, uint64_t used, uint64_t size, uint64_t on_disk,
-                      uint64_t wanted)
+/* Returns the bytes that are available for new pages. Counting free pages is slow, so it is done
+ * only from time to time, or if less than `wanted` is available without them. */
+static uint64_t available_bytes(struct lmdb_engine *l, uint64_t used, uint64_t size,
+                                uint64_t on_disk, uint64_t wanted)
 {
     uint64_t room = (size > used ? size - used : 0) + on_disk;
     uint64_t map_left = l->map_bytes > used ? l->map_bytes - used : 0;
     if (room > map_left)
         room = map_left;
-    if (room < wanted || clock_ms() - l->looked_ms >= LOOK_MS)
-        look_at_free_pages(l);
+    if (room < wanted || clock_ms() - l->looked_ms >= RECOUNT_MS)
+        update_reusable(l);
     return room + l->reusable;
 }
 
@@ -144,7 +145,7 @@ int lmdb_room(struct engine *e, uint64_t need, struct room *ret)
     uint64_t size = lmdb_file_size(l->data_fd, &disk);
     bool grow = size < wanted && wanted <= l->map_bytes;
     if (l->copies && disk.free < ahead - size + 2 * RELEASE_STEP)
-        grow = false; /* the released space is in use */
+        grow = false; /* growing would take back the space that lmdb_release() has freed */
     if (grow)
         (void)mdb_reader_check(l->env, NULL); /* a killed reader may be the reason for growing */
     if (grow)
@@ -152,7 +153,7 @@ int lmdb_room(struct engine *e, uint64_t need, struct room *ret)
     if (grow && size < wanted)
         size = lmdb_file_grow(l->data_fd, wanted, &disk);
     *ret = (struct room){.used = used,
-                         .free = spare(l, used, size, disk.free, need + l->reserve),
+                         .free = available_bytes(l, used, size, disk.free, need + l->reserve),
                          .disk = disk.bytes,
                          .disk_free = disk.free};
     return 0;
@@ -176,7 +177,7 @@ int engine_lmdb_size(struct engine *e, uint64_t *ret_records, uint64_t *ret_byte
 {
     struct lmdb_engine *l = lmdb_of(e);
     struct extent all = {0};
-    int error = measure(l, &all);
+    int error = measure_tables(l, &all);
     *ret_records = all.records;
     *ret_bytes = (all.leaves + all.branches) * l->page_bytes;
     return error;
@@ -191,7 +192,7 @@ int engine_lmdb_spare(struct engine *e, uint64_t wanted, uint64_t *ret_bytes, ui
     if (error)
         return error;
     uint64_t size = lmdb_file_size(l->data_fd, &disk);
-    *ret_bytes = spare(l, used, size, disk.free, wanted + l->reserve);
+    *ret_bytes = available_bytes(l, used, size, disk.free, wanted + l->reserve);
     *ret_reserve = l->reserve;
     return 0;
 }

@@ -1,14 +1,16 @@
-/* id_walk.c: a failing job has a recorded attempt, while one that only waits has none. Jobs that
- * were parked recently are at the end of the index by time, but have to be sorted by id. */
+/* id_walk.c: walks the IDs of the jobs that a list may want. Failing jobs are found by their
+ * recorded attempts, which a job that only waits does not have. Recently parked jobs are found at
+ * the end of the index by time, and then sorted by ID. */
 #include "broker/store/ops/id_walk.h"
 
 #include <stdlib.h>
 
 #include "proto/base/compare.h"
 
-#define MISSES_MAX 256 /* with fewer, sorting the recent jobs for each page would not pay */
+/* Sorting the recently parked jobs for each page pays only after a list has rejected this many. */
+#define MISSES_MAX 256
 
-static int add_table(struct id_walk *w, enum table table)
+static int open_table_cursor(struct id_walk *w, enum table table)
 {
     return cursor_open(&w->cursors[w->cursor_count++], w->s->engine, table);
 }
@@ -16,15 +18,15 @@ static int add_table(struct id_walk *w, enum table table)
 int id_walk_open(struct id_walk *w, struct store *s, const struct op *op, bool only_parked)
 {
     const struct job_search *search = &op->list.search;
-    *w = (struct id_walk){.s = s, .falling = op->list.before};
+    *w = (struct id_walk){.s = s, .descending = op->list.before};
     if (only_parked) {
         w->since_ms = search->ended ? search->since_ms : 0;
-        return add_table(w, TABLE_PARKED);
+        return open_table_cursor(w, TABLE_PARKED);
     }
     if (!search->failing && op->list.state != LIST_WITH_FAILURES)
-        return add_table(w, TABLE_JOB);
-    int error = add_table(w, TABLE_ATTEMPT);
-    return error || search->failing ? error : add_table(w, TABLE_PARKED);
+        return open_table_cursor(w, TABLE_JOB);
+    int error = open_table_cursor(w, TABLE_ATTEMPT);
+    return error || search->failing ? error : open_table_cursor(w, TABLE_PARKED);
 }
 
 void id_walk_close(struct id_walk *w)
@@ -36,16 +38,16 @@ void id_walk_close(struct id_walk *w)
 
 static bool comes_before(const struct id_walk *w, uint64_t a, uint64_t b)
 {
-    return w->falling ? a > b : a < b;
+    return w->descending ? a > b : a < b;
 }
 
 static int seek_tables(struct id_walk *w, uint64_t *id)
 {
     struct key k;
-    struct slice from = key_u64(&k, w->falling ? *id + 1 : *id);
+    struct slice from = key_u64(&k, w->descending ? *id + 1 : *id);
     bool found = false;
     for (struct cursor *c = w->cursors; c < w->cursors + w->cursor_count; c++) {
-        int error = w->falling ? cursor_before(c, from) : cursor_seek(c, from);
+        int error = w->descending ? cursor_before(c, from) : cursor_seek(c, from);
         if (error == MUSTER_ENOTFOUND)
             continue;
         if (error)
@@ -59,8 +61,9 @@ static int seek_tables(struct id_walk *w, uint64_t *id)
     return found ? 0 : MUSTER_ENOTFOUND;
 }
 
-/* Sets w->recent, unless they are too many. The index has the time of a job's last update, which
- * may be later than its parking, so the search's `until_ms` cannot limit this. */
+/* Reads the IDs of recently parked jobs into w->recent, unless there are too many. The index has
+ * the time of a job's last update, which may be later than its parking, so the search's `until_ms`
+ * cannot limit the range. */
 static int read_recent(struct id_walk *w)
 {
     struct key k;
@@ -88,7 +91,11 @@ static int read_recent(struct id_walk *w)
 static int seek_recent(struct id_walk *w, uint64_t *id)
 {
     while (w->recent_from < w->recent_end) {
-        uint64_t next = w->recent[w->falling ? --w->recent_end : w->recent_from++];
+        uint64_t next;
+        if (w->descending)
+            next = w->recent[--w->recent_end];
+        else
+            next = w->recent[w->recent_from++];
         if (!comes_before(w, next, *id)) {
             *id = next;
             return 0;

@@ -1,13 +1,13 @@
-/* ops_delete.c: deletes finished jobs at a person's request. Their idempotency keys and all counts
- * stay; a result that a batch keeps becomes null. */
+/* ops_delete.c: deletes finished jobs at a user's request. Their idempotency keys and all counts
+ * stay. A result that a job batch keeps becomes null. */
 #include <stdlib.h>
 
 #include "broker/store/flow/flow.h"
 #include "proto/base/compare.h"
 
-/* A job whose result may be kept by a batch. */
+/* A job whose result may be kept by a job batch. */
 struct member {
-    uint64_t id; /* first, for order_u64() */
+    uint64_t id; /* must be first, for order_u64() */
     struct job_view *view;
 };
 
@@ -28,8 +28,9 @@ static int clear_result(struct store *s, const struct op *op, struct slice key, 
     return row_put(s, &e, TABLE_RESULT, key, PUT_SET);
 }
 
-/* A result may outlast its job in the history, and then nothing says which batch has it. So this
- * alternates between seeking the next ID and the next row, in each batch that keeps results. */
+/* A kept result may outlast its job in the history, and then nothing says which job batch has it.
+ * So this searches every job batch that keeps results, by merging the sorted IDs with the batch's
+ * rows. */
 static int clear_results(struct store *s, const struct op *op, struct member *members,
                          uint32_t count)
 {
@@ -71,7 +72,8 @@ static int delete_job(struct store *s, const struct op *op, struct job_view *vie
     if (visible && !finished)
         view->error = MUSTER_ESTATE;
     else if (!visible || !history_find(s, view->id, &entry))
-        view->error = MUSTER_EGONE; /* also if another answer would reveal it, or for a repeat */
+        /* The same answer hides the job of a forbidden queue, and answers a repeated delete. */
+        view->error = MUSTER_EGONE;
     return view->error ? 0 : history_erase(s, &entry);
 }
 

@@ -1,9 +1,10 @@
-/* ops_groups.c: answers questions about groups: those of a queue, and that of a blocked job. */
+/* ops_groups.c: lists the groups of a queue, and describes the group of a blocked job. */
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 
-/* Converts a time by the clock for delays; 0 if it is over, or never comes. */
-static uint64_t wall_time(const struct store *s, uint64_t ms)
+/* Converts a time from the clock for delays to Unix ms. Returns 0 if the time has passed, or never
+ * comes. */
+static uint64_t to_wall_time(const struct store *s, uint64_t ms)
 {
     return ms > s->smooth_ms && ms != UINT64_MAX ? s->now_ms + (ms - s->smooth_ms) : 0;
 }
@@ -11,15 +12,16 @@ static uint64_t wall_time(const struct store *s, uint64_t ms)
 static int fill_view(struct store *s, struct slice queue, const struct group_state *g,
                      struct group_view *ret)
 {
-    uint64_t until_ms = wall_time(s, g->hold.until_ms);
+    uint64_t until_ms = to_wall_time(s, g->hold.until_ms);
     ret->state = *g;
     ret->state.hold = (struct hold){until_ms, until_ms ? g->hold.by : 0};
     return group_effective_limit(s, queue, g, &ret->limit);
 }
 
-/* Without an order, a job does not wait for those of other kinds. */
-static int find_first(struct store *s, const struct group_record *g, const struct job_view *job,
-                      struct group_view *view)
+/* Finds the job that `job` waits behind. An unordered job does not wait for unordered jobs of other
+ * kinds, and is then first itself. */
+static int view_first_job(struct store *s, const struct group_record *g, const struct job_view *job,
+                          struct group_view *view)
 {
     struct line_record first;
     struct record owner;
@@ -29,7 +31,7 @@ static int find_first(struct store *s, const struct group_record *g, const struc
             first = (struct line_record){.id = job->id, .lane = job->head.lane};
         view->first = (struct job_head){.id = first.id, .lane = first.lane};
         view->verdict = group_judge(&g->state, &view->limit, first.id, first.ordered, s->smooth_ms);
-        view->verdict.until_ms = wall_time(s, view->verdict.until_ms);
+        view->verdict.until_ms = to_wall_time(s, view->verdict.until_ms);
     } else if (error == MUSTER_ENOTFOUND && g->state.owner) {
         const struct job_head stopping = {.id = g->state.owner, .state = JOB_CANCELLED};
         error = job_get(s, g->state.owner, &owner);
@@ -54,11 +56,12 @@ int view_add_group(struct store *s, struct page *page, struct job_view *job)
     if (!error)
         error = fill_view(s, job->queue, &g.state, view);
     if (!error)
-        error = find_first(s, &g, job, view);
+        error = view_first_job(s, &g, job, view);
     return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_GROUP, key) : error;
 }
 
-/* A row outlives its jobs until its rate has recovered; there is nothing to see in it then. */
+/* A group's row outlives its jobs until its rate has recovered. Such a row has nothing to show, and
+ * is not listed. */
 static bool is_wanted(const struct store *s, const struct op *op, const struct group_state *g)
 {
     bool limited = limit_any(&g->own) || g->hold.until_ms > s->smooth_ms;
@@ -73,7 +76,7 @@ static int add_group(struct store *s, struct op *op, struct page *page, struct s
     return fill_view(s, op->groups.queue, g, view);
 }
 
-static int walk(struct store *s, struct op *op, struct page *page)
+static int list_groups(struct store *s, struct op *op, struct page *page)
 {
     struct key from, k;
     struct dec d;
@@ -82,9 +85,9 @@ static int walk(struct store *s, struct op *op, struct page *page)
     size_t prefix = op->groups.queue.len + 1;
     key_group(&from, op->groups.queue, only.len ? only : op->groups.after);
     if (!only.len)
-        key_add_u8(&from, 0); /* the next possible name */
+        key_add_u8(&from, 0); /* makes the key of the next possible name */
     int error = flow_flush(s);
-    for (uint32_t looks = 0; !error; looks++) {
+    for (uint32_t rows_read = 0; !error; rows_read++) {
         error = row_first(s, TABLE_GROUP, key_slice(&from), prefix, &k, &d);
         if (error)
             break;
@@ -92,7 +95,7 @@ static int walk(struct store *s, struct op *op, struct page *page)
             return store_damaged(s, TABLE_GROUP, key_slice(&k));
         if (only.len && !slice_eq(name, only))
             break;
-        if (looks == LOOK_MAX || op->groups.count == op->groups.limit) {
+        if (rows_read == LOOK_MAX || op->groups.count == op->groups.limit) {
             op->groups.last = page_copy(page, slice_of(from.bytes + prefix, from.len - prefix - 1));
             return 0;
         }
@@ -109,5 +112,5 @@ int op_groups(struct store *s, struct batch *b, struct op *op)
     op->groups.views = page ? page_alloc(page, op->groups.limit * sizeof *op->groups.views) : NULL;
     op->groups.count = 0;
     op->groups.last = SLICE_EMPTY;
-    return page_answer(page, op, op->groups.views ? walk(s, op, page) : store_nomem(s));
+    return page_answer(page, op, op->groups.views ? list_groups(s, op, page) : store_nomem(s));
 }

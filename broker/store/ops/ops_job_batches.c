@@ -1,9 +1,9 @@
-/* ops_job_batches.c: answers questions about batches of jobs, and about what a waiter waits for. */
+/* ops_job_batches.c: lists job batches and their results, and describes what a waiter waits for. */
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/view.h"
 #include "proto/base/compare.h"
 
-#define PAGE_BYTES (4u << 20) /* after which a page takes no more */
+#define PAGE_BYTES (4u << 20) /* a page of results ends once it is this large */
 
 static void fill_view(struct page *page, struct slice name, const struct job_batch *batch,
                       struct job_batch_view *ret)
@@ -28,7 +28,7 @@ int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
             chosen_name = name;
         }
     }
-    if (!chosen_name.len) /* the sweep has not reached it yet */
+    if (!chosen_name.len) /* the job is still blocked only because it has not been checked again */
         return 0;
     struct job_batch_view *view = page_alloc(page, sizeof *view);
     if (!view)
@@ -51,7 +51,7 @@ int job_batch_narrow_id_range(struct store *s, struct slice wanted, uint64_t *af
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-/* ---- what an asker for some queues sees: a batch's members may be of any queue ---- */
+/* ---- hiding other queues: a batch's members may be in queues that the caller may not see ---- */
 
 static int hide_failed_job(struct store *s, const struct access *access, struct job_batch *batch)
 {
@@ -109,7 +109,8 @@ static int hide_other_queues(struct store *s, struct op *op, struct page *page)
 
 /* ---- one batch ---- */
 
-/* The batch with this name, or op->result says why there is none for the asker. */
+/* Reads the job batch with this name. If it is missing or forbidden, sets op->result and returns
+ * 0. */
 static int read_named(struct store *s, struct op *op, struct slice name, struct job_batch *ret)
 {
     int error = job_batch_read(s, name, ret);
@@ -120,8 +121,10 @@ static int read_named(struct store *s, struct op *op, struct slice name, struct 
     return op->result ? 0 : error;
 }
 
-/* Adds members in this state of OP_LIST, of which there are `count`. */
-static int add_holders(struct store *s, struct op *op, struct page *page, int state, uint64_t count)
+/* Adds the members that are in `state` (as in OP_LIST) to the answer. The job batch has `count` of
+ * them. */
+static int add_unfinished_members(struct store *s, struct op *op, struct page *page, int state,
+                                  uint64_t count)
 {
     struct op found = {.type = OP_LIST, .access = op->access};
     found.list.state = state;
@@ -138,46 +141,47 @@ static int add_holders(struct store *s, struct op *op, struct page *page, int st
     return error;
 }
 
-static bool state_fits(const struct op *op, const struct job_batch *batch)
+static bool matches_state(const struct op *op, const struct job_batch *batch)
 {
     return op->batches.state == JOB_BATCH_STATE_COUNT ||
            op->batches.state == job_batch_state(batch);
 }
 
-static int find_one(struct store *s, struct op *op, struct page *page)
+static int show_job_batch(struct store *s, struct op *op, struct page *page)
 {
     struct job_batch batch;
     int error = read_named(s, op, op->batches.name, &batch);
-    if (error || op->result || !state_fits(op, &batch))
+    if (error || op->result || !matches_state(op, &batch))
         return error;
     op->batches.holders = page_alloc(page, HOLDERS_MAX * sizeof *op->batches.holders);
     if (!op->batches.holders)
         return store_nomem(s);
     fill_view(page, op->batches.name, &batch, &op->batches.views[op->batches.count++]);
-    error = add_holders(s, op, page, JOB_PARKED, batch.parked);
-    return error ? error : add_holders(s, op, page, LIST_PENDING, batch.pending);
+    error = add_unfinished_members(s, op, page, JOB_PARKED, batch.parked);
+    return error ? error : add_unfinished_members(s, op, page, LIST_PENDING, batch.pending);
 }
 
-/* ---- many ---- */
+/* ---- a list of batches ---- */
 
-static int walk(struct store *s, struct op *op, struct page *page)
+static int list_job_batches(struct store *s, struct op *op, struct page *page)
 {
     struct key from, name;
     struct job_batch batch;
     struct slice prefix = op->batches.name;
-    prefix.len -= prefix.len > 0;        /* its star */
+    if (prefix.len > 0)
+        prefix.len--;                    /* removes the pattern's star */
     key_after(&from, op->batches.after); /* ends in NUL, which no name contains */
     if (prefix.len && memcmp(from.bytes, prefix.data, min_u64(from.len, prefix.len)) < 0)
         key_copy(&from, prefix);
-    for (uint32_t looks = 0;; looks++) {
+    for (uint32_t rows_read = 0;; rows_read++) {
         int error = job_batch_first(s, key_slice(&from), 0, &name, &batch);
         if (error || !job_batch_selects(op->batches.name, key_slice(&name)))
             return error == MUSTER_ENOTFOUND ? 0 : error;
-        if (looks == LOOK_MAX || op->batches.count == op->batches.limit) {
+        if (rows_read == LOOK_MAX || op->batches.count == op->batches.limit) {
             op->batches.last = page_copy(page, slice_of(from.bytes, from.len - 1));
             return 0;
         }
-        if (access_covers(op->access, batch.queue) && state_fits(op, &batch))
+        if (access_covers(op->access, batch.queue) && matches_state(op, &batch))
             fill_view(page, key_slice(&name), &batch, &op->batches.views[op->batches.count++]);
         key_after(&from, key_slice(&name));
     }
@@ -196,7 +200,8 @@ int op_batches(struct store *s, struct batch *b, struct op *op)
     op->batches.last = SLICE_EMPTY;
     int error = flow_flush(s);
     if (!error)
-        error = job_batch_is_exact(op->batches.name) ? find_one(s, op, page) : walk(s, op, page);
+        error = job_batch_is_exact(op->batches.name) ? show_job_batch(s, op, page)
+                                                     : list_job_batches(s, op, page);
     if (!error && !access_is_whole(op->access))
         error = hide_other_queues(s, op, page);
     return page_answer(page, op, error);
@@ -211,16 +216,16 @@ int op_batch_totals(struct store *s, struct batch *b, struct op *op)
 
 /* ---- results ---- */
 
-static int walk_results(struct store *s, struct op *op, struct page *page,
+static int list_results(struct store *s, struct op *op, struct page *page,
                         const struct job_batch *batch)
 {
     struct kept_result r;
     uint64_t after = op->batch_results.after;
-    for (uint32_t looks = 0;; looks++, after = r.id) {
+    for (uint32_t rows_read = 0;; rows_read++, after = r.id) {
         int error = job_batch_next_result(s, batch, after, &r);
         if (error)
             return error == MUSTER_ENOTFOUND ? 0 : error;
-        if (looks == LOOK_MAX || op->batch_results.count == op->batch_results.limit ||
+        if (rows_read == LOOK_MAX || op->batch_results.count == op->batch_results.limit ||
             page_used(page) >= PAGE_BYTES) {
             op->batch_results.last = after;
             return 0;
@@ -249,6 +254,6 @@ int op_batch_results(struct store *s, struct batch *b, struct op *op)
     if (!error && !op->result && batch.results_dropped)
         op->result = MUSTER_EDISK_RESERVE;
     if (!error && !op->result)
-        error = walk_results(s, op, page, &batch);
+        error = list_results(s, op, page, &batch);
     return page_answer(page, op, error);
 }

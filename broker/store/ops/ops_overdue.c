@@ -1,21 +1,21 @@
 /* ops_overdue.c: finds the jobs whose expiry or total_timeout has come.
  *
- * No table has them by time, so that such a job costs no extra row. Instead, memory has *spans*:
- * stretches of rows, each with the time at which to read it again. A new job usually just lengthens
- * the last span of its band. Reading cuts a span into pieces, and drops those without a deadline.
- * After a start, one span covers everything. */
+ * No table sorts these jobs by time, so that they cost no extra row. Instead, memory holds *spans*:
+ * ranges of rows, each with the time at which to read it again. A new job usually just lengthens
+ * the last span of its band. Reading cuts a span into pieces, and drops the pieces without a
+ * deadline. After a start, the spans cover all rows. */
 #include <stdlib.h>
 
 #include "broker/store/inner.h"
 #include "proto/base/compare.h"
 #include "proto/base/text/text.h"
 
-#define PIECE_ROWS    1024    /* so many are read again when one of them is overdue */
+#define PIECE_ROWS    1024    /* this many rows are read again when one of them is overdue */
 #define ROW_BYTES     512     /* a larger row counts as several */
 #define GRAIN_MS      1000    /* times are rounded up to this, so that jobs expire together */
-#define GAP_MS        60000   /* a span grows across the IDs of at most this time */
-#define READ_AGAIN_MS 3600000 /* at the latest, or spans would outlive their jobs by months */
-#define BY_ID         0       /* in place of a band: table JOB */
+#define GAP_MS        60000   /* a span grows only to IDs that are at most this much younger */
+#define READ_AGAIN_MS 3600000 /* spans are read this often, so that those of ended jobs go */
+#define BY_ID         0       /* the band number that stands for table JOB */
 
 struct position {
     uint64_t band; /* lane << 8 | priority */
@@ -25,7 +25,7 @@ struct position {
 struct span {
     struct position first, last;
     uint64_t due_ms; /* Unix ms */
-    bool grows;      /* it has not been read yet */
+    bool grows;      /* the span has not been read yet, and may be lengthened */
 };
 
 static bool is_before(struct position a, struct position b)
@@ -33,7 +33,7 @@ static bool is_before(struct position a, struct position b)
     return a.band != b.band ? a.band < b.band : a.id < b.id;
 }
 
-/* Unix ms; UINT64_MAX: it has none. */
+/* Returns the job's deadline in Unix ms, or UINT64_MAX if it has none. */
 static uint64_t deadline_of(const struct store *s, const struct job_head *head,
                             const struct job_spec *spec)
 {
@@ -45,7 +45,7 @@ static uint64_t deadline_of(const struct store *s, const struct job_head *head,
     return spec->expires_ms ? min_u64(ms, spec->expires_ms) : ms;
 }
 
-static uint64_t read_time(const struct store *s, uint64_t deadline_ms)
+static uint64_t next_read_time(const struct store *s, uint64_t deadline_ms)
 {
     uint64_t ms = min_u64(deadline_ms, s->now_ms + READ_AGAIN_MS);
     return (ms + GRAIN_MS - 1) / GRAIN_MS * GRAIN_MS;
@@ -87,7 +87,8 @@ static size_t spans_up_to(const struct deadlines *d, struct position p)
     return low;
 }
 
-/* An earlier deadline gets a span of its own, so that it need not wait until many rows are read. */
+/* Whether `old` can include the rows of `added`. An earlier deadline gets a span of its own, so
+ * that it does not have to wait until many rows are read. */
 static bool can_cover(const struct span *old, const struct span *added)
 {
     if (!is_before(old->last, added->first))
@@ -97,12 +98,13 @@ static bool can_cover(const struct span *old, const struct span *added)
     return old->grows && is_near && added->due_ms >= old->due_ms;
 }
 
-/* Has these rows read by `ms`. If there are several, they must be new, so that no span begins among
- * them. */
-static int watch(struct store *s, uint64_t band, uint64_t first_id, uint64_t last_id, uint64_t ms)
+/* Makes sure that these rows are read by the time `ms`. If there are several, they must be new, so
+ * that no span begins among them. */
+static int add_to_spans(struct store *s, uint64_t band, uint64_t first_id, uint64_t last_id,
+                        uint64_t ms)
 {
     struct deadlines *d = &s->deadlines;
-    struct span added = {{band, first_id}, {band, last_id}, read_time(s, ms), true};
+    struct span added = {{band, first_id}, {band, last_id}, next_read_time(s, ms), true};
     size_t at = spans_up_to(d, added.first);
     d->due_ms = min_u64(d->due_ms, added.due_ms);
     if (at == 0 || !can_cover(&d->spans[at - 1], &added))
@@ -118,14 +120,14 @@ int deadlines_add_submit(struct store *s, const struct op *op)
 {
     uint64_t first = op->submit.first_id, last = first + (op->submit.count - 1ull) * ID_STEP;
     uint64_t band = (uint64_t)op->submit.lane << 8 | op->submit.priority;
-    int error = watch(s, BY_ID, first, last, op->submit.spec->expires_ms);
-    return error ? error : watch(s, band, first, last, op->submit.spec->expires_ms);
+    int error = add_to_spans(s, BY_ID, first, last, op->submit.spec->expires_ms);
+    return error ? error : add_to_spans(s, band, first, last, op->submit.spec->expires_ms);
 }
 
 int deadlines_add(struct store *s, const struct job_head *head, const struct job_spec *spec)
 {
     uint64_t ms = deadline_of(s, head, spec);
-    return ms == UINT64_MAX ? 0 : watch(s, BY_ID, head->id, head->id, ms);
+    return ms == UINT64_MAX ? 0 : add_to_spans(s, BY_ID, head->id, head->id, ms);
 }
 
 void deadlines_forget(struct store *s)
@@ -135,7 +137,7 @@ void deadlines_forget(struct store *s)
     s->deadlines = (struct deadlines){.unknown = any, .due_ms = any ? 0 : UINT64_MAX};
 }
 
-static int cover_everything(struct store *s)
+static int span_all_rows(struct store *s)
 {
     const struct span by_id = {.last = {BY_ID, UINT64_MAX}};
     const struct span lanes = {.first = {BY_ID + 1, 0}, .last = {UINT64_MAX, UINT64_MAX}};
@@ -151,11 +153,12 @@ struct search {
     struct store *s;
     struct op *op;
     struct page *page;
-    uint64_t rows; /* read so far */
+    uint64_t rows; /* how many rows have been read so far */
 };
 
-/* A plain row without options has no deadline, and a reference is found by its ID. A damaged row is
- * left to whoever needs that job, so that it does not stop the others. */
+/* Decodes a row that may have a deadline. A plain row without options has none, and a reference's
+ * job is found in table JOB. A damaged row is skipped, so that it does not stop the others; whoever
+ * needs that job reports it. */
 static bool decode_row(const struct cursor *c, struct record *ret)
 {
     struct dec d;
@@ -163,10 +166,10 @@ static bool decode_row(const struct cursor *c, struct record *ret)
            job_decode(&d, ret);
 }
 
-/* An overdue job stays in its span, because it may be running. It is read less and less often,
- * since deadlines_add() is called if it comes back from its worker. */
-static void examine(struct search *x, const struct cursor *c, struct position at,
-                    struct span *piece)
+/* An overdue job stays in its span, because it may be running. The span is then read less and less
+ * often, which is safe because deadlines_add() is called if the job comes back from its worker. */
+static void examine_row(struct search *x, const struct cursor *c, struct position at,
+                        struct span *piece)
 {
     struct record r;
     uint64_t now_ms = x->s->now_ms;
@@ -182,10 +185,10 @@ static void examine(struct search *x, const struct cursor *c, struct position at
     if (piece->due_ms == UINT64_MAX)
         piece->first = at;
     piece->last = at;
-    piece->due_ms = min_u64(piece->due_ms, read_time(x->s, ms));
+    piece->due_ms = min_u64(piece->due_ms, next_read_time(x->s, ms));
 }
 
-static bool is_full(const struct search *x)
+static bool is_answer_full(const struct search *x)
 {
     return x->op->overdue.count == x->op->overdue.most;
 }
@@ -208,15 +211,15 @@ static int read_piece(struct search *x, struct cursor *c, struct span *span, str
         if (is_before(span->last, at))
             return MUSTER_ENOTFOUND;
         span->first = at;
-        if (x->rows >= most_rows || is_full(x))
+        if (x->rows >= most_rows || is_answer_full(x))
             return 0;
         x->rows += 1 + c->value.len / ROW_BYTES;
-        examine(x, c, at, piece);
+        examine_row(x, c, at, piece);
     }
     return error;
 }
 
-static int cut_span(struct search *x, size_t at)
+static int read_span(struct search *x, size_t at)
 {
     struct cursor c;
     struct span *span = &x->s->deadlines.spans[at], piece = {.due_ms = UINT64_MAX};
@@ -233,14 +236,14 @@ static int cut_span(struct search *x, size_t at)
     return piece.due_ms == UINT64_MAX ? 0 : span_insert(x->s, at, piece);
 }
 
-static int search(struct search *x)
+static int find_overdue_jobs(struct search *x)
 {
     struct deadlines *d = &x->s->deadlines;
-    int error = d->unknown ? cover_everything(x->s) : 0;
+    int error = d->unknown ? span_all_rows(x->s) : 0;
     d->due_ms = UINT64_MAX;
     for (size_t at = 0; at < d->count && !error;) {
-        if (d->spans[at].due_ms <= x->s->now_ms && x->rows < LOOK_MAX && !is_full(x))
-            error = cut_span(x, at);
+        if (d->spans[at].due_ms <= x->s->now_ms && x->rows < LOOK_MAX && !is_answer_full(x))
+            error = read_span(x, at);
         else
             d->due_ms = min_u64(d->due_ms, d->spans[at++].due_ms);
     }
@@ -254,5 +257,5 @@ int op_overdue(struct store *s, struct batch *b, struct op *op)
     op->overdue.count = 0;
     op->overdue.records =
         x.page ? page_alloc(x.page, op->overdue.most * sizeof(struct record)) : NULL;
-    return page_answer(x.page, op, op->overdue.records ? search(&x) : store_nomem(s));
+    return page_answer(x.page, op, op->overdue.records ? find_overdue_jobs(&x) : store_nomem(s));
 }

@@ -1,7 +1,8 @@
-/* ops_steps.c: runs write their steps, signals close them, and jobs sleep and wake up.
+/* ops_steps.c: the operations on durable steps: runs write their steps, signals close them, and
+ * jobs sleep and wake up.
  *
- * Only the store decides about waking, so a snooze and a signal cannot miss each other: whichever
- * comes second sees the first, and makes the job due in the same commit. */
+ * Only the store decides when a job wakes, so a snooze and a signal cannot miss each other:
+ * whichever comes second sees the first, and makes the job due in the same commit. */
 #include "broker/store/tables/steps.h"
 #include "broker/store/tables/value_hash.h"
 #include "proto/base/wire_read.h"
@@ -16,7 +17,7 @@ struct step_edit {
     struct lane *lane;
     bool has_row;
     struct step_totals totals;
-    struct step *step; /* in the page; number 0: it is not stored yet */
+    struct step *step; /* allocated in `page`; its number is 0 if it is not stored yet */
 };
 
 /* Answers the request with an error. That is not an error of the store, so this returns 0. */
@@ -34,7 +35,7 @@ static bool may_access(const struct step_edit *x, struct slice queue)
 
 /* ---- finding the job ---- */
 
-static int fetch_from(struct step_edit *x, uint32_t lane, uint8_t priority)
+static int fetch_job_from_band(struct step_edit *x, uint32_t lane, uint8_t priority)
 {
     uint64_t id = x->request->id; /* also the sequence number of a job without a row by ID */
     const struct job_head place = {.id = id, .seq = id, .lane = lane, .priority = priority};
@@ -48,16 +49,16 @@ static int search_lanes(struct step_edit *x)
     for (const struct lane *lane; (lane = idmap_next(&x->s->lanes, &at, NULL)) != NULL;) {
         for (uint8_t p = 0; p < PRIORITY_COUNT && error == MUSTER_ENOTFOUND; p++)
             if (!lane->dropped && lane->priorities & 1u << p)
-                error = fetch_from(x, lane->number, p);
+                error = fetch_job_from_band(x, lane->number, p);
     }
     return error;
 }
 
-/* MUSTER_ENOTFOUND: no such job is alive in the queues of the sender. */
+/* Returns MUSTER_ENOTFOUND unless the job is alive and in a queue that the sender may access. */
 static int find_job(struct step_edit *x)
 {
     struct key k;
-    int error = fetch_from(x, x->op->step.lane, x->op->step.priority);
+    int error = fetch_job_from_band(x, x->op->step.lane, x->op->step.priority);
     if (error == MUSTER_ENOTFOUND && x->request->run == 0)
         error = search_lanes(x);
     if (!error)
@@ -66,8 +67,8 @@ static int find_job(struct step_edit *x)
     return error || may_access(x, x->lane->queue_name) ? error : MUSTER_ENOTFOUND;
 }
 
-/* Finds the job of a run, or refuses the request. The core has checked a job that it has in memory.
- * Of the others, only one whose last run was lost may still be running. */
+/* Finds the job of a run, or refuses the request. The core has already checked the run of a job
+ * that it has in memory. Any other job can only be running if its last run was lost. */
 static int find_running_job(struct step_edit *x)
 {
     const struct job_head *head = &x->job.head;
@@ -104,7 +105,7 @@ static int replace_head(struct step_edit *x, const struct job_head *head)
     return error;
 }
 
-/* The core may not have the job in memory, so it gets the record. */
+/* Puts the woken job's record into the answer, because the core may not have the job in memory. */
 static int report_woken(struct step_edit *x, const struct job_head *head)
 {
     struct record *woken = page_alloc(x->page, sizeof *woken);
@@ -183,7 +184,7 @@ static bool has_timed_out(const struct step_edit *x)
     return step_is_awaitable(x->step) && step_left_ms(x->s, x->step) == 0;
 }
 
-/* A sleep is meant to reach its deadline. */
+/* Closes a step whose deadline has passed. For a sleep, that is success, and not a timeout. */
 static void close_by_time(struct step_edit *x)
 {
     x->step->state = x->step->type == STEP_SLEEP ? STEP_DONE : STEP_TIMEOUT;
@@ -202,7 +203,8 @@ static void apply_request(struct step_edit *x)
     step->message = r->message;
 }
 
-/* Writes a step that was open or new, and so had no value before; or refuses it by the limits. */
+/* Writes a step that was open or new, and so had no value before. Refuses the request if the step
+ * exceeds the job's limits. */
 static int save_step(struct step_edit *x)
 {
     struct step_totals *totals = &x->totals;
@@ -266,7 +268,8 @@ static int write_for_run(struct step_edit *x)
 
 /* ---- signals ---- */
 
-/* Never 0. A failure is recognized by its code. */
+/* Hashes a signal, so that a repetition can be recognized. The hash is never 0. For a failure, only
+ * its code counts. */
 static int hash_signal(struct step_edit *x, uint64_t *ret)
 {
     const struct step_request *r = x->request;
@@ -349,7 +352,7 @@ static int write_for_signal(struct step_edit *x)
 
 /* ---- the operations ---- */
 
-static struct step_edit edit_begin(struct store *s, struct op *op)
+static struct step_edit step_edit_begin(struct store *s, struct op *op)
 {
     op->step.list = (struct step_list){0};
     op->step.why = NULL;
@@ -361,7 +364,7 @@ static struct step_edit edit_begin(struct store *s, struct op *op)
 int op_step(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct step_edit x = edit_begin(s, op);
+    struct step_edit x = step_edit_begin(s, op);
     x.step = x.page ? page_alloc(x.page, sizeof *x.step) : NULL;
     if (!x.step)
         return page_answer(x.page, op, store_nomem(s));
@@ -372,7 +375,7 @@ int op_step(struct store *s, struct batch *b, struct op *op)
 int op_steps(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct step_edit x = edit_begin(s, op);
+    struct step_edit x = step_edit_begin(s, op);
     int error = x.page ? find_running_job(&x) : store_nomem(s);
     if (!error && !op->result)
         error = steps_read(s, &x.job.head, SIZE_MAX, x.page, &op->step.list);

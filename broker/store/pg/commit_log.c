@@ -82,11 +82,11 @@ static void name_blocker(struct commit_log *l)
 int commit_log_append(struct commit_log *l, struct slice changes)
 {
     int error = append(l, changes);
-    for (int pause_ms = 1;
-         (error == MUSTER_ECLOSED || error == MUSTER_EBUSY) && !serving_ends(l->db.serving);) {
+    for (int pause_ms = 1; (error == MUSTER_ECLOSED || error == MUSTER_EBUSY) &&
+                           !serving_is_past_shutdown(l->db.serving);) {
         if (error == MUSTER_EBUSY)
             name_blocker(l);
-        serving_note(l->db.serving, l->db.part, l->db.error);
+        serving_set_problem(l->db.serving, l->db.part, l->db.error);
         poll(NULL, 0, pause_ms);
         pause_ms = pause_ms < PAUSE_MAX / 2 ? 2 * pause_ms : PAUSE_MAX;
         error = append_unless_there(l, changes);
@@ -95,7 +95,7 @@ int commit_log_append(struct commit_log *l, struct slice changes)
         snprintf(l->db.error, sizeof l->db.error, "%s", LOG_ROLLED_BACK);
     if (error)
         return error;
-    serving_note(l->db.serving, l->db.part, NULL);
+    serving_set_problem(l->db.serving, l->db.part, NULL);
     l->number++;
     return 0;
 }

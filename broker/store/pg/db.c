@@ -92,10 +92,10 @@ bool db_await(struct db *db, uint64_t limit_ms)
         buffered = poll(&fd, 1, buffered ? 0 : LOOK_MS) > 0 && PQsslInUse(db->conn);
         if (!PQconsumeInput(db->conn))
             return true;
-        if (db->serving && serving_ends(db->serving))
+        if (db->serving && serving_is_past_shutdown(db->serving))
             return false;
         if (db->serving && db->part < SERVING_PARTS && clock_ms() - asked_ms > HANGS_MS)
-            serving_note(db->serving, db->part, "PostgreSQL does not answer");
+            serving_set_problem(db->serving, db->part, "PostgreSQL does not answer");
     }
     return false;
 }

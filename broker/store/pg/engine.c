@@ -56,7 +56,7 @@ static int pg_begin(struct engine *e)
         return failed(e, MUSTER_EDAMAGED, "the local copy is damaged");
     recorder_reset(&p->recorder);
     buf_reset(&p->log.taken);
-    return recorder_passed(e, engine_begin(e->copy));
+    return recorder_forward_error(e, engine_begin(e->copy));
 }
 
 static void pg_abort(struct engine *e)
@@ -68,7 +68,7 @@ static int write_log(struct pg_engine *p)
 {
     int error = local_copy_mark(&p->copy, p->log.epoch, p->log.number + 1);
     if (error)
-        return recorder_passed(&p->recorder.base, error);
+        return recorder_forward_error(&p->recorder.base, error);
     p->snapshots.log_bytes += p->recorder.changes.len;
     error = commit_log_append(&p->log, buf_slice(&p->recorder.changes));
     p->full = error == MUSTER_ENOSPACE;
@@ -88,7 +88,7 @@ static int pg_commit(struct engine *e)
         engine_abort(e->copy);
         return error;
     }
-    error = recorder_passed(e, engine_commit(e->copy));
+    error = recorder_forward_error(e, engine_commit(e->copy));
     return error ? MUSTER_EIO : 0;
 }
 
@@ -98,7 +98,7 @@ static int pg_commit(struct engine *e)
 static int pg_room(struct engine *e, uint64_t need, struct room *ret)
 {
     struct pg_engine *p = pg_of(e);
-    int error = recorder_passed(e, engine_room(e->copy, need, ret));
+    int error = recorder_forward_error(e, engine_room(e->copy, need, ret));
     p->log.db.serving->disk_full = !error && ret->free < need + p->copy.options.disk_reserve &&
                                    !takeover_has_room(&p->copy, DISK_FULL_BYTES);
     if (p->snapshots.reserve >= RESERVE_LEAVING)
@@ -123,11 +123,11 @@ static bool pg_release(struct engine *e)
     struct commit_log *l = &pg_of(e)->log;
     if (!pg_of(e)->full)
         return engine_release(e->copy);
-    if (serving_ends(l->db.serving))
+    if (serving_is_past_shutdown(l->db.serving))
         return false;
     if (release_reserve(pg_of(e)))
         return true;
-    serving_note(l->db.serving, l->db.part, l->db.error);
+    serving_set_problem(l->db.serving, l->db.part, l->db.error);
     poll(NULL, 0, FULL_MS);
     return true;
 }

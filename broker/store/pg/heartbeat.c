@@ -118,7 +118,7 @@ static void *run(void *arg)
         if (!error)
             error = beat(b);
         locked = !error;
-        serving_note(b->serving, SERVING_BEAT, locked ? NULL : b->db.error);
+        serving_set_problem(b->serving, SERVING_BEAT, locked ? NULL : b->db.error);
         b->serving->until_ms = locked ? sent_ms + SPEAK_MS : 0;
         if (locked && turn % BEATS_A_LOOK == 0)
             look(b);

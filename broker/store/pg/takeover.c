@@ -125,7 +125,7 @@ int takeover(struct local_copy *c, struct db *log, struct db *lock,
     for (;;) {
         *ret_epoch = 0;
         int error = try(&s, ret_epoch);
-        serving_note(options->serving, SERVING_BEAT, error ? c->why : NULL);
+        serving_set_problem(options->serving, SERVING_BEAT, error ? c->why : NULL);
         if (*ret_epoch || (error && error != MUSTER_ECLOSED))
             return error;
         options->standby(options->user);

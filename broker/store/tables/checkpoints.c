@@ -1,5 +1,5 @@
-/* checkpoints.c: table checkpoint: id -> run, number within the run, value. A row is deleted with
- * its job. */
+/* checkpoints.c: table CHECKPOINT, which says where jobs can resume: id -> run, number within the
+ * run, value. A row is deleted with its job. */
 #include "broker/store/inner.h"
 
 struct saved {
@@ -8,7 +8,7 @@ struct saved {
 };
 
 /* MUSTER_ENOTFOUND: the job has no checkpoint. */
-static int get(struct store *s, uint64_t id, struct saved *ret)
+static int checkpoint_get(struct store *s, uint64_t id, struct saved *ret)
 {
     struct key k;
     struct dec d;
@@ -25,7 +25,7 @@ static int get(struct store *s, uint64_t id, struct saved *ret)
 int checkpoint_read(struct store *s, uint64_t id, struct page *page, struct slice *ret)
 {
     struct saved saved;
-    int error = get(s, id, &saved);
+    int error = checkpoint_get(s, id, &saved);
     *ret = error ? SLICE_EMPTY : page_copy(page, saved.value);
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -33,7 +33,7 @@ int checkpoint_read(struct store *s, uint64_t id, struct page *page, struct slic
 int checkpoint_is_of(struct store *s, uint64_t id, uint32_t run, bool *ret)
 {
     struct saved saved;
-    int error = get(s, id, &saved);
+    int error = checkpoint_get(s, id, &saved);
     *ret = !error && saved.run == run;
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -41,7 +41,7 @@ int checkpoint_is_of(struct store *s, uint64_t id, uint32_t run, bool *ret)
 int checkpoint_bytes(struct store *s, uint64_t id, uint64_t *ret)
 {
     struct saved saved;
-    int error = get(s, id, &saved);
+    int error = checkpoint_get(s, id, &saved);
     *ret = error ? 0 : saved.value.len;
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -50,13 +50,15 @@ int checkpoint_drop(struct store *s, uint64_t id)
 {
     struct key k;
     int error = s->checkpoints ? row_del(s, TABLE_CHECKPOINT, key_u64(&k, id)) : MUSTER_ENOTFOUND;
-    s->checkpoints -= !error;
+    if (!error)
+        s->checkpoints--;
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-/* For a job that the core does not know: its run may continue after the job was parked as lost. */
-static int look_for_run(struct store *s, const struct checkpoint *c, const struct access *access,
-                        bool *ret)
+/* Whether to accept the checkpoint of a job that the core does not know. A run may still go on
+ * after its job was parked as lost. */
+static int is_run_parked_as_lost(struct store *s, const struct checkpoint *c,
+                                 const struct access *access, bool *ret)
 {
     struct key k;
     struct record r;
@@ -71,12 +73,12 @@ static int look_for_run(struct store *s, const struct checkpoint *c, const struc
     return error;
 }
 
-static int save(struct store *s, const struct checkpoint *c)
+static int checkpoint_put(struct store *s, const struct checkpoint *c)
 {
     struct enc e;
     struct key k;
     struct saved before;
-    int error = get(s, c->id, &before);
+    int error = checkpoint_get(s, c->id, &before);
     bool first = error == MUSTER_ENOTFOUND;
     if (error && !first)
         return error;
@@ -90,7 +92,8 @@ static int save(struct store *s, const struct checkpoint *c)
     enc_var(&e, c->run);
     enc_var(&e, c->number);
     enc_raw(&e, c->value);
-    s->checkpoints += first;
+    if (first)
+        s->checkpoints++;
     return row_put(s, &e, TABLE_CHECKPOINT, key_u64(&k, c->id), PUT_SET);
 }
 
@@ -100,11 +103,11 @@ int op_checkpoint(struct store *s, struct batch *b, struct op *op)
     int error = 0;
     for (uint32_t i = 0; i < op->checkpoint.count && !error; i++) {
         const struct checkpoint *c = &op->checkpoint.rows[i];
-        bool counts = c->known;
-        if (!counts)
-            error = look_for_run(s, c, op->checkpoint.access, &counts);
-        if (!error && counts)
-            error = save(s, c);
+        bool accepted = c->known;
+        if (!accepted)
+            error = is_run_parked_as_lost(s, c, op->checkpoint.access, &accepted);
+        if (!error && accepted)
+            error = checkpoint_put(s, c);
     }
     return error;
 }

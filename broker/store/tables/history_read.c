@@ -361,7 +361,7 @@ bool history_row_good(struct dec content, struct slice *ret_ids)
             return false;
     for (uint32_t i = 0; i < row.count; i++)
         if (!job_parse(&row, i, &p) || p.queue >= names || p.kind >= names ||
-            (p.worker != UINT32_MAX && p.worker >= names) || !steps_packed_good(p.job.steps))
+            (p.worker != UINT32_MAX && p.worker >= names) || !steps_packed_is_valid(p.job.steps))
             return false;
     *ret_ids = row.ids;
     return true;

@@ -19,7 +19,7 @@ void limit_decode(struct dec *d, struct limit *ret, struct hold *ret_hold)
 {
     uint32_t concurrency = (uint32_t)dec_upto(d, UINT32_MAX);
     *ret = (struct limit){.capped = concurrency > 0};
-    ret->concurrency = concurrency - ret->capped;
+    ret->concurrency = ret->capped ? concurrency - 1 : 0;
     ret->rate_count = (uint32_t)dec_upto(d, RATE_COUNT_MAX);
     ret->rate_period_ms = dec_upto(d, RATE_PERIOD_MAX_MS);
     ret->burst = (uint32_t)dec_upto(d, UINT32_MAX);
@@ -69,7 +69,7 @@ int limit_row_put(struct store *s, const struct limit_row *row)
     struct slice key = key_limit(&k, row->scope, row->name);
     if (!limit_any(&row->limit) && !row->hold.until_ms)
         return row_drop(s, TABLE_LIMIT, key);
-    /* older programs would ignore the limit */
+    /* Older programs would ignore the limit, so they must refuse the file. */
     int error =
         format_need(s, row->limit.max_waiting ? STORE_FORMAT_MAX_WAITING : STORE_FORMAT_FLOW);
     if (!error)

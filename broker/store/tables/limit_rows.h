@@ -7,15 +7,16 @@
 
 struct store;
 
-/* A limit with its hold, as six numbers of a record. */
+/* Encodes a limit and its hold as six numbers of a record; limit_decode() is the reverse. */
 void limit_encode(struct enc *e, const struct limit *l, const struct hold *h);
 void limit_decode(struct dec *d, struct limit *ret, struct hold *ret_hold);
 
 /* Returns false if the row is damaged. The name is borrowed from the key. */
 bool limit_row_decode(struct slice key, struct slice value, struct limit_row *ret);
-/* The queue's limit for each group; all 0 if it has none. Returns 0, or the store's error. */
+/* Reads the queue's limit for each group, which is all 0 if there is none. Returns 0 or a fatal
+ * error. */
 int limit_of_each_group(struct store *s, struct slice queue, struct limit *ret);
-/* Deletes the row if it has neither a limit nor a hold. */
+/* Writes the row, or deletes it if it has neither a limit nor a hold. */
 int limit_row_put(struct store *s, const struct limit_row *row);
 
 #endif

@@ -1,11 +1,13 @@
-/* steps.c: the rows of table step, and the packed form that the history keeps of them. */
+/* steps.c: the rows of table STEP, and the packed form in which the history keeps them. */
 #include "broker/store/tables/steps.h"
 
 #include "proto/base/compare.h"
 
-#define STEP_BOUND            128  /* bytes of a step's numbers and lengths */
-#define PACKED_MESSAGES_BYTES 8192 /* error messages that the history keeps of one job's steps */
-#define TOTALS_BOUND          (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
+#define STEP_BOUND 128 /* bytes of a step's numbers and lengths */
+#define PACKED_MESSAGES_BYTES                                                                      \
+    8192 /* bytes of error messages that the history keeps for one job                             \
+          */
+#define TOTALS_BOUND (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
 
 /* ---- records ---- */
 
@@ -177,7 +179,7 @@ static int next_row(struct store *s, struct key *k, struct dec *ret)
     return row_first(s, TABLE_STEP, key_after(&from, key_slice(k)), sizeof(uint64_t), k, ret);
 }
 
-/* A step that is missing would run again, so the rows must be exactly those that are counted. */
+/* A missing step would run again, so the rows must be exactly those that the totals count. */
 int steps_read(struct store *s, const struct job_head *job, size_t value_max, struct page *page,
                struct step_list *ret)
 {
@@ -225,8 +227,8 @@ int steps_drop(struct store *s, const struct job_head *job)
 
 /* ---- in the history: the number of steps, then each one's name and record ---- */
 
-/* Leaves the bytes out unless they fit into *room, which they then use up. */
-static void keep_within(struct slice *bytes, size_t *room)
+/* Empties `bytes` unless they fit into *room. If they fit, *room shrinks by their length. */
+static void keep_if_fits(struct slice *bytes, size_t *room)
 {
     if (bytes->len > *room)
         *bytes = SLICE_EMPTY;
@@ -238,8 +240,8 @@ static int pack_list(struct store *s, const struct step_list *list, size_t value
     size_t bound = VAR_BYTES_MAX, messages_max = PACKED_MESSAGES_BYTES;
     for (uint32_t i = 0; i < list->count; i++) {
         struct step *step = &list->steps[i];
-        keep_within(&step->value, &values_max);
-        keep_within(&step->message, &messages_max);
+        keep_if_fits(&step->value, &values_max);
+        keep_if_fits(&step->message, &messages_max);
         bound += step_bound(step);
     }
     uint8_t *place = buf_reserve(&s->gather, bound);
@@ -270,7 +272,7 @@ int steps_pack(struct store *s, const struct job_head *job, size_t values_max)
     return error;
 }
 
-bool steps_packed_good(struct slice packed)
+bool steps_packed_is_valid(struct slice packed)
 {
     struct dec d = dec_of(packed);
     struct step step;

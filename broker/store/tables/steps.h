@@ -1,5 +1,5 @@
-/* steps.h: table step. A job with JOB_STEPS has one row of totals, and a row for each step. Other
- * jobs have no rows. Functions that return steps copy their slices into `page`. */
+/* steps.h: table STEP. A job with JOB_STEPS has one row of totals, and a row for each step. Other
+ * jobs have no rows there. Functions that return steps copy their slices into `page`. */
 #ifndef BROKER_STORE_TABLES_STEPS_H
 #define BROKER_STORE_TABLES_STEPS_H
 
@@ -11,7 +11,8 @@ struct step_totals {
     struct slice awaited; /* name of the step that a run last waited for; empty: none */
 };
 
-/* Decode the content of a row; false if it is invalid. The results borrow from it. */
+/* These two decode the content of a row, and return false if it is invalid. The results borrow from
+ * the row. */
 bool step_decode(struct dec *d, struct slice name, struct step *ret);
 bool step_totals_decode(struct dec *d, struct step_totals *ret);
 /* Like step_decode(), for a row that a cursor has found. */
@@ -32,26 +33,28 @@ int step_get(struct store *s, uint64_t id, struct slice name, struct page *page,
              struct step *ret) MUSTER_MUSTCHECK;
 int step_put(struct store *s, uint64_t id, const struct step *step) MUSTER_MUSTCHECK;
 int step_totals_put(struct store *s, uint64_t id, const struct step_totals *t) MUSTER_MUSTCHECK;
-/* What the steps add to the space of a parked job. */
+/* Returns the bytes that the steps add to the space of a parked job. */
 uint64_t step_totals_space(const struct step_totals *t);
 
 /* The following functions take any job's head, and treat a job without JOB_STEPS as empty. */
 
-/* If `page` is NULL, `awaited` is left out. */
+/* Reads the totals of the job's steps. If `page` is NULL, ret->awaited is left empty. */
 int step_totals_get(struct store *s, const struct job_head *job, struct page *page,
                     struct step_totals *ret) MUSTER_MUSTCHECK;
-/* The step that a run last waited for. It may be closed by now. *ret is NULL if there is none. */
+/* Reads the step that a run last waited for, which may be closed by now. *ret is NULL if there is
+ * none. */
 int step_awaited(struct store *s, const struct job_head *job, struct page *page,
                  const struct step **ret) MUSTER_MUSTCHECK;
-/* Leaves out each value that is larger than `value_max` bytes. */
+/* Reads all steps of the job, in order. Values larger than `value_max` bytes are left out. */
 int steps_read(struct store *s, const struct job_head *job, size_t value_max, struct page *page,
                struct step_list *ret) MUSTER_MUSTCHECK;
 int steps_drop(struct store *s, const struct job_head *job) MUSTER_MUSTCHECK;
 
 /* Appends the steps to s->gather for the history, with at most `values_max` bytes of values. */
 int steps_pack(struct store *s, const struct job_head *job, size_t values_max) MUSTER_MUSTCHECK;
-/* Whether all steps in it can be decoded. An empty slice has none. */
-bool steps_packed_good(struct slice packed);
+/* Whether all steps that steps_pack() has packed can be decoded. An empty slice is valid, and has
+ * no steps. */
+bool steps_packed_is_valid(struct slice packed);
 /* The reverse of steps_pack(); `value_max` is as in steps_read(). */
 int steps_unpack(struct store *s, struct slice packed, size_t value_max, struct page *page,
                  struct step_list *ret) MUSTER_MUSTCHECK;

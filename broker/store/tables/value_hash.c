@@ -1,5 +1,5 @@
-/* value_hash.c: reads the value once. The hashes of a map's pairs are added, so that their order
- * does not matter; those of an array's entries are chained. */
+/* value_hash.c: hashes a msgpack value in one pass. The hashes of a map's pairs are added, so that
+ * their order does not matter; those of an array's entries are chained. */
 #include "broker/store/tables/value_hash.h"
 
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 
 #define FEW_PAIRS 32 /* the keys of larger maps are allocated and sorted */
 
-/* These numbers are part of stored hashes. */
+/* These numbers are part of stored hashes, and must never change. */
 enum tag {
     TAG_NIL = 1,
     TAG_BOOL = 2,
@@ -24,8 +24,8 @@ enum tag {
     TAG_BYTES = 10
 };
 
-/* Uses the steps of splitmix64. */
-static uint64_t mix(uint64_t hash, uint64_t word)
+/* Mixes a word into a hash, with the steps of splitmix64. */
+static uint64_t mix_hash(uint64_t hash, uint64_t word)
 {
     hash = hash * 0x9E3779B97F4A7C15u + word;
     hash = (hash ^ (hash >> 30)) * 0xBF58476D1CE4E5B9u;
@@ -38,25 +38,25 @@ static uint64_t hash_float(double real)
 {
     uint64_t bits;
     if (real >= 0 && real < 0x1p64 && (double)(uint64_t)real == real)
-        return mix(TAG_UINT, (uint64_t)real);
+        return mix_hash(TAG_UINT, (uint64_t)real);
     if (real < 0 && real >= -0x1p63 && (double)(int64_t)real == real)
-        return mix(TAG_INT, (uint64_t)(int64_t)real);
+        return mix_hash(TAG_INT, (uint64_t)(int64_t)real);
     memcpy(&bits, &real, sizeof bits);
-    return mix(TAG_FLOAT, bits);
+    return mix_hash(TAG_FLOAT, bits);
 }
 
-static int compare(const void *a, const void *b)
+static int compare_hashes(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
     return (x > y) - (x < y);
 }
 
-/* May reorder the keys. */
-static bool has_repeats(uint64_t *keys, uint32_t count)
+/* May reorder `keys`, which are the hashes of a map's keys. */
+static bool has_duplicate_keys(uint64_t *keys, uint32_t count)
 {
     bool sorted = count > FEW_PAIRS;
     if (sorted)
-        qsort(keys, count, sizeof *keys, compare);
+        qsort(keys, count, sizeof *keys, compare_hashes);
     for (uint32_t i = 1; i < count; i++)
         for (uint32_t j = sorted ? i - 1 : 0; j < i; j++)
             if (keys[i] == keys[j])
@@ -64,16 +64,16 @@ static bool has_repeats(uint64_t *keys, uint32_t count)
     return false;
 }
 
-static int hash_next(struct wire_reader *r, int depth, uint64_t *ret);
+static int hash_next_value(struct wire_reader *r, int depth, uint64_t *ret);
 
 static int hash_array(struct wire_reader *r, uint32_t count, int depth, uint64_t *ret)
 {
     int error = 0;
-    *ret = mix(TAG_ARRAY, count);
+    *ret = mix_hash(TAG_ARRAY, count);
     for (uint32_t i = 0; i < count && !error; i++) {
         uint64_t entry = 0;
-        error = hash_next(r, depth, &entry);
-        *ret = mix(*ret, entry);
+        error = hash_next_value(r, depth, &entry);
+        *ret = mix_hash(*ret, entry);
     }
     return error;
 }
@@ -88,16 +88,16 @@ static int hash_map(struct wire_reader *r, uint32_t count, int depth, uint64_t *
     int error = 0;
     for (uint32_t i = 0; i < count && !error; i++) {
         uint64_t key = 0, value = 0;
-        error = hash_next(r, depth, &key);
+        error = hash_next_value(r, depth, &key);
         if (!error)
-            error = hash_next(r, depth, &value);
-        uint64_t pair = mix(key, value);
+            error = hash_next_value(r, depth, &value);
+        uint64_t pair = mix_hash(key, value);
         keys[i] = key;
         sum += pair;
-        chain = mix(chain, pair);
+        chain = mix_hash(chain, pair);
     }
     if (!error)
-        *ret = mix(TAG_MAP, has_repeats(keys, count) ? chain : sum);
+        *ret = mix_hash(TAG_MAP, has_duplicate_keys(keys, count) ? chain : sum);
     if (keys != few)
         free(keys);
     return error;
@@ -107,24 +107,24 @@ static uint64_t hash_scalar(const struct wire_token *t)
 {
     switch (t->kind) {
     case WIRE_BOOL:
-        return mix(TAG_BOOL, t->boolean);
+        return mix_hash(TAG_BOOL, t->boolean);
     case WIRE_UINT:
-        return mix(TAG_UINT, t->uint);
+        return mix_hash(TAG_UINT, t->uint);
     case WIRE_INT:
-        return mix(TAG_INT, (uint64_t)t->sint);
+        return mix_hash(TAG_INT, (uint64_t)t->sint);
     case WIRE_FLOAT:
         return hash_float(t->real);
     case WIRE_STR:
-        return mix(TAG_STR, hash_bytes(t->bytes));
+        return mix_hash(TAG_STR, hash_bytes(t->bytes));
     case WIRE_BIN:
-        return mix(TAG_BIN, hash_bytes(t->bytes));
+        return mix_hash(TAG_BIN, hash_bytes(t->bytes));
     default:
-        return mix(TAG_NIL, 0);
+        return mix_hash(TAG_NIL, 0);
     }
 }
 
 /* `depth`: the number of arrays and maps around the value. */
-static int hash_next(struct wire_reader *r, int depth, uint64_t *ret)
+static int hash_next_value(struct wire_reader *r, int depth, uint64_t *ret)
 {
     struct wire_token t;
     int error = wire_read(r, &t);
@@ -144,9 +144,9 @@ int value_hash(struct slice value, uint64_t seed, uint64_t *ret)
 {
     struct wire_reader r = {value};
     uint64_t hash = 0;
-    int error = hash_next(&r, 0, &hash);
+    int error = hash_next_value(&r, 0, &hash);
     if (error == MUSTER_ENOMEM)
         return error;
-    *ret = mix(seed, error || r.left.len ? mix(TAG_BYTES, hash_bytes(value)) : hash);
+    *ret = mix_hash(seed, error || r.left.len ? mix_hash(TAG_BYTES, hash_bytes(value)) : hash);
     return 0;
 }

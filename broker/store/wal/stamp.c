@@ -1,4 +1,4 @@
-/* stamp.c: see stamp.h. */
+/* stamp.c: writes and reads the stamp that ties a data file to its write-ahead log. */
 #include "broker/store/wal/stamp.h"
 
 #include <stdio.h>
@@ -51,7 +51,7 @@ struct slice wal_strip_stamp(enum table table, struct slice key, struct slice va
     return is_format && wal_stamp_decode(value, &round, &plain) ? plain : value;
 }
 
-/* A log is only created when the data file has a store. */
+/* A log is created only after the data file has a store, so a log without a store means damage. */
 static int refuse_stray_log(const char *directory, char *why, size_t why_size)
 {
     int error = file_find(directory, WAL_FILE, why, why_size);

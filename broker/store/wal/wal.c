@@ -1,20 +1,22 @@
-/* wal.c: LMDB's open transaction always has the data file's content plus `logged`, plus the changes
- * of the store's transaction. Committing it is a checkpoint. Whenever it is lost, by an abort or a
- * crash, applying `logged` to a new one brings it back. */
+/* wal.c: the engine that logs commits. LMDB's open transaction always holds the data file's
+ * content, plus `logged`, plus the changes of the store's transaction. Committing LMDB's
+ * transaction is a *write-back*. Whenever that transaction is lost, by an abort or a crash,
+ * applying `logged` to a new one restores it. */
 #include "broker/store/wal/wal.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/model/bug.h"
 #include "broker/store/engine/files.h"
 #include "broker/store/engine/recorder.h"
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/wal/stamp.h"
 
-/* Puts and deletes in one round. Each may change other pages, so this limits the memory of LMDB's
- * transaction and the duration of a checkpoint. */
+/* The most puts and deletes in one round. Each may change different pages, so this limits the
+ * memory of LMDB's transaction and the duration of a write-back. */
 #define ROUND_CHANGES_MAX 8192
 
 struct wal {
@@ -22,11 +24,11 @@ struct wal {
     struct wal_file file;
     const char *directory;
     uint64_t reserve;
-    struct buf logged; /* the write set that the data file lacks; empty: it has no mark */
-    uint64_t changes;  /* how many that are */
-    bool open;         /* LMDB's transaction */
-    bool roomy;        /* the disk has room for a checkpoint, besides its reserve */
-    int failed;        /* a sync may have failed, so nothing is known about the files */
+    struct buf logged;  /* the write set that the data file lacks; empty: the file has no stamp */
+    uint64_t changes;   /* the number of puts and deletes that were logged in this round */
+    bool open;          /* LMDB's transaction is open */
+    bool disk_has_room; /* a write-back would fit without using the disk reserve */
+    int failed;         /* the error of a write or sync that left the files in an unknown state */
 };
 
 static struct wal *wal_of(struct engine *e)
@@ -34,9 +36,16 @@ static struct wal *wal_of(struct engine *e)
     return (struct wal *)(void *)e;
 }
 
+/* Like store_misuse(), for an engine: reports an error that only a bug can cause. */
+static int wal_misuse(struct engine *e, const char *what)
+{
+    snprintf(e->error, sizeof e->error, BUG_TEXT("%s"), what);
+    return MUSTER_EINVAL;
+}
+
 /* ---- LMDB's transaction ---- */
 
-static int begin_with(struct engine *lmdb, const struct buf *logged)
+static int begin_and_replay(struct engine *lmdb, const struct buf *logged)
 {
     int error = engine_begin(lmdb);
     if (!error)
@@ -46,96 +55,120 @@ static int begin_with(struct engine *lmdb, const struct buf *logged)
     return error;
 }
 
-static int begin(struct engine *e)
+static int wal_begin_transaction(struct engine *e)
 {
     struct wal *w = wal_of(e);
+    if (w->open && w->recorder.wrote)
+        return wal_misuse(e, "a transaction was neither committed nor aborted");
     recorder_reset(&w->recorder);
     if (w->failed || w->open)
         return w->failed;
-    int error = begin_with(e->copy, &w->logged);
+    int error = begin_and_replay(e->copy, &w->logged);
     w->open = !error;
-    return recorder_passed(e, error);
+    return recorder_forward_error(e, error);
 }
 
-static void discard(struct engine *e)
+static void abort_lmdb(struct engine *e)
 {
     engine_abort(e->copy);
     wal_of(e)->open = false;
 }
 
-/* Commits LMDB's transaction. The log then starts over, or rests. */
-static int write_back(struct engine *e, bool start_over)
+/* Commits LMDB's transaction. With `keep_logging`, the data file is stamped with the log's next
+ * round. Otherwise it is complete by itself, and nothing is logged until a later write-back stamps
+ * it. */
+static int write_back(struct engine *e, bool keep_logging)
 {
     struct wal *w = wal_of(e);
+    if (w->changes > 0 && w->logged.len == 0)
+        return wal_misuse(e, "changes were logged for a data file without a stamp");
     struct wal_round next = {w->file.round.file, w->file.round.number + 1};
     struct buf undo;
     buf_init(&undo, WAL_BYTES);
-    int error = start_over ? wal_stamp_write(e->copy, next, &undo) : 0;
+    int error = keep_logging ? wal_stamp_write(e->copy, next, &undo) : 0;
     if (!error)
         error = engine_commit(e->copy);
-    discard(e);
+    abort_lmdb(e);
     if (error) {
         buf_fini(&undo);
         w->failed = error == MUSTER_ENOSPACE ? 0 : error;
-        return recorder_passed(e, error);
+        return recorder_forward_error(e, error);
     }
     buf_fini(&w->logged);
     w->logged = undo;
     w->changes = 0;
-    wal_file_start_over(&w->file);
+    wal_file_next_round(&w->file);
     return 0;
 }
 
-static int rest(struct engine *e)
+static int write_back_and_suspend(struct engine *e)
 {
     if (!wal_of(e)->logged.len)
         return wal_of(e)->failed;
-    int error = begin(e);
+    int error = wal_begin_transaction(e);
     return error ? error : write_back(e, false);
 }
 
 int wal_write_back(struct engine *e)
 {
-    int error = rest(e);
+    int error = write_back_and_suspend(e);
     while (error == MUSTER_ENOSPACE && engine_release(e))
-        error = rest(e);
+        error = write_back_and_suspend(e);
     return error;
 }
 
 /* ---- the store's transaction ---- */
 
-static void abort_changes(struct engine *e)
+static void wal_abort(struct engine *e)
 {
     if (wal_of(e)->recorder.wrote || !wal_of(e)->logged.len)
-        discard(e);
+        abort_lmdb(e);
 }
 
-/* Returns MUSTER_ENOSPACE if the log cannot take the transaction. */
-static int append(struct wal *w)
+/* Whether the transaction's `count` changes may go to the log instead of the data file. */
+static bool can_log(const struct wal *w, uint64_t count)
 {
+    bool is_stamped = w->logged.len > 0;
+    return w->disk_has_room && is_stamped && w->changes + count <= ROUND_CHANGES_MAX &&
+           wal_file_has_room(&w->file, w->recorder.changes.len);
+}
+
+/* Sets *ret_logged if the transaction is durable in the log. If it is not and there is no error,
+ * the log is as it was, and the transaction needs a write-back. */
+static int try_log(struct wal *w, bool *ret_logged)
+{
+    *ret_logged = false;
+    if (w->recorder.changes.error) /* the changes were too large to be recorded */
+        return 0;
     struct slice changes = buf_slice(&w->recorder.changes);
-    if (!w->roomy || !w->logged.len || w->recorder.changes.error)
-        return MUSTER_ENOSPACE;
-    uint64_t count = w->changes + write_set_count(changes);
-    if (count > ROUND_CHANGES_MAX || !buf_reserve(&w->logged, changes.len))
-        return MUSTER_ENOSPACE;
+    uint64_t count = write_set_count(changes);
+    uint8_t *space = can_log(w, count) ? buf_reserve(&w->logged, changes.len) : NULL;
+    if (!space)
+        return 0;
     int error = wal_file_append(&w->file, changes);
+    if (error == MUSTER_ENOSPACE) /* the disk is full, but the data file may have spare pages */
+        return 0;
     if (error)
         return error;
-    w->changes = count;
+    *ret_logged = true;
+    w->changes += count;
     return buf_append(&w->logged, changes.data, changes.len);
 }
 
-static int commit(struct engine *e)
+/* MUSTER_ENOSPACE means that the disk has no room for a write-back. */
+static int wal_commit(struct engine *e)
 {
     struct wal *w = wal_of(e);
-    int error = append(w);
-    if (error == MUSTER_ENOSPACE)
-        return write_back(e, w->roomy);
+    bool logged;
+    if (!w->open)
+        return wal_misuse(e, "a transaction was committed that had not begun");
+    int error = try_log(w, &logged);
+    if (!error && !logged)
+        return write_back(e, w->disk_has_room);
     if (error) {
         snprintf(e->error, sizeof e->error, "writing " WAL_FILE ": %s", strerror(errno));
         w->failed = error;
-        discard(e);
+        abort_lmdb(e);
     }
     recorder_reset(&w->recorder);
     return error;
@@ -143,23 +176,23 @@ static int commit(struct engine *e)
 
 /* ---- space ---- */
 
-/* What is logged has no pages in the data file yet. When space gets short, it gets them, so that
- * the store sees the real figures and the reserve is not promised twice. */
-static int room(struct engine *e, uint64_t need, struct room *ret)
+/* Logged changes have no pages in the data file yet. When space gets short, they are written back,
+ * so that the store sees the real figures and the reserve is not promised twice. */
+static int wal_room(struct engine *e, uint64_t need, struct room *ret)
 {
     struct wal *w = wal_of(e);
     uint64_t all = need + 2 * w->logged.len + engine_spread(e->copy, w->changes);
-    int error = recorder_passed(e, engine_room(e->copy, all, ret));
-    w->roomy = !error && ret->free >= all + w->reserve && ret->disk_free >= all;
-    if (error || w->roomy || !w->logged.len)
+    int error = recorder_forward_error(e, engine_room(e->copy, all, ret));
+    w->disk_has_room = !error && ret->free >= all + w->reserve && ret->disk_free >= all;
+    if (error || w->disk_has_room || !w->logged.len)
         return error;
-    error = rest(e);
-    return error ? error : recorder_passed(e, engine_room(e->copy, need, ret));
+    error = write_back_and_suspend(e);
+    return error ? error : recorder_forward_error(e, engine_room(e->copy, need, ret));
 }
 
-static bool release(struct engine *e)
+static bool wal_release(struct engine *e)
 {
-    wal_of(e)->roomy = false;
+    wal_of(e)->disk_has_room = false;
     return engine_release(e->copy);
 }
 
@@ -169,7 +202,7 @@ struct engine *wal_end(struct engine *e)
 {
     struct wal *w = wal_of(e);
     struct engine *lmdb = e->copy;
-    discard(e);
+    abort_lmdb(e);
     wal_file_close(&w->file);
     if (!w->logged.len && !w->failed)
         file_remove(w->directory, WAL_FILE);
@@ -179,24 +212,24 @@ struct engine *wal_end(struct engine *e)
     return lmdb;
 }
 
-static void destroy(struct engine *e)
+static void wal_destroy(struct engine *e)
 {
     engine_destroy(wal_end(e));
 }
 
 static const struct engine_type wal_type = {
-    .begin = begin,
-    .commit = commit,
-    .abort = abort_changes,
+    .begin = wal_begin_transaction,
+    .commit = wal_commit,
+    .abort = wal_abort,
     .get = recorder_get,
     .put = recorder_put,
     .pick = recorder_pick,
     .drop = recorder_drop,
     .open = recorder_open,
     .spread = recorder_spread,
-    .room = room,
-    .release = release,
-    .destroy = destroy,
+    .room = wal_room,
+    .release = wal_release,
+    .destroy = wal_destroy,
 };
 
 struct engine *wal_begin(struct engine *lmdb, const struct store_options *options, char *why,
@@ -223,39 +256,40 @@ struct engine *wal_begin(struct engine *lmdb, const struct store_options *option
 
 /* ---- after a crash ---- */
 
-static int commit_missing(struct engine *lmdb, const struct buf *missing)
+static int commit_pending(struct engine *lmdb, const struct buf *pending)
 {
     int error;
     do {
-        error = begin_with(lmdb, missing);
+        error = begin_and_replay(lmdb, pending);
         if (!error)
             error = engine_commit(lmdb);
     } while (error == MUSTER_ENOSPACE && engine_release(lmdb));
     return error;
 }
 
-/* The log stays as it is until the commit is durable, so this can be interrupted at any point. */
+/* The log stays unchanged until the commit is durable, so a recovery can be interrupted at any
+ * point. */
 static int recover(struct engine *lmdb, const struct store_options *options, char *why,
                    size_t why_size)
 {
     const char *directory = options->directory;
     bool torn = false;
-    struct buf missing = {0};
+    struct buf pending = {0};
     why[0] = '\0';
     int error = engine_begin(lmdb);
     if (!error)
-        error = wal_read_pending(lmdb, directory, &missing, &torn, why, why_size);
+        error = wal_read_pending(lmdb, directory, &pending, &torn, why, why_size);
     engine_abort(lmdb);
     if (!error && torn && options->warn)
         options->warn(WAL_TORN_WARNING);
-    if (!error && missing.len)
-        error = commit_missing(lmdb, &missing);
-    if (!error && missing.len)
+    if (!error && pending.len)
+        error = commit_pending(lmdb, &pending);
+    if (!error && pending.len)
         file_remove(directory, WAL_FILE);
     if (error && !why[0])
         snprintf(why, why_size, "%.100s: applying " WAL_FILE ": %.120s", directory,
                  lmdb->error[0] ? lmdb->error : err_text(error));
-    buf_fini(&missing);
+    buf_fini(&pending);
     return error;
 }
 

@@ -1,7 +1,9 @@
-/* wal_file.c: a record starts at a block: CRC-32C of the rest (4 bytes), length of the changes (4),
- * file (8), round (8), changes. Numbers are little-endian. The first block has an empty record of
- * round 0, and is never written again. All other bytes are FILLER, so that zeros show damage; in
- * the logs of release a71977c they are 0. */
+/* wal_file.c: writes and reads the records of the write-ahead log.
+ *
+ * A record starts at a block, and has: CRC-32C of the rest (4 bytes), length of the changes (4),
+ * file ID (8), round (8), changes. Numbers are little-endian. The first block holds an empty record
+ * of round 0, and is never written again. All other bytes are FILLER, so that zeros reveal damage.
+ * In the logs of release a71977c, they are 0. */
 #include "broker/store/wal/wal_file.h"
 
 #include <errno.h>
@@ -19,7 +21,7 @@
 #define RECORD_MAX   (WAL_HEAD_BYTES + WAL_CHANGES_MAX)
 #define SUM_BYTES    4
 #define FILLER       0xa5
-#define SECTOR_BYTES 512u /* a disk writes each of them whole or not at all */
+#define SECTOR_BYTES 512u /* a disk writes a sector whole or not at all */
 
 static size_t record_bytes(size_t changes)
 {
@@ -46,11 +48,17 @@ static int write_blocks(const struct wal_file *f, size_t bytes, size_t at)
     return errno == ENOSPC || errno == EDQUOT ? MUSTER_ENOSPACE : MUSTER_EIO;
 }
 
+bool wal_file_has_room(const struct wal_file *f, size_t change_bytes)
+{
+    size_t bytes = record_bytes(change_bytes);
+    return bytes <= RECORD_MAX && f->end + bytes <= WAL_BYTES;
+}
+
 int wal_file_append(struct wal_file *f, struct slice changes)
 {
     size_t bytes = record_bytes(changes.len);
-    if (bytes > RECORD_MAX || f->end + bytes > WAL_BYTES)
-        return MUSTER_ENOSPACE;
+    if (!wal_file_has_room(f, changes.len))
+        return MUSTER_EINVAL;
     struct enc sum = {f->blocks}, e = {f->blocks + SUM_BYTES};
     memset(f->blocks, FILLER, bytes);
     enc_u32(&e, (uint32_t)changes.len);
@@ -60,24 +68,27 @@ int wal_file_append(struct wal_file *f, struct slice changes)
     enc_u32(&sum, checksum(f->blocks, changes.len));
     int error = write_blocks(f, bytes, f->end);
     if (error) {
-        f->end = WAL_BYTES; /* a record torn on top of a part of this one would look damaged */
+        /* End the round: another record that is torn on top of this partial one would look
+         * damaged. */
+        f->end = WAL_BYTES;
         return error;
     }
     f->end += bytes;
     return fdatasync(f->fd) == 0 ? 0 : MUSTER_EIO;
 }
 
-void wal_file_start_over(struct wal_file *f)
+void wal_file_next_round(struct wal_file *f)
 {
     f->round.number++;
     f->end = WAL_BLOCK_BYTES;
 }
 
-/* Blocks that are only allocated would need a change of metadata in each sync. */
-static int fill(struct wal_file *f)
+/* Writes every block once. With blocks that are only allocated, each sync would also have to write
+ * metadata. */
+static int prefill_file(struct wal_file *f)
 {
     int error = 0;
-    (void)fcntl(f->fd, F_SETFL, O_DIRECT); /* faster, where the filesystem has it */
+    (void)fcntl(f->fd, F_SETFL, O_DIRECT); /* faster, if the filesystem supports it */
     memset(f->blocks, FILLER, RECORD_MAX);
     for (size_t at = 0; at < WAL_BYTES && !error; at += RECORD_MAX)
         error = write_blocks(f, RECORD_MAX, at);
@@ -96,7 +107,7 @@ int wal_file_create(struct wal_file *f, const char *directory, char *why, size_t
         f->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (f->fd >= 0)
         lmdb_file_hand_over(directory);
-    if (f->fd < 0 || !f->blocks || fill(f) != 0)
+    if (f->fd < 0 || !f->blocks || prefill_file(f) != 0)
         error = file_failed(why, why_size, "create", path);
     else
         error = file_sync(directory, why, why_size);
@@ -122,7 +133,7 @@ struct head {
     struct wal_round round;
 };
 
-static struct head head_at(const uint8_t *log, size_t at)
+static struct head decode_head_at(const uint8_t *log, size_t at)
 {
     struct slice numbers = slice_of(log + at, 2 * sizeof(uint32_t));
     struct dec d = dec_of(slice_of(log + at + numbers.len, WAL_HEAD_BYTES - numbers.len));
@@ -132,26 +143,27 @@ static struct head head_at(const uint8_t *log, size_t at)
     return h;
 }
 
-static bool fits(struct head h, size_t at)
+static bool record_fits(struct head h, size_t at)
 {
     return h.len <= WAL_CHANGES_MAX && at + WAL_HEAD_BYTES + h.len <= WAL_BYTES;
 }
 
-/* Whether the checksum at `at` is that of a record of `round`, whichever its head names. */
+/* Whether the checksum at `at` is right for a record of `round`, whichever round the record's head
+ * names. */
 static bool is_intact(const uint8_t *log, size_t at, struct wal_round round)
 {
-    struct head h = head_at(log, at);
+    struct head h = decode_head_at(log, at);
     uint8_t head[WAL_HEAD_BYTES - SUM_BYTES];
     struct enc e = {head};
     enc_u32(&e, h.len);
     enc_u64(&e, round.file);
     enc_u64(&e, round.number);
-    return fits(h, at) &&
+    return record_fits(h, at) &&
            h.sum == crc32c(crc32c(0, head, sizeof head), log + at + WAL_HEAD_BYTES, h.len);
 }
 
 /* How many bytes from `at` on have this value. */
-static size_t run_length(const uint8_t *log, size_t at, uint8_t value)
+static size_t count_repeated_bytes(const uint8_t *log, size_t at, uint8_t value)
 {
     size_t end = at;
     while (end < WAL_BYTES && log[end] == value)
@@ -159,66 +171,69 @@ static size_t run_length(const uint8_t *log, size_t at, uint8_t value)
     return end - at;
 }
 
-/* What follows the last intact record. A torn write leaves each of its sectors old or new. In the
- * first round the old ones are blank; later they may have any part of an earlier record. */
+/* What follows the last intact record. A torn write leaves each of its sectors either old or new.
+ * In the first round, the old sectors are blank; later they may hold any part of an earlier
+ * record. */
 enum tail { TAIL_CLEAN, TAIL_TORN, TAIL_DAMAGED };
 
 /* The first sector of a bad record was written, so its head is right unless it is damaged. */
-static enum tail tail_with_head(const uint8_t *log, size_t end, struct head h, uint8_t blank)
+static enum tail classify_tail_with_head(const uint8_t *log, size_t end, struct head h,
+                                         uint8_t blank)
 {
     size_t bytes = WAL_HEAD_BYTES + (size_t)h.len;
-    if (!fits(h, end))
+    if (!record_fits(h, end))
         return TAIL_DAMAGED;
     for (size_t at = SECTOR_BYTES; at < bytes; at += SECTOR_BYTES)
-        if (h.round.number > 1 || run_length(log, end + at, blank) >= SECTOR_BYTES)
+        if (h.round.number > 1 || count_repeated_bytes(log, end + at, blank) >= SECTOR_BYTES)
             return TAIL_TORN;
     return TAIL_DAMAGED;
 }
 
-static enum tail tail_of_first_round(const uint8_t *log, size_t end, uint8_t blank)
+static enum tail classify_first_round_tail(const uint8_t *log, size_t end, uint8_t blank)
 {
-    size_t blanks = run_length(log, end, blank);
+    size_t blanks = count_repeated_bytes(log, end, blank);
     if (blanks < SECTOR_BYTES)
         return TAIL_DAMAGED;
     return blanks < RECORD_MAX && end + blanks < WAL_BYTES ? TAIL_TORN : TAIL_CLEAN;
 }
 
-/* Zeros may be the args of an earlier record and of a torn one, but of no more than that. */
-static enum tail tail_of_later_round(const uint8_t *log, size_t end, uint8_t blank)
+/* A run of zeros may be the args of an earlier record plus those of a torn one. A longer run is
+ * damage. */
+static enum tail classify_later_round_tail(const uint8_t *log, size_t end, uint8_t blank)
 {
-    size_t zeros = run_length(log, end, 0);
+    size_t zeros = count_repeated_bytes(log, end, 0);
     if (zeros < SECTOR_BYTES || (blank == 0 && end + zeros == WAL_BYTES))
         return TAIL_CLEAN;
     return zeros < 2 * RECORD_MAX ? TAIL_TORN : TAIL_DAMAGED;
 }
 
-static enum tail tail_at(const uint8_t *log, size_t end, struct wal_round round)
+static enum tail classify_tail(const uint8_t *log, size_t end, struct wal_round round)
 {
-    struct head h = head_at(log, end);
-    uint8_t blank = log[WAL_HEAD_BYTES] ? FILLER : 0; /* after the empty record */
+    struct head h = decode_head_at(log, end);
+    uint8_t blank = log[WAL_HEAD_BYTES] ? FILLER : 0; /* the byte after the empty first record */
     if (is_intact(log, end, round))
-        return TAIL_DAMAGED; /* in its head */
+        return TAIL_DAMAGED; /* only the record's head is wrong */
     if (h.round.file == round.file && h.round.number == round.number)
-        return tail_with_head(log, end, h, blank);
+        return classify_tail_with_head(log, end, h, blank);
     if (round.number == 1)
-        return tail_of_first_round(log, end, blank);
+        return classify_first_round_tail(log, end, blank);
     if (h.round.file == round.file) /* an earlier record, unless it was partly overwritten */
         return is_intact(log, end, h.round) ? TAIL_CLEAN : TAIL_TORN;
-    return tail_of_later_round(log, end, blank);
+    return classify_later_round_tail(log, end, blank);
 }
 
 /* Returns what is wrong, or NULL. A record is only written when the one before it is durable, so a
  * power cut can tear the last one, but leaves no gap. */
-static const char *collect(const uint8_t *log, struct wal_round round, struct buf *ret,
-                           bool *ret_torn)
+static const char *collect_changes(const uint8_t *log, struct wal_round round, struct buf *ret,
+                                   bool *ret_torn)
 {
     static const char damaged[] = "has a damaged record";
-    struct head h = head_at(log, 0);
+    struct head h = decode_head_at(log, 0);
     if (h.round.file != round.file || !is_intact(log, 0, h.round))
         return "is damaged, or belongs to another " DATA_FILE;
     size_t end = WAL_BLOCK_BYTES;
     for (size_t at = end; at < WAL_BYTES; at += WAL_BLOCK_BYTES) {
-        h = head_at(log, at);
+        h = decode_head_at(log, at);
         if (at < end || h.round.file != round.file || h.round.number < round.number)
             continue;
         bool intact = is_intact(log, at, h.round);
@@ -231,19 +246,19 @@ static const char *collect(const uint8_t *log, struct wal_round round, struct bu
         (void)buf_append(ret, log + at + WAL_HEAD_BYTES, h.len);
         end += record_bytes(h.len);
     }
-    enum tail tail = end < WAL_BYTES ? tail_at(log, end, round) : TAIL_CLEAN;
+    enum tail tail = end < WAL_BYTES ? classify_tail(log, end, round) : TAIL_CLEAN;
     *ret_torn = tail == TAIL_TORN;
     return tail == TAIL_DAMAGED ? damaged : NULL;
 }
 
-static int refuse(const char *directory, const char *problem, char *why, size_t why_size)
+static int report_damage(const char *directory, const char *problem, char *why, size_t why_size)
 {
     snprintf(why, why_size, "%.130s/" WAL_FILE " %s, so the last commits cannot be read", directory,
              problem);
     return MUSTER_EDAMAGED;
 }
 
-static int load(const char *directory, uint8_t *log, char *why, size_t why_size)
+static int read_whole_log(const char *directory, uint8_t *log, char *why, size_t why_size)
 {
     char path[FILE_PATH_BYTES];
     int error = file_path(path, directory, WAL_FILE, why, why_size);
@@ -251,13 +266,13 @@ static int load(const char *directory, uint8_t *log, char *why, size_t why_size)
         return error;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
-        return errno == ENOENT ? refuse(directory, "is missing", why, why_size)
+        return errno == ENOENT ? report_damage(directory, "is missing", why, why_size)
                                : file_failed(why, why_size, "open", path);
     ssize_t n = read(fd, log, WAL_BYTES);
     if (n < 0)
         error = file_failed(why, why_size, "read", path);
     else if (n < WAL_BYTES)
-        error = refuse(directory, "is cut short", why, why_size);
+        error = report_damage(directory, "is cut short", why, why_size);
     close(fd);
     return error;
 }
@@ -266,11 +281,11 @@ int wal_file_read(const char *directory, struct wal_round round, struct buf *ret
                   char *why, size_t why_size)
 {
     uint8_t *log = calloc(1, WAL_BYTES);
-    int error = log ? load(directory, log, why, why_size) : MUSTER_ENOMEM;
-    const char *problem = error ? NULL : collect(log, round, ret, ret_torn);
+    int error = log ? read_whole_log(directory, log, why, why_size) : MUSTER_ENOMEM;
+    const char *problem = error ? NULL : collect_changes(log, round, ret, ret_torn);
     free(log);
     if (problem)
-        return refuse(directory, problem, why, why_size);
+        return report_damage(directory, problem, why, why_size);
     if (error != MUSTER_ENOMEM && !ret->error)
         return error;
     snprintf(why, why_size, "out of memory");
@@ -279,8 +294,8 @@ int wal_file_read(const char *directory, struct wal_round round, struct buf *ret
 
 /* ---- what is left of a damaged log ---- */
 
-/* Skips blocks that the disk cannot read, and returns false if there is no log. */
-static bool load_blocks(const char *directory, uint8_t *log)
+/* Skips blocks that the disk cannot read. Returns false if there is no log. */
+static bool read_readable_blocks(const char *directory, uint8_t *log)
 {
     char path[FILE_PATH_BYTES], why[64];
     int error = file_path(path, directory, WAL_FILE, why, sizeof why);
@@ -297,14 +312,14 @@ static bool load_blocks(const char *directory, uint8_t *log)
 static bool find_record(const uint8_t *log, uint64_t file, size_t *at, struct head *ret)
 {
     for (; *at < WAL_BYTES; *at += WAL_BLOCK_BYTES) {
-        *ret = head_at(log, *at);
+        *ret = decode_head_at(log, *at);
         if ((!file || ret->round.file == file) && is_intact(log, *at, ret->round))
             return true;
     }
     return false;
 }
 
-/* The lowest round from `from` on that has a record; number 0: none. */
+/* Returns the lowest round from `from` on that has a record; its number is 0 if there is none. */
 static struct wal_round next_round(const uint8_t *log, struct wal_round from)
 {
     struct wal_round next = {from.file, 0};
@@ -315,7 +330,8 @@ static struct wal_round next_round(const uint8_t *log, struct wal_round from)
     return next;
 }
 
-/* The first record of the file is of the round that was written last, or the empty one. */
+/* Each round starts at the front, so the first intact record after the empty one is of the last
+ * round. */
 static struct wal_round last_round(const uint8_t *log)
 {
     struct head h;
@@ -323,7 +339,7 @@ static struct wal_round last_round(const uint8_t *log)
     return find_record(log, 0, &at, &h) ? h.round : (struct wal_round){0};
 }
 
-int wal_file_salvage(const char *directory, const struct wal_round *marked, struct buf *ret,
+int wal_file_salvage(const char *directory, const struct wal_round *stamped, struct buf *ret,
                      size_t *ret_gapless)
 {
     struct head h;
@@ -333,15 +349,15 @@ int wal_file_salvage(const char *directory, const struct wal_round *marked, stru
     struct wal_round round = {0};
     size_t gapless_end = WAL_BLOCK_BYTES;
     *ret_gapless = ret->len;
-    if (load_blocks(directory, log))
-        round = marked ? next_round(log, *marked) : last_round(log);
+    if (read_readable_blocks(directory, log))
+        round = stamped ? next_round(log, *stamped) : last_round(log);
     for (; round.number;
          round = next_round(log, (struct wal_round){round.file, round.number + 1})) {
         for (size_t at = 0; find_record(log, round.file, &at, &h); at += record_bytes(h.len)) {
             if (h.round.number != round.number)
                 continue;
             (void)buf_append(ret, log + at + WAL_HEAD_BYTES, h.len);
-            if (marked && round.number == marked->number && at == gapless_end) {
+            if (stamped && round.number == stamped->number && at == gapless_end) {
                 gapless_end += record_bytes(h.len);
                 *ret_gapless = ret->len;
             }

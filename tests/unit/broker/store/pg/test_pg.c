@@ -211,7 +211,7 @@ static void who_was_replaced_writes_nothing(void **state)
     for (int i = 0; i < 100 && !fx->serving.over; i++)
         poll(NULL, 0, 50);
     assert_true(fx->serving.over);
-    assert_false(serving_now(&fx->serving));
+    assert_false(serving_lease_is_valid(&fx->serving));
 }
 
 /* Ends the broker's connections again and again. */

@@ -391,7 +391,7 @@ static void any_bytes_decode_or_do_not(void **state)
         (void)(d = dec_of(s), ledger_decode(&d, 1, &row));
         (void)(d = dec_of(s), step_decode(&d, s, &(struct step){0}));
         (void)(d = dec_of(s), step_totals_decode(&d, &(struct step_totals){0}));
-        (void)steps_packed_good(s);
+        (void)steps_packed_is_valid(s);
         free(copy);
     }
 }

@@ -225,7 +225,7 @@ static struct write write_last(struct fixture *fx, uint64_t round, size_t old_by
     memset(changes, 'c', sizeof changes);
     snprintf(w.path, sizeof w.path, "%s/" WAL_FILE, fx->dir);
     assert_int_equal(wal_file_create(&f, fx->dir, fx->why, sizeof fx->why), 0);
-    for (wal_file_start_over(&f); f.round.number < round; wal_file_start_over(&f))
+    for (wal_file_next_round(&f); f.round.number < round; wal_file_next_round(&f))
         for (int i = 0; i < 4; i++)
             assert_int_equal(wal_file_append(&f, slice_of(zeros, old_bytes)), 0);
     assert_int_equal(wal_file_append(&f, slice_of(changes, FIRST_BYTES)), 0);
