@@ -21,7 +21,7 @@ void broker_read_clocks(struct broker *b)
 void broker_add_salvage_advice(const struct config *c, int error, char *why, size_t why_size)
 {
     if (!c->store)
-        salvage_advise(error, c->data, why, why_size);
+        salvage_append_advice(error, c->data, why, why_size);
 }
 
 void broker_check_store(struct broker *b)

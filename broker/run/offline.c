@@ -154,9 +154,9 @@ static void print_summary(const struct inspection *x, const char *data, const st
 static void advise(int error, const struct inspection *found, const char *directory, char *why)
 {
     if (found->is_backup)
-        salvage_advise_backup(error, why, REASON_BYTES);
+        salvage_append_backup_advice(error, why, REASON_BYTES);
     else
-        salvage_advise(error, directory, why, REASON_BYTES);
+        salvage_append_advice(error, directory, why, REASON_BYTES);
 }
 
 int offline_verify(const char *data)
@@ -194,7 +194,7 @@ int offline_compact(const char *data)
     screen_begin(&s);
     int error = compact_run(&c, why, sizeof why);
     warn_of_log(&s, &c.found);
-    salvage_advise(error, data, why, sizeof why);
+    salvage_append_advice(error, data, why, sizeof why);
     if (error)
         return fail(&s, error, why);
     screen_clear(&s);

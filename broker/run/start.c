@@ -339,7 +339,7 @@ static void say_shared(const struct broker *b, bool handed_over)
 
 static void distrust_copy(const struct config *c)
 {
-    pg_distrust_copy(c->data);
+    pg_invalidate_copy(c->data);
     log_write(LEVEL_WARN, "the local copy is damaged; the next start recreates it",
               LOG_FIELDS(log_text("data", c->data)));
 }

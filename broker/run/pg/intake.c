@@ -373,7 +373,7 @@ static int begin_full_scan_if_due(struct intake *x, uint64_t now_ms)
     int error = inbox_begin(x->inbox);
     x->began_ms = now_ms;
     x->full_scan_ms = now_ms + FULL_SCAN_MS;
-    return error ? error : inbox_sleep(x->inbox, x->asleep);
+    return error ? error : inbox_set_asleep(x->inbox, x->asleep);
 }
 
 static void end_full_scan(struct intake *x, uint64_t now_ms)
@@ -403,7 +403,7 @@ static int update_sleep_state(struct intake *x, uint64_t now_ms, int *ret_wait_m
         x->since_ms = now_ms;
         *ret_wait_ms = 0;
     }
-    return changes ? inbox_sleep(x->inbox, asleep) : 0;
+    return changes ? inbox_set_asleep(x->inbox, asleep) : 0;
 }
 
 /* Returns false if the thread has to stop. */

@@ -1,5 +1,5 @@
-/* commit_log.c: if the connection breaks during a commit, checks the log to see whether it
- * happened. */
+/* commit_log.c: appends commits to the log in PostgreSQL. If the connection breaks during a commit,
+ * it reads the log to find out whether the commit has happened. */
 #include "broker/store/pg/commit_log.h"
 
 #include <poll.h>
@@ -7,71 +7,75 @@
 
 #include "proto/base/os/clock.h"
 
-#define PAUSE_MAX 200 /* between retries; the first ones come sooner */
+#define PAUSE_MAX 200 /* ms between retries; the first ones come sooner */
 
-static int append(struct commit_log *l, struct slice changes)
+static int send_commit(struct commit_log *l, struct slice changes)
 {
     unsigned long long epoch = l->epoch, number = l->number + 1;
     if (!l->taken.len)
-        return db_send(&l->db, changes, NULL, "SELECT muster.append(%u, %llu, %llu, $1)", l->shard,
-                       epoch, number);
+        return db_run_with_bytes(&l->db, changes, NULL, "SELECT muster.append(%u, %llu, %llu, $1)",
+                                 l->shard, epoch, number);
     l->taken.data[l->taken.len - 1] = '\0'; /* replaces the last comma */
-    return db_send(&l->db, changes, (const char *)l->taken.data,
-                   "SELECT muster.append(%u, %llu, %llu, $1, string_to_array($2, ',')::int8[])",
-                   l->shard, epoch, number);
+    return db_run_with_bytes(
+        &l->db, changes, (const char *)l->taken.data,
+        "SELECT muster.append(%u, %llu, %llu, $1, string_to_array($2, ',')::int8[])", l->shard,
+        epoch, number);
 }
 
-/* Makes a commit fail instead of waiting silently for a lock that another session holds. A plan
- * made for the values would contain a copy of all changes; one made while the tables were small
- * would read all of them. */
+/* The timeout makes a commit fail instead of waiting silently for another session's lock. A custom
+ * plan would contain a copy of all changes, and a plan that was made while the tables were small
+ * would scan them completely. */
 int commit_log_prepare(struct commit_log *l)
 {
     return db_run(&l->db, "SET lock_timeout = '1s'; SET plan_cache_mode = force_generic_plan;"
                           " SET enable_seqscan = off");
 }
 
-/* Returns the number of the last commit. Locking the row first waits until none of our commits is
- * still in progress. This takes two statements, since one that had to wait would not see what was
- * committed in the meantime. Taking the lock is a commit, too: once a synchronous replica has
- * confirmed it, the replica has ours. */
-static int read_last(struct commit_log *l, uint64_t *ret)
+/* Reconnects, and reads the number of the last commit. Locking the shard's row first waits until
+ * none of our commits is in progress. That takes two statements, because a statement that has
+ * waited does not see what was committed meanwhile. Taking the lock is a commit too, so once a
+ * synchronous replica has confirmed it, the replica also has our earlier commits. */
+static int read_last_commit_number(struct commit_log *l, uint64_t *ret)
 {
     uint64_t epoch;
     int error = db_reopen(&l->db);
     if (!error)
         error = commit_log_prepare(l);
     if (!error)
-        error = db_ask(&l->db, &epoch, 1,
-                       "SELECT epoch FROM muster.shard WHERE shard = %u FOR UPDATE", l->shard);
+        error = db_query_numbers(&l->db, &epoch, 1,
+                                 "SELECT epoch FROM muster.shard WHERE shard = %u FOR UPDATE",
+                                 l->shard);
     if (error == MUSTER_ENOTFOUND || (!error && epoch < l->epoch))
         return MUSTER_EGONE;
     if (!error && epoch > l->epoch) {
         snprintf(l->db.error, sizeof l->db.error, "another broker serves shard %u", l->shard);
         return MUSTER_EINUSE;
     }
-    return error ? error
-                 : db_ask(&l->db, ret, 1, "SELECT max(number) FROM muster.log WHERE shard = %u",
-                          l->shard);
+    return error
+               ? error
+               : db_query_numbers(&l->db, ret, 1,
+                                  "SELECT max(number) FROM muster.log WHERE shard = %u", l->shard);
 }
 
-static int append_unless_there(struct commit_log *l, struct slice changes)
+static int send_commit_if_missing(struct commit_log *l, struct slice changes)
 {
     uint64_t last;
-    int error = read_last(l, &last);
+    int error = read_last_commit_number(l, &last);
     if (error || last == l->number + 1)
         return error;
-    return last == l->number ? append(l, changes) : MUSTER_EGONE;
+    return last == l->number ? send_commit(l, changes) : MUSTER_EGONE;
 }
 
 /* Ignores sessions that only read, since they block nobody. */
-static void name_blocker(struct commit_log *l)
+static void describe_lock_holder(struct commit_log *l)
 {
     uint64_t pid;
-    int error = db_ask(&l->db, &pid, 1,
-                       "SELECT pid FROM pg_locks JOIN pg_stat_activity USING (pid)"
-                       " WHERE relation IN ('muster.shard'::regclass, 'muster.log'::regclass)"
-                       " AND granted AND mode <> 'AccessShareLock' AND pid <> pg_backend_pid()"
-                       " ORDER BY xact_start LIMIT 1");
+    int error =
+        db_query_numbers(&l->db, &pid, 1,
+                         "SELECT pid FROM pg_locks JOIN pg_stat_activity USING (pid)"
+                         " WHERE relation IN ('muster.shard'::regclass, 'muster.log'::regclass)"
+                         " AND granted AND mode <> 'AccessShareLock' AND pid <> pg_backend_pid()"
+                         " ORDER BY xact_start LIMIT 1");
     if (!error)
         snprintf(l->db.error, sizeof l->db.error,
                  "a transaction that stays open locks muster's tables: end it, if need be by"
@@ -81,15 +85,15 @@ static void name_blocker(struct commit_log *l)
 
 int commit_log_append(struct commit_log *l, struct slice changes)
 {
-    int error = append(l, changes);
+    int error = send_commit(l, changes);
     for (int pause_ms = 1; (error == MUSTER_ECLOSED || error == MUSTER_EBUSY) &&
                            !serving_is_past_shutdown(l->db.serving);) {
         if (error == MUSTER_EBUSY)
-            name_blocker(l);
+            describe_lock_holder(l);
         serving_set_problem(l->db.serving, l->db.part, l->db.error);
         poll(NULL, 0, pause_ms);
         pause_ms = pause_ms < PAUSE_MAX / 2 ? 2 * pause_ms : PAUSE_MAX;
-        error = append_unless_there(l, changes);
+        error = send_commit_if_missing(l, changes);
     }
     if (error == MUSTER_EGONE)
         snprintf(l->db.error, sizeof l->db.error, "%s", LOG_ROLLED_BACK);

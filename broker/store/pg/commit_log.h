@@ -13,16 +13,16 @@
 struct commit_log {
     struct db db;
     uint32_t shard;
-    uint64_t epoch;   /* ours; once it has changed, nothing more is written */
+    uint64_t epoch;   /* this broker's epoch; no commit succeeds once the shard has another */
     uint64_t number;  /* of the last commit */
-    struct buf taken; /* ids of inbox rows, each with a comma; deleted by the next commit */
+    struct buf taken; /* ids of inbox rows that the next commit deletes, each with a comma */
 };
 
 /* Call once for each new connection. */
 int commit_log_prepare(struct commit_log *l) MUSTER_MUSTCHECK;
 /* Returns 0 once the commit is durable, also on a synchronous replica. Waits for an unavailable
- * database until the broker shuts down. MUSTER_EINUSE, MUSTER_EGONE, MUSTER_ENOSPACE,
- * MUSTER_EDENIED: nothing happened. With MUSTER_ECLOSED (no database), the commit may have
+ * database until the broker shuts down. After MUSTER_EINUSE, MUSTER_EGONE, MUSTER_ENOSPACE or
+ * MUSTER_EDENIED, nothing was committed. After MUSTER_ECLOSED (no database), the commit may have
  * happened. db.error has the reason. */
 int commit_log_append(struct commit_log *l, struct slice changes) MUSTER_MUSTCHECK;
 

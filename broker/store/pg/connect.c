@@ -1,4 +1,4 @@
-/* connect.c: opens a session of our own in PostgreSQL, or says why that fails. */
+/* connect.c: opens a PostgreSQL session that no other client shares, or explains why that fails. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -7,11 +7,12 @@
 #define PROBE_ROUNDS  16
 #define PROBE_WAIT_MS 100
 
-/* What we rely on, whatever was set for other users of the role or database. Time limits would
- * interrupt long statements. Under SERIALIZABLE, our reads would fail the application's commits. A
- * warning may be the only sign that a replica lacks a commit. JIT compilation can take seconds and
- * does not help our statements. With the last four, the server detects a dead host within seconds,
- * and releases its locks. Older versions lack some settings. */
+/* The session settings that muster relies on, whatever the role or database has set. Time limits
+ * would interrupt long statements. Under SERIALIZABLE, our reads would make the application's
+ * commits fail. A warning may be the only sign that a replica lacks a commit. JIT compilation can
+ * take seconds, and does not help our statements. The four TCP settings let the server detect a
+ * dead host within seconds, and release its locks. The join skips settings that an older server
+ * lacks. */
 static const char settings[] =
     "SELECT count(set_config(name, value, false)) FROM pg_settings JOIN (VALUES"
     " ('statement_timeout', '0'), ('lock_timeout', '0'), ('transaction_timeout', '0'),"
@@ -33,16 +34,18 @@ static struct slice url_password(const char *address)
     return *colon == ':' && at ? slice_of(colon + 1, (size_t)(at - colon - 1)) : SLICE_EMPTY;
 }
 
-/* Whether libpq takes a part of the password for a host, a port or the like, which it may quote. */
+/* Whether libpq would mistake a part of the password for a host, a port or the like, and so might
+ * quote it in an error. */
 static bool password_is_misread(const char *address)
 {
     struct slice password = url_password(address);
     return password.len && strcspn((const char *)password.data, "@/") < password.len;
 }
 
-/* Writes the first line of libpq's `text`; with `hide`, without anything that it quotes. */
-static void explain(struct db *db, const char *before, const char *text, bool hide,
-                    const char *advice)
+/* Sets db->error to the first line of libpq's `text`. With `hide`, anything that the text quotes is
+ * left out. */
+static void format_error(struct db *db, const char *before, const char *text, bool hide,
+                         const char *advice)
 {
     size_t len = strcspn(text, "\n"), head = strcspn(text, "\"");
     if (!hide || head >= len) {
@@ -57,7 +60,8 @@ static void explain(struct db *db, const char *before, const char *text, bool hi
                                            : "");
 }
 
-/* libpq would take any other text as the name of a database on this machine. */
+/* Refuses an address that is not a connection string. libpq would treat it as the name of a local
+ * database. */
 static int check_address(struct db *db)
 {
     char *why = NULL;
@@ -65,8 +69,8 @@ static int check_address(struct db *db)
     bool secret = url_password(db->address).len || strcasestr(db->address, "pass") ||
                   strcasestr(db->address, "pwd") || strcasestr(db->address, "secret");
     if (!options)
-        explain(db, "wrong address: ", why ? why : "", secret,
-                "; write it as postgresql://USER@HOST/DATABASE");
+        format_error(db, "wrong address: ", why ? why : "", secret,
+                     "; write it as postgresql://USER@HOST/DATABASE");
     PQfreemem(why);
     PQconninfoFree(options);
     return options ? 0 : MUSTER_ENOTFOUND;
@@ -74,12 +78,13 @@ static int check_address(struct db *db)
 
 /* ---- why a connection fails ---- */
 
-/* Later ones matter more: a replica is expected to refuse, and a server that answers knows more
- * than one that cannot be reached. */
+/* Why a host has refused the connection, in rising order of importance. A replica is expected to
+ * refuse, and a server that answers says more than one that cannot be reached. */
 enum refusal { REFUSAL_READ_ONLY, REFUSAL_UNREACHED, REFUSAL_FOR_NOW, REFUSAL_PERMANENT };
 
-/* libpq has no error codes for this. What passes by itself has too many texts to list. */
-static enum refusal refusal_of(const char *line, size_t len)
+/* libpq has no error codes for failed connections, so this matches their texts. Temporary failures
+ * have too many texts to list, and are the default. */
+static enum refusal classify_refusal(const char *line, size_t len)
 {
     static const struct {
         const char *text;
@@ -101,34 +106,36 @@ static enum refusal refusal_of(const char *line, size_t len)
 }
 
 /* libpq reports a line for each host, and indents its hints. Keeps the line that matters most. */
-static int refused(struct db *db)
+static int connect_error(struct db *db)
 {
     const char *worst = NULL;
     enum refusal refusal = REFUSAL_READ_ONLY;
-    for (const char *line = PQerrorMessage(db->conn); *line; line += *line == '\n') {
+    for (const char *line = PQerrorMessage(db->conn); *line;) {
         size_t len = strcspn(line, "\n");
-        if (len && *line != '\t' && refusal_of(line, len) > refusal) {
-            refusal = refusal_of(line, len);
+        if (len && *line != '\t' && classify_refusal(line, len) > refusal) {
+            refusal = classify_refusal(line, len);
             worst = line;
         }
         line += len;
+        if (*line == '\n')
+            line++;
     }
     if (!worst)
         snprintf(db->error, sizeof db->error,
                  "PostgreSQL is in recovery or read-only there: give the address of the primary, "
                  "or all hosts (postgresql://one,two/...)");
     else
-        explain(db, "", worst, password_is_misread(db->address),
-                memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
-                    ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names"
-                    : "");
+        format_error(db, "", worst, password_is_misread(db->address),
+                     memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
+                         ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names"
+                         : "");
     return refusal == REFUSAL_PERMANENT ? MUSTER_EDENIED : MUSTER_ECLOSED;
 }
 
 /* ---- connecting ---- */
 
-/* Changes nothing in the session. */
-static int dial(struct db *db)
+/* Connects, but does not change the session's settings. */
+static int open_connection(struct db *db)
 {
     /* The address overrides the entries before it, but not those after it. */
     const char *const keys[] = {"connect_timeout",      "keepalives_idle",  "keepalives_interval",
@@ -142,15 +149,18 @@ static int dial(struct db *db)
         snprintf(db->error, sizeof db->error, "out of memory");
         return MUSTER_ENOMEM;
     }
-    (void)PQsetNoticeReceiver(db->conn, db_notice, db); /* libpq would print them */
+    (void)PQsetNoticeReceiver(db->conn, db_on_notice, db); /* otherwise libpq prints notices */
     /* Sending to a stalled server must not block. */
-    return PQstatus(db->conn) == CONNECTION_OK && !PQsetnonblocking(db->conn, 1) ? 0 : refused(db);
+    return PQstatus(db->conn) == CONNECTION_OK && !PQsetnonblocking(db->conn, 1)
+               ? 0
+               : connect_error(db);
 }
 
 static const char ask_pid[] = "SELECT pg_backend_pid()";
 
-/* Returns the server process of `other`, or 0 while it has to wait for one. */
-static uint64_t probe(struct db *other)
+/* Returns the ID of the server process that answers `other`, or 0 while a pooler keeps it waiting
+ * for one. */
+static uint64_t poll_backend_pid(struct db *other)
 {
     uint64_t pid = 0;
     if (PQtransactionStatus(other->conn) == PQTRANS_IDLE)
@@ -161,19 +171,20 @@ static uint64_t probe(struct db *other)
     return pid;
 }
 
-/* A pooler cannot be asked for its mode. If it assigns server processes per transaction, it gives
- * ours to another client (last in, first out), or another one to us (round robin, or when busy). */
+/* Detects a pooler in transaction mode, which cannot simply be asked for its mode. Such a pooler
+ * either gives our server process to another client (last in, first out), or gives us another
+ * process (round robin, or when it is busy). */
 static int check_pooler(struct db *db)
 {
     struct db other = {.address = db->address, .serving = db->serving, .part = SERVING_PARTS};
     bool shared = false;
-    int error = dial(&other);
+    int error = open_connection(&other);
     if (error)
         snprintf(db->error, sizeof db->error, "%s", other.error);
     for (int i = 0; i < 2 * PROBE_ROUNDS && !error && !shared; i++) {
         uint64_t pid;
-        error = db_ask(db, &pid, 1, ask_pid);
-        shared = !error && (pid != db->pid || (i % 2 && probe(&other) == db->pid));
+        error = db_query_numbers(db, &pid, 1, ask_pid);
+        shared = !error && (pid != db->pid || (i % 2 && poll_backend_pid(&other) == db->pid));
     }
     db_close(&other);
     if (!shared)
@@ -184,19 +195,20 @@ static int check_pooler(struct db *db)
     return MUSTER_EDENIED;
 }
 
-/* Settings come last: behind a pooler in transaction mode, they would reach other clients. */
+/* The settings are made last, because behind a pooler in transaction mode they would affect other
+ * clients. */
 static int open_session(struct db *db)
 {
     uint64_t count;
-    int error = dial(db);
+    int error = open_connection(db);
     if (!error)
-        error = db_ask(db, &db->pid, 1, ask_pid);
+        error = db_query_numbers(db, &db->pid, 1, ask_pid);
     if (!error && db->pid != (uint64_t)PQbackendPID(db->conn))
         error = check_pooler(db);
     if (!error)
-        error = db_ask(db, &count, 1, settings);
+        error = db_query_numbers(db, &count, 1, settings);
     if (!error)
-        error = db_rename(db, db->name);
+        error = db_set_application_name(db, db->name);
     if (error)
         db_close(db);
     return error;
@@ -210,14 +222,14 @@ int db_open(struct db *db, const char *address, const char *name)
     return error ? error : open_session(db);
 }
 
-/* PQreset() would use the password of the first connection for ever. */
+/* PQreset() is not used, because it would keep the password of the first connection forever. */
 int db_reopen(struct db *db)
 {
     db_close(db);
     return open_session(db) ? MUSTER_ECLOSED : 0;
 }
 
-int db_connect(struct db *db, const char *address, const char *name, bool *ret_new)
+int db_ensure_open(struct db *db, const char *address, const char *name, bool *ret_new)
 {
     *ret_new = PQstatus(db->conn) != CONNECTION_OK;
     if (!*ret_new)
@@ -226,7 +238,7 @@ int db_connect(struct db *db, const char *address, const char *name, bool *ret_n
     return db_open(db, address, name);
 }
 
-int db_rename(struct db *db, const char *name)
+int db_set_application_name(struct db *db, const char *name)
 {
     if (name != db->name)
         snprintf(db->name, sizeof db->name, "%s", name);

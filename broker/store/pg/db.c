@@ -7,14 +7,14 @@
 #include <stdlib.h>
 
 #define SQL_BYTES 4096
-#define LOOK_MS   100
-#define HANGS_MS  2000 /* after so long without an answer, a problem is reported */
+#define POLL_MS   100
+#define HANGS_MS  2000 /* a problem is reported after this long without an answer */
 
 /* ---- errors ---- */
 
-/* On a closed connection, libpq only reports that it is closed. Keeps the earlier message, which
- * has the reason. */
-static void keep_text(struct db *db, const char *text)
+/* Stores libpq's message in db->error. On a closed connection, libpq reports only that it is
+ * closed, so the earlier message, which has the reason, is kept. */
+static void set_error_text(struct db *db, const char *text)
 {
     while (*text == '\n' || *text == ' ')
         text++;
@@ -23,7 +23,7 @@ static void keep_text(struct db *db, const char *text)
                  *text ? text : "no answer");
 }
 
-static int failed(struct db *db, PGresult *result)
+static int map_error(struct db *db, PGresult *result)
 {
     static const struct {
         const char *state;
@@ -39,14 +39,14 @@ static int failed(struct db *db, PGresult *result)
     for (size_t i = 0; state && i < sizeof rows / sizeof rows[0]; i++)
         if (strcmp(state, rows[i].state) == 0)
             error = rows[i].error;
-    keep_text(db, text ? text : PQerrorMessage(db->conn));
+    set_error_text(db, text ? text : PQerrorMessage(db->conn));
     PQclear(result);
     return error;
 }
 
 /* If the wait for a synchronous replica is cancelled, PostgreSQL only warns, and reports success.
- * The warning's text may be translated; the name of its source is not. */
-void db_notice(void *arg, const PGresult *notice)
+ * The warning is recognized by its source function, because its text may be translated. */
+void db_on_notice(void *arg, const PGresult *notice)
 {
     struct db *db = arg;
     const char *source = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
@@ -54,21 +54,22 @@ void db_notice(void *arg, const PGresult *notice)
         db->unreplicated = true;
 }
 
-/* Returns 0 if the statement has succeeded; otherwise it clears the result. */
-static int check(struct db *db, PGresult *result)
+/* Returns 0 if the statement has succeeded. Otherwise frees the result, and returns the error. */
+static int check_result(struct db *db, PGresult *result)
 {
     ExecStatusType status = PQresultStatus(result);
     if (db->unreplicated) {
         db->unreplicated = false;
         PQclear(result);
-        keep_text(db, "the synchronous replica has not confirmed a commit, and the wait for it was "
-                      "cancelled");
+        set_error_text(
+            db, "the synchronous replica has not confirmed a commit, and the wait for it was "
+                "cancelled");
         return MUSTER_ECLOSED;
     }
-    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ? 0 : failed(db, result);
+    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ? 0 : map_error(db, result);
 }
 
-/* ---- asking ---- */
+/* ---- statements ---- */
 
 #define FORMAT_SQL(sql, format)                                                                    \
     do {                                                                                           \
@@ -78,8 +79,8 @@ static int check(struct db *db, PGresult *result)
         va_end(args);                                                                              \
     } while (0)
 
-/* poll() does not see what TLS has decrypted and libpq has not read yet. So libpq also reads when
- * poll() finds nothing, and does so at once after it has found something. */
+/* poll() does not see data that TLS has decrypted but libpq has not read yet. So libpq reads even
+ * when poll() finds nothing, and after poll() has found data, the next poll() does not wait. */
 bool db_await(struct db *db, uint64_t limit_ms)
 {
     uint64_t asked_ms = clock_ms();
@@ -89,7 +90,7 @@ bool db_await(struct db *db, uint64_t limit_ms)
             return true;
         struct pollfd fd = {.fd = PQsocket(db->conn),
                             .events = (short)(POLLIN | (unsent ? POLLOUT : 0))};
-        buffered = poll(&fd, 1, buffered ? 0 : LOOK_MS) > 0 && PQsslInUse(db->conn);
+        buffered = poll(&fd, 1, buffered ? 0 : POLL_MS) > 0 && PQsslInUse(db->conn);
         if (!PQconsumeInput(db->conn))
             return true;
         if (db->serving && serving_is_past_shutdown(db->serving))
@@ -100,52 +101,52 @@ bool db_await(struct db *db, uint64_t limit_ms)
     return false;
 }
 
-/* Returns the next result; NULL: no more. */
-static PGresult *next_answer(struct db *db)
+/* Waits for the next result. Returns NULL if there are no more, or if the broker shuts down. */
+static PGresult *next_result(struct db *db)
 {
     return db_await(db, UINT64_MAX) ? PQgetResult(db->conn) : NULL;
 }
 
 /* Returns the last result, like PQexec(). */
-static PGresult *take_answer(struct db *db, int sent)
+static PGresult *last_result(struct db *db, int sent)
 {
     PGresult *last = NULL;
-    for (PGresult *r; sent && (r = next_answer(db)) != NULL; last = r)
+    for (PGresult *r; sent && (r = next_result(db)) != NULL; last = r)
         PQclear(last);
     return last;
 }
 
-static PGresult *run(struct db *db, const char *sql)
+static PGresult *run_query(struct db *db, const char *sql)
 {
-    return take_answer(db, PQsendQuery(db->conn, sql));
+    return last_result(db, PQsendQuery(db->conn, sql));
 }
 
-static int answered(struct db *db, PGresult *result)
+static int check_and_clear(struct db *db, PGresult *result)
 {
-    int error = check(db, result);
+    int error = check_result(db, result);
     if (!error)
         PQclear(result);
     return error;
 }
 
-int db_script(struct db *db, const char *sql)
+int db_run_script(struct db *db, const char *sql)
 {
-    return answered(db, run(db, sql));
+    return check_and_clear(db, run_query(db, sql));
 }
 
 int db_run(struct db *db, const char *format, ...)
 {
     char sql[SQL_BYTES];
     FORMAT_SQL(sql, format);
-    return db_script(db, sql);
+    return db_run_script(db, sql);
 }
 
-int db_ask(struct db *db, uint64_t *ret, int count, const char *format, ...)
+int db_query_numbers(struct db *db, uint64_t *ret, int count, const char *format, ...)
 {
     char sql[SQL_BYTES];
     FORMAT_SQL(sql, format);
-    PGresult *result = run(db, sql);
-    int error = check(db, result);
+    PGresult *result = run_query(db, sql);
+    int error = check_result(db, result);
     if (error)
         return error;
     bool found = PQntuples(result) > 0;
@@ -155,29 +156,29 @@ int db_ask(struct db *db, uint64_t *ret, int count, const char *format, ...)
     return found ? 0 : MUSTER_ENOTFOUND;
 }
 
-int db_send(struct db *db, struct slice bytes, const char *text, const char *format, ...)
+int db_run_with_bytes(struct db *db, struct slice bytes, const char *text, const char *format, ...)
 {
     char sql[SQL_BYTES];
     const char *values[] = {bytes.len ? (const char *)bytes.data : "", text};
     const int lengths[] = {(int)bytes.len, 0}, formats[] = {1, 0};
     FORMAT_SQL(sql, format);
     int sent = PQsendQueryParams(db->conn, sql, text ? 2 : 1, NULL, values, lengths, formats, 1);
-    return answered(db, take_answer(db, sent));
+    return check_and_clear(db, last_result(db, sent));
 }
 
-int db_rows(struct db *db, PGresult **ret, const char *text, const char *format, ...)
+int db_query_rows(struct db *db, PGresult **ret, const char *text, const char *format, ...)
 {
     char sql[SQL_BYTES];
     FORMAT_SQL(sql, format);
     int sent = PQsendQueryParams(db->conn, sql, text ? 1 : 0, NULL, &text, NULL, NULL, 0);
-    *ret = take_answer(db, sent);
-    int error = check(db, *ret);
+    *ret = last_result(db, sent);
+    int error = check_result(db, *ret);
     if (error)
         *ret = NULL;
     return error;
 }
 
-static uint64_t number_at(const PGresult *row, int column)
+static uint64_t binary_number_at(const PGresult *row, int column)
 {
     uint64_t number = 0;
     const char *bytes = PQgetvalue(row, 0, column);
@@ -186,27 +187,27 @@ static uint64_t number_at(const PGresult *row, int column)
     return number;
 }
 
-int db_each(struct db *db, db_row_fn *row, void *user, const char *format, ...)
+int db_for_each_row(struct db *db, db_row_fn *row, void *user, const char *format, ...)
 {
     char sql[SQL_BYTES];
     PGresult *r;
     int error = 0;
     FORMAT_SQL(sql, format);
     if (!PQsendQueryParams(db->conn, sql, 0, NULL, NULL, NULL, NULL, 1))
-        return failed(db, NULL);
+        return map_error(db, NULL);
     (void)PQsetSingleRowMode(db->conn); /* all rows may not fit into memory */
-    while ((r = next_answer(db)) != NULL) {
+    while ((r = next_result(db)) != NULL) {
         ExecStatusType status = PQresultStatus(r);
         if (status != PGRES_SINGLE_TUPLE && status != PGRES_TUPLES_OK) {
-            int why = failed(db, r);
+            int why = map_error(db, r);
             error = error ? error : why;
             continue;
         }
         if (status == PGRES_SINGLE_TUPLE && !error)
-            error = row(user, number_at(r, 0), number_at(r, 1),
+            error = row(user, binary_number_at(r, 0), binary_number_at(r, 1),
                         slice_of(PQgetvalue(r, 0, 2), (size_t)PQgetlength(r, 0, 2)));
         PQclear(r);
     }
     bool whole = PQtransactionStatus(db->conn) != PQTRANS_ACTIVE;
-    return error || whole ? error : failed(db, NULL);
+    return error || whole ? error : map_error(db, NULL);
 }

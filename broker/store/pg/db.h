@@ -27,53 +27,57 @@ struct db {
     enum serving_part part;
     const char *address;
     char name[DB_NAME_BYTES]; /* the connection's name in pg_stat_activity */
-    uint64_t pid;      /* of its server process; PQbackendPID() may be a pooler's invention */
-    bool unreplicated; /* the current statement has committed without its replica */
+    uint64_t pid;             /* of the server process; PQbackendPID() may be made up by a pooler */
+    bool unreplicated;        /* the current statement has committed without its replica */
     char error[256];
 };
 
 /* ---- connect.c ---- */
 
-/* Connects to a server that accepts writes, and makes the session's settings. `address` must stay
- * valid. MUSTER_ENOTFOUND: it is wrong. MUSTER_EDENIED also: a pooler shares the session. */
+/* Connects to a server that accepts writes, and sets up the session. `address` must stay valid.
+ * Returns MUSTER_ENOTFOUND if the address is malformed, and also MUSTER_EDENIED if a pooler would
+ * share the session. */
 int db_open(struct db *db, const char *address, const char *name) MUSTER_MUSTCHECK;
-int db_rename(struct db *db, const char *name) MUSTER_MUSTCHECK;
-/* Reconnects; tries only once. Reads passwords and certificates, and resolves names, again. Every
- * error is MUSTER_ECLOSED, since it may pass. */
+int db_set_application_name(struct db *db, const char *name) MUSTER_MUSTCHECK;
+/* Tries once to reconnect. Passwords and certificates are read again, and host names are resolved
+ * again. Every error is returned as MUSTER_ECLOSED, since it may be temporary. */
 int db_reopen(struct db *db) MUSTER_MUSTCHECK;
-/* Opens or reopens it unless it is connected. *ret_new: the connection has no settings yet. */
-int db_connect(struct db *db, const char *address, const char *name,
-               bool *ret_new) MUSTER_MUSTCHECK;
+/* Opens the connection unless it is open already. *ret_new tells the caller to make its own
+ * settings on a new one. */
+int db_ensure_open(struct db *db, const char *address, const char *name,
+                   bool *ret_new) MUSTER_MUSTCHECK;
 void db_close(struct db *db);
 
 /* ---- db.c ---- */
 
 /* The connection's receiver of notices; `arg` is the struct db. */
-void db_notice(void *arg, const PGresult *notice);
-/* Waits until PQgetResult() would not block. Returns false if the time is up or the broker shuts
+void db_on_notice(void *arg, const PGresult *notice);
+/* Waits until PQgetResult() would not block. Returns false if `limit_ms` pass or the broker shuts
  * down first. */
 bool db_await(struct db *db, uint64_t limit_ms);
 
-/* Runs statements that return no rows, without formatting. */
-int db_script(struct db *db, const char *sql) MUSTER_MUSTCHECK;
+/* Runs statements that return no rows. `sql` is not a format string, and may be of any length. */
+int db_run_script(struct db *db, const char *sql) MUSTER_MUSTCHECK;
 /* Runs a statement that returns no rows. */
 int db_run(struct db *db, const char *format, ...) MUSTER_MUSTCHECK
     __attribute__((format(printf, 2, 3)));
-/* Reads the numbers of the first row; NULL becomes 0. MUSTER_ENOTFOUND: there is no row. */
-int db_ask(struct db *db, uint64_t *ret, int count, const char *format, ...) MUSTER_MUSTCHECK
-    __attribute__((format(printf, 4, 5)));
+/* Runs a query, and reads `count` numbers from its first row; NULL becomes 0. Returns
+ * MUSTER_ENOTFOUND if there is no row. */
+int db_query_numbers(struct db *db, uint64_t *ret, int count, const char *format,
+                     ...) MUSTER_MUSTCHECK __attribute__((format(printf, 4, 5)));
 /* Runs a statement with $1 as bytes and, unless `text` is NULL, $2 as text. */
-int db_send(struct db *db, struct slice bytes, const char *text, const char *format,
-            ...) MUSTER_MUSTCHECK __attribute__((format(printf, 4, 5)));
-/* Runs a statement that returns rows of texts, with $1 as text unless it is NULL. Call
- * PQclear(*ret). */
-int db_rows(struct db *db, PGresult **ret, const char *text, const char *format,
-            ...) MUSTER_MUSTCHECK __attribute__((format(printf, 4, 5)));
+int db_run_with_bytes(struct db *db, struct slice bytes, const char *text, const char *format,
+                      ...) MUSTER_MUSTCHECK __attribute__((format(printf, 4, 5)));
+/* Runs a query that returns rows of texts, with `text` as $1 unless it is NULL. The caller frees
+ * *ret with PQclear(). */
+int db_query_rows(struct db *db, PGresult **ret, const char *text, const char *format,
+                  ...) MUSTER_MUSTCHECK __attribute__((format(printf, 4, 5)));
 
-/* Gets a commit of the log, or a part of a snapshot. */
+/* Receives a row of two numbers and bytes, such as a commit of the log or a part of a snapshot. */
 typedef int db_row_fn(void *user, uint64_t epoch, uint64_t number, struct slice body);
-/* Calls `row` for each row, however many there are. If it fails, stops and returns its error. */
-int db_each(struct db *db, db_row_fn *row, void *user, const char *format, ...) MUSTER_MUSTCHECK
-    __attribute__((format(printf, 4, 5)));
+/* Runs a query, and calls `row` for each row, without holding all rows in memory. After `row` has
+ * failed, it is not called again, and its error is returned. */
+int db_for_each_row(struct db *db, db_row_fn *row, void *user, const char *format,
+                    ...) MUSTER_MUSTCHECK __attribute__((format(printf, 4, 5)));
 
 #endif

@@ -5,9 +5,9 @@
 
 #include "broker/store/pg/db.h"
 
-/* Makes sure that the table has this size. MUSTER_ENOSPACE: the disk has no room for it. */
+/* Grows the table to at least `bytes`. Returns MUSTER_ENOSPACE if the disk has no room for that. */
 int disk_reserve_fill(struct db *db, uint64_t bytes) MUSTER_MUSTCHECK;
-/* Returns the space; false: there was none. */
+/* Gives the reserved space back to the filesystem. Returns false if nothing was freed. */
 bool disk_reserve_release(struct db *db);
 
 #endif

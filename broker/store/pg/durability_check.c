@@ -1,4 +1,5 @@
-/* durability_check.c: the risks, each with the SQL condition that finds it. */
+/* durability_check.c: the risky settings of PostgreSQL, each with its warning and the SQL condition
+ * that detects it. */
 #include "broker/store/pg/durability_check.h"
 
 #define COMMIT_IS   "current_setting('synchronous_commit') = "
@@ -33,7 +34,7 @@ void durability_check(struct durability *d, struct db *db)
 {
     uint64_t found[RISK_COUNT];
     uint32_t known = d->risks;
-    if (db_ask(db, found, RISK_COUNT, "SELECT " RISKS(AS_COLUMN) "0"))
+    if (db_query_numbers(db, found, RISK_COUNT, "SELECT " RISKS(AS_COLUMN) "0"))
         return;
     d->risks = 0;
     for (uint32_t i = 0; i < RISK_COUNT; i++) {

@@ -1,5 +1,4 @@
-/* durability_check.h: warns about settings of PostgreSQL with which acknowledged jobs can be lost.
- */
+/* durability_check.h: warns about PostgreSQL settings that can lose acknowledged jobs. */
 #ifndef BROKER_STORE_PG_DURABILITY_CHECK_H
 #define BROKER_STORE_PG_DURABILITY_CHECK_H
 
@@ -8,7 +7,7 @@
 struct durability {
     void (*warn)(void *user, const char *text); /* may be NULL */
     void *user;
-    uint32_t risks; /* a bit for each one that the last check found */
+    uint32_t risks; /* a bit for each risk that the last check found */
 };
 
 /* Warns about each risk that the last check did not find. `db` must have the settings with which

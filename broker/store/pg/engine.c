@@ -1,5 +1,5 @@
-/* engine.c: the PostgreSQL engine. Reads from the local copy. Records the changes of a transaction,
- * and commits them to the log first, then to the copy. */
+/* engine.c: the PostgreSQL engine. It reads from the local copy. It records the changes of a
+ * transaction, and commits them first to the log, then to the copy. */
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -35,16 +35,16 @@ static struct pg_engine *pg_of(struct engine *e)
     return (struct pg_engine *)(void *)e;
 }
 
-static int failed(struct engine *e, int error, const char *why)
+static int set_error(struct engine *e, int error, const char *why)
 {
     if (error)
         snprintf(e->error, sizeof e->error, "%.255s", why);
     return error;
 }
 
-static int noted(struct engine *e, int error)
+static int set_buffer_error(struct engine *e, int error)
 {
-    return failed(e, error, "more than PostgreSQL takes, or than there is memory for");
+    return set_error(e, error, "more than PostgreSQL takes, or than there is memory for");
 }
 
 /* ---- transactions ---- */
@@ -53,7 +53,7 @@ static int pg_begin(struct engine *e)
 {
     struct pg_engine *p = pg_of(e);
     if (p->snapshots.damaged)
-        return failed(e, MUSTER_EDAMAGED, "the local copy is damaged");
+        return set_error(e, MUSTER_EDAMAGED, "the local copy is damaged");
     recorder_reset(&p->recorder);
     buf_reset(&p->log.taken);
     return recorder_forward_error(e, engine_begin(e->copy));
@@ -66,22 +66,22 @@ static void pg_abort(struct engine *e)
 
 static int write_log(struct pg_engine *p)
 {
-    int error = local_copy_mark(&p->copy, p->log.epoch, p->log.number + 1);
+    int error = local_copy_write_position(&p->copy, p->log.epoch, p->log.number + 1);
     if (error)
         return recorder_forward_error(&p->recorder.base, error);
     p->snapshots.log_bytes += p->recorder.changes.len;
     error = commit_log_append(&p->log, buf_slice(&p->recorder.changes));
     p->full = error == MUSTER_ENOSPACE;
-    return failed(&p->recorder.base, error && error != MUSTER_ENOSPACE ? MUSTER_EIO : error,
-                  p->log.db.error);
+    return set_error(&p->recorder.base, error && error != MUSTER_ENOSPACE ? MUSTER_EIO : error,
+                     p->log.db.error);
 }
 
-/* Once it is in the log, the transaction has happened: the store must not retry it after an
- * error. */
+/* Once the transaction is in the log, it has happened. So a later error is always MUSTER_EIO, which
+ * the store does not retry. */
 static int pg_commit(struct engine *e)
 {
     struct pg_engine *p = pg_of(e);
-    int error = noted(e, p->recorder.changes.error);
+    int error = set_buffer_error(e, p->recorder.changes.error);
     if (!error && (p->recorder.changes.len || p->log.taken.len))
         error = write_log(p);
     if (error) {
@@ -94,14 +94,15 @@ static int pg_commit(struct engine *e)
 
 /* ---- space ---- */
 
-/* Without its reserve, PostgreSQL's disk has no room for new jobs. */
+/* While the reserve on PostgreSQL's disk is released, no room is reported, so that new jobs are
+ * refused. */
 static int pg_room(struct engine *e, uint64_t need, struct room *ret)
 {
     struct pg_engine *p = pg_of(e);
     int error = recorder_forward_error(e, engine_room(e->copy, need, ret));
     p->log.db.serving->disk_full = !error && ret->free < need + p->copy.options.disk_reserve &&
                                    !takeover_has_room(&p->copy, DISK_FULL_BYTES);
-    if (p->snapshots.reserve >= RESERVE_LEAVING)
+    if (p->snapshots.reserve >= RESERVE_RELEASING)
         ret->free = 0;
     return error;
 }
@@ -110,14 +111,15 @@ static bool release_reserve(struct pg_engine *p)
 {
     if (p->snapshots.reserve != RESERVE_FILLED)
         return false;
-    p->snapshots.reserve = RESERVE_LEAVING;
+    p->snapshots.reserve = RESERVE_RELEASING;
     bool released = disk_reserve_release(&p->log.db);
     p->snapshots.reserve = RESERVE_RELEASED;
     return released;
 }
 
-/* Even without new jobs, the transaction did not fit. After the reserve, there is nothing else that
- * we can free on PostgreSQL's disk. What has happened to jobs must not be lost, so this waits. */
+/* Called when a transaction did not fit even without its new jobs. Nothing but the reserve can be
+ * freed on PostgreSQL's disk. After that, this waits and has the store retry, because changes of
+ * existing jobs must not be lost. */
 static bool pg_release(struct engine *e)
 {
     struct commit_log *l = &pg_of(e)->log;
@@ -132,9 +134,9 @@ static bool pg_release(struct engine *e)
     return true;
 }
 
-static int pg_taken(struct engine *e, uint64_t row)
+static int pg_delete_inbox_row(struct engine *e, uint64_t row)
 {
-    return noted(e, buf_printf(&pg_of(e)->log.taken, "%" PRIu64 ",", row));
+    return set_buffer_error(e, buf_printf(&pg_of(e)->log.taken, "%" PRIu64 ",", row));
 }
 
 /* Releases the lock last, so that the next broker finds everything that was committed. */
@@ -164,29 +166,30 @@ static const struct engine_type pg_type = {
     .spread = recorder_spread,
     .room = pg_room,
     .release = pg_release,
-    .taken = pg_taken,
+    .taken = pg_delete_inbox_row,
     .destroy = pg_destroy,
 };
 
 /* ---- opening ---- */
 
-static int connect(struct pg_engine *p, const struct pg_options *options)
+static int open_connections(struct pg_engine *p, const struct pg_options *options)
 {
     char name[DB_NAME_BYTES] = "";
     int host_at = snprintf(name, sizeof name, STANDBY_NAME, options->shard);
     (void)gethostname(name + host_at, sizeof name - 1 - (size_t)host_at); /* a long one is cut */
     p->log.db.serving = p->beat.db.serving = p->snapshots.db.serving = options->serving;
-    p->snapshots.db.part = SERVING_PARTS; /* not reported, since nobody waits for it */
+    p->snapshots.db.part = SERVING_PARTS; /* its problems delay no job, and are not reported */
     int error = db_open(&p->log.db, options->address, name);
     if (!error)
         error = schema_check(&p->log.db);
     if (error)
-        return failed(&p->recorder.base, error, p->log.db.error);
+        return set_error(&p->recorder.base, error, p->log.db.error);
     error = db_open(&p->beat.db, options->address, name);
-    return failed(&p->recorder.base, error, p->beat.db.error);
+    return set_error(&p->recorder.base, error, p->beat.db.error);
 }
 
-/* Reads everything that was committed before our epoch. Beats continue, however long it takes. */
+/* Applies everything that was committed before our epoch. The heartbeat continues meanwhile,
+ * however long this takes. */
 static int catch_up(struct pg_engine *p, const struct pg_options *options)
 {
     int error = local_copy_follow(&p->copy, &p->log.db, options->shard);
@@ -194,27 +197,29 @@ static int catch_up(struct pg_engine *p, const struct pg_options *options)
     p->log.shard = options->shard;
     p->log.epoch = p->beat.epoch;
     p->log.number = p->copy.number;
-    return failed(&p->recorder.base, error, p->copy.why);
+    return set_error(&p->recorder.base, error, p->copy.why);
 }
 
-static int serve(struct pg_engine *p, const struct pg_options *options)
+static int start_serving(struct pg_engine *p, const struct pg_options *options)
 {
     snprintf(p->name, sizeof p->name, SERVING_NAME, options->shard);
-    p->log.db.part = SERVING_COMMIT; /* before, both connections reported as the beat */
+    p->log.db.part = SERVING_COMMIT; /* until now, both connections reported as SERVING_BEAT */
     p->beat.shard = options->shard;
     p->beat.serving = options->serving;
     p->beat.stop_fd = p->stop_fd;
     p->beat.durability = (struct durability){.warn = options->warn, .user = options->user};
-    int error = db_rename(&p->log.db, p->name); /* first, or we would count as our own standby */
+    /* Rename this connection before the heartbeat starts, or the broker would count itself as a
+     * standby. */
+    int error = db_set_application_name(&p->log.db, p->name);
     if (error)
-        return failed(&p->recorder.base, error, p->log.db.error);
-    error = db_rename(&p->beat.db, p->name);
+        return set_error(&p->recorder.base, error, p->log.db.error);
+    error = db_set_application_name(&p->beat.db, p->name);
     if (!error)
         error = heartbeat_start(&p->beat);
     if (error)
-        return failed(&p->recorder.base, MUSTER_EIO, p->beat.db.error);
+        return set_error(&p->recorder.base, MUSTER_EIO, p->beat.db.error);
     error = commit_log_prepare(&p->log);
-    return error ? failed(&p->recorder.base, error, p->log.db.error) : catch_up(p, options);
+    return error ? set_error(&p->recorder.base, error, p->log.db.error) : catch_up(p, options);
 }
 
 static int begin_snapshots(struct pg_engine *p, const struct pg_options *options)
@@ -226,7 +231,7 @@ static int begin_snapshots(struct pg_engine *p, const struct pg_options *options
     p->snapshots.copy = &p->copy;
     p->snapshots.reserve_bytes = p->copy.options.disk_reserve;
     p->snapshots.stop_fd = p->stop_fd;
-    return failed(&p->recorder.base, snapshots_start(&p->snapshots), "no thread can be started");
+    return set_error(&p->recorder.base, snapshots_start(&p->snapshots), "no thread can be started");
 }
 
 /* Fills the copy before competing for the lock, so that this broker can serve soon after getting
@@ -234,7 +239,7 @@ static int begin_snapshots(struct pg_engine *p, const struct pg_options *options
 static int open_engine(struct pg_engine *p, const struct store_options *options,
                        const struct pg_options *pg)
 {
-    int error = connect(p, pg);
+    int error = open_connections(p, pg);
     if (error)
         return error;
     error = local_copy_open(&p->copy, options);
@@ -245,8 +250,8 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     if (!error)
         error = takeover(&p->copy, &p->log.db, &p->beat.db, pg, &p->beat.epoch);
     if (error)
-        return failed(&p->recorder.base, error, p->copy.why);
-    error = serve(p, pg);
+        return set_error(&p->recorder.base, error, p->copy.why);
+    error = start_serving(p, pg);
     return error ? error : begin_snapshots(p, pg);
 }
 
@@ -263,7 +268,7 @@ int engine_pg(struct engine **ret, const struct store_options *options, const st
     buf_init(&p->recorder.changes, WRITE_SET_BYTES_MAX);
     buf_init(&p->log.taken, WRITE_SET_BYTES_MAX);
     int error = p->stop_fd < 0
-                    ? failed(&p->recorder.base, MUSTER_EIO, "there are too few file descriptors")
+                    ? set_error(&p->recorder.base, MUSTER_EIO, "there are too few file descriptors")
                     : open_engine(p, options, pg);
     if (error) {
         snprintf(why, why_size, "%s", p->recorder.base.error);

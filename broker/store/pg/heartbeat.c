@@ -1,4 +1,5 @@
-/* heartbeat.c: the broker may answer while it has the shard's lock and its last beat is recent. */
+/* heartbeat.c: renews the broker's serving lease. The broker may answer only while it has the
+ * shard's lock and its last beat is recent. */
 #include "broker/store/pg/heartbeat.h"
 
 #include <poll.h>
@@ -7,10 +8,10 @@
 #include "broker/store/pg/commit_log.h"
 #include "broker/store/pg/takeover.h"
 
-#define BEAT_MS      250
-#define BEATS_A_LOOK 4    /* between checks of the settings, and for standbys */
-#define AGAIN_MS     50   /* between attempts to get the lock back */
-#define SPEAK_MS     2000 /* after a beat was sent; another broker only takes over later */
+#define BEAT_MS         250
+#define BEATS_PER_CHECK 4    /* between checks of the settings and the standbys */
+#define RETRY_MS        50   /* between attempts to get the lock back */
+#define LEASE_MS        2000 /* the lease after a beat was sent; a standby waits longer than this */
 
 #define REPLACED                                                                                   \
     "another broker has taken over, or the jobs were moved: this one ends, and can be "            \
@@ -29,33 +30,35 @@ static int end_former_session(struct heartbeat *b)
     return error ? error : MUSTER_EBUSY;
 }
 
-/* Gets the lock back, on a new connection. If the epoch is no longer ours, says why in `over`. */
-static int regain(struct heartbeat *b)
+/* Gets the lock back on a new connection. If the epoch is no longer ours, sets serving->over to the
+ * reason. */
+static int regain_lock(struct heartbeat *b)
 {
     uint64_t epoch, got;
     int error = db_reopen(&b->db);
     if (!error)
-        error = db_ask(&b->db, &epoch, 1, "SELECT max(epoch) FROM muster.beat WHERE shard = %u",
-                       b->shard);
+        error = db_query_numbers(&b->db, &epoch, 1,
+                                 "SELECT max(epoch) FROM muster.beat WHERE shard = %u", b->shard);
     if (!error && epoch != b->epoch) {
         b->serving->over = epoch > b->epoch ? REPLACED : LOG_ROLLED_BACK;
         return MUSTER_EINUSE;
     }
     if (!error)
-        error = db_ask(&b->db, &got, 1, "SELECT pg_try_advisory_lock(%d, %u)::int", LOCK_CLASS,
-                       b->shard);
+        error = db_query_numbers(&b->db, &got, 1, "SELECT pg_try_advisory_lock(%d, %u)::int",
+                                 LOCK_CLASS, b->shard);
     return error || got ? error : end_former_session(b);
 }
 
-/* MUSTER_ENOTFOUND: the epoch has changed, or a pooler has given us another session than the one
- * with the lock. */
-static int beat(struct heartbeat *b)
+/* Returns MUSTER_ENOTFOUND if the epoch has changed, or if a pooler has given us a different
+ * session from the one that holds the lock. */
+static int send_beat(struct heartbeat *b)
 {
     uint64_t beat;
-    int error = db_ask(&b->db, &beat, 1,
-                       "UPDATE muster.beat SET beat = beat + 1 WHERE shard = %u AND epoch = %llu"
-                       " AND pg_backend_pid() = %llu RETURNING beat",
-                       b->shard, (unsigned long long)b->epoch, (unsigned long long)b->db.pid);
+    int error =
+        db_query_numbers(&b->db, &beat, 1,
+                         "UPDATE muster.beat SET beat = beat + 1 WHERE shard = %u AND epoch = %llu"
+                         " AND pg_backend_pid() = %llu RETURNING beat",
+                         b->shard, (unsigned long long)b->epoch, (unsigned long long)b->db.pid);
     if (error == MUSTER_ENOTFOUND)
         snprintf(b->db.error, sizeof b->db.error, "this broker has lost shard %u", b->shard);
     return error;
@@ -72,33 +75,34 @@ static int add_standby(void *user, uint64_t lag_ms, uint64_t has_room, struct sl
 
 /* Finds the brokers that are waiting to take over. A standby that keeps up uses its two connections
  * in turn, many times a second, so the one that has waited longer shows its lag. */
-static void look_for_standbys(struct heartbeat *b)
+static void find_standbys(struct heartbeat *b)
 {
     struct standbys found = {0};
-    if (db_each(&b->db, add_standby, &found,
-                "SELECT greatest(0, 1000 * extract(epoch FROM now() - min(state_change)))::int8,"
-                " bool_and(starts_with(application_name, '" STANDBY_NAME "'))::int::int8,"
-                " convert_to(split_part(application_name, ' at ', 2), 'UTF8')"
-                " FROM pg_stat_activity WHERE datname = current_database()"
-                " AND application_name LIKE ANY (ARRAY['" STANDBY_NAME "%%', '" NO_ROOM_NAME "%%'])"
-                " GROUP BY 3 ORDER BY 3 LIMIT %d",
-                b->shard, b->shard, b->shard, STANDBYS_MAX))
+    if (db_for_each_row(
+            &b->db, add_standby, &found,
+            "SELECT greatest(0, 1000 * extract(epoch FROM now() - min(state_change)))::int8,"
+            " bool_and(starts_with(application_name, '" STANDBY_NAME "'))::int::int8,"
+            " convert_to(split_part(application_name, ' at ', 2), 'UTF8')"
+            " FROM pg_stat_activity WHERE datname = current_database()"
+            " AND application_name LIKE ANY (ARRAY['" STANDBY_NAME "%%', '" NO_ROOM_NAME "%%'])"
+            " GROUP BY 3 ORDER BY 3 LIMIT %d",
+            b->shard, b->shard, b->shard, STANDBYS_MAX))
         return;
     (void)pthread_mutex_lock(&b->serving->lock);
     b->serving->standbys = found;
     (void)pthread_mutex_unlock(&b->serving->lock);
 }
 
-/* What it finds is only reported, so errors do not matter. */
-static void look(struct heartbeat *b)
+/* The findings are only reported, so errors are ignored. */
+static void check_settings_and_standbys(struct heartbeat *b)
 {
     durability_check(&b->durability, &b->db);
-    look_for_standbys(b);
+    find_standbys(b);
 }
 
-/* Returns true to stop. If the server closes the connection, it releases the lock, and another
- * broker may serve from that moment on. */
-static bool wait(struct heartbeat *b, int ms)
+/* Waits up to `ms`, and returns true if the thread has to stop. If the server closes the connection
+ * meanwhile, the lease ends at once: the lock is free, and another broker may serve. */
+static bool wait_or_stop(struct heartbeat *b, int ms)
 {
     struct pollfd fds[] = {{.fd = b->stop_fd, .events = POLLIN},
                            {.fd = PQsocket(b->db.conn), .events = POLLIN}};
@@ -108,20 +112,21 @@ static bool wait(struct heartbeat *b, int ms)
     return fds[0].revents != 0;
 }
 
-static void *run(void *arg)
+static void *heartbeat_thread(void *arg)
 {
     struct heartbeat *b = arg;
     bool locked = true;
-    for (uint32_t turn = 0; !b->serving->over && !wait(b, locked ? BEAT_MS : AGAIN_MS); turn++) {
-        int error = locked ? 0 : regain(b);
+    for (uint32_t beats = 0; !b->serving->over && !wait_or_stop(b, locked ? BEAT_MS : RETRY_MS);
+         beats++) {
+        int error = locked ? 0 : regain_lock(b);
         uint64_t sent_ms = serving_clock_ms();
         if (!error)
-            error = beat(b);
+            error = send_beat(b);
         locked = !error;
         serving_set_problem(b->serving, SERVING_BEAT, locked ? NULL : b->db.error);
-        b->serving->until_ms = locked ? sent_ms + SPEAK_MS : 0;
-        if (locked && turn % BEATS_A_LOOK == 0)
-            look(b);
+        b->serving->until_ms = locked ? sent_ms + LEASE_MS : 0;
+        if (locked && beats % BEATS_PER_CHECK == 0)
+            check_settings_and_standbys(b);
     }
     b->serving->until_ms = 0;
     return NULL;
@@ -130,13 +135,13 @@ static void *run(void *arg)
 int heartbeat_start(struct heartbeat *b)
 {
     uint64_t sent_ms = serving_clock_ms();
-    int error = beat(b);
+    int error = send_beat(b);
     if (error)
         return error;
-    look(b);
+    check_settings_and_standbys(b);
     b->serving->over = NULL;
-    b->serving->until_ms = sent_ms + SPEAK_MS;
-    b->runs = pthread_create(&b->thread, NULL, run, b) == 0;
+    b->serving->until_ms = sent_ms + LEASE_MS;
+    b->runs = pthread_create(&b->thread, NULL, heartbeat_thread, b) == 0;
     return b->runs ? 0 : MUSTER_ENOMEM;
 }
 

@@ -10,7 +10,8 @@
 #include "broker/store/serving_lease.h"
 
 #define LOCK_CLASS 1836409716 /* class of the advisory locks: "must" */
-/* In SQL, after FROM: the session that holds a lock; takes LOCK_CLASS and the shard. */
+/* The FROM and WHERE clauses that find the session with a shard's lock. The format takes LOCK_CLASS
+ * and the shard. */
 #define LOCK_HOLDER                                                                                \
     "pg_locks JOIN pg_stat_activity USING (pid) WHERE locktype = 'advisory' AND granted"           \
     " AND datname = current_database() AND classid = %d AND objid = %u"
@@ -20,13 +21,13 @@ struct heartbeat {
     uint32_t shard;
     uint64_t epoch;
     struct serving *serving;
-    int stop_fd; /* readable: stop */
+    int stop_fd; /* becomes readable when the thread has to stop */
     struct durability durability;
     pthread_t thread;
     bool runs;
 };
 
-/* Returns after the first successful beat. */
+/* Sends the first beat, and starts the thread that sends the others. */
 int heartbeat_start(struct heartbeat *b) MUSTER_MUSTCHECK;
 /* Call after stop_fd has become readable. Releases the lock. */
 void heartbeat_end(struct heartbeat *b);

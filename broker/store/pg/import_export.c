@@ -27,7 +27,7 @@ struct moving {
     size_t why_size;
 };
 
-static struct moving moving_of(const struct pg_move *m, char *why, size_t why_size)
+static struct moving move_init(const struct pg_move *m, char *why, size_t why_size)
 {
     why[0] = '\0';
     return (struct moving){
@@ -40,16 +40,16 @@ static int refuse(struct moving *x, int error, const char *text)
     return error;
 }
 
-static int read_state(struct moving *x)
+static int read_shard_state(struct moving *x)
 {
     PGresult *row;
-    int error =
-        db_rows(&x->s.db, &row, NULL,
-                "SELECT (SELECT max(number) FROM muster.log WHERE shard = s),"
-                " (SELECT moved_to FROM muster.shard WHERE shard = s),"
-                " (SELECT count(*) FROM muster.inbox"
-                "  WHERE refused IS NULL AND coalesce(shard, s) = s) FROM (VALUES (%u)) v (s)",
-                x->m->shard);
+    int error = db_query_rows(
+        &x->s.db, &row, NULL,
+        "SELECT (SELECT max(number) FROM muster.log WHERE shard = s),"
+        " (SELECT moved_to FROM muster.shard WHERE shard = s),"
+        " (SELECT count(*) FROM muster.inbox"
+        "  WHERE refused IS NULL AND coalesce(shard, s) = s) FROM (VALUES (%u)) v (s)",
+        x->m->shard);
     if (error)
         return error;
     x->last = strtoull(PQgetvalue(row, 0, 0), NULL, 10);
@@ -60,7 +60,7 @@ static int read_state(struct moving *x)
 }
 
 /* Takes the lock, which keeps brokers away until the move is complete. */
-static int claim(struct moving *x)
+static int lock_shard(struct moving *x)
 {
     struct db *db = &x->s.db;
     uint32_t shard = x->m->shard;
@@ -69,16 +69,16 @@ static int claim(struct moving *x)
     if (!error)
         error = schema_check(db);
     if (!error)
-        error =
-            db_ask(db, &locked, 1, "SELECT pg_try_advisory_lock(%d, %u)::int", LOCK_CLASS, shard);
+        error = db_query_numbers(db, &locked, 1, "SELECT pg_try_advisory_lock(%d, %u)::int",
+                                 LOCK_CLASS, shard);
     if (!error && !locked)
         return refuse(x, MUSTER_EINUSE, "a broker serves it from this database; stop that first");
     if (!error) /* The row's lock waits for a commit of a broker that has just been killed. */
         error = db_run(db, "SELECT FROM muster.shard WHERE shard = %u FOR UPDATE", shard);
-    return error ? error : read_state(x);
+    return error ? error : read_shard_state(x);
 }
 
-static int finish(struct moving *x, int error)
+static int finish_move(struct moving *x, int error)
 {
     if (error && !x->why[0])
         snprintf(x->why, x->why_size, "%s", x->s.db.error[0] ? x->s.db.error : err_text(error));
@@ -88,9 +88,9 @@ static int finish(struct moving *x, int error)
 
 /* ---- into the database ---- */
 
-/* The snapshot's commit follows a gap: a log that starts with 1, or continues an old copy, would be
- * taken as complete without it. */
-static int write_all(struct moving *x, struct engine *from)
+/* The snapshot's commit number leaves a gap. A log that starts with 1, or that continues an old
+ * local copy, would look complete, and a broker would not load the snapshot. */
+static int write_first_snapshot(struct moving *x, struct engine *from)
 {
     struct db *db = &x->s.db;
     uint32_t shard = x->m->shard;
@@ -101,7 +101,7 @@ static int write_all(struct moving *x, struct engine *from)
                        " UPDATE muster.shard SET moved_to = NULL WHERE shard = %u",
                        shard, shard, shard);
     if (!error)
-        error = db_ask(db, &epoch, 1, "SELECT muster.take_over(%u)", shard);
+        error = db_query_numbers(db, &epoch, 1, "SELECT muster.take_over(%u)", shard);
     if (!error)
         error = snapshot_write(&x->s, from, epoch, number);
     if (error && from->error[0])
@@ -115,7 +115,7 @@ static int write_all(struct moving *x, struct engine *from)
 
 int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
 {
-    struct moving x = moving_of(m, why, why_size);
+    struct moving x = move_init(m, why, why_size);
     struct engine *from;
     char path[FILE_PATH_BYTES];
     int error = file_path(path, m->data, DATA_FILE, why, why_size);
@@ -123,18 +123,18 @@ int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
         error = engine_lmdb_file(&from, path, FILE_READ, why, why_size);
     if (error)
         return error;
-    error = claim(&x);
+    error = lock_shard(&x);
     if (!error && x.last && !x.moved_to[0])
         error = refuse(&x, MUSTER_EINVAL, "the database has jobs of it; restore into an empty one");
     if (!error)
-        error = write_all(&x, from);
+        error = write_first_snapshot(&x, from);
     engine_destroy(from);
-    return finish(&x, error);
+    return finish_move(&x, error);
 }
 
 /* ---- out of the database ---- */
 
-static void name_place(const char *data, char ret[PLACE_BYTES])
+static void describe_destination(const char *data, char ret[PLACE_BYTES])
 {
     char host[STANDBY_BYTES] = "", path[PATH_MAX];
     (void)gethostname(host, sizeof host - 1);
@@ -153,7 +153,7 @@ static int check_inbox(struct moving *x)
 }
 
 /* A move to the same place may be repeated, since it may have been interrupted. */
-static int check_departure(struct moving *x, const char *place)
+static int check_move_out(struct moving *x, const char *place)
 {
     int error = file_find(x->m->data, DATA_FILE, x->why, x->why_size);
     if (error == MUSTER_ENOTFOUND)
@@ -192,48 +192,52 @@ static int load_copy(struct moving *x, struct local_copy *c)
     error = inspect(x->m->found, c->directory, x->why, x->why_size);
     if (error || !x->m->found->verify.problems)
         return error;
-    local_copy_distrust(x->m->data);
+    local_copy_invalidate(x->m->data);
     return refuse(x, MUSTER_EDAMAGED, "the local copy is damaged; the next attempt recreates it");
 }
 
-/* Other shards get the jobs from SQL from now on. A new epoch ends a broker that was only cut off.
- */
+/* Records that the shard has moved. From now on, other shards get the jobs from SQL. The new epoch
+ * stops a broker that was only cut off. */
 static int mark_as_moved(struct moving *x, const char *place)
 {
-    return db_send(&x->s.db, slice_str(place), NULL,
-                   "WITH moved AS (UPDATE muster.shard SET moved_to = $1, epoch = epoch + 1"
-                   "  WHERE shard = %u RETURNING shard, epoch),"
-                   " gone AS (DELETE FROM muster.intake WHERE shard = (SELECT shard FROM moved))"
-                   " UPDATE muster.beat b SET epoch = m.epoch FROM moved m WHERE b.shard = m.shard",
-                   x->m->shard);
+    return db_run_with_bytes(
+        &x->s.db, slice_str(place), NULL,
+        "WITH moved AS (UPDATE muster.shard SET moved_to = $1, epoch = epoch + 1"
+        "  WHERE shard = %u RETURNING shard, epoch),"
+        " gone AS (DELETE FROM muster.intake WHERE shard = (SELECT shard FROM moved))"
+        " UPDATE muster.beat b SET epoch = m.epoch FROM moved m WHERE b.shard = m.shard",
+        x->m->shard);
 }
 
-/* The mark comes before the data file: after a crash in between, nobody serves the jobs until the
- * move is repeated, which is better than two brokers that do. */
+/* The shard is recorded as moved before the data file appears. After a crash in between, nobody
+ * serves the jobs until the move is repeated, which is better than two brokers serving them. */
 int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
 {
-    struct moving x = moving_of(m, why, why_size);
+    struct moving x = move_init(m, why, why_size);
     struct local_copy copy;
     char place[PLACE_BYTES];
     int lock_fd = -1;
-    int error = claim(&x);
+    int error = lock_shard(&x);
     if (!error)
         error = lmdb_file_claim(m->data, CLAIM_WRITE, &lock_fd, why, why_size);
-    name_place(m->data, place);
+    describe_destination(m->data, place);
     if (!error)
-        error = check_departure(&x, place);
+        error = check_move_out(&x, place);
     if (!error)
         error = load_copy(&x, &copy);
-    if (!error) /* jobs from SQL may have arrived while it loaded */
-        error = read_state(&x);
+    if (!error) /* jobs from SQL may have arrived while the copy was loaded */
+        error = read_shard_state(&x);
     if (!error)
         error = check_inbox(&x);
     if (!error)
         error = mark_as_moved(&x, place);
-    if (!error && (error = local_copy_promote(&copy)) != 0)
-        snprintf(why, why_size, "%s", copy.why);
+    if (!error) {
+        error = local_copy_promote(&copy);
+        if (error)
+            snprintf(why, why_size, "%s", copy.why);
+    }
     lmdb_file_hand_over(m->data);
     if (lock_fd >= 0)
         close(lock_fd);
-    return finish(&x, error);
+    return finish_move(&x, error);
 }

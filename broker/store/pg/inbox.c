@@ -15,12 +15,13 @@
 #include "proto/base/buf.h"
 
 #define ROWS_BYTES     (8 << 20)  /* of args in one read, which may exceed it by one job */
-#define SNAPSHOT_BYTES (64 << 10) /* as text, about 10 per open transaction */
+#define SNAPSHOT_BYTES (64 << 10) /* as text; about 10 bytes per open transaction */
 #define XID_BYTES      24
 #define REASON_BYTES   400
 #define NOTHING_SEEN   "1:1:" /* a snapshot from before all transactions */
 
-/* Of the row `r`. With OFFSET, it stays one lookup for each row, whatever the statistics say. */
+/* Whether the job of inbox row `r` is stored. OFFSET keeps this one lookup per row, whatever the
+ * planner's statistics say. */
 #define IS_STORED "EXISTS (SELECT FROM muster.inbox_stored WHERE id = r.id AND tx = r.tx OFFSET 0)"
 
 struct place {
@@ -34,10 +35,10 @@ struct inbox {
     struct db db;
     const char *address;
     uint32_t shard, args_max;
-    /* snapshots: `done` has all rows that earlier passes have read, `seen` also those of this one
-     */
+    /* PostgreSQL snapshots, as text. `done` covers the rows that earlier passes have read, and
+     * `seen` also those of the current pass. */
     struct buf done, seen;
-    bool looks;              /* a pass has begun */
+    bool in_pass;            /* a pass has begun */
     struct place at, before; /* the last row of this read, and of the one before */
 };
 
@@ -51,7 +52,7 @@ struct inbox *inbox_new(const char *address, uint32_t shard, uint32_t args_max,
     i->shard = shard;
     i->args_max = args_max;
     i->db.serving = serving;
-    i->db.part = SERVING_PARTS; /* nobody waits for it */
+    i->db.part = SERVING_PARTS; /* its problems delay no job, and are not reported */
     buf_init(&i->done, SNAPSHOT_BYTES);
     buf_init(&i->seen, SNAPSHOT_BYTES);
     return i;
@@ -72,15 +73,16 @@ const char *inbox_error(const struct inbox *i)
     return i->db.error;
 }
 
-static int connect(struct inbox *i)
+static int ensure_connected(struct inbox *i)
 {
     char name[32];
     snprintf(name, sizeof name, "musterd inbox of shard %u", i->shard);
-    bool new;
-    int error = db_connect(&i->db, i->address, name, &new);
+    bool is_new;
+    int error = db_ensure_open(&i->db, i->address, name, &is_new);
     /* The table is often empty and then full, so its statistics are outdated. Commits need no sync,
-     * because everything can be written again. Waiting for a lock would hide the reason. */
-    if (!error && new)
+     * because everything can be written again. Without a timeout, waiting for a lock would hide why
+     * nothing happens. */
+    if (!error && is_new)
         error = db_run(&i->db,
                        "SET enable_seqscan = off; SET enable_bitmapscan = off;"
                        " SET synchronous_commit = off; SET lock_timeout = '1s';"
@@ -89,7 +91,7 @@ static int connect(struct inbox *i)
     return error;
 }
 
-static int keep(struct buf *snapshot, const char *text)
+static int store_snapshot(struct buf *snapshot, const char *text)
 {
     buf_reset(snapshot);
     return buf_append(snapshot, text, strlen(text) + 1);
@@ -97,9 +99,9 @@ static int keep(struct buf *snapshot, const char *text)
 
 int inbox_begin(struct inbox *i)
 {
-    int error = connect(i);
-    i->looks = false;
-    return error ? error : keep(&i->done, NOTHING_SEEN);
+    int error = ensure_connected(i);
+    i->in_pass = false;
+    return error ? error : store_snapshot(&i->done, NOTHING_SEEN);
 }
 
 /* ---- reading ---- */
@@ -114,36 +116,37 @@ static uint64_t number_at(const PGresult *rows, int row, int column)
     return strtoull(PQgetvalue(rows, row, column), NULL, 10);
 }
 
-/* Jobs submitted before there was any broker go to the first one that looks, even if their
- * transactions commit later. Our transaction's number makes them count as new. */
-static int begin_look(struct inbox *i)
+/* Jobs that were submitted before any broker existed go to the first broker that reads the inbox,
+ * even if their transactions commit later. They get our transaction's number, so that they count as
+ * new. */
+static int begin_pass(struct inbox *i)
 {
     PGresult *rows;
-    int error =
-        db_rows(&i->db, &rows, NULL,
-                "WITH ours AS (UPDATE muster.inbox SET shard = %u, tx = pg_current_xact_id()"
-                " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE shard IS NULL AND "
-                "NOT " IS_STORED " AND"
-                " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
-                i->shard);
+    int error = db_query_rows(
+        &i->db, &rows, NULL,
+        "WITH ours AS (UPDATE muster.inbox SET shard = %u, tx = pg_current_xact_id()"
+        " WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r WHERE shard IS NULL AND "
+        "NOT " IS_STORED " AND"
+        " refused IS NULL FOR UPDATE SKIP LOCKED))) SELECT pg_current_snapshot()",
+        i->shard);
     if (error)
         return error;
-    error = keep(&i->seen, PQgetvalue(rows, 0, 0));
+    error = store_snapshot(&i->seen, PQgetvalue(rows, 0, 0));
     PQclear(rows);
-    i->looks = true;
+    i->in_pass = true;
     i->at = i->before = first_place;
     return error;
 }
 
-static void end_look(struct inbox *i)
+static void end_pass(struct inbox *i)
 {
     struct buf done = i->done;
     i->done = i->seen;
     i->seen = done;
-    i->looks = false;
+    i->in_pass = false;
 }
 
-static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, void *user)
+static int deliver_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *on_row, void *user)
 {
     int error = 0, count = PQntuples(rows);
     for (int n = 0; n < count && !error; n++) {
@@ -158,14 +161,14 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
                                       .group_key = text_at(rows, n, 8),
                                       .unique_key = text_at(rows, n, 9),
                                       .before = PQgetvalue(rows, n, 10)};
-        error = take(user, &row);
+        error = on_row(user, &row);
     }
     i->before = i->at;
     if (count) {
         i->at.id = number_at(rows, count - 1, 0);
         snprintf(i->at.tx, sizeof i->at.tx, "%s", PQgetvalue(rows, count - 1, 1));
     } else {
-        end_look(i);
+        end_pass(i);
     }
     return error;
 }
@@ -174,9 +177,9 @@ static int take_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *take, 
 int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
 {
     PGresult *rows;
-    int error = i->looks ? 0 : begin_look(i);
+    int error = i->in_pass ? 0 : begin_pass(i);
     if (!error)
-        error = db_rows(
+        error = db_query_rows(
             &i->db, &rows, (const char *)i->done.data,
             "SELECT id, tx, kind, args, key,"
             " coalesce((keyed - 'group_key' - 'unique_key')::text, options), age_ms, fault,"
@@ -190,12 +193,12 @@ int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
             i->args_max);
     if (error)
         return error;
-    error = take_rows(i, rows, row, user);
+    error = deliver_rows(i, rows, row, user);
     PQclear(rows);
     return error;
 }
 
-static int delete_stored(struct inbox *i)
+static int delete_stored_rows(struct inbox *i)
 {
     return db_run(&i->db,
                   "DELETE FROM muster.inbox WHERE id = ANY (ARRAY(SELECT id FROM muster.inbox r"
@@ -208,16 +211,16 @@ static int delete_stored(struct inbox *i)
 int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     PGresult *rows;
-    const struct place *at = skipped_too || !i->looks ? &first_place : &i->at;
-    int error = delete_stored(i);
+    const struct place *at = skipped_too || !i->in_pass ? &first_place : &i->at;
+    int error = delete_stored_rows(i);
     if (!error)
-        error =
-            db_rows(&i->db, &rows, skipped_too ? NOTHING_SEEN : (const char *)i->done.data,
-                    "SELECT count(*), muster.age_ms(min(since)), (SELECT count(*) FROM (SELECT FROM"
-                    " muster.inbox WHERE shard = %u AND refused IS NOT NULL LIMIT %d) refused)"
-                    " FROM muster.new_rows(%u, $1, '%s', %llu, %d)",
-                    i->shard, INBOX_COUNT_MAX, i->shard, at->tx, (unsigned long long)at->id,
-                    INBOX_COUNT_MAX);
+        error = db_query_rows(
+            &i->db, &rows, skipped_too ? NOTHING_SEEN : (const char *)i->done.data,
+            "SELECT count(*), muster.age_ms(min(since)), (SELECT count(*) FROM (SELECT FROM"
+            " muster.inbox WHERE shard = %u AND refused IS NOT NULL LIMIT %d) refused)"
+            " FROM muster.new_rows(%u, $1, '%s', %llu, %d)",
+            i->shard, INBOX_COUNT_MAX, i->shard, at->tx, (unsigned long long)at->id,
+            INBOX_COUNT_MAX);
     if (error)
         return error;
     *ret = (struct inbox_counts){.waiting = number_at(rows, 0, 0),
@@ -240,15 +243,16 @@ int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
     for (char *c = ascii; *c; c++)
         if (*c < ' ' || *c > '~')
             *c = '?';
-    return db_send(&i->db, slice_str(ascii), NULL,
-                   "UPDATE muster.inbox SET refused = $1 WHERE id ="
-                   " (SELECT id FROM muster.inbox WHERE id = %llu FOR UPDATE SKIP LOCKED)",
-                   (unsigned long long)id);
+    return db_run_with_bytes(
+        &i->db, slice_str(ascii), NULL,
+        "UPDATE muster.inbox SET refused = $1 WHERE id ="
+        " (SELECT id FROM muster.inbox WHERE id = %llu FOR UPDATE SKIP LOCKED)",
+        (unsigned long long)id);
 }
 
 /* ---- waiting ---- */
 
-int inbox_sleep(struct inbox *i, bool asleep)
+int inbox_set_asleep(struct inbox *i, bool asleep)
 {
     return db_run(&i->db,
                   "INSERT INTO muster.intake VALUES (%u, %s)"

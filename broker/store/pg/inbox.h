@@ -14,11 +14,12 @@ struct inbox_row {
     uint64_t id;
     struct slice kind, args, key, options; /* args and options: JSON */
     struct slice group_key, unique_key;    /* these two are not in `options` */
-    /* IDs of the rows that have to become jobs before this one, with spaces between. After a 0, the
-     * first one has to leave the inbox before it. */
+    /* The IDs of the rows that must become jobs before this one, separated by spaces. If the list
+     * contains a 0, they cannot share this row's commit, and its first row must leave the inbox
+     * beforehand. */
     const char *before;
     uint64_t waited_ms; /* since muster.submit() was called */
-    const char *fault;  /* why it was not read, which leaves the texts empty; NULL: it was */
+    const char *fault;  /* why the row's texts were left empty; NULL: they were read */
 };
 
 #define INBOX_ROWS      1000  /* maximum number per read */
@@ -31,8 +32,9 @@ struct inbox_counts {
 
 typedef int inbox_row_fn(void *user, const struct inbox_row *row);
 
-/* Does not connect yet. The other functions wait for the database until `serving` says that the
- * broker shuts down. Args of more than `args_max` bytes are never read. NULL: out of memory. */
+/* Creates a reader without connecting; returns NULL if memory is short. The other functions wait
+ * for the database until `serving` says that the broker shuts down. Args of more than `args_max`
+ * bytes are never read. */
 struct inbox *inbox_new(const char *address, uint32_t shard, uint32_t args_max,
                         struct serving *serving);
 void inbox_free(struct inbox *i);
@@ -48,8 +50,8 @@ int inbox_begin(struct inbox *i) MUSTER_MUSTCHECK;
 int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user) MUSTER_MUSTCHECK;
 /* Makes the next read start where the last one did. */
 void inbox_step_back(struct inbox *i);
-/* Keeps the row with the reason, and never reads it again. A row that somebody has locked is left
- * as it is. */
+/* Records in the row why it is refused. The row stays in the table, and is never read again. A row
+ * that another session has locked is left as it is. */
 int inbox_refuse(struct inbox *i, uint64_t id, const char *why) MUSTER_MUSTCHECK;
 /* Deletes rows that were locked when their jobs were stored, and counts the others. Rows that were
  * read and skipped count as waiting only with `skipped_too`, which is slow while an old transaction
@@ -57,8 +59,8 @@ int inbox_refuse(struct inbox *i, uint64_t id, const char *why) MUSTER_MUSTCHECK
 int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret) MUSTER_MUSTCHECK;
 
 /* Sets whether muster.submit() has to notify inbox_wait(). */
-int inbox_sleep(struct inbox *i, bool asleep) MUSTER_MUSTCHECK;
-/* Waits for that, at most `ms`, or until `fd` is readable. */
+int inbox_set_asleep(struct inbox *i, bool asleep) MUSTER_MUSTCHECK;
+/* Waits until muster.submit() sends a notification or `fd` is readable, but at most `ms`. */
 void inbox_wait(struct inbox *i, int fd, int ms);
 
 #endif

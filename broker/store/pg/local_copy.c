@@ -1,4 +1,5 @@
-/* local_copy.c: keeps the copy in its own folder, since it is sometimes deleted. */
+/* local_copy.c: opens, rebuilds and updates the local copy. The copy has a folder of its own,
+ * because it is sometimes deleted. */
 #include "broker/store/pg/local_copy.h"
 
 #include <fcntl.h>
@@ -30,7 +31,7 @@ static size_t read_text(const char *path, char ret[BOOT_BYTES])
     return n > 0 ? (size_t)n : 0;
 }
 
-static size_t read_boot(char ret[BOOT_BYTES])
+static size_t read_boot_id(char ret[BOOT_BYTES])
 {
     return read_text("/proc/sys/kernel/random/boot_id", ret);
 }
@@ -41,7 +42,7 @@ static bool is_of_this_boot(struct local_copy *c)
     char path[FILE_PATH_BYTES], then[BOOT_BYTES], now[BOOT_BYTES];
     if (file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why))
         return false;
-    size_t len = read_boot(now);
+    size_t len = read_boot_id(now);
     return len && slice_eq(slice_of(now, len), slice_of(then, read_text(path, then)));
 }
 
@@ -52,11 +53,11 @@ static int empty_folder(struct local_copy *c)
     file_remove(c->directory, DATA_FILE);
     file_remove(c->directory, LMDB_LOCK_FILE);
     int error = file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why);
-    return error ? error : file_write(path, boot, read_boot(boot), c->why, sizeof c->why);
+    return error ? error : file_write(path, boot, read_boot_id(boot), c->why, sizeof c->why);
 }
 
 /* Renames the copy's data file to `directory`/data.mdb, where it has to survive a power cut. */
-static int move_file(struct local_copy *c, const char *directory)
+static int move_data_file(struct local_copy *c, const char *directory)
 {
     char from[FILE_PATH_BYTES], to[FILE_PATH_BYTES];
     int error = file_path(from, c->directory, DATA_FILE, c->why, sizeof c->why);
@@ -69,7 +70,7 @@ static int move_file(struct local_copy *c, const char *directory)
     return error ? error : lmdb_file_sync_directory(directory, c->why, sizeof c->why);
 }
 
-void local_copy_distrust(const char *data)
+void local_copy_invalidate(const char *data)
 {
     char folder[FILE_PATH_BYTES], why[64];
     if (file_path(folder, data, COPY_FOLDER, why, sizeof why) == 0)
@@ -78,25 +79,25 @@ void local_copy_distrust(const char *data)
 
 /* ---- opening ---- */
 
-/* LMDB failed in the damaged copy. */
-static int failed(struct local_copy *c)
+/* Call after LMDB has crashed on the damaged copy. */
+static int abandon_damaged_copy(struct local_copy *c)
 {
-    local_copy_distrust(c->data);
-    c->engine = NULL; /* cannot be closed safely */
+    local_copy_invalidate(c->data);
+    c->engine = NULL; /* the engine cannot be closed safely */
     snprintf(c->why, sizeof c->why, "the copy in %.100s is damaged; the next start recreates it",
              c->directory);
     return MUSTER_EIO;
 }
 
-static int find_mark(struct local_copy *c)
+static int load_position(struct local_copy *c)
 {
     struct guard g;
     guard_arm(&g);
     if (sigsetjmp(g.back, 0) != 0)
-        return failed(c);
+        return abandon_damaged_copy(c);
     int error = engine_begin(c->engine);
     if (!error) {
-        error = local_copy_read_mark(c->engine, &c->epoch, &c->number);
+        error = local_copy_read_position(c->engine, &c->epoch, &c->number);
         engine_abort(c->engine);
     }
     snprintf(c->why, sizeof c->why, "%s", c->engine->error);
@@ -107,7 +108,7 @@ static int find_mark(struct local_copy *c)
 static int open_engine(struct local_copy *c)
 {
     int error = engine_lmdb(&c->engine, &c->options, c->why, sizeof c->why);
-    return error ? error : find_mark(c);
+    return error ? error : load_position(c);
 }
 
 static void close_engine(struct local_copy *c)
@@ -116,7 +117,7 @@ static void close_engine(struct local_copy *c)
     c->engine = NULL;
 }
 
-static int read_untrusted_mark(struct local_copy *c)
+static int read_untrusted_position(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES];
     int error = folder_find_data(c->directory, c->why, sizeof c->why);
@@ -128,15 +129,16 @@ static int read_untrusted_mark(struct local_copy *c)
         error = engine_lmdb_file(&c->engine, path, FILE_READ, c->why, sizeof c->why);
     if (error)
         return error;
-    error = find_mark(c);
-    return c->engine ? error : MUSTER_EDAMAGED; /* see failed() */
+    error = load_position(c);
+    return c->engine ? error : MUSTER_EDAMAGED; /* see abandon_damaged_copy() */
 }
 
-/* A copy that cannot be trusted may still be the only one with commits that the database has lost.
- * If it is damaged, it has no mark. If it only cannot be read now, it must stay. */
-static int peek_at_mark(struct local_copy *c)
+/* Reads the last commit of a copy that cannot be trusted, because it may be the only one with
+ * commits that the database has lost. A damaged copy counts as empty. If the copy only cannot be
+ * read now, this fails, so that it is not deleted. */
+static int peek_at_position(struct local_copy *c)
 {
-    int error = read_untrusted_mark(c);
+    int error = read_untrusted_position(c);
     close_engine(c);
     if (error == MUSTER_ENOTFOUND || error == MUSTER_EDAMAGED || error == MUSTER_ENEWER) {
         c->epoch = c->number = 0;
@@ -149,7 +151,7 @@ static int peek_at_mark(struct local_copy *c)
     return error;
 }
 
-static int renew(struct local_copy *c)
+static int recreate_empty(struct local_copy *c)
 {
     int lock_fd = -1;
     close_engine(c);
@@ -164,26 +166,26 @@ static int renew(struct local_copy *c)
 int local_copy_open(struct local_copy *c, const struct store_options *options)
 {
     *c = (struct local_copy){.options = *options, .data = options->directory};
-    buf_init(&c->mark, 64);
+    buf_init(&c->position_row, 64);
     int error = file_path(c->directory, options->directory, COPY_FOLDER, c->why, sizeof c->why);
     if (error)
         return error;
     c->options.directory = c->directory;
     c->options.copy = true;
     c->options.warn = NULL; /* the database has what the copy lacks */
-    return is_of_this_boot(c) ? open_engine(c) : peek_at_mark(c);
+    return is_of_this_boot(c) ? open_engine(c) : peek_at_position(c);
 }
 
 void local_copy_close(struct local_copy *c)
 {
     close_engine(c);
-    buf_fini(&c->mark);
+    buf_fini(&c->position_row);
 }
 
 int local_copy_promote(struct local_copy *c)
 {
     close_engine(c);
-    int error = move_file(c, c->data);
+    int error = move_data_file(c, c->data);
     if (error)
         return error;
     file_remove(c->directory, BOOT_FILE);
@@ -193,20 +195,20 @@ int local_copy_promote(struct local_copy *c)
 
 /* ---- the last commit in the copy ---- */
 
-int local_copy_mark(struct local_copy *c, uint64_t epoch, uint64_t number)
+int local_copy_write_position(struct local_copy *c, uint64_t epoch, uint64_t number)
 {
     struct enc e;
     struct slice key = slice_str(META_COPY);
-    int error = frame_begin(&c->mark, 16, &e);
+    int error = frame_begin(&c->position_row, 16, &e);
     if (error)
         return error;
     enc_u64(&e, number);
     enc_u64(&e, epoch);
-    frame_end(&c->mark, &e, TABLE_META, key);
-    return engine_put(c->engine, TABLE_META, key, buf_slice(&c->mark), PUT_SET);
+    frame_end(&c->position_row, &e, TABLE_META, key);
+    return engine_put(c->engine, TABLE_META, key, buf_slice(&c->position_row), PUT_SET);
 }
 
-int local_copy_read_mark(struct engine *engine, uint64_t *ret_epoch, uint64_t *ret_number)
+int local_copy_read_position(struct engine *engine, uint64_t *ret_epoch, uint64_t *ret_number)
 {
     struct slice key = slice_str(META_COPY), value;
     struct dec d;
@@ -223,7 +225,7 @@ int local_copy_read_mark(struct engine *engine, uint64_t *ret_epoch, uint64_t *r
 
 /* ---- a copy that is ahead of the database ---- */
 
-static void tell_of_aside(const struct local_copy *c, const char *aside)
+static void warn_copy_kept_aside(const struct local_copy *c, const char *aside)
 {
     char text[768], holds[VERIFY_TEXT_BYTES + 32];
     struct inspection found = {0};
@@ -246,7 +248,7 @@ static void tell_of_aside(const struct local_copy *c, const char *aside)
         c->warn(c->user, text);
 }
 
-/* It becomes a data directory of its own, named after its last commit. */
+/* Moves the copy to a data directory of its own, which is named after its last commit. */
 static int keep_aside(struct local_copy *c)
 {
     char name[64], aside[FILE_PATH_BYTES];
@@ -260,67 +262,70 @@ static int keep_aside(struct local_copy *c)
     if (!error)
         error = folder_for_new(aside, NULL, &made, c->why, sizeof c->why);
     if (!error)
-        error = move_file(c, aside);
+        error = move_data_file(c, aside);
     if (lock_fd >= 0)
         close(lock_fd);
     if (!error)
-        tell_of_aside(c, aside);
+        warn_copy_kept_aside(c, aside);
     return error;
 }
 
-/* The copy has nothing of its own if the log has its last commit, or was cut after it. */
-static int keep_if_ahead(struct local_copy *c, struct db *db, uint32_t shard)
+/* The copy is not ahead if the log contains the copy's last commit, or was cut after it. */
+static int keep_aside_if_ahead(struct local_copy *c, struct db *db, uint32_t shard)
 {
     uint64_t covered;
     if (!c->number)
         return 0;
-    int error = db_ask(db, &covered, 1,
-                       "SELECT (min(number) > %" PRIu64 " OR EXISTS (SELECT FROM muster.log WHERE"
-                       " shard = %u AND number = %" PRIu64 " AND epoch = %" PRIu64 "))::int"
-                       " FROM muster.log WHERE shard = %u",
-                       c->number, shard, c->number, c->epoch, shard);
+    int error =
+        db_query_numbers(db, &covered, 1,
+                         "SELECT (min(number) > %" PRIu64 " OR EXISTS (SELECT FROM muster.log WHERE"
+                         " shard = %u AND number = %" PRIu64 " AND epoch = %" PRIu64 "))::int"
+                         " FROM muster.log WHERE shard = %u",
+                         c->number, shard, c->number, c->epoch, shard);
     return error || covered ? error : keep_aside(c);
 }
 
 /* ---- following the log ---- */
 
-static int take_whole(struct local_copy *c, uint64_t epoch, uint64_t number, struct slice changes)
+static int apply_in_transaction(struct local_copy *c, uint64_t epoch, uint64_t number,
+                                struct slice changes)
 {
     int error = engine_begin(c->engine);
     if (error)
         return error;
     error = write_set_apply(changes, c->engine);
     if (!error)
-        error = local_copy_mark(c, epoch, number);
+        error = local_copy_write_position(c, epoch, number);
     if (!error)
         return engine_commit(c->engine);
     engine_abort(c->engine);
     return error;
 }
 
-static int take(struct local_copy *c, uint64_t epoch, uint64_t number, struct slice changes)
+static int apply_guarded(struct local_copy *c, uint64_t epoch, uint64_t number,
+                         struct slice changes)
 {
     struct guard g;
     guard_arm(&g);
     if (sigsetjmp(g.back, 0) != 0)
-        return failed(c);
-    int error = take_whole(c, epoch, number, changes);
+        return abandon_damaged_copy(c);
+    int error = apply_in_transaction(c, epoch, number, changes);
     guard_leave(&g);
     return error;
 }
 
-/* Marks the copy as empty until the last part has arrived. */
-static int take_part(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
+/* The copy is stored as empty until the last part of the snapshot has arrived. */
+static int on_snapshot_part(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
 {
     struct local_copy *c = copy;
     c->epoch = epoch;
     c->number = number;
-    return take(c, 0, 0, changes);
+    return apply_guarded(c, 0, 0, changes);
 }
 
-/* The first row is the last commit that we have. If the database has lost commits, it may have
- * different ones with the same numbers, but with another epoch. */
-static int take_commit(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
+/* The first row must be the copy's last commit. A database that has lost commits may have different
+ * ones with the same numbers, but those have another epoch. */
+static int on_commit(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
 {
     struct local_copy *c = copy;
     if (number == c->number && epoch == c->epoch) {
@@ -329,7 +334,7 @@ static int take_commit(void *copy, uint64_t epoch, uint64_t number, struct slice
     }
     if (!c->matches || number != c->number + 1)
         return MUSTER_EGONE;
-    int error = take(c, epoch, number, changes);
+    int error = apply_guarded(c, epoch, number, changes);
     if (!error) {
         c->epoch = epoch;
         c->number = number;
@@ -337,46 +342,47 @@ static int take_commit(void *copy, uint64_t epoch, uint64_t number, struct slice
     return error;
 }
 
-static int follow(struct local_copy *c, struct db *db, uint32_t shard)
+static int apply_new_commits(struct local_copy *c, struct db *db, uint32_t shard)
 {
     unsigned long long from = c->number;
     c->matches = from == 0;
-    int error =
-        db_each(db, take_commit, c,
-                "SELECT epoch, number, CASE WHEN number > %llu THEN body END FROM muster.log"
-                " WHERE shard = %u AND number >= %llu ORDER BY number",
-                from, shard, from);
+    int error = db_for_each_row(
+        db, on_commit, c,
+        "SELECT epoch, number, CASE WHEN number > %llu THEN body END FROM muster.log"
+        " WHERE shard = %u AND number >= %llu ORDER BY number",
+        from, shard, from);
     return error || c->matches ? error : MUSTER_EGONE;
 }
 
 /* Uses one transaction, so that a new snapshot cannot remove the log in the meantime. */
-static int load(struct local_copy *c, struct db *db, uint32_t shard)
+static int load_from_snapshot(struct local_copy *c, struct db *db, uint32_t shard)
 {
-    int error = renew(c);
+    int error = recreate_empty(c);
     if (!error)
         error = db_run(db, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
     if (!error)
-        error = db_each(db, take_part, c,
-                        "SELECT epoch, number, body FROM muster.snap WHERE shard = %u AND number ="
-                        " (SELECT max(number) FROM muster.snap WHERE shard = %u) ORDER BY part",
-                        shard, shard);
+        error = db_for_each_row(
+            db, on_snapshot_part, c,
+            "SELECT epoch, number, body FROM muster.snap WHERE shard = %u AND number ="
+            " (SELECT max(number) FROM muster.snap WHERE shard = %u) ORDER BY part",
+            shard, shard);
     if (!error && c->number)
-        error = take(c, c->epoch, c->number, SLICE_EMPTY);
+        error = apply_guarded(c, c->epoch, c->number, SLICE_EMPTY);
     if (!error)
-        error = follow(c, db, shard);
+        error = apply_new_commits(c, db, shard);
     if (error)
-        c->epoch = c->number = 0; /* the next attempt must not continue a part */
+        c->epoch = c->number = 0; /* the next attempt must not build on a partial snapshot */
     return error ? error : db_run(db, "COMMIT");
 }
 
 int local_copy_follow(struct local_copy *c, struct db *db, uint32_t shard)
 {
     c->why[0] = '\0';
-    int error = c->engine ? follow(c, db, shard) : MUSTER_EGONE;
+    int error = c->engine ? apply_new_commits(c, db, shard) : MUSTER_EGONE;
     if (error == MUSTER_EGONE) {
-        error = keep_if_ahead(c, db, shard);
+        error = keep_aside_if_ahead(c, db, shard);
         if (!error)
-            error = load(c, db, shard);
+            error = load_from_snapshot(c, db, shard);
     }
     if (error == MUSTER_EGONE) {
         snprintf(c->why, sizeof c->why, "PostgreSQL: muster.log lacks rows of shard %u", shard);

@@ -17,8 +17,8 @@ struct local_copy {
     char directory[FILE_PATH_BYTES];
     uint64_t epoch, number; /* of its last commit; 0: it is empty */
     bool matches;           /* the log contains this commit */
-    struct buf mark;
-    /* Set after local_copy_open(): is told when the copy is kept aside. May be NULL. */
+    struct buf position_row;
+    /* Called when the copy is kept aside. Set it after local_copy_open(); it may be NULL. */
     void (*warn)(void *user, const char *text);
     void *user;
     char why[256];
@@ -29,20 +29,22 @@ struct local_copy {
 int local_copy_open(struct local_copy *c, const struct store_options *options) MUSTER_MUSTCHECK;
 void local_copy_close(struct local_copy *c);
 /* Makes the next local_copy_open() in this data directory start with an empty copy. */
-void local_copy_distrust(const char *data);
+void local_copy_invalidate(const char *data);
 
-/* Applies new commits from the log. If the copy does not match the log, rebuilds it; one with
- * commits that the database has lost is first kept aside. Errors as in db.h and engine.h, with the
- * reason in c->why. */
+/* Applies new commits from the log, and rebuilds the copy if it does not match the log. A copy with
+ * commits that the database has lost is first kept aside. Errors are as in db.h and engine.h, with
+ * the reason in c->why. */
 int local_copy_follow(struct local_copy *c, struct db *db, uint32_t shard) MUSTER_MUSTCHECK;
 
 /* Closes the copy, and makes it the data file of its data directory. */
 int local_copy_promote(struct local_copy *c) MUSTER_MUSTCHECK;
 
 /* Records in the engine's current transaction that it contains everything up to commit `number`. */
-int local_copy_mark(struct local_copy *c, uint64_t epoch, uint64_t number) MUSTER_MUSTCHECK;
-/* Returns the last commit that `engine` contains; 0: none. */
-int local_copy_read_mark(struct engine *engine, uint64_t *ret_epoch,
-                         uint64_t *ret_number) MUSTER_MUSTCHECK;
+int local_copy_write_position(struct local_copy *c, uint64_t epoch,
+                              uint64_t number) MUSTER_MUSTCHECK;
+/* Reads which commit is the last one that `engine` contains. Both numbers are 0 if there is
+ * none. */
+int local_copy_read_position(struct engine *engine, uint64_t *ret_epoch,
+                             uint64_t *ret_number) MUSTER_MUSTCHECK;
 
 #endif

@@ -5,7 +5,7 @@
 #include "broker/store/pg/pg.h"
 #include "broker/store/pg/view_rows.h"
 
-static int explain(char *why, size_t why_size)
+static int report_no_libpq(char *why, size_t why_size)
 {
     snprintf(why, why_size,
              "this musterd was built without PostgreSQL: build it with libpq (Debian: libpq-dev)");
@@ -16,17 +16,17 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
                   const struct pg_options *pg, char *why, size_t why_size)
 {
     (void)ret, (void)ret_boot, (void)options, (void)pg;
-    return explain(why, why_size);
+    return report_no_libpq(why, why_size);
 }
 
 int engine_pg(struct engine **ret, const struct store_options *options, const struct pg_options *pg,
               char *why, size_t why_size)
 {
     (void)ret, (void)options, (void)pg;
-    return explain(why, why_size);
+    return report_no_libpq(why, why_size);
 }
 
-void pg_distrust_copy(const char *data)
+void pg_invalidate_copy(const char *data)
 {
     (void)data;
 }
@@ -35,7 +35,7 @@ int pg_migrate(const char *address, struct buf *ret_text)
 {
     char why[256];
     (void)address;
-    int error = explain(why, sizeof why);
+    int error = report_no_libpq(why, sizeof why);
     (void)buf_printf(ret_text, "%s", why);
     return error;
 }
@@ -43,13 +43,13 @@ int pg_migrate(const char *address, struct buf *ret_text)
 int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
 {
     (void)m;
-    return explain(why, why_size);
+    return report_no_libpq(why, why_size);
 }
 
 int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
 {
     (void)m;
-    return explain(why, why_size);
+    return report_no_libpq(why, why_size);
 }
 
 bool pg_has_password(const char *address)
@@ -107,7 +107,7 @@ int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
     return MUSTER_ENOTFOUND;
 }
 
-int inbox_sleep(struct inbox *i, bool asleep)
+int inbox_set_asleep(struct inbox *i, bool asleep)
 {
     (void)i, (void)asleep;
     return MUSTER_ENOTFOUND;

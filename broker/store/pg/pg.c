@@ -1,4 +1,5 @@
-/* pg.c: opens the PostgreSQL store, and prepares the database. */
+/* pg.c: opens the PostgreSQL store, and tries again with a new local copy if the old one is
+ * damaged. */
 #include "broker/store/pg/pg.h"
 
 #include <stdio.h>
@@ -27,7 +28,7 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
     int error = open_once(ret, ret_boot, options, pg, why, why_size);
     if (error != MUSTER_EDAMAGED)
         return error;
-    local_copy_distrust(options->directory); /* maybe only the copy is damaged */
+    local_copy_invalidate(options->directory); /* maybe only the copy is damaged */
     error = open_once(ret, ret_boot, options, pg, why, why_size);
     if (error != MUSTER_EINUSE)
         return error;
@@ -36,9 +37,9 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
     return MUSTER_EIO;
 }
 
-void pg_distrust_copy(const char *data)
+void pg_invalidate_copy(const char *data)
 {
-    local_copy_distrust(data);
+    local_copy_invalidate(data);
 }
 
 bool pg_has_password(const char *address)

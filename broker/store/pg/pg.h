@@ -25,12 +25,13 @@ struct pg_options {
  * MUSTER_EDENIED, MUSTER_ECLOSED (no database). */
 int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_options *options,
                   const struct pg_options *pg, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* Opens only its engine. */
+/* Like store_open_pg(), but opens only the engine. */
 int engine_pg(struct engine **ret, const struct store_options *options, const struct pg_options *pg,
               char *why, size_t why_size) MUSTER_MUSTCHECK;
 
-/* Call after MUSTER_EDAMAGED from an open store: the next one then builds a new copy. */
-void pg_distrust_copy(const char *data);
+/* Makes the next start build a new local copy. Call after an open store has returned
+ * MUSTER_EDAMAGED. */
+void pg_invalidate_copy(const char *data);
 
 /* Prepares the database for this version of musterd, in one transaction. Writes to the empty
  * `ret_text` what it did and what an administrator may want to do, or why it failed; without a
@@ -41,7 +42,7 @@ int pg_migrate(const char *address, struct buf *ret_text) MUSTER_MUSTCHECK;
 struct pg_move {
     const char *address, *data;
     uint32_t shard;
-    struct inspection *found; /* only for pg_move_out(): what has arrived */
+    struct inspection *found; /* set by pg_move_out(): what the new data file holds */
     void (*warn)(void *user, const char *text);
     void *user;
 };

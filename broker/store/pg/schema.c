@@ -7,7 +7,7 @@
 #include "broker/store/pg/heartbeat.h"
 #include "broker/store/pg/pg.h"
 
-#define LINGER_MS 1000 /* for which the connections of a stopped broker may still be listed */
+#define LINGER_MS 1000 /* how long a stopped broker's connections may still be listed */
 #define POLL_MS   50
 
 static const struct {
@@ -25,27 +25,28 @@ static const struct {
 
 static int has_object(struct db *db, const char *name, uint64_t *ret)
 {
-    return db_ask(db, ret, 1,
-                  "SELECT num_nonnulls(to_regclass('muster.%s'), to_regproc('muster.%s'))", name,
-                  name);
+    return db_query_numbers(
+        db, ret, 1, "SELECT num_nonnulls(to_regclass('muster.%s'), to_regproc('muster.%s'))", name,
+        name);
 }
 
-/* *ret is 0 if there are no tables. */
+/* Reads the schema's version, which is 0 if there are no tables. */
 static int read_version(struct db *db, uint64_t *ret)
 {
     uint64_t found;
     *ret = 0;
     int error = has_object(db, "version", &found);
     if (!error && found)
-        error = db_ask(db, ret, 1, "SELECT max(version) FROM muster.version");
+        error = db_query_numbers(db, ret, 1, "SELECT max(version) FROM muster.version");
     while (!error && found && *ret < VERSION) { /* muster.version may have lost its rows */
         error = has_object(db, migrations[*ret].object, &found);
-        *ret += !error && found;
+        if (!error && found)
+            ++*ret;
     }
     return error;
 }
 
-static int is_newer(struct db *db, uint64_t version)
+static int report_newer_schema(struct db *db, uint64_t version)
 {
     snprintf(db->error, sizeof db->error,
              "a newer musterd has changed the database (its schema has version %llu, this program "
@@ -61,7 +62,7 @@ int schema_check(struct db *db)
     if (error)
         return error;
     if (version > VERSION)
-        return is_newer(db, version);
+        return report_newer_schema(db, version);
     if (version >= VERSION_SERVED)
         return 0;
     snprintf(db->error, sizeof db->error, "%s: run musterd --migrate with the same settings once",
@@ -72,12 +73,13 @@ int schema_check(struct db *db)
 
 /* ---- migrating ---- */
 
-/* Creates the schema if it is missing and we may; IF NOT EXISTS would need that right in any case.
- * If we cannot create objects in it, appends to `ret_fix` the statement that lets us. */
-static int need_schema(struct db *db, const char *name, bool *ret_usable, struct buf *ret_fix)
+/* Creates the schema if it is missing and this role may create it. IF NOT EXISTS is not used,
+ * because it needs that right even if the schema exists. If the role cannot create objects in the
+ * schema, appends to `ret_fix` the statement that would allow it. */
+static int ensure_schema(struct db *db, const char *name, bool *ret_usable, struct buf *ret_fix)
 {
     PGresult *row;
-    int error = db_rows(
+    int error = db_query_rows(
         db, &row, name,
         "SELECT n.oid IS NULL, CASE"
         " WHEN n.oid IS NULL AND NOT has_database_privilege(current_database(), 'CREATE')"
@@ -98,29 +100,30 @@ static int need_schema(struct db *db, const char *name, bool *ret_usable, struct
     return missing && *ret_usable ? db_run(db, "CREATE SCHEMA %s", name) : 0;
 }
 
-static int begin_schema(struct db *db, struct buf *ret_text)
+static int create_version_table(struct db *db, struct buf *ret_text)
 {
     bool usable;
-    int error = need_schema(db, "muster", &usable, ret_text);
+    int error = ensure_schema(db, "muster", &usable, ret_text);
     if (error || !usable)
         return error ? error : MUSTER_EDENIED;
     return db_run(db, "CREATE TABLE IF NOT EXISTS muster.version (version int4 PRIMARY KEY,"
                       " since timestamptz NOT NULL DEFAULT now())");
 }
 
-/* The connections of brokers, by their lock or their name (takeover.h). One that waits for our lock
- * of muster.version is starting, and will see the new version. */
-static int find_brokers(struct db *db)
+/* Returns MUSTER_EINUSE if a broker is connected. Brokers are recognized by their lock or their
+ * connection's name (takeover.h). One that waits for our lock on muster.version is ignored: it is
+ * starting, and will see the new version. */
+static int check_no_brokers(struct db *db)
 {
     PGresult *row;
-    int error =
-        db_rows(db, &row, NULL,
-                "SELECT string_agg(DISTINCT application_name, ', '), pg_stat_clear_snapshot()"
-                " FROM pg_stat_activity WHERE datname = current_database()"
-                " AND (application_name ~ '^musterd (serving|standby|no-room) shard ' OR pid IN"
-                "  (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = %d))"
-                " AND pg_backend_pid() <> ALL (pg_blocking_pids(pid))",
-                LOCK_CLASS);
+    int error = db_query_rows(
+        db, &row, NULL,
+        "SELECT string_agg(DISTINCT application_name, ', '), pg_stat_clear_snapshot()"
+        " FROM pg_stat_activity WHERE datname = current_database()"
+        " AND (application_name ~ '^musterd (serving|standby|no-room) shard ' OR pid IN"
+        "  (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = %d))"
+        " AND pg_backend_pid() <> ALL (pg_blocking_pids(pid))",
+        LOCK_CLASS);
     if (error)
         return error;
     if (!PQgetisnull(row, 0, 0)) {
@@ -134,16 +137,16 @@ static int find_brokers(struct db *db)
     return error;
 }
 
-/* An older broker checks the version only when it starts, and would drop the options of jobs that
- * it does not know. A new epoch ends one that is only cut off. */
+/* Makes sure that no broker runs. An older broker checks the version only when it starts, and would
+ * drop the job options that it does not know. The new epoch stops a broker that is only cut off. */
 static int exclude_brokers(struct db *db)
 {
     int error = db_run(db, "LOCK muster.version");
     if (!error)
-        error = find_brokers(db);
+        error = check_no_brokers(db);
     for (int ms = 0; error == MUSTER_EINUSE && ms < LINGER_MS; ms += POLL_MS) {
         poll(NULL, 0, POLL_MS);
-        error = find_brokers(db);
+        error = check_no_brokers(db);
     }
     if (error)
         return error;
@@ -157,13 +160,13 @@ static int migrate(struct db *db, struct buf *ret_text)
     uint64_t from;
     int error = read_version(db, &from);
     if (error || from > VERSION)
-        return error ? error : is_newer(db, from);
+        return error ? error : report_newer_schema(db, from);
     if (from == 0)
-        error = begin_schema(db, ret_text);
+        error = create_version_table(db, ret_text);
     else if (from < VERSION_SERVED)
         error = exclude_brokers(db);
     for (uint64_t i = from; i < VERSION && !error; i++)
-        error = db_script(db, migrations[i].sql);
+        error = db_run_script(db, migrations[i].sql);
     if (!error)
         error = db_run(db,
                        "DO $$ BEGIN IF NOT EXISTS (SELECT FROM muster.version WHERE version = %zu)"
@@ -180,22 +183,23 @@ static int migrate(struct db *db, struct buf *ret_text)
 
 /* ---- readers ---- */
 
-/* Not a migration, because it may have to wait for an administrator. Views of an older version get
- * the new columns, if this role may change them. */
+/* Creating the views is not a migration, because it may have to wait for an administrator. Views of
+ * an older version get the new columns, if this role may change them. */
 static int create_views(struct db *db, struct buf *ret_text)
 {
     uint64_t count;
     bool usable;
     struct buf fix;
-    int error = db_ask(db, &count, 1,
-                       "SELECT count(*) FROM pg_class v JOIN pg_class own USING (relname)"
-                       " WHERE v.relnamespace = to_regnamespace('muster_views') AND"
-                       " own.relnamespace = 'muster'::regnamespace AND relname IN ('jobs', 'runs')"
-                       " AND (v.relnatts >= own.relnatts OR NOT pg_has_role(v.relowner, 'USAGE'))");
+    int error = db_query_numbers(
+        db, &count, 1,
+        "SELECT count(*) FROM pg_class v JOIN pg_class own USING (relname)"
+        " WHERE v.relnamespace = to_regnamespace('muster_views') AND"
+        " own.relnamespace = 'muster'::regnamespace AND relname IN ('jobs', 'runs')"
+        " AND (v.relnatts >= own.relnatts OR NOT pg_has_role(v.relowner, 'USAGE'))");
     if (error || count == 2)
         return error;
     buf_init(&fix, ret_text->max);
-    error = need_schema(db, "muster_views", &usable, &fix);
+    error = ensure_schema(db, "muster_views", &usable, &fix);
     if (fix.len)
         (void)buf_printf(ret_text, "\nThere are no views for read-only roles yet: %.*s",
                          SLICE_FMT(buf_slice(&fix)));
@@ -206,8 +210,8 @@ static int create_views(struct db *db, struct buf *ret_text)
                       "CREATE OR REPLACE VIEW muster_views.runs AS SELECT * FROM muster.runs");
 }
 
-/* For each role that was granted something, can read the views, and can submit: its name, the views
- * that it can read, and those through whom it can submit. Brokers' roles are left out. */
+/* Lists the roles that can both read the views and submit jobs, except those of brokers. Each row
+ * has the role's name, the views that it can read, and the roles through which it can submit. */
 static const char submitting_readers[] =
     "WITH users AS (SELECT grantee FROM pg_namespace, aclexplode(nspacl)"
     "  WHERE nspname = 'muster' AND privilege_type = 'USAGE'),"
@@ -222,10 +226,10 @@ static const char submitting_readers[] =
     "  AND NOT has_table_privilege(r.name, 'muster.log', 'INSERT') AND u.id IN (TABLE users)"
     "  AND (u.id = 0 OR r.id <> 0 AND pg_has_role(r.id, u.id, 'USAGE')) GROUP BY 1 ORDER BY 1";
 
-static int name_submitting_readers(struct db *db, struct buf *ret_text)
+static int warn_of_submitting_readers(struct db *db, struct buf *ret_text)
 {
     PGresult *rows;
-    int error = db_rows(db, &rows, NULL, "%s", submitting_readers);
+    int error = db_query_rows(db, &rows, NULL, "%s", submitting_readers);
     if (error)
         return error;
     for (int i = 0; i < PQntuples(rows); i++) {
@@ -251,7 +255,7 @@ static int prepare_database(struct db *db, struct buf *ret_text)
     if (!error)
         error = create_views(db, ret_text);
     if (!error)
-        error = name_submitting_readers(db, ret_text);
+        error = warn_of_submitting_readers(db, ret_text);
     return error ? error : db_run(db, "COMMIT");
 }
 

@@ -1,4 +1,4 @@
-/* schema.h: the version of the database schema. pg_migrate() of pg.h raises it. */
+/* schema.h: checks the version of the database schema. pg_migrate() in pg.h upgrades it. */
 #ifndef BROKER_STORE_PG_SCHEMA_H
 #define BROKER_STORE_PG_SCHEMA_H
 

@@ -1,5 +1,5 @@
-/* snapshots.c: takes snapshots in a read transaction of the copy, which shows the state after a
- * commit and blocks nobody. */
+/* snapshots.c: writes snapshots of the local copy to the database. It uses a read transaction of
+ * the copy, which shows the state after one commit, and blocks nobody. */
 #include "broker/store/pg/snapshots.h"
 
 #include <poll.h>
@@ -14,22 +14,22 @@
 #include "broker/store/pg/disk_reserve.h"
 #include "broker/store/tables/codec.h"
 
-#define PART_BYTES (4u << 20)
-#define KEPT       1000 /* commits that stay in the log, for standbys that are behind */
-#define NICENESS   10   /* jobs have priority */
-#define LOOK_MS    250
-#define REFILL_MS  10000 /* before each attempt to fill the reserve */
-#define AGAIN_MS   5000  /* after a failure */
+#define PART_BYTES   (4u << 20)
+#define COMMITS_KEPT 1000 /* commits that stay in the log, for standbys that are behind */
+#define NICENESS     10   /* the threads that handle jobs have priority */
+#define POLL_MS      250
+#define REFILL_MS    10000 /* before each attempt to fill the reserve */
+#define RETRY_MS     5000  /* after a failure */
 
 struct writing {
     struct snapshots *s;
     struct engine *from;
-    uint64_t epoch, number; /* of the last commit that it includes */
+    uint64_t epoch, number; /* of the last commit that the snapshot includes */
     uint32_t part;
     uint64_t bytes;
 };
 
-static bool stopped(const struct snapshots *s, int ms)
+static bool wait_or_stop(const struct snapshots *s, int ms)
 {
     struct pollfd fd = {.fd = s->stop_fd, .events = POLLIN};
     return poll(&fd, 1, ms) > 0;
@@ -38,17 +38,18 @@ static bool stopped(const struct snapshots *s, int ms)
 static int write_part(struct writing *w)
 {
     struct snapshots *s = w->s;
-    int error =
-        db_send(&s->db, buf_slice(&s->part), NULL,
-                "INSERT INTO muster.snap (shard, number, part, epoch, body)"
-                " VALUES (%u, %llu, %u, %llu, $1)",
-                s->shard, (unsigned long long)w->number, w->part++, (unsigned long long)w->epoch);
+    int error = db_run_with_bytes(&s->db, buf_slice(&s->part), NULL,
+                                  "INSERT INTO muster.snap (shard, number, part, epoch, body)"
+                                  " VALUES (%u, %llu, %u, %llu, $1)",
+                                  s->shard, (unsigned long long)w->number, w->part++,
+                                  (unsigned long long)w->epoch);
     w->bytes += s->part.len;
     buf_reset(&s->part);
     return error;
 }
 
-/* A snapshot replaces the log, and with it the only other copy of the record. */
+/* Refuses a damaged record. The snapshot replaces the log, which has the only intact copy of that
+ * record. */
 static int write_record(struct writing *w, const struct cursor *c)
 {
     struct dec d;
@@ -68,7 +69,7 @@ static int write_table(struct writing *w, enum table table)
     while (!error) {
         error = write_record(w, &c);
         if (!error && w->s->part.len >= PART_BYTES)
-            error = stopped(w->s, 0) ? MUSTER_ESHUTDOWN : write_part(w);
+            error = wait_or_stop(w->s, 0) ? MUSTER_ESHUTDOWN : write_part(w);
         if (!error)
             error = cursor_next(&c);
     }
@@ -84,8 +85,8 @@ static int write_tables(struct writing *w)
     return error ? error : write_part(w);
 }
 
-/* Deletes older data in the same transaction. */
-static int write_all(struct writing *w)
+/* Writes the snapshot, and deletes older snapshots and commits in the same transaction. */
+static int write_and_cut_log(struct writing *w)
 {
     uint32_t shard = w->s->shard;
     unsigned long long number = w->number;
@@ -97,11 +98,11 @@ static int write_all(struct writing *w)
                        "DELETE FROM muster.snap WHERE shard = %u AND number < %llu;"
                        "DELETE FROM muster.log WHERE shard = %u AND number <= %llu - %d;"
                        "COMMIT",
-                       shard, number, shard, number, KEPT);
+                       shard, number, shard, number, COMMITS_KEPT);
     return error;
 }
 
-static int take_snapshot(struct snapshots *s)
+static int create_snapshot(struct snapshots *s)
 {
     char why[256];
     struct writing w = {.s = s};
@@ -112,9 +113,9 @@ static int take_snapshot(struct snapshots *s)
         return error;
     error = engine_begin(w.from);
     if (!error) {
-        error = local_copy_read_mark(w.from, &w.epoch, &w.number);
+        error = local_copy_read_position(w.from, &w.epoch, &w.number);
         if (!error)
-            error = write_all(&w);
+            error = write_and_cut_log(&w);
         engine_abort(w.from);
     }
     engine_destroy(w.from);
@@ -138,21 +139,23 @@ int snapshot_write(struct snapshots *s, struct engine *from, uint64_t epoch, uin
     return error;
 }
 
-/* Asks the database for the current sizes, since another broker may have written it. Losing a
- * snapshot in a crash does no harm: the log is only cut in the same transaction. */
-static int connect(struct snapshots *s)
+/* The sizes of snapshot and log are read from the database, because another broker may have written
+ * them. Commits need no sync: losing a snapshot in a crash does no harm, since the log is cut in
+ * the same transaction. */
+static int connect_and_read_sizes(struct snapshots *s)
 {
     uint64_t found[2];
     int error = db_open(&s->db, s->address, s->name);
     if (!error)
         error = db_run(&s->db, "SET synchronous_commit = off");
     if (!error)
-        error = db_ask(&s->db, found, 2,
-                       "SELECT (SELECT sum(octet_length(body)) FROM muster.snap WHERE shard = %u),"
-                       " (SELECT sum(octet_length(body)) FROM muster.log WHERE shard = %u AND"
-                       "  number > coalesce((SELECT max(number) FROM muster.snap WHERE shard = %u),"
-                       "  0))",
-                       s->shard, s->shard, s->shard);
+        error = db_query_numbers(
+            &s->db, found, 2,
+            "SELECT (SELECT sum(octet_length(body)) FROM muster.snap WHERE shard = %u),"
+            " (SELECT sum(octet_length(body)) FROM muster.log WHERE shard = %u AND"
+            "  number > coalesce((SELECT max(number) FROM muster.snap WHERE shard = %u),"
+            "  0))",
+            s->shard, s->shard, s->shard);
     if (!error) {
         s->last_bytes = found[0];
         s->log_bytes = found[1];
@@ -160,10 +163,11 @@ static int connect(struct snapshots *s)
     return error;
 }
 
-/* Trying takes the last space from other programs for a moment, so it is done rarely. */
-static int refill(struct snapshots *s)
+/* An attempt to refill briefly takes the disk's last free space from other programs, so it is made
+ * rarely. */
+static int refill_reserve(struct snapshots *s)
 {
-    if (s->reserve == RESERVE_FILLED || s->reserve == RESERVE_LEAVING)
+    if (s->reserve == RESERVE_FILLED || s->reserve == RESERVE_RELEASING)
         return 0;
     int error = disk_reserve_fill(&s->db, s->reserve_bytes);
     s->refill_ms = clock_ms() + REFILL_MS;
@@ -172,25 +176,25 @@ static int refill(struct snapshots *s)
     return error == MUSTER_ENOSPACE ? 0 : error;
 }
 
-/* Returns when it has to stop, or the copy is damaged. */
-static int work(struct snapshots *s)
+/* Returns when the thread has to stop, or the copy is damaged. */
+static int run_until_stopped(struct snapshots *s)
 {
-    int error = connect(s);
+    int error = connect_and_read_sizes(s);
     s->refill_ms = clock_ms() + REFILL_MS;
-    while (error != MUSTER_EDAMAGED && !stopped(s, error ? AGAIN_MS : LOOK_MS)) {
+    while (error != MUSTER_EDAMAGED && !wait_or_stop(s, error ? RETRY_MS : POLL_MS)) {
         if (error) {
             db_close(&s->db);
-            error = connect(s);
+            error = connect_and_read_sizes(s);
         }
         if (!error && s->log_bytes > s->least && s->log_bytes > 2 * s->last_bytes)
-            error = take_snapshot(s);
+            error = create_snapshot(s);
         if (!error && clock_ms() >= s->refill_ms)
-            error = refill(s);
+            error = refill_reserve(s);
     }
     return error;
 }
 
-static void *run(void *arg)
+static void *snapshots_thread(void *arg)
 {
     struct snapshots *s = arg;
     struct guard g;
@@ -199,11 +203,11 @@ static void *run(void *arg)
     if (sigsetjmp(g.back, 0) != 0) {
         s->damaged = true;
     } else {
-        s->damaged = work(s) == MUSTER_EDAMAGED;
+        s->damaged = run_until_stopped(s) == MUSTER_EDAMAGED;
         guard_leave(&g);
     }
     if (s->damaged)
-        local_copy_distrust(s->copy->data); /* the next start rebuilds it */
+        local_copy_invalidate(s->copy->data); /* the next start rebuilds it */
     db_close(&s->db);
     return NULL;
 }
@@ -211,7 +215,7 @@ static void *run(void *arg)
 int snapshots_start(struct snapshots *s)
 {
     buf_init(&s->part, WRITE_SET_BYTES_MAX);
-    s->runs = pthread_create(&s->thread, NULL, run, s) == 0;
+    s->runs = pthread_create(&s->thread, NULL, snapshots_thread, s) == 0;
     return s->runs ? 0 : MUSTER_ENOMEM;
 }
 

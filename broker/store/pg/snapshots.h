@@ -9,20 +9,20 @@
 #include "broker/store/pg/local_copy.h"
 #include "proto/base/buf.h"
 
-/* While one thread fills or releases it, the other must not touch it: their locks would conflict.
- */
-enum reserve { RESERVE_UNCHECKED, RESERVE_FILLED, RESERVE_LEAVING, RESERVE_RELEASED };
+/* The state of the disk reserve. While one thread fills or releases the reserve, the other must not
+ * touch it, because their locks would conflict. */
+enum reserve { RESERVE_UNCHECKED, RESERVE_FILLED, RESERVE_RELEASING, RESERVE_RELEASED };
 
 struct snapshots {
     const char *address, *name; /* of its connection */
     uint32_t shard;
     uint64_t least; /* minimum bytes of log between two snapshots; more after a large one */
     struct local_copy *copy;    /* written by another thread */
-    int stop_fd;                /* readable: stop */
+    int stop_fd;                /* becomes readable when the thread has to stop */
     _Atomic uint64_t log_bytes; /* since the last snapshot; increased by each commit */
     uint64_t reserve_bytes;
-    _Atomic enum reserve reserve; /* the thread that commits releases what is filled */
-    atomic_bool damaged;          /* the copy; the thread has ended, and the broker has to */
+    _Atomic enum reserve reserve; /* only the committing thread releases a filled reserve */
+    atomic_bool damaged;          /* the copy is damaged, so the broker has to stop */
     /* only for the thread */
     pthread_t thread;
     bool runs;
@@ -36,8 +36,8 @@ int snapshots_start(struct snapshots *s) MUSTER_MUSTCHECK;
 /* Call after stop_fd has become readable. */
 void snapshots_end(struct snapshots *s);
 
-/* Works without the thread: writes all rows of `from`, as of this commit, in the current
- * transaction of s->db. Only needs s->db, the shard, and stop_fd (or -1). */
+/* Writes all rows of `from` as the snapshot of this commit, in the current transaction of s->db. It
+ * works without the thread, and needs only s->db, s->shard and s->stop_fd (which may be -1). */
 int snapshot_write(struct snapshots *s, struct engine *from, uint64_t epoch,
                    uint64_t number) MUSTER_MUSTCHECK;
 

@@ -1,5 +1,6 @@
-/* takeover.c: the shard's lock decides which broker serves; the server releases it when its owner's
- * connection ends. The epoch prevents the previous broker from writing any more. */
+/* takeover.c: a standby's wait for the shard. The shard's lock decides which broker serves, and the
+ * server releases it when its owner's connection ends. A new epoch then keeps the previous broker
+ * from writing. */
 #include "broker/store/pg/takeover.h"
 
 #include <poll.h>
@@ -10,7 +11,7 @@
 
 #define POLL_MS     50
 #define SILENCE_MS  3000 /* longer than a broker keeps answering without a beat (heartbeat.c) */
-#define AGAIN_MS    500  /* between attempts to connect */
+#define RETRY_MS    500  /* between attempts to connect */
 #define GIVE_WAY_MS 1000 /* head start for the previous broker after the database was away */
 
 struct standby {
@@ -20,7 +21,7 @@ struct standby {
     uint64_t beat, moved_ms; /* the last beat seen, and when it changed */
 };
 
-static int asked(struct standby *s, int error)
+static int forward_lock_error(struct standby *s, int error)
 {
     if (error)
         snprintf(s->copy->why, sizeof s->copy->why, "%s", s->lock->error);
@@ -32,8 +33,9 @@ bool takeover_has_room(const struct local_copy *c, uint64_t bytes)
     return folder_disk(c->directory).free >= c->options.disk_reserve + bytes;
 }
 
-/* Tells the serving broker whether this one has room. */
-static int show_room(struct standby *s)
+/* Shows the serving broker whether this one has enough disk space, through the name of a
+ * connection. */
+static int publish_disk_state(struct standby *s)
 {
     char name[DB_NAME_BYTES];
     uint32_t shard = s->options->shard;
@@ -41,12 +43,13 @@ static int show_room(struct standby *s)
         snprintf(name, sizeof name,
                  takeover_has_room(s->copy, DISK_ROOM_BYTES) ? STANDBY_NAME : NO_ROOM_NAME, shard);
     snprintf(name + host_at, sizeof name - (size_t)host_at, "%s", s->log->name + host_at);
-    return strcmp(name, s->lock->name) == 0 ? 0 : db_rename(s->lock, name);
+    return strcmp(name, s->lock->name) == 0 ? 0 : db_set_application_name(s->lock, name);
 }
 
-/* Ends the connections of a silent broker, since they may hold locks, including the shard's; also
- * that of a standby that got the lock and was cut off before it could serve. */
-static int end_silent(struct standby *s, uint64_t beat)
+/* Terminates the connections of a broker whose beat has stopped, because they may hold locks,
+ * including the shard's. The same goes for a standby that got the lock and was cut off before it
+ * could serve. */
+static int terminate_silent_broker(struct standby *s, uint64_t beat)
 {
     uint32_t shard = s->options->shard;
     uint64_t now_ms = clock_ms(), ended;
@@ -56,29 +59,30 @@ static int end_silent(struct standby *s, uint64_t beat)
     if (now_ms - s->moved_ms < SILENCE_MS)
         return 0;
     s->moved_ms = now_ms;
-    return db_ask(s->lock, &ended, 1,
-                  "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
-                  " WHERE datname = current_database() AND (application_name = '" SERVING_NAME
-                  "' OR pid IN (SELECT pid FROM " LOCK_HOLDER
-                  " AND application_name ~ '^(" STANDBY_NAME "|" NO_ROOM_NAME ")'))",
-                  shard, LOCK_CLASS, shard, shard, shard);
+    return db_query_numbers(
+        s->lock, &ended, 1,
+        "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
+        " WHERE datname = current_database() AND (application_name = '" SERVING_NAME
+        "' OR pid IN (SELECT pid FROM " LOCK_HOLDER " AND application_name ~ '^(" STANDBY_NAME
+        "|" NO_ROOM_NAME ")'))",
+        shard, LOCK_CLASS, shard, shard, shard);
 }
 
-static int wait_for_other(struct standby *s, uint64_t beat)
+static int watch_serving_broker(struct standby *s, uint64_t beat)
 {
     s->options->serving->stood_by = true;
-    int error = show_room(s);
-    return error ? error : end_silent(s, beat);
+    int error = publish_disk_state(s);
+    return error ? error : terminate_silent_broker(s, beat);
 }
 
-/* Call with the lock. Waits for a commit in progress. */
+/* Call while holding the shard's lock. Waits for a commit that is in progress. */
 static int raise_epoch(struct standby *s, uint64_t *ret_epoch)
 {
     uint32_t shard = s->options->shard;
     PGresult *moved;
-    int error =
-        db_rows(s->lock, &moved, NULL,
-                "SELECT moved_to FROM muster.shard WHERE shard = %u AND moved_to <> ''", shard);
+    int error = db_query_rows(
+        s->lock, &moved, NULL,
+        "SELECT moved_to FROM muster.shard WHERE shard = %u AND moved_to <> ''", shard);
     if (!error && PQntuples(moved)) {
         snprintf(s->lock->error, sizeof s->lock->error,
                  "the jobs of shard %u were moved to %.100s: serve them there, or move them back "
@@ -87,32 +91,35 @@ static int raise_epoch(struct standby *s, uint64_t *ret_epoch)
         error = MUSTER_ENOTFOUND;
     }
     PQclear(moved);
-    return error ? error : db_ask(s->lock, ret_epoch, 1, "SELECT muster.take_over(%u)", shard);
+    return error ? error
+                 : db_query_numbers(s->lock, ret_epoch, 1, "SELECT muster.take_over(%u)", shard);
 }
 
-/* *ret_epoch is 0 while another broker serves. */
-static int try(struct standby *s, uint64_t *ret_epoch)
+/* Takes over if the lock is free, and otherwise applies the new commits. *ret_epoch stays 0 while
+ * another broker serves. */
+static int try_take_over(struct standby *s, uint64_t *ret_epoch)
 {
     uint32_t shard = s->options->shard;
     uint64_t found[2] = {0}; /* whether we have the lock; the beat */
-    int error = db_ask(s->lock, found, 2,
-                       "SELECT pg_try_advisory_lock(%d, %u)::int,"
-                       " (SELECT beat FROM muster.beat WHERE shard = %u)",
-                       LOCK_CLASS, shard, shard);
-    if (!error && found[0]) /* it may have been migrated while this broker was cut off */
+    int error = db_query_numbers(s->lock, found, 2,
+                                 "SELECT pg_try_advisory_lock(%d, %u)::int,"
+                                 " (SELECT beat FROM muster.beat WHERE shard = %u)",
+                                 LOCK_CLASS, shard, shard);
+    if (!error && found[0]) /* the database may have been migrated meanwhile */
         error = schema_check(s->lock);
     if (!error && found[0])
         error = raise_epoch(s, ret_epoch);
     else if (!error)
-        error = wait_for_other(s, found[1]);
-    return error || found[0] ? asked(s, error) : local_copy_follow(s->copy, s->log, shard);
+        error = watch_serving_broker(s, found[1]);
+    return error || found[0] ? forward_lock_error(s, error)
+                             : local_copy_follow(s->copy, s->log, shard);
 }
 
 /* Tries until both connections are back. */
-static void connect_again(struct standby *s)
+static void reconnect(struct standby *s)
 {
     while (db_reopen(s->log) || db_reopen(s->lock))
-        poll(NULL, 0, AGAIN_MS);
+        poll(NULL, 0, RETRY_MS);
     poll(NULL, 0, GIVE_WAY_MS);
     s->moved_ms = clock_ms();
 }
@@ -124,13 +131,13 @@ int takeover(struct local_copy *c, struct db *log, struct db *lock,
         .copy = c, .log = log, .lock = lock, .options = options, .moved_ms = clock_ms()};
     for (;;) {
         *ret_epoch = 0;
-        int error = try(&s, ret_epoch);
+        int error = try_take_over(&s, ret_epoch);
         serving_set_problem(options->serving, SERVING_BEAT, error ? c->why : NULL);
         if (*ret_epoch || (error && error != MUSTER_ECLOSED))
             return error;
         options->standby(options->user);
         if (error)
-            connect_again(&s);
+            reconnect(&s);
         else
             poll(NULL, 0, POLL_MS);
     }

@@ -1,5 +1,5 @@
-/* view_rows.c: replaces rows instead of updating them, so that the columns are listed only where
- * the table is created. */
+/* view_rows.c: writes the table behind the SQL views. Rows are replaced instead of updated, so that
+ * the columns are listed only where the table is created. */
 #include "broker/store/pg/view_rows.h"
 
 #include <stdio.h>
@@ -16,8 +16,8 @@ struct view_rows {
     struct db db;
     const char *address;
     uint32_t shard, keep;
-    uint64_t added; /* since the oldest were deleted; also counts replaced ones */
-    struct buf ids; /* as an array of PostgreSQL */
+    uint64_t added; /* jobs written since the oldest rows were deleted */
+    struct buf ids; /* job IDs, as the text of a PostgreSQL array */
 };
 
 struct view_rows *view_rows_new(const char *address, uint32_t shard, uint32_t keep,
@@ -30,7 +30,7 @@ struct view_rows *view_rows_new(const char *address, uint32_t shard, uint32_t ke
     r->shard = shard;
     r->keep = keep;
     r->db.serving = serving;
-    r->db.part = SERVING_PARTS; /* nobody waits for it */
+    r->db.part = SERVING_PARTS; /* its problems delay no job, and are not reported */
     buf_init(&r->ids, IDS_BYTES);
     return r;
 }
@@ -49,24 +49,25 @@ const char *view_rows_error(const struct view_rows *r)
     return r->db.error;
 }
 
-/* An earlier connection, perhaps of another broker, may still have an old page to write. Commits
- * need no sync, because everything can be written again. */
-static int connect(struct view_rows *r)
+/* Terminates any earlier connection, perhaps of another broker, because it may still be about to
+ * write an old page. Commits need no sync, because everything can be written again. */
+static int ensure_connected(struct view_rows *r)
 {
     char name[DB_NAME_BYTES];
     snprintf(name, sizeof name, "musterd views of shard %u", r->shard);
-    bool new;
-    int error = db_connect(&r->db, r->address, name, &new);
-    return error || !new ? error
-                         : db_run(&r->db,
-                                  "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-                                  " WHERE datname = current_database() AND usename = current_user"
-                                  " AND application_name = '%s' AND pid <> pg_backend_pid();"
-                                  " SET synchronous_commit = off",
-                                  name);
+    bool is_new;
+    int error = db_ensure_open(&r->db, r->address, name, &is_new);
+    return error || !is_new
+               ? error
+               : db_run(&r->db,
+                        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                        " WHERE datname = current_database() AND usename = current_user"
+                        " AND application_name = '%s' AND pid <> pg_backend_pid();"
+                        " SET synchronous_commit = off",
+                        name);
 }
 
-static int put_ids(struct view_rows *r, struct slice ids)
+static int format_id_array(struct view_rows *r, struct slice ids)
 {
     char id[JOB_ID_TEXT_BYTES];
     buf_reset(&r->ids);
@@ -77,7 +78,7 @@ static int put_ids(struct view_rows *r, struct slice ids)
     return buf_printf(&r->ids, "%s", ids.len ? "}" : "{}") || buf_append(&r->ids, "", 1);
 }
 
-static int trim(struct view_rows *r)
+static int delete_oldest_rows(struct view_rows *r)
 {
     r->added = 0;
     return db_run(&r->db,
@@ -89,17 +90,18 @@ static int trim(struct view_rows *r)
 int view_rows_replace(struct view_rows *r, const struct view_rows_page *page)
 {
     char low[JOB_ID_TEXT_BYTES], high[JOB_ID_TEXT_BYTES];
-    int error = connect(r);
-    if (!error && put_ids(r, page->ids))
+    int error = ensure_connected(r);
+    if (!error && format_id_array(r, page->ids))
         error = MUSTER_ENOMEM;
     if (error)
         return error;
     job_id_format(page->low, low);
     job_id_format(page->high, high);
     r->added += page->ids.len / 8;
-    error = db_send(&r->db, page->jobs, (const char *)r->ids.data,
-                    "SELECT muster.replace_job_rows(%u, '%s', '%s', $2,"
-                    " convert_from($1, 'UTF8')::jsonb, to_timestamp(nullif(%llu, 0) / 1000.0))",
-                    r->shard, low, high, (unsigned long long)page->complete_ms);
-    return error || r->added < r->keep / 10 + TRIM_LEAST ? error : trim(r);
+    error = db_run_with_bytes(
+        &r->db, page->jobs, (const char *)r->ids.data,
+        "SELECT muster.replace_job_rows(%u, '%s', '%s', $2,"
+        " convert_from($1, 'UTF8')::jsonb, to_timestamp(nullif(%llu, 0) / 1000.0))",
+        r->shard, low, high, (unsigned long long)page->complete_ms);
+    return error || r->added < r->keep / 10 + TRIM_LEAST ? error : delete_oldest_rows(r);
 }

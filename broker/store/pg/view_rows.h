@@ -9,7 +9,8 @@
 
 struct view_rows;
 
-/* Jobs that replace those with the same IDs, and all others from `low` to before `high`. */
+/* A page of jobs. They replace the rows with the same IDs, and all other rows with IDs from `low`
+ * up to, but not including, `high`. */
 struct view_rows_page {
     struct slice jobs; /* a JSON array, as of `muster show --json`; null: the job is gone */
     struct slice ids;  /* COL64 */
@@ -17,13 +18,14 @@ struct view_rows_page {
     uint64_t complete_ms; /* Unix ms: with this page, every change up to then is there; or 0 */
 };
 
-/* Keeps about `keep` jobs. Does not connect yet. Waits for the database until `serving` says that
- * the broker ends. NULL: out of memory. */
+/* Creates a writer that keeps about `keep` jobs, without connecting; returns NULL if memory is
+ * short. It waits for the database until `serving` says that the broker shuts down. */
 struct view_rows *view_rows_new(const char *address, uint32_t shard, uint32_t keep,
                                 struct serving *serving);
 void view_rows_free(struct view_rows *r);
 
-/* Connects first if necessary. After an error, the page is not there. */
+/* Writes the page, and connects first if necessary. After an error, the caller has to write the
+ * page again. */
 int view_rows_replace(struct view_rows *r, const struct view_rows_page *page) MUSTER_MUSTCHECK;
 /* Why the last call failed. */
 const char *view_rows_error(const struct view_rows *r);

@@ -1,5 +1,5 @@
-/* lmdb_salvage.c: walks the trees as far as they lead, and then looks at the remaining pages.
- * Pages are read with pread(), since a bad sector in a memory map would raise SIGBUS. */
+/* lmdb_salvage.c: walks the trees of a data file as far as they lead, and then scans the remaining
+ * pages. Pages are read with pread(), because a bad sector in a memory map would raise SIGBUS. */
 #include "broker/store/salvage/lmdb_salvage.h"
 
 #include <errno.h>
@@ -20,16 +20,16 @@
 enum page_use { PAGE_UNKNOWN, PAGE_FREE, PAGE_READ };
 
 struct node {
-    struct slice key, value; /* the value is empty if it is out of reach */
-    uint64_t large;          /* the first page of a value that has its own; or 0 */
-    uint32_t size;           /* bytes in its page; 0: it does not fit there */
+    struct slice key, value; /* the value is empty if it cannot be read */
+    uint64_t large;          /* the first page of a value that is outside of the leaf; or 0 */
+    uint32_t size;           /* the node's bytes in its page; 0: it does not fit there */
 };
 
 /* One pass over the leaves of a tree, or over pages outside of all trees. */
 struct walk {
     bool (*on_node)(struct lmdb_salvage *, struct walk *, const struct node *); /* true: valid */
-    uint64_t tables; /* bits of those that its rows may belong to */
-    uint64_t nodes;  /* valid ones */
+    uint64_t tables; /* a bit for each table that the rows may belong to */
+    uint64_t nodes;  /* how many valid nodes were found */
     bool in_tree, damaged, gap_open;
     struct gap gap; /* `low` is the last valid key */
 };
@@ -37,20 +37,20 @@ struct walk {
 struct lmdb_salvage {
     int fd, error;
     uint32_t page_bytes;
-    uint64_t pages;    /* whole ones in the file */
-    struct meta meta;  /* page_bytes is 0 if there is none */
+    uint64_t pages;    /* how many whole pages the file has */
+    struct meta meta;  /* its page_bytes is 0 if no meta page is intact */
     uint8_t *uses;     /* an enum page_use for each page */
     uint8_t *stack;    /* room for one page at each depth */
-    struct buf value;  /* the last one that had its own pages */
+    struct buf value;  /* the last value that was read from pages of its own */
     bool free_known;   /* no tree has led to a page that is listed as free */
-    bool meta_damaged; /* so the one in use may be the older one */
+    bool meta_damaged; /* a meta page is damaged, so `meta` may be the older one */
     bool out_of_order; /* a tree has pages from different commits */
     row_reader *on_row, *on_damaged;
     void *user;
     struct {
         bool has_root;
         struct db root; /* of its tree */
-        uint64_t found; /* current rows */
+        uint64_t found; /* how many current rows were found */
         struct buf gaps;
     } tables[TABLE_COUNT];
 };
@@ -60,12 +60,13 @@ static bool has_table(uint64_t tables, int table)
     return tables >> table & 1;
 }
 
-/* The bits of the tables in this tree. */
-static uint64_t tables_of(struct slice tree)
+/* Returns a bit for each table in the tree with this name. */
+static uint64_t tables_in_tree(struct slice tree)
 {
     uint64_t tables = 0;
     for (int t = 0; t < TABLE_COUNT; t++)
-        tables |= (uint64_t)slice_is(tree, table_tree((enum table)t)) << t;
+        if (slice_is(tree, table_tree((enum table)t)))
+            tables |= 1ull << t;
     return tables;
 }
 
@@ -102,8 +103,9 @@ static void open_gap(struct walk *w)
     w->damaged = w->gap_open = w->in_tree;
 }
 
-/* A key that is out of order is on a page that a later commit has overwritten. */
-static void pass_key(struct lmdb_salvage *x, struct walk *w, struct slice key)
+/* Closes the open gap, if any, at this key. A key that is out of order is on a page that a later
+ * commit has overwritten. */
+static void on_valid_key(struct lmdb_salvage *x, struct walk *w, struct slice key)
 {
     pad_key(w->gap.high, key);
     if (memcmp(w->gap.high, w->gap.low, GAP_KEY_BYTES) < 0)
@@ -149,7 +151,7 @@ static bool read_page(const struct lmdb_salvage *x, uint64_t number, uint8_t *to
     return read_bytes(x, to, x->page_bytes, number * x->page_bytes);
 }
 
-static struct slice read_large(struct lmdb_salvage *x, uint64_t page, uint64_t size)
+static struct slice read_large_value(struct lmdb_salvage *x, uint64_t page, uint64_t size)
 {
     if (page >= x->pages || large_pages(size, x->page_bytes) > x->pages - page ||
         size > VALUE_BYTES_MAX)
@@ -161,7 +163,7 @@ static struct slice read_large(struct lmdb_salvage *x, uint64_t page, uint64_t s
     return read ? slice_of(to, size) : SLICE_EMPTY;
 }
 
-/* How many entries the page's head announces, as far as they fit. */
+/* Returns how many entries the page's header announces, but no more than fit. */
 static uint32_t entry_count(const struct lmdb_salvage *x, const uint8_t *page)
 {
     uint32_t lower = (uint32_t)min_u64(number_at(page + 12, 2), x->page_bytes);
@@ -173,7 +175,7 @@ static uint32_t entry_offset(const uint8_t *page, uint32_t index)
     return (uint32_t)number_at(page + PAGE_HEAD + 2 * index, 2);
 }
 
-static struct node leaf_node(struct lmdb_salvage *x, const uint8_t *page, uint32_t offset)
+static struct node parse_leaf_node(struct lmdb_salvage *x, const uint8_t *page, uint32_t offset)
 {
     if (offset < PAGE_HEAD || offset + NODE_HEAD > x->page_bytes)
         return (struct node){0};
@@ -185,7 +187,7 @@ static struct node leaf_node(struct lmdb_salvage *x, const uint8_t *page, uint32
         return (struct node){0};
     struct node n = {.key = slice_of(at + NODE_HEAD, key_len), .size = (uint32_t)(size + 1) & ~1u};
     n.large = large ? number_at(n.key.data + key_len, 8) : 0;
-    n.value = large ? read_large(x, n.large, bytes) : slice_of(n.key.data + key_len, bytes);
+    n.value = large ? read_large_value(x, n.large, bytes) : slice_of(n.key.data + key_len, bytes);
     return n;
 }
 
@@ -199,27 +201,33 @@ static bool visit_node(struct lmdb_salvage *x, struct walk *w, const struct node
     return true;
 }
 
-/* The nodes lie one after the other at the end of the page, and its entries point to them in the
- * order of their keys. If the two disagree, either may still lead to intact rows. */
+/* A leaf's nodes lie one after the other at the end of the page, and its entries point to them in
+ * key order. If entries and nodes disagree, both are followed, because either may still lead to
+ * intact rows. */
 static void read_leaf(struct lmdb_salvage *x, struct walk *w, const uint8_t *page)
 {
     uint32_t upper = (uint32_t)number_at(page + 14, 2), used = 0, count = entry_count(x, page);
     bool ordered = w->in_tree && w->tables;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t offset = entry_offset(page, i);
-        struct node n = leaf_node(x, page, offset);
+        struct node n = parse_leaf_node(x, page, offset);
         uint64_t before = w->nodes;
         used += n.size;
         if (!visit_node(x, w, &n))
             open_gap(w);
         else if (ordered && w->nodes > before)
-            pass_key(x, w, n.key);
+            on_valid_key(x, w, n.key);
     }
     if (count && upper + used == x->page_bytes)
         return;
     open_gap(w);
-    for (struct node n; w->tables && (n = leaf_node(x, page, upper)).size; upper += n.size)
+    while (w->tables) {
+        struct node n = parse_leaf_node(x, page, upper);
+        if (!n.size)
+            break;
         (void)visit_node(x, w, &n);
+        upper += n.size;
+    }
 }
 
 static void walk_page(struct lmdb_salvage *x, struct walk *w, uint64_t number, unsigned depth)
@@ -252,8 +260,8 @@ static void walk_tree(struct lmdb_salvage *x, struct walk *w, struct db db)
     w->damaged |= w->nodes != db.entries;
 }
 
-/* Reads the leaves up to page `end` that are not free, or that have not been read at all. */
-static void scan(struct lmdb_salvage *x, struct walk *w, uint64_t end, bool free_too)
+/* Reads the unread leaves before page `end`. Free pages are read only with `free_too`. */
+static void scan_leaves(struct lmdb_salvage *x, struct walk *w, uint64_t end, bool free_too)
 {
     for (uint64_t number = 2; number < end && !x->error; number++) {
         bool wanted = x->uses[number] == PAGE_UNKNOWN || (free_too && x->uses[number] == PAGE_FREE);
@@ -266,7 +274,8 @@ static void scan(struct lmdb_salvage *x, struct walk *w, uint64_t end, bool free
 
 /* ---- nodes ---- */
 
-/* The value is a count, and that many pages in descending order. */
+/* Marks the pages of a free list as free. The node's value is a count, followed by that many page
+ * numbers in descending order. */
 static bool on_free_list(struct lmdb_salvage *x, struct walk *w, const struct node *n)
 {
     uint64_t count = n->value.len >= 8 ? slice_u64_at(n->value, 0) : UINT64_MAX;
@@ -285,18 +294,20 @@ static bool on_free_list(struct lmdb_salvage *x, struct walk *w, const struct no
 
 static bool on_root(struct lmdb_salvage *x, struct walk *w, const struct node *n)
 {
-    uint64_t tables = n->value.len == DB_BYTES ? tables_of(n->key) : 0;
+    uint64_t tables = n->value.len == DB_BYTES ? tables_in_tree(n->key) : 0;
     for (int t = 0; t < TABLE_COUNT; t++) {
         if (has_table(tables, t)) {
             x->tables[t].has_root = true;
             x->tables[t].root = db_at(n->value.data);
         }
     }
-    w->nodes += tables != 0;
+    if (tables)
+        w->nodes++;
     return tables != 0;
 }
 
-/* Sets *ret to the node's key in the table; false if it cannot be one. */
+/* Sets *ret to the key without the table's prefix. Returns false if the key cannot belong to the
+ * table. */
 static bool key_in_table(enum table table, struct slice key, struct slice *ret)
 {
     uint8_t prefix = (uint8_t)table_prefix(table);
@@ -319,8 +330,10 @@ static bool on_row(struct lmdb_salvage *x, struct walk *w, const struct node *n)
         }
         int error = x->on_row(x->user, t, key, n->value);
         x->error = error == MUSTER_EINVAL ? 0 : error;
-        x->tables[t].found += !error;
-        w->nodes += !error;
+        if (!error) {
+            x->tables[t].found++;
+            w->nodes++;
+        }
         return true;
     }
     return false;
@@ -339,7 +352,7 @@ static void read_tree(struct lmdb_salvage *x, uint64_t tables, struct db root)
 
 /* A root knows how many rows its tree has. If all were found, the gaps have been filled. If some
  * are missing and the gaps do not say where, they may be anywhere. */
-static void settle_gaps(struct lmdb_salvage *x, uint64_t tables, const struct db *root)
+static void finalize_gaps(struct lmdb_salvage *x, uint64_t tables, const struct db *root)
 {
     uint64_t found = 0;
     bool has_gaps = false;
@@ -357,15 +370,16 @@ static void settle_gaps(struct lmdb_salvage *x, uint64_t tables, const struct db
         add_gap(x, tables, whole_gap());
 }
 
-/* The bits of the tables in this table's tree if it is the first of them, and otherwise 0. */
-static uint64_t tree_led_by(int table)
+/* Returns a bit for each table in this table's tree, if this table is the first of them; otherwise
+ * 0. A loop over all tables thus handles each tree once. */
+static uint64_t tables_if_first_in_tree(int table)
 {
-    uint64_t tables = tables_of(slice_str(table_tree((enum table)table)));
+    uint64_t tables = tables_in_tree(slice_str(table_tree((enum table)table)));
     return tables & ((1ull << table) - 1) ? 0 : tables;
 }
 
-int lmdb_salvage_current(struct lmdb_salvage *x, row_reader *on_current, row_reader *on_damaged,
-                         void *user)
+int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
+                              row_reader *on_damaged, void *user)
 {
     struct walk free_lists = {.on_node = on_free_list}, roots = {.on_node = on_root};
     struct walk rest = {.on_node = on_row, .tables = ALL_TABLES};
@@ -379,24 +393,26 @@ int lmdb_salvage_current(struct lmdb_salvage *x, row_reader *on_current, row_rea
         walk_tree(x, &roots, x->meta.main_db);
     }
     for (int t = 0; t < TABLE_COUNT; t++)
-        if (tree_led_by(t) && x->tables[t].has_root)
-            read_tree(x, tree_led_by(t), x->tables[t].root);
+        if (tables_if_first_in_tree(t) && x->tables[t].has_root)
+            read_tree(x, tables_if_first_in_tree(t), x->tables[t].root);
     if (x->free_known && !free_lists.damaged)
-        scan(x, &rest, min_u64(x->meta.last_page + 1, x->pages), false);
+        scan_leaves(x, &rest, min_u64(x->meta.last_page + 1, x->pages), false);
     for (int t = 0; t < TABLE_COUNT; t++) {
-        bool known = x->tables[t].has_root || (has_meta && !roots.damaged); /* or it has no tree */
-        if (tree_led_by(t))
-            settle_gaps(x, tree_led_by(t), known ? &x->tables[t].root : NULL);
+        bool known = x->tables[t].has_root ||
+                     (has_meta && !roots.damaged); /* or the file has no such tree */
+        if (tables_if_first_in_tree(t))
+            finalize_gaps(x, tables_if_first_in_tree(t), known ? &x->tables[t].root : NULL);
     }
     return x->error;
 }
 
-int lmdb_salvage_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray, void *user)
+int lmdb_salvage_read_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
+                             void *user)
 {
     struct walk w = {.on_node = on_row, .tables = tables};
     x->on_row = on_stray;
     x->user = user;
-    scan(x, &w, x->pages, true);
+    scan_leaves(x, &w, x->pages, true);
     return x->error;
 }
 

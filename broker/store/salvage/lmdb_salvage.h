@@ -11,32 +11,34 @@
 
 struct lmdb_salvage;
 
-/* Gets a row, whose slices are valid during the call. Returns 0, MUSTER_EINVAL if it has that row
- * already, or an error that ends the reading. */
+/* Receives a row, whose slices are valid during the call. Returns 0, MUSTER_EINVAL if the row is a
+ * duplicate, or an error that ends the reading. */
 typedef int row_reader(void *user, enum table table, struct slice key, struct slice value);
 
-/* Takes a missing file for an empty one. Errors: MUSTER_EDENIED, MUSTER_EIO, MUSTER_ENOMEM. */
+/* Opens a data file, and treats a missing one as empty. Errors: MUSTER_EDENIED, MUSTER_EIO,
+ * MUSTER_ENOMEM. */
 int lmdb_salvage_open(struct lmdb_salvage **ret, const char *path, char *why,
                       size_t why_size) MUSTER_MUSTCHECK;
 void lmdb_salvage_close(struct lmdb_salvage **file);
 
-/* Reads the current rows, once. `on_damaged` gets those whose checksum is wrong, if their table is
- * known. These functions return 0, MUSTER_ENOMEM, or an error of a reader. */
-int lmdb_salvage_current(struct lmdb_salvage *x, row_reader *on_current, row_reader *on_damaged,
-                         void *user) MUSTER_MUSTCHECK;
-/* Afterwards: reads the intact strays of the tables whose bits are set. */
-int lmdb_salvage_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
-                        void *user) MUSTER_MUSTCHECK;
+/* Reads the current rows; call it only once. `on_damaged` gets the rows whose checksum is wrong, if
+ * their table is known. Returns 0, MUSTER_ENOMEM, or the error of a callback. */
+int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
+                              row_reader *on_damaged, void *user) MUSTER_MUSTCHECK;
+/* Reads the intact strays of the tables whose bits are set. Call after lmdb_salvage_read_current(),
+ * which has the same errors. */
+int lmdb_salvage_read_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
+                             void *user) MUSTER_MUSTCHECK;
 
-/* ---- after lmdb_salvage_current() ---- */
+/* ---- after lmdb_salvage_read_current() ---- */
 
 /* Whether the current rows may be those of an earlier commit, or of several. */
 bool lmdb_salvage_is_outdated(const struct lmdb_salvage *file);
 
 #define GAP_KEY_BYTES 16
 
-/* Rows between two keys could not be read. The keys are cut, or padded with zeros. A table that
- * shares its tree has one gap at most, for all of its keys. */
+/* A range of keys whose rows could not be read. The keys are truncated, or padded with zeros. A
+ * table that shares its tree has at most one gap, which covers all of its keys. */
 struct gap {
     uint8_t low[GAP_KEY_BYTES], high[GAP_KEY_BYTES];
 };

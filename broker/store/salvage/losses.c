@@ -1,4 +1,4 @@
-/* losses.c: says what is lost. Three things tell of a lost job: an index that still names it, its
+/* losses.c: reports what is lost. Three things reveal a lost job: an index that still names it, its
  * queue's count of jobs, and a gap in the keys of its table. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,14 +9,14 @@
 
 #define RANGE_BYTES 64
 
-static uint64_t missing_of(const struct queue_balance *b)
+static uint64_t missing_job_count(const struct queue_balance *b)
 {
     return b->stored > b->current ? b->stored - b->current : 0;
 }
 
-static bool lacks_names(const struct queue_balance *b)
+static bool may_have_unidentified_losses(const struct queue_balance *b)
 {
-    return !b->known || missing_of(b) > b->named;
+    return !b->known || missing_job_count(b) > b->named;
 }
 
 /* ---- jobs whose IDs are known ---- */
@@ -27,14 +27,15 @@ static bool is_accounted_for(struct rebuild *r, uint64_t id)
     return idmap_get(&r->finished, id) || idmap_get(&r->lost, id) || job_get(r->to, id, &job) == 0;
 }
 
-static int note_lost(struct rebuild *r, uint64_t id)
+static int record_lost_job(struct rebuild *r, uint64_t id)
 {
     struct key k;
     int error = row_drop(r->to, TABLE_CHECKPOINT, key_u64(&k, id));
     return error ? error : idmap_put(&r->lost, id, r);
 }
 
-/* `lane_number` is 0 if it is unknown. */
+/* Reports a job as lost, unless it is saved, has finished, or was reported already. `lane_number`
+ * is 0 if the lane is unknown. */
 static int report_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
 {
     char text[JOB_ID_TEXT_BYTES];
@@ -44,17 +45,17 @@ static int report_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
     job_id_format(id, text);
     if (lane) {
         rebuild_balance_of(r, lane)->named++;
-        rebuild_note(r, NOTE_LOST_JOB, "lost: job %s of kind %.*s in queue %.*s", text,
-                     SLICE_FMT(lane->kind), SLICE_FMT(lane->queue_name));
+        rebuild_report(r, NOTE_LOST_JOB, "lost: job %s of kind %.*s in queue %.*s", text,
+                       SLICE_FMT(lane->kind), SLICE_FMT(lane->queue_name));
     } else {
-        rebuild_note(r, NOTE_LOST_JOB, "lost: job %s", text);
+        rebuild_report(r, NOTE_LOST_JOB, "lost: job %s", text);
     }
     r->named++;
-    return note_lost(r, id);
+    return record_lost_job(r, id);
 }
 
-/* A key outlives its job, so this one may only have left the history. But if it is lost and kept
- * its key, a second submit would be taken for a duplicate. */
+/* An idempotency key outlives its job, so a missing job may only have left the history. But if the
+ * job is lost and its key stayed, a second submit would be mistaken for a duplicate. */
 static int check_key(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct key k;
@@ -66,13 +67,13 @@ static int check_key(struct rebuild *r, enum table table, struct slice key, stru
         !frame_open(table, key, value, &d) || !key_decode(&d, &holder))
         return 0;
     const struct queue_balance *balance = strmap_get(&r->balances, queue);
-    if ((balance && !lacks_names(balance)) || is_accounted_for(r, holder.id) ||
+    if ((balance && !may_have_unidentified_losses(balance)) || is_accounted_for(r, holder.id) ||
         !lmdb_salvage_is_in_gap(r->remains->file, TABLE_JOB, key_u64(&k, holder.id)))
         return 0;
     job_id_format(holder.id, text);
-    rebuild_note(r, NOTE_LOST_JOB, "may be lost: job %s in queue %.*s, unless it had finished",
-                 text, SLICE_FMT(queue));
-    return note_lost(r, holder.id);
+    rebuild_report(r, NOTE_LOST_JOB, "may be lost: job %s in queue %.*s, unless it had finished",
+                   text, SLICE_FMT(queue));
+    return record_lost_job(r, holder.id);
 }
 
 static int check_index(struct rebuild *r, enum table table, struct slice key, struct slice value)
@@ -102,10 +103,10 @@ int losses_find_jobs(struct rebuild *r)
     uint64_t id;
     int error = 0;
     for (void *lane; !error && (lane = idmap_next(&r->remains->unreadable, &at, &id)) != NULL;)
-        error = report_job(r, id, value_number(lane));
+        error = report_job(r, id, pointer_to_number(lane));
     for (size_t i = 0; i < sizeof indexes / sizeof *indexes && !error; i++)
-        error = rebuild_each(r, indexes[i], check_index);
-    return error ? error : rebuild_each(r, TABLE_KEY, check_key);
+        error = rebuild_for_each_row(r, indexes[i], check_index);
+    return error ? error : rebuild_for_each_row(r, TABLE_KEY, check_key);
 }
 
 /* ---- other jobs ---- */
@@ -118,12 +119,12 @@ static void report_queue(struct rebuild *r, const struct queue *queue)
         snprintf(strays, sizeof strays,
                  "; older or newer copies of %" PRIu64 " jobs were saved, maybe of others",
                  b->strays);
-    if (missing_of(b))
-        rebuild_note(r, NOTE_LOSS, "lost: %" PRIu64 " of the %" PRIu64 " jobs in queue %.*s%s",
-                     missing_of(b), b->stored, SLICE_FMT(queue->name), strays);
+    if (missing_job_count(b))
+        rebuild_report(r, NOTE_LOSS, "lost: %" PRIu64 " of the %" PRIu64 " jobs in queue %.*s%s",
+                       missing_job_count(b), b->stored, SLICE_FMT(queue->name), strays);
 }
 
-/* 0 and UINT64_MAX leave that side open. */
+/* Describes a range of job IDs. A bound of 0 or UINT64_MAX leaves that side open. */
 static void format_range(uint64_t above, uint64_t below, char ret[RANGE_BYTES])
 {
     char low[JOB_ID_TEXT_BYTES], high[JOB_ID_TEXT_BYTES];
@@ -151,9 +152,9 @@ static void report_gap_in_lane(struct rebuild *r, const struct gap *gap, const s
             continue;
         format_range(from_low ? 0 : key_u64_at(low, band.len),
                      from_high ? UINT64_MAX : key_u64_at(high, band.len), range);
-        rebuild_note(r, NOTE_RANGE,
-                     "may be lost: ready jobs of kind %.*s and priority %u in queue %.*s %s",
-                     SLICE_FMT(lane->kind), priority, SLICE_FMT(lane->queue_name), range);
+        rebuild_report(r, NOTE_RANGE,
+                       "may be lost: ready jobs of kind %.*s and priority %u in queue %.*s %s",
+                       SLICE_FMT(lane->kind), priority, SLICE_FMT(lane->queue_name), range);
     }
 }
 
@@ -162,7 +163,8 @@ static void report_ready_gaps(struct rebuild *r)
     size_t count, at = 0;
     const struct gap *gaps = lmdb_salvage_gaps(r->remains->file, TABLE_READY, &count);
     for (const struct lane *lane; (lane = idmap_next(&r->to->lanes, &at, NULL)) != NULL;)
-        for (size_t i = 0; i < count && lacks_names(rebuild_balance_of(r, lane)); i++)
+        for (size_t i = 0; i < count && may_have_unidentified_losses(rebuild_balance_of(r, lane));
+             i++)
             report_gap_in_lane(r, &gaps[i], lane);
 }
 
@@ -174,7 +176,7 @@ static void report_job_gaps(struct rebuild *r)
     for (size_t i = 0; i < count; i++) {
         format_range(key_u64_at(slice_of(gaps[i].low, 8), 0),
                      key_u64_at(slice_of(gaps[i].high, 8), 0), range);
-        rebuild_note(r, NOTE_RANGE, "may be lost: jobs %s", range);
+        rebuild_report(r, NOTE_RANGE, "may be lost: jobs %s", range);
     }
 }
 
@@ -188,12 +190,13 @@ static void report_jobs(struct rebuild *r)
     size_t at = 0;
     uint64_t missing = 0;
     for (const struct queue *queue; (queue = strmap_next(&r->to->queues, &at)) != NULL;) {
-        missing += missing_of(strmap_get(&r->balances, queue->name));
+        missing += missing_job_count(strmap_get(&r->balances, queue->name));
         report_queue(r, queue);
     }
     bool uncounted = is_incomplete(r, TABLE_QUEUE) || is_incomplete(r, TABLE_LANE);
     if (uncounted && (is_incomplete(r, TABLE_READY) || is_incomplete(r, TABLE_JOB)))
-        rebuild_note(r, NOTE_LOSS, "may be lost: any number of jobs, since their counts are lost");
+        rebuild_report(r, NOTE_LOSS,
+                       "may be lost: any number of jobs, since their counts are lost");
     if (!r->remains->file || (!uncounted && missing <= r->named))
         return;
     report_ready_gaps(r);
@@ -209,11 +212,11 @@ static void report_commits(struct rebuild *r)
     job_id_format(sure_id, id);
     time_format(job_id_time(sure_id), time);
     if (sure_id >> SHARD_BITS)
-        rebuild_note(r, NOTE_LOSS,
-                     "may be lost: any change since %s, including jobs with IDs above %s", time,
-                     id);
+        rebuild_report(r, NOTE_LOSS,
+                       "may be lost: any change since %s, including jobs with IDs above %s", time,
+                       id);
     else
-        rebuild_note(r, NOTE_LOSS, "may be lost: the last commits, with any number of jobs");
+        rebuild_report(r, NOTE_LOSS, "may be lost: the last commits, with any number of jobs");
 }
 
 void losses_report(struct rebuild *r)
@@ -243,5 +246,5 @@ void losses_report(struct rebuild *r)
     report_jobs(r);
     for (enum table table = 0; table < TABLE_COUNT; table++)
         if (contents[table] && is_incomplete(r, table))
-            rebuild_note(r, NOTE_LOSS, "may be lost: %s", contents[table]);
+            rebuild_report(r, NOTE_LOSS, "may be lost: %s", contents[table]);
 }

@@ -1,4 +1,5 @@
-/* rebuild.c: the order of the tables, and those that are copied row by row. */
+/* rebuild.c: rebuilds the tables in the right order, and copies those that need little or no
+ * repair. */
 #include "broker/store/salvage/rebuild.h"
 
 #include <stdarg.h>
@@ -12,7 +13,7 @@
 #define NOTE_BYTES   768
 #define HOUR_MS      3600000u
 
-void rebuild_note(struct rebuild *r, enum note note, const char *format, ...)
+void rebuild_report(struct rebuild *r, enum note note, const char *format, ...)
 {
     char line[NOTE_BYTES];
     va_list args;
@@ -29,7 +30,7 @@ uint64_t rebuild_new_id(struct rebuild *r)
 
 /* ---- rows ---- */
 
-static int commit(struct rebuild *r)
+static int commit_and_begin(struct rebuild *r)
 {
     struct store *s = r->to;
     r->pending = 0;
@@ -42,7 +43,7 @@ static int commit(struct rebuild *r)
     return error ? error : engine_begin(s->engine);
 }
 
-int rebuild_each(struct rebuild *r, enum table table, row_visitor *visit)
+int rebuild_for_each_row(struct rebuild *r, enum table table, row_visitor *visit)
 {
     struct cursor c;
     int error = 0, moved = cursor_open(&c, r->from->engine, table);
@@ -52,14 +53,14 @@ int rebuild_each(struct rebuild *r, enum table table, row_visitor *visit)
         error = visit(r, table, c.key, c.value);
         r->pending += c.key.len + c.value.len;
         if (!error && r->pending >= COMMIT_BYTES)
-            error = commit(r);
+            error = commit_and_begin(r);
         moved = cursor_next(&c);
     }
     cursor_close(&c);
     return error || moved == MUSTER_ENOTFOUND ? error : moved;
 }
 
-/* MUSTER_ENOTFOUND: --verify would object to this row in the new store. */
+/* Returns MUSTER_ENOTFOUND if --verify would object to this row in the new store. */
 static int check_row(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     r->filter.problems = 0;
@@ -69,7 +70,7 @@ static int check_row(struct rebuild *r, enum table table, struct slice key, stru
     return !error && r->filter.problems ? MUSTER_ENOTFOUND : error;
 }
 
-int rebuild_copy(struct rebuild *r, enum table table, struct slice key, struct slice value)
+int rebuild_copy_row(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     int error = check_row(r, table, key, value);
     if (!error)
@@ -110,7 +111,7 @@ static int copy_client(struct rebuild *r, enum table table, struct slice key, st
         client_decode(&d, &client))
         error =
             row_put_empty(r->to, TABLE_CLIENT_USE, key_use(&k, client.used_ms / HOUR_MS, key.data));
-    return error ? error : rebuild_copy(r, table, key, value);
+    return error ? error : rebuild_copy_row(r, table, key, value);
 }
 
 /* Unique keys are rebuilt with their jobs. The key of a lost job is freed, so that it can be
@@ -121,21 +122,23 @@ static int copy_key(struct rebuild *r, enum table table, struct slice key, struc
     struct key_record holder;
     bool is_lost = frame_open(table, key, value, &d) && key_decode(&d, &holder) &&
                    idmap_get(&r->lost, holder.id);
-    return is_lost || key.data[0] == UNIQUE_KEY_MARK ? 0 : rebuild_copy(r, table, key, value);
+    return is_lost || key.data[0] == UNIQUE_KEY_MARK ? 0 : rebuild_copy_row(r, table, key, value);
 }
 
 static int copy_mark(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     bool has_lane = key.len > 4 && lane_row_find(r->to, key_u32_at(key, 0));
-    return has_lane ? rebuild_copy(r, table, key, value) : 0;
+    return has_lane ? rebuild_copy_row(r, table, key, value) : 0;
 }
 
-/* A scheduler does not apply a file that the broker says it has. */
-static int copy_source(struct rebuild *r, enum table table, struct slice key, struct slice value)
+/* A scheduler skips a file whose hash the broker has. So the hashes are copied only if no schedule
+ * is lost. */
+static int copy_schedule_source(struct rebuild *r, enum table table, struct slice key,
+                                struct slice value)
 {
     bool complete = !r->dropped[TABLE_SCHEDULE] && !remains_have_gaps(r->remains, TABLE_SCHEDULE);
     bool wanted = complete && key_starts(key, META_SOURCE, strlen(META_SOURCE));
-    return wanted ? rebuild_copy(r, table, key, value) : 0;
+    return wanted ? rebuild_copy_row(r, table, key, value) : 0;
 }
 
 static int put_schedule_state(struct store *s, struct slice key, const struct schedule_state *state)
@@ -148,14 +151,15 @@ static int put_schedule_state(struct store *s, struct slice key, const struct sc
     return row_put(s, &e, TABLE_SCHEDULE_STATE, key, PUT_SET);
 }
 
-/* A schedule without its state may have been paused, and nothing says which runs it owes. */
+/* A schedule whose state is lost is paused: it may have been paused before, and nothing says which
+ * of its runs are still due. */
 static int copy_schedule(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct dec d;
     struct schedule_record schedule;
     struct schedule_state state;
     if (key.len != 4 || !frame_open(table, key, value, &d) || !schedule_decode(&d, &schedule))
-        return rebuild_copy(r, table, key, value);
+        return rebuild_copy_row(r, table, key, value);
     bool has_state = schedule_state_get(r->from, key_u32_at(key, 0), &state) == 0;
     if (!has_state)
         state = (struct schedule_state){.paused = true, .through_ms = r->to->now_ms};
@@ -165,13 +169,13 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
     if (error)
         return error == MUSTER_ENOTFOUND ? row_drop(r->to, TABLE_SCHEDULE_STATE, key) : error;
     if (!has_state)
-        rebuild_note(r, NOTE_PAUSED, "paused: schedule %.*s, whose state is lost",
-                     SLICE_FMT(schedule.name));
+        rebuild_report(r, NOTE_PAUSED, "paused: schedule %.*s, whose state is lost",
+                       SLICE_FMT(schedule.name));
     return engine_put(r->to->engine, table, key, value, PUT_SET);
 }
 
-/* A schedule's state repeats its last row, and the two may be from different commits. The rows of
- * dropped schedules are not needed. */
+/* A schedule's state repeats the last row of its ledger. The two may be from different commits, so
+ * the state's version is used. The rows of dropped schedules are left out. */
 static int copy_ledger(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct schedule_state state;
@@ -179,35 +183,39 @@ static int copy_ledger(struct rebuild *r, enum table table, struct slice key, st
         return 0;
     if (state.last.judged_ms && state.last.nominal_ms == key_u64_at(key, 4))
         return ledger_put(r->to, key_u32_at(key, 0), &state.last);
-    return rebuild_copy(r, table, key, value);
+    return rebuild_copy_row(r, table, key, value);
 }
 
 /* ---- all tables ---- */
 
 static int copy_settings(struct rebuild *r)
 {
-    int error = rebuild_each(r, TABLE_HISTORY, copy_history);
+    int error = rebuild_for_each_row(r, TABLE_HISTORY, copy_history);
     if (!error)
-        error = rebuild_each(r, TABLE_DEFAULTS, rebuild_copy);
-    return error ? error : rebuild_each(r, TABLE_LIMIT, rebuild_copy);
+        error = rebuild_for_each_row(r, TABLE_DEFAULTS, rebuild_copy_row);
+    return error ? error : rebuild_for_each_row(r, TABLE_LIMIT, rebuild_copy_row);
 }
 
 /* Each table comes after those that it refers to. */
-static int copy_rest(struct rebuild *r)
+static int copy_remaining_tables(struct rebuild *r)
 {
     static const struct {
         enum table table;
         row_visitor *visit;
     } steps[] = {
-        {TABLE_KEY, copy_key},           {TABLE_MARK, copy_mark},
-        {TABLE_WORKER, rebuild_copy},    {TABLE_CLIENT, copy_client},
-        {TABLE_SUBMITTED, rebuild_copy}, {TABLE_DONE, rebuild_copy},
-        {TABLE_SCHEDULE, copy_schedule}, {TABLE_LEDGER, copy_ledger},
-        {TABLE_META, copy_source},
+        {TABLE_KEY, copy_key},
+        {TABLE_MARK, copy_mark},
+        {TABLE_WORKER, rebuild_copy_row},
+        {TABLE_CLIENT, copy_client},
+        {TABLE_SUBMITTED, rebuild_copy_row},
+        {TABLE_DONE, rebuild_copy_row},
+        {TABLE_SCHEDULE, copy_schedule},
+        {TABLE_LEDGER, copy_ledger},
+        {TABLE_META, copy_schedule_source},
     };
     int error = 0;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)
-        error = rebuild_each(r, steps[i].table, steps[i].visit);
+        error = rebuild_for_each_row(r, steps[i].table, steps[i].visit);
     return error;
 }
 
@@ -221,8 +229,9 @@ static int put_store_id(struct store *s, struct slice id)
     return row_put(s, &e, TABLE_META, slice_str(META_ID), PUT_SET);
 }
 
-/* Without the time of the last commit, the clock alone limits the numbers that were used. A lost
- * epoch is below it too, since a start takes more than a millisecond. */
+/* The time of the last commit is unknown, so only the clock limits the numbers that may have been
+ * used. A lost epoch is also below the clock's milliseconds, because a start takes more than
+ * one. */
 static int put_meta(struct rebuild *r, const struct verify *old)
 {
     struct store *s = r->to;
@@ -240,10 +249,11 @@ static int put_meta(struct rebuild *r, const struct verify *old)
     return error ? error : raise_numbers(s, &raise);
 }
 
-static int fill(struct rebuild *r)
+static int fill_store(struct rebuild *r)
 {
-    static int (*const steps[])(struct rebuild *) = {
-        copy_settings, rebuild_lanes, rebuild_batches, rebuild_jobs, losses_find_jobs, copy_rest};
+    static int (*const steps[])(struct rebuild *) = {copy_settings,       rebuild_lanes,
+                                                     rebuild_job_batches, rebuild_jobs,
+                                                     losses_find_jobs,    copy_remaining_tables};
     struct verify old = {.engine = r->from->engine}; /* for the numbers that it collects */
     int error = verify_records(&old);
     r->id_high = old.id_high > old.id_seen ? old.id_high : old.id_seen;
@@ -256,7 +266,7 @@ static int fill(struct rebuild *r)
     if (!error)
         error = put_meta(r, &old);
     if (!error)
-        error = commit(r);
+        error = commit_and_begin(r);
     if (!error)
         losses_report(r);
     return error;
@@ -282,7 +292,7 @@ int rebuild_store(struct remains *remains, struct store *to, const struct salvag
     if (!error)
         error = engine_begin(to->engine);
     if (!error) {
-        error = fill(&r);
+        error = fill_store(&r);
         engine_abort(to->engine);
     }
     bool of_engine = error == MUSTER_ENOSPACE || error == MUSTER_EIO;

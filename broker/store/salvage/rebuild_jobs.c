@@ -8,7 +8,8 @@
 
 #define REASON_BYTES 320
 
-/* A job that has a row by ID never loses it, so one in READY beside that is outdated. */
+/* A job never loses its row by ID. So if it has one, a whole copy of the job in READY is
+ * outdated. */
 int rebuild_find_job(struct rebuild *r, enum table table, struct slice key, struct slice value,
                      struct found_job *ret)
 {
@@ -31,7 +32,7 @@ int rebuild_find_job(struct rebuild *r, enum table table, struct slice key, stru
 
 /* ---- groups ---- */
 
-static bool can_own(struct rebuild *r, uint64_t id, struct slice group)
+static bool can_own_group(struct rebuild *r, uint64_t id, struct slice group)
 {
     struct key k;
     struct record job;
@@ -52,7 +53,7 @@ static int copy_group(struct rebuild *r, enum table table, struct slice key, str
         r->dropped[table] = true;
         return 0;
     }
-    if (!can_own(r, group.state.owner, key))
+    if (!can_own_group(r, group.state.owner, key))
         group.state.owner = 0;
     return group_rebuild(r->to, key, &group.state);
 }
@@ -72,7 +73,7 @@ static int put_attempt(struct rebuild *r, const struct job_head *head, const cha
     return attempt_put(r->to, head->id, &attempt);
 }
 
-static int park(struct rebuild *r, struct found_job *job, const char *reason)
+static int park_job(struct rebuild *r, struct found_job *job, const char *reason)
 {
     char id[JOB_ID_TEXT_BYTES];
     struct job_head *head = &job->record.head;
@@ -87,53 +88,54 @@ static int park(struct rebuild *r, struct found_job *job, const char *reason)
     head->flags &=
         ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT | JOB_ASLEEP);
     job_id_format(head->id, id);
-    rebuild_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
+    rebuild_report(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
     return error || !batch.len
                ? error
                : job_batch_move_member(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
 }
 
-static int hold_back_queue(struct rebuild *r, const struct lane *lane)
+static int pause_queue_for_strays(struct rebuild *r, const struct lane *lane)
 {
     struct queue_balance *balance = rebuild_balance_of(r, lane);
     if (balance->held_back)
         return 0;
     balance->held_back = true;
-    rebuild_note(r, NOTE_PAUSED,
-                 "paused: queue %.*s has older copies of scheduled or ordered jobs; look at these "
-                 "first",
-                 SLICE_FMT(lane->queue_name));
-    return rebuild_pause(r, lane);
+    rebuild_report(
+        r, NOTE_PAUSED,
+        "paused: queue %.*s has older copies of scheduled or ordered jobs; look at these "
+        "first",
+        SLICE_FMT(lane->queue_name));
+    return rebuild_pause_queue(r, lane);
 }
 
 /* A job whose time has not come cannot have run, and would lose that time by being parked. */
-static bool is_early(const struct rebuild *r, const struct job_head *head)
+static bool is_not_yet_due(const struct rebuild *r, const struct job_head *head)
 {
     return head->state == JOB_SCHEDULED && head->due_ms > r->to->now_ms && !head->attempts;
 }
 
-static void note_still(struct rebuild *r, const struct job_head *head, const char *reason)
+static void report_unchanged_job(struct rebuild *r, const struct job_head *head, const char *reason)
 {
     char id[JOB_ID_TEXT_BYTES];
     job_id_format(head->id, id);
-    rebuild_note(r, NOTE_STILL, "still %s: job %s: %s", job_state_name((enum job_state)head->state),
-                 id, reason);
+    rebuild_report(r, NOTE_STILL, "still %s: job %s: %s",
+                   job_state_name((enum job_state)head->state), id, reason);
 }
 
-/* An early job is not parked, and an ordered one could be overtaken while it is. So these two pause
- * their queue. */
+/* Parks a job of which only an older copy is left. A job that is not yet due is not parked, and an
+ * ordered job could be overtaken while it is parked, so in these two cases the queue is paused. */
 static int keep_unsure_job(struct rebuild *r, const struct lane *lane, struct found_job *job)
 {
     const struct job_head *head = &job->record.head;
-    bool early = is_early(r, head);
-    int error = early || job->record.spec.ordered ? hold_back_queue(r, lane) : 0;
+    bool early = is_not_yet_due(r, head);
+    int error = early || job->record.spec.ordered ? pause_queue_for_strays(r, lane) : 0;
     if (error)
         return error;
     if (!early && head->state != JOB_PARKED)
-        return park(r, job, "only an older copy was left, so it may have ended since");
-    note_still(r, head,
-               early ? "only an older copy was left, so it may have been cancelled"
-                     : "only an older copy was left, so it may have been deleted");
+        return park_job(r, job, "only an older copy was left, so it may have ended since");
+    report_unchanged_job(r, head,
+                         early ? "only an older copy was left, so it may have been cancelled"
+                               : "only an older copy was left, so it may have been deleted");
     return 0;
 }
 
@@ -142,29 +144,31 @@ static int keep_job_that_lacks_steps(struct rebuild *r, struct found_job *job)
     static const char reason[] =
         "steps or signals may be lost; a retry runs such steps again, and waits for such signals";
     const struct job_head *head = &job->record.head;
-    bool early = is_early(r, head);
+    bool early = is_not_yet_due(r, head);
     if (!early && head->state != JOB_PARKED)
-        return park(r, job, reason);
-    note_still(r, head, early ? "signals may be lost; send them again" : reason);
+        return park_job(r, job, reason);
+    report_unchanged_job(r, head, early ? "signals may be lost; send them again" : reason);
     return 0;
 }
 
-/* The broker would cancel it for good. Parked, it can be retried, and then runs all the same. */
+/* Parks a job that waits for a spoiled job batch, because the broker would cancel it for good. A
+ * parked job can be retried, and then runs without waiting. */
 static int park_waiter(struct rebuild *r, struct found_job *job, struct slice batch)
 {
     char reason[REASON_BYTES];
     snprintf(reason, sizeof reason, "it waited for batch %.*s; a retry runs it without that",
              SLICE_FMT(batch));
     job->record.head.flags &= ~(uint32_t)JOB_AWAITS;
-    return park(r, job, reason);
+    return park_job(r, job, reason);
 }
 
-static int hold_back(struct rebuild *r, const struct lane *lane, struct found_job *job)
+static int hold_back_if_unsafe(struct rebuild *r, const struct lane *lane, struct found_job *job)
 {
     const struct record *record = &job->record;
     bool needs_all = (record->head.flags & (JOB_AWAITS | JOB_UNWANTED)) == JOB_AWAITS &&
                      record->head.state != JOB_PARKED && record->spec.run_if == RUN_IF_COMPLETED;
-    struct slice batch = needs_all ? rebuild_spoiled_batch(r, record->spec.after) : SLICE_EMPTY;
+    struct slice batch =
+        needs_all ? rebuild_find_spoiled_job_batch(r, record->spec.after) : SLICE_EMPTY;
     if (batch.len)
         return park_waiter(r, job, batch);
     return job->origin == ORIGIN_UNSURE ? keep_unsure_job(r, lane, job) : 0;
@@ -172,9 +176,10 @@ static int hold_back(struct rebuild *r, const struct lane *lane, struct found_jo
 
 /* ---- jobs ---- */
 
-/* Alerts and the limits of age go by the time at which a job was parked. */
-static int enter_place(struct rebuild *r, struct lane *lane, const struct job_head *head,
-                       bool was_parked, uint64_t step_bytes)
+/* A parked job keeps the time at which it was parked, because alerts and age limits depend on
+ * it. */
+static int add_to_state_index(struct rebuild *r, struct lane *lane, const struct job_head *head,
+                              bool was_parked, uint64_t step_bytes)
 {
     struct key k;
     struct dec d;
@@ -202,7 +207,7 @@ static int put_with_row(struct rebuild *r, struct lane *lane, struct found_job *
         error = unique_claim(r->to, head->lane, job->spec.unique_key, head->id);
     if (!error)
         error = job_put(r->to, head, &job->spec, job->args);
-    return error ? error : enter_place(r, lane, head, was_parked, found->step_bytes);
+    return error ? error : add_to_state_index(r, lane, head, was_parked, found->step_bytes);
 }
 
 static int put_in_lane(struct store *s, struct lane *lane, const struct record *job)
@@ -214,7 +219,8 @@ static int put_in_lane(struct store *s, struct lane *lane, const struct record *
     return error ? error : ready_put_inline(s, &job->head, &job->spec, job->args);
 }
 
-/* Lists find failing jobs by their attempts. */
+/* Makes up the last attempt of a failing job if its record is lost, because lists find failing jobs
+ * by their attempts. */
 static int replace_lost_attempt(struct rebuild *r, const struct job_head *head)
 {
     struct key k;
@@ -236,13 +242,16 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     struct queue_balance *balance = rebuild_balance_of(r, lane);
-    ++*(job.origin == ORIGIN_CURRENT ? &balance->current : &balance->strays);
+    if (job.origin == ORIGIN_CURRENT)
+        balance->current++;
+    else
+        balance->strays++;
     idmap_remove(&r->remains->unreadable, head->id);
     head->lane = lane->number;
     bool was_parked = head->state == JOB_PARKED;
     error = rebuild_steps(r, &job);
     if (!error)
-        error = hold_back(r, lane, &job);
+        error = hold_back_if_unsafe(r, lane, &job);
     if (!error && job.lacks_steps)
         error = keep_job_that_lacks_steps(r, &job);
     if (!error)
@@ -255,24 +264,25 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
                        : put_in_lane(r->to, lane, &job.record);
 }
 
-/* The job's row may be older than its attempts, and park() may have used the number. */
+/* Copies only the attempts that the job's old row counts. That row may be older than its attempts,
+ * and park_job() may have used the next number. */
 static int copy_attempt(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct record job;
     bool wanted = key.len == 16 && job_get(r->to, key_u64_at(key, 0), &job) == 0 &&
                   job_get(r->from, job.head.id, &job) == 0 &&
                   key_u64_at(key, 8) <= job.head.attempts;
-    return wanted ? rebuild_copy(r, table, key, value) : 0;
+    return wanted ? rebuild_copy_row(r, table, key, value) : 0;
 }
 
 int rebuild_jobs(struct rebuild *r)
 {
-    int error = rebuild_each(r, TABLE_GROUP, copy_group);
+    int error = rebuild_for_each_row(r, TABLE_GROUP, copy_group);
     if (!error)
-        error = rebuild_each(r, TABLE_JOB, copy_job);
+        error = rebuild_for_each_row(r, TABLE_JOB, copy_job);
     if (!error)
-        error = rebuild_each(r, TABLE_READY, copy_job);
+        error = rebuild_for_each_row(r, TABLE_READY, copy_job);
     if (!error)
-        error = rebuild_each(r, TABLE_ATTEMPT, copy_attempt);
-    return error ? error : rebuild_each(r, TABLE_CHECKPOINT, rebuild_copy);
+        error = rebuild_for_each_row(r, TABLE_ATTEMPT, copy_attempt);
+    return error ? error : rebuild_for_each_row(r, TABLE_CHECKPOINT, rebuild_copy_row);
 }

@@ -1,5 +1,6 @@
-/* rebuild_lanes.c: queues and lanes. A job only has the number of its lane, so its queue and kind
- * are lost with the lane's row, unless an older copy of that is left. */
+/* rebuild_lanes.c: rebuilds queues and lanes. A job stores only the number of its lane. So if the
+ * lane's row is lost, the job's queue and kind are lost too, unless an older copy of that row is
+ * left. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -19,7 +20,7 @@ struct queue_balance *rebuild_balance_of(struct rebuild *r, const struct lane *l
 
 /* ---- queues ---- */
 
-/* `stored` is NULL if its row is lost. */
+/* `stored` is NULL if the queue's row is lost; the queue is then paused. */
 static int add_queue(struct rebuild *r, struct slice name, const struct queue_record *stored)
 {
     struct queue *queue;
@@ -51,18 +52,18 @@ static int copy_queue(struct rebuild *r, enum table table, struct slice key, str
     return good ? add_queue(r, key, &stored) : 0;
 }
 
-static int need_queue(struct rebuild *r, struct slice name)
+static int ensure_queue(struct rebuild *r, struct slice name)
 {
     if (strmap_get(&r->balances, name))
         return 0;
     if (!slice_is(name, UNKNOWN_QUEUE))
-        rebuild_note(r, NOTE_PAUSED,
-                     "paused: queue %.*s, since it is unknown whether it was paused before",
-                     SLICE_FMT(name));
+        rebuild_report(r, NOTE_PAUSED,
+                       "paused: queue %.*s, since it is unknown whether it was paused before",
+                       SLICE_FMT(name));
     return add_queue(r, name, NULL);
 }
 
-int rebuild_pause(struct rebuild *r, const struct lane *lane)
+int rebuild_pause_queue(struct rebuild *r, const struct lane *lane)
 {
     lane->queue->record.paused = true;
     return queue_touch(r->to, lane->queue);
@@ -80,7 +81,7 @@ static int add_lane(struct rebuild *r, uint32_t number, const struct lane_record
         return idmap_put(&r->lanes, number, named->lane);
     struct lane_record empty = *record;
     empty.rows = 0;
-    int error = need_queue(r, record->queue);
+    int error = ensure_queue(r, record->queue);
     if (!error)
         error = lane_create(r->to, number, &empty);
     if (error)
@@ -96,19 +97,21 @@ static int add_lane(struct rebuild *r, uint32_t number, const struct lane_record
     return error ? error : lane_touch(r->to, named->lane);
 }
 
-static int add_doubtful_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
+static int add_lane_and_pause_queue(struct rebuild *r, uint32_t number,
+                                    const struct lane_record *record)
 {
     int error = add_lane(r, number, record);
-    return error ? error : rebuild_pause(r, idmap_get(&r->lanes, number));
+    return error ? error : rebuild_pause_queue(r, idmap_get(&r->lanes, number));
 }
 
 static int add_guessed_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
 {
-    rebuild_note(r, NOTE_PAUSED,
-                 "paused: queue %.*s; some jobs that are listed as %.*s may be of another kind, so "
-                 "read their args",
-                 SLICE_FMT(record->queue), SLICE_FMT(record->kind));
-    return add_doubtful_lane(r, number, record);
+    rebuild_report(
+        r, NOTE_PAUSED,
+        "paused: queue %.*s; some jobs that are listed as %.*s may be of another kind, so "
+        "read their args",
+        SLICE_FMT(record->queue), SLICE_FMT(record->kind));
+    return add_lane_and_pause_queue(r, number, record);
 }
 
 static int add_unknown_lane(struct rebuild *r, uint32_t number)
@@ -116,14 +119,16 @@ static int add_unknown_lane(struct rebuild *r, uint32_t number)
     char kind[32];
     snprintf(kind, sizeof kind, "unknown-%u", (unsigned)number);
     const struct lane_record record = {.queue = slice_str(UNKNOWN_QUEUE), .kind = slice_str(kind)};
-    rebuild_note(r, NOTE_PAUSED,
-                 "paused: queue " UNKNOWN_QUEUE "; its jobs of kind %s have lost their real queue "
-                 "and kind, so read their args and submit them again",
-                 kind);
-    return add_doubtful_lane(r, number, &record);
+    rebuild_report(r, NOTE_PAUSED,
+                   "paused: queue " UNKNOWN_QUEUE
+                   "; its jobs of kind %s have lost their real queue "
+                   "and kind, so read their args and submit them again",
+                   kind);
+    return add_lane_and_pause_queue(r, number, &record);
 }
 
-/* If the number meant something else in the data file, jobs from before that may be back. */
+/* Lane numbers are reused. If commits are lost and this number once meant another lane, jobs of
+ * that earlier lane may have come back, so the lane is only a guess. */
 static int copy_lane(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct dec d;
@@ -141,8 +146,8 @@ static int copy_lane(struct rebuild *r, enum table table, struct slice key, stru
 
 int rebuild_lanes(struct rebuild *r)
 {
-    int error = rebuild_each(r, TABLE_QUEUE, copy_queue);
-    return error ? error : rebuild_each(r, TABLE_LANE, copy_lane);
+    int error = rebuild_for_each_row(r, TABLE_QUEUE, copy_queue);
+    return error ? error : rebuild_for_each_row(r, TABLE_LANE, copy_lane);
 }
 
 int rebuild_lane_of(struct rebuild *r, uint32_t number, struct lane **ret)

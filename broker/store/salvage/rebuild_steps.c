@@ -8,9 +8,9 @@
 /* What is known of one job's steps. Slices borrow from the remains. */
 struct census {
     uint64_t id;
-    struct step_totals stored; /* count 0: they are lost, or there are none */
-    struct step_totals totals; /* for the new store; they also count placeholders */
-    struct step awaited;       /* number 0: none */
+    struct step_totals stored; /* the totals that were found; count 0: lost, or no steps */
+    struct step_totals totals; /* the totals for the new store, including placeholders */
+    struct step awaited;       /* the step that the job waits for; number 0: none */
     uint32_t copied;
     bool has_number[STEPS_MAX + 1];
 };
@@ -58,8 +58,9 @@ static int copy_steps(struct rebuild *r, struct census *c)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-/* Numbers have no gaps, and the other steps must keep theirs, since a call finds its batch by its
- * number. No handler asks for this name. */
+/* Stores a placeholder for a lost step, under a name that no handler asks for. Step numbers must
+ * have no gaps, and the other steps must keep theirs, because a step that calls other jobs finds
+ * their job batch by its number. */
 static int put_placeholder(struct rebuild *r, uint64_t id, uint32_t number)
 {
     char name[sizeof "(lost step 4294967295)"];
@@ -74,7 +75,8 @@ static int put_placeholder(struct rebuild *r, uint64_t id, uint32_t number)
     return step_put(r->to, id, &step);
 }
 
-/* Without the totals, nothing says whether the last steps are there. */
+/* Whether all steps were found. If the totals are lost, nothing shows whether the last steps are
+ * missing. */
 static bool is_complete(const struct census *c, const struct job_head *head)
 {
     return c->copied > 0 && c->copied == c->stored.count && c->copied == c->totals.count &&

@@ -1,5 +1,5 @@
-/* remains.c: gathers rows in the order of their age, so that later ones replace earlier ones: those
- * of the data file, strays where these are missing, and then the changes in the log. */
+/* remains.c: gathers rows from oldest to newest, so that later ones replace earlier ones: the rows
+ * of the data file, strays where those are missing, and then the changes in the log. */
 #include "broker/store/salvage/remains.h"
 
 #include <stdio.h>
@@ -12,8 +12,8 @@
 
 #define COMMIT_BYTES (4ull << 20)
 
-/* Finished jobs show which stray jobs must not come back. Settings, keys and counts are better
- * missing, which is reported, than outdated. */
+/* The tables whose strays are used. Finished jobs show which stray jobs must not come back. For
+ * settings, keys and counts, a reported loss is better than an outdated value. */
 #define STRAY_TABLES                                                                               \
     (1ull << TABLE_LANE | 1ull << TABLE_READY | 1ull << TABLE_JOB | 1ull << TABLE_HISTORY)
 
@@ -24,7 +24,7 @@ struct gathering {
 
 enum origin remains_origin(const struct remains *r, enum table table, uint64_t id)
 {
-    return (enum origin)value_number(idmap_get(&r->origins[table == TABLE_JOB], id));
+    return (enum origin)pointer_to_number(idmap_get(&r->origins[table == TABLE_JOB], id));
 }
 
 bool remains_have_gaps(const struct remains *r, enum table table)
@@ -48,7 +48,7 @@ static int add_row(struct remains *r, enum table table, struct slice key, struct
     return error ? error : engine_begin(r->rows);
 }
 
-static int note_lane(struct remains *r, struct slice key, struct slice value)
+static int record_lane_copy(struct remains *r, struct slice key, struct slice value)
 {
     struct dec d;
     struct lane_record lane;
@@ -76,7 +76,7 @@ static int note_lane(struct remains *r, struct slice key, struct slice value)
 static int on_current(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
-    int error = table == TABLE_LANE ? note_lane(g->r, key, value) : 0;
+    int error = table == TABLE_LANE ? record_lane_copy(g->r, key, value) : 0;
     return error ? error : add_row(g->r, table, key, value);
 }
 
@@ -89,8 +89,8 @@ static bool decode_unchecked(struct slice value, struct record *ret)
     return job_decode(&d, ret);
 }
 
-/* Nothing else refers to a job that is only in READY. Its ID and lane are in both the key and the
- * value, and count if these agree. */
+/* Records the ID of a damaged job that is only in READY, because no index names such a job. Its ID
+ * and lane are in both the key and the value, and are trusted if the two agree. */
 static int on_damaged(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
@@ -98,7 +98,7 @@ static int on_damaged(void *user, enum table table, struct slice key, struct sli
     bool known = table == TABLE_READY && key.len == KEY_READY_BYTES &&
                  decode_unchecked(value, &job) && job.head.id == key_u64_at(key, 5) &&
                  job.head.lane && job.head.lane == key_u32_at(key, 0);
-    return known ? idmap_put(&g->r->unreadable, job.head.id, number_value(job.head.lane)) : 0;
+    return known ? idmap_put(&g->r->unreadable, job.head.id, number_to_pointer(job.head.lane)) : 0;
 }
 
 /* A debounce replaces the args of a unique job, so an outdated copy may have the wrong ones. */
@@ -114,15 +114,16 @@ static int add_stray_job(struct gathering *g, enum table table, struct slice key
         return 0;
     enum origin origin = newer && !job.spec.unique_key.len ? ORIGIN_NEWER : ORIGIN_UNSURE;
     int error = add_row(r, table, key, value);
-    return error ? error
-                 : idmap_put(&r->origins[table == TABLE_JOB], job.head.id, number_value(origin));
+    return error
+               ? error
+               : idmap_put(&r->origins[table == TABLE_JOB], job.head.id, number_to_pointer(origin));
 }
 
 static int on_stray(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
     if (table == TABLE_LANE)
-        return note_lane(g->r, key, value);
+        return record_lane_copy(g->r, key, value);
     if (table != TABLE_HISTORY)
         return add_stray_job(g, table, key, value);
     bool newer = key.len == 8 && key_u64_at(key, 0) > g->history_last;
@@ -130,8 +131,8 @@ static int on_stray(void *user, enum table table, struct slice key, struct slice
     return wanted ? add_row(g->r, table, key, value) : 0;
 }
 
-/* 0 if it cannot be read. */
-static uint64_t id_high_of(struct engine *rows)
+/* Returns the highest job ID that the rows record, or 0 if it cannot be read. */
+static uint64_t read_id_high(struct engine *rows)
 {
     struct dec d;
     struct slice key = slice_str(META_ID_HIGH), value;
@@ -140,7 +141,7 @@ static uint64_t id_high_of(struct engine *rows)
     return good ? dec_u64(&d) : 0;
 }
 
-static uint64_t history_last_of(struct engine *rows)
+static uint64_t read_last_history_number(struct engine *rows)
 {
     struct key k;
     struct cursor c;
@@ -151,14 +152,15 @@ static uint64_t history_last_of(struct engine *rows)
     return last;
 }
 
-/* If no commit is lost, newer strays are from one that was never finished or acknowledged. */
+/* If no commit is lost, strays that are newer than the current rows are from a commit that was
+ * never finished or acknowledged, and are ignored. */
 static int gather_strays(struct gathering *g)
 {
     struct remains *r = g->r;
-    bool knows_high = id_high_of(r->rows) || !remains_have_gaps(r, TABLE_META);
-    g->id_high = r->commits_lost && knows_high ? id_high_of(r->rows) : UINT64_MAX;
-    g->history_last = r->commits_lost ? history_last_of(r->rows) : UINT64_MAX;
-    return lmdb_salvage_strays(r->file, STRAY_TABLES, on_stray, g);
+    bool knows_high = read_id_high(r->rows) || !remains_have_gaps(r, TABLE_META);
+    g->id_high = r->commits_lost && knows_high ? read_id_high(r->rows) : UINT64_MAX;
+    g->history_last = r->commits_lost ? read_last_history_number(r->rows) : UINT64_MAX;
+    return lmdb_salvage_read_strays(r->file, STRAY_TABLES, on_stray, g);
 }
 
 /* ---- the log ---- */
@@ -168,7 +170,8 @@ struct log {
     size_t gapless; /* no commit is missing before this byte */
 };
 
-/* Without its mark, the data file may need a log that is gone, or lack one that is there. */
+/* If the row with the stamp is lost, nothing says whether the data file needs a log, so commits may
+ * be lost. */
 static int read_log(struct remains *r, const char *directory, struct log *ret)
 {
     char why[256];
@@ -176,9 +179,9 @@ static int read_log(struct remains *r, const char *directory, struct log *ret)
     struct wal_round round;
     struct slice key = slice_str(META_FORMAT), value, plain;
     bool has_format = engine_get(r->rows, TABLE_META, key, &value) == 0;
-    bool marked = has_format && wal_stamp_decode(value, &round, &plain);
+    bool stamped = has_format && wal_stamp_decode(value, &round, &plain);
     r->commits_lost = !has_format || lmdb_salvage_is_outdated(r->file);
-    if (!marked)
+    if (!stamped)
         return r->commits_lost ? wal_file_salvage(directory, NULL, &ret->changes, &ret->gapless)
                                : 0;
     int error = wal_read_pending(r->rows, directory, &ret->changes, &torn, why, sizeof why);
@@ -195,19 +198,19 @@ static int apply_log(struct remains *r, const struct log *log)
 {
     struct slice rest = buf_slice(&log->changes);
     int error = write_set_apply(slice_of(rest.data, log->gapless), r->rows);
-    r->sure_id = id_high_of(r->rows);
+    r->sure_id = read_id_high(r->rows);
     if (error || rest.len == log->gapless)
         return error;
     slice_skip(&rest, log->gapless);
     return write_set_apply(rest, r->rows);
 }
 
-static int gather(struct remains *r, const char *directory)
+static int gather_rows(struct remains *r, const char *directory)
 {
     struct gathering g = {.r = r};
     struct log log = {0};
     buf_init(&log.changes, WAL_BYTES);
-    int error = lmdb_salvage_current(r->file, on_current, on_damaged, &g);
+    int error = lmdb_salvage_read_current(r->file, on_current, on_damaged, &g);
     if (!error)
         error = read_log(r, directory, &log);
     if (!error)
@@ -226,7 +229,7 @@ int remains_gather(struct remains *r, const char *directory, char *why, size_t w
         error = lmdb_salvage_open(&r->file, path, why, why_size);
     if (error)
         return error;
-    error = gather(r, directory);
+    error = gather_rows(r, directory);
     bool of_engine = error == MUSTER_ENOSPACE || error == MUSTER_EIO;
     if (error)
         snprintf(why, why_size, "%s", of_engine ? r->rows->error : err_text(error));

@@ -10,21 +10,21 @@
 /* Where the row of a job was found. */
 enum origin {
     ORIGIN_CURRENT,
-    ORIGIN_NEWER,  /* a stray of a job that is younger than all current ones: its commit is lost */
+    ORIGIN_NEWER,  /* a stray that is younger than all current jobs: its commit is lost */
     ORIGIN_UNSURE, /* any other stray: the job may have changed or ended since */
 };
 
 /* What the rows of a lane say, whether they are current or strays. */
 struct lane_copy {
     struct lane_record record; /* owns its slices */
-    bool disputed;             /* they disagree, since a lane's number can be reused */
+    bool disputed;             /* the rows disagree, since a lane's number can be reused */
 };
 
 struct remains {
     struct engine *rows;       /* in a transaction */
     struct lmdb_salvage *file; /* knows the gaps; NULL: there are none */
-    bool commits_lost;         /* the last ones are or may be */
-    uint64_t sure_id;          /* then: no commit is missing up to this ID; 0: unknown */
+    bool commits_lost;         /* the last commits are or may be lost */
+    uint64_t sure_id;          /* if so, none is missing up to this job ID; 0: unknown */
     struct idmap origins[2];   /* of stray jobs in READY and in JOB: ID -> enum origin */
     struct idmap lanes;        /* number -> struct lane_copy */
     struct idmap unreadable;   /* ID -> lane, of damaged rows in READY that still show both */
@@ -35,20 +35,20 @@ struct remains {
  * rest of `r` starts as 0; call remains_fini() even after an error. */
 int remains_gather(struct remains *r, const char *directory, char *why,
                    size_t why_size) MUSTER_MUSTCHECK;
-/* Leaves r->rows alone. */
+/* Frees everything except r->rows, which belongs to the caller. */
 void remains_fini(struct remains *r);
 
-/* `table` is READY or JOB. */
+/* Says where the job's row was found. `table` is TABLE_READY or TABLE_JOB. */
 enum origin remains_origin(const struct remains *r, enum table table, uint64_t id);
 bool remains_have_gaps(const struct remains *r, enum table table);
 
-/* For maps whose values are numbers other than 0. */
-static inline void *number_value(uint32_t number)
+/* Stores a number other than 0 as the value of a map, whose values are pointers. */
+static inline void *number_to_pointer(uint32_t number)
 {
     return (void *)(uintptr_t)number;
 }
 
-static inline uint32_t value_number(const void *value)
+static inline uint32_t pointer_to_number(const void *value)
 {
     return (uint32_t)(uintptr_t)value;
 }

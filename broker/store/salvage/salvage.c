@@ -1,6 +1,6 @@
-/* salvage.c: the files. Everything is built in a folder of its own. The damaged files get a second
- * name in the folder that keeps them before the new data file replaces the old one, so the
- * directory is never without one of the two. */
+/* salvage.c: the files and folders of a salvage. The new store is built in a folder of its own. The
+ * damaged files are linked into another folder before the new data file replaces the old one, so
+ * the directory always has one of the two. */
 #include "broker/store/salvage/salvage.h"
 
 #include <errno.h>
@@ -51,15 +51,18 @@ static int rebuild_from(struct salvaging *s, struct remains *remains)
     return error;
 }
 
-static int build(struct salvaging *s)
+static int build_store(struct salvaging *s)
 {
     char path[FILE_PATH_BYTES];
     struct remains remains = {0};
     int error = file_path(path, s->work, REMAINS_FILE, s->why, s->why_size);
     if (!error)
         error = engine_lmdb_file(&remains.rows, path, FILE_WRITE, s->why, s->why_size);
-    if (!error && (error = engine_begin(remains.rows)) != 0)
-        snprintf(s->why, s->why_size, "%s", remains.rows->error);
+    if (!error) {
+        error = engine_begin(remains.rows);
+        if (error)
+            snprintf(s->why, s->why_size, "%s", remains.rows->error);
+    }
     if (!error)
         error = remains_gather(&remains, s->x->data, s->why, s->why_size);
     if (!error)
@@ -81,13 +84,15 @@ static int build_with_report(struct salvaging *s)
     char damage[VERIFY_TEXT_BYTES + 16];
     snprintf(damage, sizeof damage, "damage: %s", s->x->damaged.verify.first);
     on_note(s, NOTE_DAMAGE, damage);
-    error = build(s);
-    if ((ferror(s->report) | fclose(s->report)) && !error)
+    error = build_store(s);
+    bool write_failed = ferror(s->report) != 0;
+    bool close_failed = fclose(s->report) != 0;
+    if ((write_failed || close_failed) && !error)
         error = file_failed(s->why, s->why_size, "write", path);
     return error ? error : file_sync(path, s->why, s->why_size);
 }
 
-static int check_result(struct salvaging *s)
+static int verify_new_store(struct salvaging *s)
 {
     struct verify *v = &s->x->saved.verify;
     *v = (struct verify){.schedule_valid = s->x->damaged.verify.schedule_valid};
@@ -103,22 +108,25 @@ static int check_result(struct salvaging *s)
 
 /* ---- the folders ---- */
 
-static void remove_work(const char *work)
+static void remove_work_folder(const char *work)
 {
     file_remove(work, REMAINS_FILE);
     file_remove(work, SALVAGE_REPORT);
     folder_remove_data(work);
 }
 
-/* Sets x->aside to the last folder damaged-N that exists, plus `ahead`; empty for 0. */
-static int find_aside(struct salvaging *s, unsigned ahead)
+/* Sets x->aside to the folder damaged-N, where N is the last existing number plus `ahead`. Leaves
+ * it empty if N is 0. */
+static int find_aside_folder(struct salvaging *s, unsigned ahead)
 {
     char name[32];
     unsigned count = 0;
     int error = 0;
-    for (; !error; count += !error) {
+    while (!error) {
         snprintf(name, sizeof name, "damaged-%u", count + 1);
         error = file_find(s->x->data, name, s->why, s->why_size);
+        if (!error)
+            count++;
     }
     snprintf(name, sizeof name, "damaged-%u", count + ahead);
     if (error != MUSTER_ENOTFOUND)
@@ -126,8 +134,8 @@ static int find_aside(struct salvaging *s, unsigned ahead)
     return count + ahead ? file_path(s->x->aside, s->x->data, name, s->why, s->why_size) : 0;
 }
 
-/* Copies the file only where it cannot have two names. */
-static int keep_aside(struct salvaging *s, const char *folder, const char *name)
+/* Makes a hard link, and copies the file only if that is not possible. */
+static int link_into_aside_folder(struct salvaging *s, const char *folder, const char *name)
 {
     char from[FILE_PATH_BYTES], to[FILE_PATH_BYTES];
     uint64_t bytes;
@@ -140,23 +148,23 @@ static int keep_aside(struct salvaging *s, const char *folder, const char *name)
     return file_copy(from, to, &bytes, &sum, NULL, NULL, s->why, s->why_size);
 }
 
-static int fill_aside(struct salvaging *s)
+static int fill_aside_folder(struct salvaging *s)
 {
     bool made;
-    int error = find_aside(s, 1);
+    int error = find_aside_folder(s, 1);
     if (!error)
         error = folder_for_new(s->x->aside, NULL, &made, s->why, s->why_size);
     if (!error)
-        error = keep_aside(s, s->x->data, DATA_FILE);
+        error = link_into_aside_folder(s, s->x->data, DATA_FILE);
     if (!error)
-        error = keep_aside(s, s->x->data, WAL_FILE);
+        error = link_into_aside_folder(s, s->x->data, WAL_FILE);
     if (!error)
-        error = keep_aside(s, s->work, SALVAGE_REPORT);
+        error = link_into_aside_folder(s, s->work, SALVAGE_REPORT);
     return error ? error : lmdb_file_sync_directory(s->x->aside, s->why, s->why_size);
 }
 
-/* The new data file has no mark, so it ignores the old log if that stays. */
-static int replace(struct salvaging *s)
+/* The new data file has no stamp, so it ignores the old log if a crash leaves that behind. */
+static int replace_data_file(struct salvaging *s)
 {
     const char *data = s->x->data;
     char path[FILE_PATH_BYTES];
@@ -164,7 +172,7 @@ static int replace(struct salvaging *s)
     if (!error)
         error = file_sync(path, s->why, s->why_size);
     if (!error)
-        error = fill_aside(s);
+        error = fill_aside_folder(s);
     if (!error)
         error = file_rename(data, WORK_FOLDER "/" DATA_FILE, DATA_FILE, s->why, s->why_size);
     if (error)
@@ -179,18 +187,18 @@ static int replace(struct salvaging *s)
 static int salvage_locked(struct salvaging *s)
 {
     bool made;
-    remove_work(s->work); /* of a run that was interrupted */
+    remove_work_folder(s->work); /* left by an interrupted run */
     if (!s->x->damaged.verify.problems)
-        return find_aside(s, 0);
+        return find_aside_folder(s, 0);
     int error = folder_for_new(s->work, NULL, &made, s->why, s->why_size);
     if (!error)
         error = build_with_report(s);
     file_remove(s->work, REMAINS_FILE);
     if (!error)
-        error = check_result(s);
+        error = verify_new_store(s);
     if (!error)
-        error = replace(s);
-    remove_work(s->work);
+        error = replace_data_file(s);
+    remove_work_folder(s->work);
     size_t len = strlen(s->why);
     if (error == MUSTER_ENOSPACE)
         snprintf(s->why + len, s->why_size - len,
@@ -204,8 +212,9 @@ static const char *quote_for(const char *word)
     return word[strcspn(word, " \t\"$&;()<>|*?")] ? "'" : "";
 }
 
-/* The musterd of a library's package is not on the PATH, so it is named as it was started. */
-void salvage_advise(int error, const char *data, char *why, size_t why_size)
+/* The advice names musterd as it was started, because the one in a library's package is not on the
+ * PATH. */
+void salvage_append_advice(int error, const char *data, char *why, size_t why_size)
 {
     if (error != MUSTER_EDAMAGED)
         return;
@@ -217,7 +226,7 @@ void salvage_advise(int error, const char *data, char *why, size_t why_size)
              quote_for(data));
 }
 
-void salvage_advise_backup(int error, char *why, size_t why_size)
+void salvage_append_backup_advice(int error, char *why, size_t why_size)
 {
     size_t len = strlen(why);
     if (error == MUSTER_EDAMAGED)
@@ -238,7 +247,7 @@ int salvage_run(struct salvage *x, char *why, size_t why_size)
     }
     if (!error && x->damaged.is_backup) {
         snprintf(why, why_size, "%.150s is a backup", x->data);
-        salvage_advise_backup(MUSTER_EDAMAGED, why, why_size);
+        salvage_append_backup_advice(MUSTER_EDAMAGED, why, why_size);
         return MUSTER_EINVAL;
     }
     if (!error)

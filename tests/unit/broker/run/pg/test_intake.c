@@ -118,7 +118,7 @@ int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
     return 0;
 }
 
-int inbox_sleep(struct inbox *i, bool asleep)
+int inbox_set_asleep(struct inbox *i, bool asleep)
 {
     (void)i;
     (void)asleep;

@@ -242,10 +242,10 @@ static void judge_move_in(struct fixture *fx, int error)
 {
     (void)fx;
     uint64_t rows[2];
-    assert_int_equal(db_ask(&db, rows, 2,
-                            "SELECT (SELECT count(*) FROM muster.log WHERE shard = %u),"
-                            " (SELECT count(*) FROM muster.snap WHERE shard = %u)",
-                            shard, shard),
+    assert_int_equal(db_query_numbers(&db, rows, 2,
+                                      "SELECT (SELECT count(*) FROM muster.log WHERE shard = %u),"
+                                      " (SELECT count(*) FROM muster.snap WHERE shard = %u)",
+                                      shard, shard),
                      0);
     assert_int_equal(rows[0], !error);
     assert_int_equal(rows[1], !error);
@@ -307,7 +307,7 @@ static int follow_empty_shard(struct fixture *fx)
 
 static int follow_after_reboot(struct fixture *fx)
 {
-    local_copy_distrust(target);
+    local_copy_invalidate(target);
     return follow_empty_shard(fx);
 }
 
@@ -316,8 +316,9 @@ static void judge_aside(struct fixture *fx, int error)
     char aside[128], copy[128];
     uint64_t epoch;
     assert_int_equal(db_run(&db, "ROLLBACK"), 0);
-    assert_int_equal(db_ask(&db, &epoch, 1, "SELECT epoch FROM muster.log WHERE shard = %u", shard),
-                     0);
+    assert_int_equal(
+        db_query_numbers(&db, &epoch, 1, "SELECT epoch FROM muster.log WHERE shard = %u", shard),
+        0);
     snprintf(aside, sizeof aside, "%s/aside-%llu-2", target, (unsigned long long)epoch);
     snprintf(copy, sizeof copy, "%s/postgresql", target);
     assert_true(has_all_jobs(aside) || (error && has_all_jobs(copy)));
@@ -354,10 +355,11 @@ static void judge_migration(struct fixture *fx, int error)
 {
     (void)fx;
     uint64_t found[2];
-    assert_int_equal(db_ask(&db, found, 2,
-                            "SELECT (count(*) > 0)::int, (to_regclass('muster_views.jobs')"
-                            " IS NOT NULL)::int FROM muster.version"),
-                     0);
+    assert_int_equal(
+        db_query_numbers(&db, found, 2,
+                         "SELECT (count(*) > 0)::int, (to_regclass('muster_views.jobs')"
+                         " IS NOT NULL)::int FROM muster.version"),
+        0);
     assert_int_equal(found[0], !error);
     assert_int_equal(found[1], !error);
     assert_int_equal(db_run(&db, UNDO_MIGRATION), 0);

@@ -34,7 +34,7 @@ static uint64_t ask(const char *format, uint32_t shard)
     char sql[256];
     uint64_t number;
     snprintf(sql, sizeof sql, "%s%u", format, shard);
-    assert_int_equal(db_ask(&db, &number, 1, "%s", sql), 0);
+    assert_int_equal(db_query_numbers(&db, &number, 1, "%s", sql), 0);
     return number;
 }
 
@@ -77,7 +77,7 @@ static void the_log_makes_the_same_copy(void **state)
     fx_lane(fx, 1, "default", "mail");
     work(fx, 10);
     uint32_t sum = sum_of(fx);
-    local_copy_distrust(fx->dir);
+    local_copy_invalidate(fx->dir);
     fx_reopen(fx);
     assert_int_equal(sum_of(fx), sum);
     assert_int_equal(fx_rows(fx, TABLE_READY), 10);
@@ -102,7 +102,7 @@ static void a_snapshot_makes_the_same_copy(void **state)
     struct fixture *fx = *state;
     work_until_snapshot(fx);
     uint32_t sum = sum_of(fx);
-    local_copy_distrust(fx->dir);
+    local_copy_invalidate(fx->dir);
     fx_reopen(fx);
     assert_int_equal(sum_of(fx), sum);
     fx_verify(fx);
@@ -116,7 +116,7 @@ static void half_a_snapshot_is_no_copy(void **state)
     work_until_snapshot(fx);
     uint32_t sum = sum_of(fx);
     engine_destroy(store_detach(&fx->store));
-    local_copy_distrust(fx->dir);
+    local_copy_invalidate(fx->dir);
     assert_int_equal(local_copy_open(&copy, &fx->options), 0);
     assert_int_equal(db_run(&db,
                             "INSERT INTO muster.snap SELECT shard, number, -1, epoch, '\\xff'"
@@ -245,7 +245,7 @@ static void each_commit_happens_once(void **state)
     assert_null(failed);
     uint32_t sum = sum_of(fx);
     assert_int_equal(fx_rows(fx, TABLE_READY), 100);
-    local_copy_distrust(fx->dir);
+    local_copy_invalidate(fx->dir);
     fx_reopen(fx);
     assert_int_equal(sum_of(fx), sum);
     fx_verify(fx);
