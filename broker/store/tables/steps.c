@@ -3,11 +3,9 @@
 
 #include "proto/base/compare.h"
 
-#define STEP_BOUND 128 /* bytes of a step's numbers and lengths */
-#define PACKED_MESSAGES_BYTES                                                                      \
-    8192 /* bytes of error messages that the history keeps for one job                             \
-          */
-#define TOTALS_BOUND (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
+#define STEP_BOUND            128  /* bytes of a step's numbers and lengths */
+#define PACKED_MESSAGES_BYTES 8192 /* of error messages that the history keeps for one job */
+#define TOTALS_BOUND          (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
 
 /* ---- records ---- */
 
