@@ -4,11 +4,11 @@
 
 #include "proto/base/limits.h"
 
-/* Of a reply body, which contains args and results. */
+/* The deepest nesting of a reply body, which contains args and results a few levels down. */
 #define ANSWER_DEPTH_MAX (VALUE_DEPTH_MAX + 4)
 
-/* Takes `len` bytes; returns false if there are fewer. */
-static bool take(struct wire_reader *r, size_t len, const uint8_t **ret)
+/* Consumes `len` bytes; returns false if fewer are left. */
+static bool read_bytes(struct wire_reader *r, size_t len, const uint8_t **ret)
 {
     if (len > r->left.len)
         return false;
@@ -18,10 +18,10 @@ static bool take(struct wire_reader *r, size_t len, const uint8_t **ret)
 }
 
 /* Reads a big-endian number of 1, 2, 4 or 8 bytes. */
-static bool big_endian(struct wire_reader *r, size_t width, uint64_t *ret)
+static bool read_big_endian(struct wire_reader *r, size_t width, uint64_t *ret)
 {
     const uint8_t *p;
-    if (!take(r, width, &p))
+    if (!read_bytes(r, width, &p))
         return false;
     uint64_t value = 0;
     for (size_t i = 0; i < width; i++)
@@ -30,11 +30,11 @@ static bool big_endian(struct wire_reader *r, size_t width, uint64_t *ret)
     return true;
 }
 
-static int token_bytes(struct wire_reader *r, enum wire_kind kind, uint64_t len,
-                       struct wire_token *ret)
+static int read_bytes_token(struct wire_reader *r, enum wire_kind kind, uint64_t len,
+                            struct wire_token *ret)
 {
     const uint8_t *p;
-    if (len > r->left.len || !take(r, (size_t)len, &p))
+    if (len > r->left.len || !read_bytes(r, (size_t)len, &p))
         return MUSTER_EPROTO;
     ret->kind = kind;
     ret->bytes = slice_of(p, (size_t)len);
@@ -43,8 +43,8 @@ static int token_bytes(struct wire_reader *r, enum wire_kind kind, uint64_t len,
 
 /* Every entry has at least one byte, so a header that claims more entries than there are bytes is
  * refused here. */
-static int token_container(struct wire_reader *r, enum wire_kind kind, uint64_t count,
-                           struct wire_token *ret)
+static int set_container_token(struct wire_reader *r, enum wire_kind kind, uint64_t count,
+                               struct wire_token *ret)
 {
     if ((kind == WIRE_MAP ? 2 * count : count) > r->left.len)
         return MUSTER_EPROTO;
@@ -53,23 +53,23 @@ static int token_container(struct wire_reader *r, enum wire_kind kind, uint64_t 
     return 0;
 }
 
-static int token_uint(uint64_t value, struct wire_token *ret)
+static int set_uint_token(uint64_t value, struct wire_token *ret)
 {
     ret->kind = WIRE_UINT;
     ret->uint = value;
     return 0;
 }
 
-static int token_int(int64_t value, struct wire_token *ret)
+static int set_int_token(int64_t value, struct wire_token *ret)
 {
     if (value >= 0)
-        return token_uint((uint64_t)value, ret);
+        return set_uint_token((uint64_t)value, ret);
     ret->kind = WIRE_INT;
     ret->sint = value;
     return 0;
 }
 
-static int token_float(size_t width, uint64_t bits, struct wire_token *ret)
+static int set_float_token(size_t width, uint64_t bits, struct wire_token *ret)
 {
     ret->kind = WIRE_FLOAT;
     if (width == 4) {
@@ -102,11 +102,11 @@ static const struct head {
     [0x1d] = {ARRAY, 4}, [0x1e] = {MAP, 2},  [0x1f] = {MAP, 4},
 };
 
-static int read_headed(struct wire_reader *r, uint8_t byte, struct wire_token *ret)
+static int read_tagged_value(struct wire_reader *r, uint8_t byte, struct wire_token *ret)
 {
     const struct head *head = &heads[byte & 31];
     uint64_t number = 0;
-    if (!big_endian(r, head->width, &number))
+    if (!read_big_endian(r, head->width, &number))
         return MUSTER_EPROTO;
     switch (head->kind) {
     case NIL:
@@ -117,19 +117,19 @@ static int read_headed(struct wire_reader *r, uint8_t byte, struct wire_token *r
         ret->boolean = byte == 0xc3;
         return 0;
     case BIN:
-        return token_bytes(r, WIRE_BIN, number, ret);
+        return read_bytes_token(r, WIRE_BIN, number, ret);
     case STR:
-        return token_bytes(r, WIRE_STR, number, ret);
+        return read_bytes_token(r, WIRE_STR, number, ret);
     case FLOAT:
-        return token_float(head->width, number, ret);
+        return set_float_token(head->width, number, ret);
     case UINT:
-        return token_uint(number, ret);
+        return set_uint_token(number, ret);
     case INT:
-        return token_int(sign_extend(number, head->width), ret);
+        return set_int_token(sign_extend(number, head->width), ret);
     case ARRAY:
-        return token_container(r, WIRE_ARRAY, number, ret);
+        return set_container_token(r, WIRE_ARRAY, number, ret);
     case MAP:
-        return token_container(r, WIRE_MAP, number, ret);
+        return set_container_token(r, WIRE_MAP, number, ret);
     default: /* 0xc1 and the ext types */
         return MUSTER_EPROTO;
     }
@@ -138,23 +138,23 @@ static int read_headed(struct wire_reader *r, uint8_t byte, struct wire_token *r
 int wire_read(struct wire_reader *r, struct wire_token *ret)
 {
     const uint8_t *p;
-    if (!take(r, 1, &p))
+    if (!read_bytes(r, 1, &p))
         return MUSTER_EPROTO;
     uint8_t byte = *p;
     if (byte < 0x80)
-        return token_uint(byte, ret);
+        return set_uint_token(byte, ret);
     if (byte < 0x90)
-        return token_container(r, WIRE_MAP, byte & 0x0f, ret);
+        return set_container_token(r, WIRE_MAP, byte & 0x0f, ret);
     if (byte < 0xa0)
-        return token_container(r, WIRE_ARRAY, byte & 0x0f, ret);
+        return set_container_token(r, WIRE_ARRAY, byte & 0x0f, ret);
     if (byte < 0xc0)
-        return token_bytes(r, WIRE_STR, byte & 0x1f, ret);
+        return read_bytes_token(r, WIRE_STR, byte & 0x1f, ret);
     if (byte >= 0xe0)
-        return token_int(sign_extend(byte, 1), ret);
-    return read_headed(r, byte, ret);
+        return set_int_token(sign_extend(byte, 1), ret);
+    return read_tagged_value(r, byte, ret);
 }
 
-static int skip(struct wire_reader *r, size_t depth_max, struct slice *ret_bytes)
+static int skip_value(struct wire_reader *r, size_t depth_max, struct slice *ret_bytes)
 {
     const uint8_t *start = r->left.data;
     uint64_t open[ANSWER_DEPTH_MAX]; /* remaining entries at each level */
@@ -181,22 +181,22 @@ static int skip(struct wire_reader *r, size_t depth_max, struct slice *ret_bytes
 
 int wire_skip(struct wire_reader *r, struct slice *ret_bytes)
 {
-    return skip(r, ANSWER_DEPTH_MAX, ret_bytes);
+    return skip_value(r, ANSWER_DEPTH_MAX, ret_bytes);
 }
 
-static int check(struct slice bytes, size_t depth_max)
+static int check_single_value(struct slice bytes, size_t depth_max)
 {
     struct wire_reader r = {bytes};
-    int error = skip(&r, depth_max, NULL);
+    int error = skip_value(&r, depth_max, NULL);
     return !error && r.left.len ? MUSTER_EPROTO : error;
 }
 
 int wire_value_check(struct slice bytes)
 {
-    return check(bytes, VALUE_DEPTH_MAX);
+    return check_single_value(bytes, VALUE_DEPTH_MAX);
 }
 
 int wire_answer_check(struct slice bytes)
 {
-    return check(bytes, ANSWER_DEPTH_MAX);
+    return check_single_value(bytes, ANSWER_DEPTH_MAX);
 }

@@ -8,7 +8,7 @@
 /* Returns 0 if `bytes` are exactly one valid msgpack value, nested at most 32 levels deep and
  * without ext types; otherwise MUSTER_EPROTO. */
 int wire_value_check(struct slice bytes) MUSTER_MUSTCHECK;
-/* The same for a reply body, which contains such values a few levels deeper. */
+/* Like wire_value_check(), for a reply body, which contains such values a few levels deeper. */
 int wire_answer_check(struct slice bytes) MUSTER_MUSTCHECK;
 
 /* A pull reader for untrusted msgpack. Every call checks how much is left. */

@@ -10,16 +10,17 @@
 
 #define CONNECT_MS   2000
 #define HANDSHAKE_MS 10000 /* long, because thousands of peers may reconnect at once */
-/* If there are other addresses: the time for the first try; it doubles for each later one. */
+/* The shorter time limits of a first try while there are other addresses to try. They double with
+ * each failure. */
 #define CONNECT_FIRST_MS   500
 #define HANDSHAKE_FIRST_MS 2000
 /* How long to wait for a name server. Its answer may still arrive for the next try. If the name was
  * known before, its earlier addresses are tried meanwhile. */
 #define LOOKUP_MS       800
 #define LOOKUP_KNOWN_MS 500
-/* This only detects dead connections; sessions have heartbeats of their own. The broker is not
- * given a time to live, because libzmq would then keep a timer per connection there, and search all
- * of them to find one. */
+/* ZMTP's heartbeat only detects dead connections; sessions have heartbeats of their own. The broker
+ * is not given a time to live, because libzmq would then keep a timer per connection there, and
+ * search all of them to find one. */
 #define ZMTP_HEARTBEAT_MS 10000
 #define ZMTP_TIMEOUT_MS   60000
 #define FRAME_MAX         (1 << 30)
@@ -55,8 +56,8 @@ static void close_socket(struct conn *c, int linger_ms)
 
 void conn_close(struct conn *c, int linger_ms)
 {
-    c->opening = c->asking = false;
-    c->given_up = c->given_up || c->up;
+    c->opening = c->resolving = false;
+    c->closed_while_up = c->closed_while_up || c->up;
     close_socket(c, c->up ? linger_ms : 0);
 }
 
@@ -68,8 +69,8 @@ void conn_fini(struct conn *c, int linger_ms)
 
 /* ---- errors ---- */
 
-/* Keeps the most informative error. */
-static void complain(struct conn *c, enum conn_trouble trouble, const char *text)
+/* Records an error, unless this round of tries already has one that is at least as informative. */
+static void record_error(struct conn *c, enum conn_trouble trouble, const char *text)
 {
     const char *address = c->addresses.text[c->at];
     if (trouble <= c->trouble)
@@ -80,22 +81,22 @@ static void complain(struct conn *c, enum conn_trouble trouble, const char *text
                    same ? "" : address + strlen("tcp://"), same ? "" : ")");
 }
 
-static enum conn_event nameless(struct conn *c, int error)
+static enum conn_event on_dns_failed(struct conn *c, int error)
 {
     char text[400];
-    struct hosts of = {0};
-    (void)hosts_split(c->endpoint, &of);
-    const char *name = of.count == 1 ? of.list[0].host : c->endpoint + strlen("tcp://");
+    struct hosts hosts = {0};
+    (void)hosts_split(c->endpoint, &hosts);
+    const char *name = hosts.count == 1 ? hosts.list[0].host : c->endpoint + strlen("tcp://");
     (void)snprintf(text, sizeof text,
                    error == EAI_AGAIN ? "no name server answers for \"%s\"" : "unknown host \"%s\"",
                    name);
-    complain(c, CONN_DNS_FAILED, text);
+    record_error(c, CONN_DNS_FAILED, text);
     return CONN_DOWN;
 }
 
 /* ---- attempts ---- */
 
-static uint64_t patience(const struct conn *c, uint64_t first, uint64_t most)
+static uint64_t try_timeout_ms(const struct conn *c, uint64_t first, uint64_t most)
 {
     uint64_t wait = first << (c->failures < 8 ? c->failures : 8);
     return c->addresses.count < 2 || wait > most ? most : wait;
@@ -116,57 +117,60 @@ static int open_socket(struct conn *c, const char *address)
 }
 
 /* Tries the next address, starting from c->at. Returns CONN_DOWN if none is left. */
-static enum conn_event attempt(struct conn *c, uint64_t now)
+static enum conn_event try_address(struct conn *c, uint64_t now)
 {
     for (; c->at < c->addresses.count; c->at++) {
         if (!open_socket(c, c->addresses.text[c->at])) {
-            c->due_ms = now + patience(c, CONNECT_FIRST_MS, CONNECT_MS);
+            c->due_ms = now + try_timeout_ms(c, CONNECT_FIRST_MS, CONNECT_MS);
             return CONN_NOTHING;
         }
-        complain(c, CONN_UNREACHABLE, zmq_strerror(errno));
+        record_error(c, CONN_UNREACHABLE, zmq_strerror(errno));
         close_socket(c, 0);
     }
     c->failures++;
     return CONN_DOWN;
 }
 
-/* The address that worked last is tried first, or last. */
-static enum conn_event begin(struct conn *c, uint64_t now)
+/* Starts a round over all addresses. The address that worked last is moved to the front. If our
+ * user closed that connection while it worked, the broker there was of no use, so the address is
+ * moved to the end instead. */
+static enum conn_event start_tries(struct conn *c, uint64_t now)
 {
     struct addresses *a = &c->addresses;
     size_t at = 0, end = a->count - 1;
     while (at < end && strcmp(a->text[at], c->last) != 0)
         at++;
     if (strcmp(a->text[at], c->last) == 0) {
-        if (c->given_up)
+        if (c->closed_while_up)
             memmove(a->text[at], a->text[at + 1], (end - at) * sizeof a->text[0]);
         else
             memmove(a->text[1], a->text[0], at * sizeof a->text[0]);
-        memcpy(a->text[c->given_up ? end : 0], c->last, sizeof c->last);
+        memcpy(a->text[c->closed_while_up ? end : 0], c->last, sizeof c->last);
     }
     c->at = c->keys_tried = 0;
-    return attempt(c, now);
+    return try_address(c, now);
 }
 
 /* Tries the same address with the broker's next possible key, or the next address. */
-static enum conn_event attempt_next(struct conn *c, bool other_key, uint64_t now)
+static enum conn_event try_next_key_or_address(struct conn *c, bool other_key, uint64_t now)
 {
     size_t keys = c->curve ? c->curve->server_count : 1;
     close_socket(c, 0);
-    if (other_key && ++c->keys_tried < keys) {
+    if (other_key && c->keys_tried + 1 < keys) {
+        c->keys_tried++;
         c->key = (c->key + 1) % keys;
     } else {
         c->keys_tried = 0;
         c->at++;
     }
-    return attempt(c, now);
+    return try_address(c, now);
 }
 
 /* ---- names ---- */
 
 /* Returns true if c->addresses are current. Otherwise *ret_error says why not: EAI_AGAIN if there
  * is no answer yet. */
-static bool take_answer(struct conn *c, int *ret_error)
+static bool collect_dns_answer(struct conn *c, int *ret_error)
 {
     struct addresses found;
     *ret_error = EAI_AGAIN;
@@ -179,49 +183,50 @@ static bool take_answer(struct conn *c, int *ret_error)
     return true;
 }
 
-/* While name servers do not answer, tries the broker's earlier addresses. */
-static enum conn_event look_up(struct conn *c, uint64_t now)
+/* Starts connecting when the lookup has answered. If it times out, the broker's earlier addresses
+ * are tried. */
+static enum conn_event poll_dns_lookup(struct conn *c, uint64_t now)
 {
     int error;
-    bool told = take_answer(c, &error);
-    if (!told && c->lookup && now < c->due_ms)
+    bool resolved = collect_dns_answer(c, &error);
+    if (!resolved && c->lookup && now < c->due_ms)
         return CONN_NOTHING;
-    c->asking = false;
+    c->resolving = false;
     c->due_ms = UINT64_MAX;
-    if (!told && error != EAI_AGAIN)
+    if (!resolved && error != EAI_AGAIN)
         c->addresses.count = 0;
-    return c->addresses.count ? begin(c, now) : nameless(c, error);
+    return c->addresses.count ? start_tries(c, now) : on_dns_failed(c, error);
 }
 
-static enum conn_event unasked(struct conn *c)
+static enum conn_event on_dns_thread_failed(struct conn *c)
 {
-    complain(c, CONN_DNS_FAILED, "cannot start a thread to look up the host");
+    record_error(c, CONN_DNS_FAILED, "cannot start a thread to look up the host");
     return CONN_DOWN;
 }
 
 static enum conn_event find_addresses(struct conn *c, uint64_t now)
 {
-    struct hosts of;
+    struct hosts hosts;
     struct addresses found;
     int error;
     c->opening = false;
     c->due_ms = UINT64_MAX;
-    if (!hosts_split(c->endpoint, &of)) { /* ipc:// */
+    if (!hosts_split(c->endpoint, &hosts)) { /* an ipc:// endpoint needs no lookup */
         c->addresses.count = 1;
         (void)snprintf(c->addresses.text[0], ADDRESS_BYTES, "%s", c->endpoint);
-        return begin(c, now);
+        return start_tries(c, now);
     }
-    if (addresses_parse_all_numeric(&of, &found)) {
+    if (addresses_parse_all_numeric(&hosts, &found)) {
         c->addresses = found;
-        return begin(c, now);
+        return start_tries(c, now);
     }
-    if (take_answer(c, &error)) /* from the previous try */
-        return begin(c, now);
+    if (collect_dns_answer(c, &error)) /* the lookup of the previous try has answered meanwhile */
+        return start_tries(c, now);
     if (c->lookup)
         dns_lookup_again(c->lookup);
-    else if (dns_lookup_begin(&c->lookup, &of))
-        return c->addresses.count ? begin(c, now) : unasked(c);
-    c->asking = true;
+    else if (dns_lookup_begin(&c->lookup, &hosts))
+        return c->addresses.count ? start_tries(c, now) : on_dns_thread_failed(c);
+    c->resolving = true;
     c->due_ms = now + (c->addresses.count ? LOOKUP_KNOWN_MS : LOOKUP_MS);
     return CONN_NOTHING;
 }
@@ -238,54 +243,54 @@ void conn_open(struct conn *c, uint64_t now)
     c->due_ms = now;
 }
 
-static enum conn_event connected(struct conn *c)
+static enum conn_event on_connected(struct conn *c)
 {
-    dns_lookup_end(&c->lookup); /* it would be outdated the next time */
+    dns_lookup_end(&c->lookup); /* its answer would be outdated by the next connect */
     c->up = true;
     c->due_ms = UINT64_MAX;
     c->failures = 0;
     c->trouble = CONN_NO_ERROR;
-    c->given_up = false;
+    c->closed_while_up = false;
     memcpy(c->last, c->addresses.text[c->at], sizeof c->last);
     return CONN_UP;
 }
 
-static enum conn_event broke(struct conn *c)
+static enum conn_event on_disconnected(struct conn *c)
 {
     close_socket(c, 0);
-    complain(c, CONN_BROKEN, "the connection was lost");
+    record_error(c, CONN_BROKEN, "the connection was lost");
     return CONN_DOWN;
 }
 
 static enum conn_event on_handshake(struct conn *c, enum handshake what, uint64_t now)
 {
     if (what == HANDSHAKE_DONE)
-        return connected(c);
+        return on_connected(c);
     if (c->up)
-        return broke(c);
+        return on_disconnected(c);
     if (what == HANDSHAKE_LOST)
-        complain(c, CONN_UNREACHABLE, "connection refused");
+        record_error(c, CONN_UNREACHABLE, "connection refused");
     else
-        complain(c, what == HANDSHAKE_REFUSED ? CONN_DENIED : CONN_HANDSHAKE,
-                 handshake_text(what, c->curve != NULL));
-    return attempt_next(c, what == HANDSHAKE_FAILED, now);
+        record_error(c, what == HANDSHAKE_REFUSED ? CONN_DENIED : CONN_HANDSHAKE,
+                     handshake_text(what, c->curve != NULL));
+    return try_next_key_or_address(c, what == HANDSHAKE_FAILED, now);
 }
 
-static enum conn_event too_late(struct conn *c, uint64_t now)
+static enum conn_event on_try_timeout(struct conn *c, uint64_t now)
 {
     if (c->reached)
-        complain(c, CONN_HANDSHAKE, "connected, but there is no response");
+        record_error(c, CONN_HANDSHAKE, "connected, but there is no response");
     else
-        complain(c, CONN_UNREACHABLE, "no response");
-    return attempt_next(c, false, now);
+        record_error(c, CONN_UNREACHABLE, "no response");
+    return try_next_key_or_address(c, false, now);
 }
 
 enum conn_event conn_step(struct conn *c, uint64_t now)
 {
     if (c->opening)
         return find_addresses(c, now);
-    if (c->asking)
-        return look_up(c, now);
+    if (c->resolving)
+        return poll_dns_lookup(c, now);
     if (!c->socket)
         return CONN_NOTHING;
     enum handshake what = handshake_next(&c->watch);
@@ -293,9 +298,9 @@ enum conn_event conn_step(struct conn *c, uint64_t now)
         return on_handshake(c, what, now);
     if (c->watch.connected && !c->reached) {
         c->reached = true;
-        c->due_ms = now + patience(c, HANDSHAKE_FIRST_MS, HANDSHAKE_MS);
+        c->due_ms = now + try_timeout_ms(c, HANDSHAKE_FIRST_MS, HANDSHAKE_MS);
     }
-    return now >= c->due_ms ? too_late(c, now) : CONN_NOTHING;
+    return now >= c->due_ms ? on_try_timeout(c, now) : CONN_NOTHING;
 }
 
 uint64_t conn_due(const struct conn *c)
@@ -305,7 +310,7 @@ uint64_t conn_due(const struct conn *c)
 
 int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)
 {
-    if (c->asking) {
+    if (c->resolving) {
         items[0] = (zmq_pollitem_t){.fd = dns_lookup_fd(c->lookup), .events = ZMQ_POLLIN};
         return 1;
     }

@@ -1,7 +1,7 @@
 /* conn.h: a connection to a broker, used by workers, clients and monitors. It looks up the
  * addresses of the endpoint, tries each of them with each possible key of the broker, and explains
- * why none works. What worked last is tried first, unless
- * the user closed that connection: the broker there does not serve, but the next address may.
+ * why none works. The address that worked last is tried first, unless the user closed that
+ * connection: then the broker there does not serve, but the next address may.
  *
  * libzmq neither looks up names nor reconnects here: every try uses a new socket, so that nothing
  * queued for an earlier one arrives late. Only one thread may use a connection. Times are monotonic
@@ -24,10 +24,10 @@ enum conn_event {
     CONN_DOWN /* the connection broke, or cannot be made now; open it again when you like */
 };
 
-/* Why there is no connection. Later ones are more informative. */
+/* Why there is no connection. A later value is more informative, and replaces an earlier one. */
 enum conn_trouble {
     CONN_NO_ERROR,
-    CONN_BROKEN,      /* it was lost */
+    CONN_BROKEN,      /* the connection was lost */
     CONN_DNS_FAILED,  /* the host name is unknown, or no name server answers */
     CONN_UNREACHABLE, /* nobody answers */
     CONN_HANDSHAKE,   /* somebody answers, with other keys */
@@ -44,12 +44,12 @@ struct conn {
     char why[512]; /* the error, for people */
 
     struct handshake_watch watch;
-    bool opening, asking;       /* looking up addresses */
+    bool opening, resolving;    /* conn_open() was just called; waiting for a lookup */
     bool reached, up;           /* TCP is connected; the handshake is done */
     struct dns_lookup *lookup;  /* in progress, possibly since an earlier try */
-    struct addresses addresses; /* the latest answer */
+    struct addresses addresses; /* from the latest lookup */
     char last[ADDRESS_BYTES];   /* the address that worked last */
-    bool given_up;              /* ... and was closed while it worked */
+    bool closed_while_up;       /* the user closed the connection to `last` while it worked */
     size_t at;                  /* index of the address being tried */
     size_t key, keys_tried;     /* index of the current server key; how many were tried */
     unsigned failures;          /* consecutive tries without a connection */
@@ -64,15 +64,17 @@ void conn_open(struct conn *c, uint64_t now);
 /* Call this when an item of conn_poll_items() is ready, and at conn_due(). Read received messages
  * first, since they arrived before the connection broke. */
 enum conn_event conn_step(struct conn *c, uint64_t now);
+/* Returns when conn_step() must be called even if no item is ready; UINT64_MAX: never. */
 uint64_t conn_due(const struct conn *c);
 /* Fills in up to CONN_ITEMS items and returns their number. */
 int conn_poll_items(const struct conn *c, zmq_pollitem_t *items);
-/* `linger_ms` is how long messages may still be sent. Never blocks. */
+/* Closes the socket without blocking. Queued messages may still be sent for `linger_ms`. */
 void conn_close(struct conn *c, int linger_ms);
-/* The same, for good. */
+/* Like conn_close(), and also abandons a lookup in progress. */
 void conn_fini(struct conn *c, int linger_ms);
 
-/* Returns false if the socket does not accept it, which means that it is as good as lost. */
+/* Queues a frame without blocking. Returns false if there is no connection, or if the socket
+ * refuses the frame, in which case the connection is as good as lost. */
 bool conn_send(struct conn *c, struct slice frame);
 
 #endif

@@ -1,5 +1,5 @@
-/* dns_lookup.c: getaddrinfo() in detached threads. A thread only shares its lookup, which the last
- * one frees. */
+/* dns_lookup.c: runs getaddrinfo() in detached threads. The threads share only the struct
+ * dns_lookup with its owner, and whoever is the last to use it frees it. */
 #include "proto/conn/dns_lookup.h"
 
 #include <dlfcn.h>
@@ -13,12 +13,12 @@
 
 #include "proto/base/os/thread.h"
 
-#define ASKING_MAX       4  /* threads of one lookup */
+#define THREADS_MAX      4  /* the most threads that one lookup has at a time */
 #define NI_NUMERIC_BYTES 80 /* "v6%interface" */
 
 /* ---- addresses ---- */
 
-static bool has(const struct addresses *a, const char *text)
+static bool contains_address(const struct addresses *a, const char *text)
 {
     for (size_t i = 0; i < a->count; i++)
         if (strcmp(a->text[i], text) == 0)
@@ -26,7 +26,7 @@ static bool has(const struct addresses *a, const char *text)
     return false;
 }
 
-static void put_address(struct addresses *to, const struct addrinfo *from,
+static void add_address(struct addresses *to, const struct addrinfo *from,
                         const struct host_port *of)
 {
     char host[NI_NUMERIC_BYTES];
@@ -36,17 +36,18 @@ static void put_address(struct addresses *to, const struct addrinfo *from,
     bool v6 = from->ai_family == AF_INET6;
     (void)snprintf(to->text[to->count], ADDRESS_BYTES, "tcp://%s%s%s%s:%s", of->source,
                    v6 ? "[" : "", host, v6 ? "]" : "", of->port);
-    to->count += !has(to, to->text[to->count]);
+    if (!contains_address(to, to->text[to->count]))
+        to->count++;
 }
 
-/* Adds the addresses to `ret`. */
-static int ask(const struct host_port *of, int flags, struct addresses *ret)
+/* Adds the host's addresses to `ret`. Returns 0, EAI_NONAME or EAI_AGAIN. */
+static int resolve_host(const struct host_port *of, int flags, struct addresses *ret)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
     struct addrinfo *found = NULL;
     int error = getaddrinfo(of->host, NULL, &hints, &found);
     for (const struct addrinfo *it = error ? NULL : found; it; it = it->ai_next)
-        put_address(ret, it, of);
+        add_address(ret, it, of);
     if (!error && found) {
         freeaddrinfo(found);
         return 0;
@@ -59,31 +60,31 @@ static int ask(const struct host_port *of, int flags, struct addresses *ret)
 bool addresses_parse_numeric(const struct host_port *of, struct addresses *ret)
 {
     ret->count = 0;
-    return ask(of, AI_NUMERICHOST, ret) == 0;
+    return resolve_host(of, AI_NUMERICHOST, ret) == 0;
 }
 
 int addresses_resolve(const struct host_port *of, struct addresses *ret)
 {
     ret->count = 0;
-    return ask(of, 0, ret);
+    return resolve_host(of, 0, ret);
 }
 
 bool addresses_parse_all_numeric(const struct hosts *of, struct addresses *ret)
 {
     ret->count = 0;
     for (size_t i = 0; i < of->count; i++)
-        if (ask(&of->list[i], AI_NUMERICHOST, ret))
+        if (resolve_host(&of->list[i], AI_NUMERICHOST, ret))
             return false;
     return true;
 }
 
-/* It is enough to find one of the hosts. */
-static int addresses_of_hosts(const struct hosts *of, struct addresses *ret)
+/* Succeeds if at least one of the hosts has an address. */
+static int resolve_hosts(const struct hosts *of, struct addresses *ret)
 {
     int worst = EAI_NONAME;
     ret->count = 0;
     for (size_t i = 0; i < of->count; i++)
-        if (ask(&of->list[i], 0, ret) == EAI_AGAIN)
+        if (resolve_host(&of->list[i], 0, ret) == EAI_AGAIN)
             worst = EAI_AGAIN;
     return ret->count ? 0 : worst;
 }
@@ -94,17 +95,17 @@ struct dns_lookup {
     pthread_mutex_t lock;
     struct hosts of;
     int fd;
-    unsigned asking; /* number of threads */
-    bool wanted;     /* dns_lookup_end() has not been called */
+    unsigned threads; /* threads that are still running */
+    bool wanted;      /* dns_lookup_end() has not been called */
     bool answered;
     int error;
     struct addresses found;
 };
 
-/* Unlocks. */
-static void leave(struct dns_lookup *l)
+/* Unlocks the lookup, and frees it if its owner has ended it and no thread is left. */
+static void unlock_and_release(struct dns_lookup *l)
 {
-    bool last = !l->wanted && l->asking == 0;
+    bool last = !l->wanted && l->threads == 0;
     (void)pthread_mutex_unlock(&l->lock);
     if (!last)
         return;
@@ -113,27 +114,26 @@ static void leave(struct dns_lookup *l)
     free(l);
 }
 
-static void *run(void *arg)
+static void *lookup_thread(void *arg)
 {
     struct dns_lookup *l = arg;
     struct addresses found;
-    int error = addresses_of_hosts(&l->of, &found);
+    int error = resolve_hosts(&l->of, &found);
     (void)pthread_mutex_lock(&l->lock);
-    l->asking--;
+    l->threads--;
     /* "no name server answered" is final only when no thread is asking any more */
-    if (!l->answered && (error != EAI_AGAIN || l->asking == 0)) {
+    if (!l->answered && (error != EAI_AGAIN || l->threads == 0)) {
         l->answered = true;
         l->error = error;
         l->found = found;
         (void)thread_wake(l->fd);
     }
-    leave(l);
+    unlock_and_release(l);
     return NULL;
 }
 
-/* A thread may outlive its lookup, and the program may unload the library that contains this
- * code. */
-static void stay_loaded(void)
+/* Keeps the library with this code from being unloaded, because a thread may outlive its lookup. */
+static void pin_library(void)
 {
     static const char here;
     Dl_info us;
@@ -148,9 +148,9 @@ static int start_thread(struct dns_lookup *l)
     pthread_t thread;
     if (pthread_attr_init(&attributes))
         return MUSTER_ENOMEM;
-    (void)pthread_once(&once, stay_loaded);
+    (void)pthread_once(&once, pin_library);
     (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    int error = thread_start(&thread, &attributes, run, l);
+    int error = thread_start(&thread, &attributes, lookup_thread, l);
     (void)pthread_attr_destroy(&attributes);
     return error ? MUSTER_ENOMEM : 0;
 }
@@ -160,14 +160,14 @@ int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of)
     struct dns_lookup *l = calloc(1, sizeof *l);
     if (!l)
         return MUSTER_ENOMEM;
-    *l = (struct dns_lookup){.of = *of, .asking = 1, .wanted = true};
+    *l = (struct dns_lookup){.of = *of, .threads = 1, .wanted = true};
     (void)pthread_mutex_init(&l->lock, NULL);
     l->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (l->fd >= 0 && !start_thread(l)) {
         *ret = l;
         return 0;
     }
-    l->asking = 0;
+    l->threads = 0;
     dns_lookup_end(&l);
     return MUSTER_ENOMEM;
 }
@@ -175,8 +175,8 @@ int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of)
 void dns_lookup_again(struct dns_lookup *l)
 {
     (void)pthread_mutex_lock(&l->lock);
-    if (!l->answered && l->asking < ASKING_MAX && !start_thread(l))
-        l->asking++;
+    if (!l->answered && l->threads < THREADS_MAX && !start_thread(l))
+        l->threads++;
     (void)pthread_mutex_unlock(&l->lock);
 }
 
@@ -205,5 +205,5 @@ void dns_lookup_end(struct dns_lookup **lookup)
     *lookup = NULL;
     (void)pthread_mutex_lock(&l->lock);
     l->wanted = false;
-    leave(l);
+    unlock_and_release(l);
 }

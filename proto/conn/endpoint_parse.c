@@ -49,10 +49,10 @@ bool hosts_split(const char *endpoint, struct hosts *ret)
     for (const char *rest = endpoint + strlen("tcp://"); hosts_next(&rest, host); ret->count++)
         if (ret->count == HOSTS_MAX || !host_port_split(host, &ret->list[ret->count]))
             return false;
-    return ret->count;
+    return ret->count > 0;
 }
 
-static const char *fault_of_path(const char *path)
+static const char *check_ipc_path(const char *path)
 {
     size_t len = strlen(path);
     return len && len < sizeof((struct sockaddr_un *)NULL)->sun_path
@@ -66,12 +66,12 @@ static bool is_port(const char *text, unsigned long least)
     return !text[strspn(text, "0123456789")] && port >= least && port <= UINT16_MAX;
 }
 
-/* Returns NULL if nothing is wrong. */
-static const char *fault_of(const char *endpoint, bool bind)
+/* Returns what is wrong with an endpoint that has one address, or NULL. */
+static const char *check_one_address(const char *endpoint, bool bind)
 {
     struct host_port of;
     if (strncmp(endpoint, "ipc://", 6) == 0)
-        return fault_of_path(endpoint + 6);
+        return check_ipc_path(endpoint + 6);
     if (strncmp(endpoint, "tcp://", 6) != 0)
         return "it must begin with tcp:// or ipc://";
     if (!strchr(endpoint + 6, ':'))
@@ -87,27 +87,28 @@ static const char *fault_of(const char *endpoint, bool bind)
     return is_port(of.port, 1) ? NULL : "the port must be a number from 1 to 65535";
 }
 
-/* To connect, checks each part of "tcp://HOST:PORT,HOST:PORT". */
-static const char *fault_of_places(const char *endpoint, bool bind)
+/* Returns what is wrong with the endpoint, or NULL. One to connect to may have several addresses,
+ * as in "tcp://HOST:PORT,HOST:PORT". */
+static const char *check_all_addresses(const char *endpoint, bool bind)
 {
     char host[ONE_HOST_BYTES];
     const char *fault = NULL, *rest = endpoint + strlen("tcp://");
     if (bind || strncmp(endpoint, "tcp://", strlen("tcp://")) != 0 || !strchr(endpoint, ','))
-        return fault_of(endpoint, bind);
+        return check_one_address(endpoint, bind);
     for (int count = 0; !fault && hosts_next(&rest, host); count++)
-        fault =
-            count == HOSTS_MAX ? "a broker can have 8 addresses at most" : fault_of(host, false);
+        fault = count == HOSTS_MAX ? "a broker can have 8 addresses at most"
+                                   : check_one_address(host, false);
     return fault;
 }
 
-static int check(const char *endpoint, bool bind, char *why, size_t why_size)
+static int check_endpoint(const char *endpoint, bool bind, char *why, size_t why_size)
 {
     char whole[ONE_HOST_BYTES];
-    const char *fault = fault_of_places(endpoint, bind);
+    const char *fault = check_all_addresses(endpoint, bind);
     if (!fault)
         return 0;
     int len = snprintf(whole, sizeof whole, "tcp://%s", endpoint);
-    if (len > 0 && (size_t)len < sizeof whole && !fault_of_places(whole, bind))
+    if (len > 0 && (size_t)len < sizeof whole && !check_all_addresses(whole, bind))
         (void)snprintf(why, why_size, "invalid endpoint \"%s\": write %s", endpoint, whole);
     else
         (void)snprintf(why, why_size, "invalid endpoint \"%s\": %s", endpoint, fault);
@@ -116,10 +117,10 @@ static int check(const char *endpoint, bool bind, char *why, size_t why_size)
 
 int endpoint_check_for_connect(const char *endpoint, char *why, size_t why_size)
 {
-    return check(endpoint, false, why, why_size);
+    return check_endpoint(endpoint, false, why, why_size);
 }
 
 int endpoint_check_for_bind(const char *endpoint, char *why, size_t why_size)
 {
-    return check(endpoint, true, why, why_size);
+    return check_endpoint(endpoint, true, why, why_size);
 }

@@ -7,7 +7,7 @@
 
 #include "proto/base/err.h"
 
-#define HOSTS_MAX      8   /* of one broker */
+#define HOSTS_MAX      8   /* the most addresses of one broker */
 #define ONE_HOST_BYTES 400 /* more than the parts of struct host_port together */
 
 /* The parts of "tcp://HOST:PORT" or "tcp://SOURCE;HOST:PORT", which also names the local
@@ -18,7 +18,8 @@ struct host_port {
     char port[8];
 };
 
-/* Returns false if it has another form. The port is the given text: a number or "*". */
+/* Splits an endpoint into its parts, or returns false if it has another form. The port is not
+ * checked. */
 bool host_port_split(const char *endpoint, struct host_port *ret);
 
 /* "tcp://HOST:PORT,HOST:PORT": one broker, which can be at any of these addresses. */
@@ -30,14 +31,15 @@ struct hosts {
 /* Returns the next part of "HOST:PORT,HOST:PORT" as an endpoint of its own. At the end, returns
  * false and sets *rest to NULL. */
 bool hosts_next(const char **rest, char ret[ONE_HOST_BYTES]);
-/* Returns false if it has another form, or too many hosts. */
+/* Splits an endpoint into its addresses. Returns false if it has another form, or too many of
+ * them. */
 bool hosts_split(const char *endpoint, struct hosts *ret);
 
-/* Checks whether a peer could connect to it, judging by its form. Returns 0, or MUSTER_EINVAL with
- * the error in `why`. */
+/* Checks the form of an endpoint to connect to. Returns 0, or MUSTER_EINVAL with the error in
+ * `why`. */
 int endpoint_check_for_connect(const char *endpoint, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* The same for a broker that binds it. The host may be "*"; the port may be "*" or 0 for any free
- * one. */
+/* Checks the form of an endpoint to bind, with the same results. The host may be "*"; the port may
+ * be "*" or 0 for any free one. */
 int endpoint_check_for_bind(const char *endpoint, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

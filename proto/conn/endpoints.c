@@ -8,7 +8,7 @@
 #include "proto/base/text/words.h"
 #include "proto/conn/endpoint_parse.h"
 
-static int refuse(char *why, size_t why_size, const char *what)
+static int set_invalid(char *why, size_t why_size, const char *what)
 {
     (void)snprintf(why, why_size, "%s", what);
     return MUSTER_EINVAL;
@@ -19,8 +19,9 @@ static bool begins_with(struct slice text, const char *scheme)
     return text.len >= strlen(scheme) && memcmp(text.data, scheme, strlen(scheme)) == 0;
 }
 
-/* Returns the length up to the comma before another endpoint. */
-static size_t length_of_first(const char *text)
+/* Returns the length of the first endpoint, which ends at a comma that is followed by tcp:// or
+ * ipc://. */
+static size_t first_endpoint_length(const char *text)
 {
     struct slice item;
     for (const char *comma = text; (comma = strchr(comma, ',')); comma++) {
@@ -31,8 +32,9 @@ static size_t length_of_first(const char *text)
     return strlen(text);
 }
 
-/* Removes the blanks around its hosts, so that a broker has one name however it was written. */
-static void join_hosts(char *endpoint)
+/* Removes the blanks around the endpoint's hosts, so that a broker has one name however it was
+ * written. */
+static void trim_hosts(char *endpoint)
 {
     struct slice host;
     char *to = endpoint;
@@ -42,10 +44,10 @@ static void join_hosts(char *endpoint)
     }
 }
 
-static int add_one(struct endpoints *e, struct slice text, char *why, size_t why_size)
+static int add_endpoint(struct endpoints *e, struct slice text, char *why, size_t why_size)
 {
     if (e->count == ENDPOINTS_MAX)
-        return refuse(why, why_size, "more than 256 brokers");
+        return set_invalid(why, why_size, "more than 256 brokers");
     char **grown = realloc(e->list, (e->count + 1) * sizeof *grown);
     if (!grown)
         return MUSTER_ENOMEM;
@@ -55,15 +57,15 @@ static int add_one(struct endpoints *e, struct slice text, char *why, size_t why
         return MUSTER_ENOMEM;
     e->count++;
     if (begins_with(text, "tcp://"))
-        join_hosts(one);
+        trim_hosts(one);
     return endpoint_check_for_connect(one, why, why_size);
 }
 
 int endpoints_add(struct endpoints *e, const char *text, char *why, size_t why_size)
 {
     for (;; text++) {
-        size_t len = length_of_first(text);
-        int error = add_one(e, blanks_trim(slice_of(text, len)), why, why_size);
+        size_t len = first_endpoint_length(text);
+        int error = add_endpoint(e, blanks_trim(slice_of(text, len)), why, why_size);
         text += len;
         if (error || !*text)
             return error;
@@ -79,7 +81,7 @@ int endpoints_add_or_default(struct endpoints *e, const char *const *given, size
         return endpoints_add(e, value && *value ? value : otherwise, why, why_size);
     for (size_t i = 0; i < count; i++) {
         if (!given || !given[i])
-            return refuse(why, why_size, "a broker is missing: NULL");
+            return set_invalid(why, why_size, "a broker is missing: NULL");
         int error = endpoints_add(e, given[i], why, why_size);
         if (error)
             return error;

@@ -9,19 +9,19 @@
 
 #define ENDPOINTS_MAX 256 /* because a shard is one byte */
 
-/* Initialize with {0}. Has memory of its own. */
+/* Initialize this with {0}. It owns its strings. */
 struct endpoints {
     char **list;
     size_t count;
 };
 
 /* Adds one or several endpoints: "tcp://a:1,tcp://b:1". A comma that is not followed by tcp:// or
- * ipc:// belongs to a path. Returns 0; MUSTER_EINVAL if an endpoint is not valid or there are too
- * many, with `why`; MUSTER_ENOMEM. `why` may be NULL if why_size is 0. */
+ * ipc:// is a part of the endpoint before it. Returns 0, MUSTER_ENOMEM, or MUSTER_EINVAL with `why`
+ * if an endpoint is not valid or there are too many. `why` may be NULL if why_size is 0. */
 int endpoints_add(struct endpoints *e, const char *text, char *why,
                   size_t why_size) MUSTER_MUSTCHECK;
-/* The same for arguments of the library's caller. If `count` is 0, uses the variable, or else
- * `otherwise`. */
+/* Calls endpoints_add() for each of the `count` given texts. If there are none, it uses the
+ * environment variable, or `otherwise` if that is not set. */
 int endpoints_add_or_default(struct endpoints *e, const char *const *given, size_t count,
                              const char *variable, const char *otherwise, char *why,
                              size_t why_size) MUSTER_MUSTCHECK;

@@ -14,11 +14,11 @@
 
 #define BACKLOG 1024
 
-struct place {
+struct listen_address {
     char host[256], port[16];
 };
 
-static int read_place(const char *address, struct place *ret)
+static int parse_listen_address(const char *address, struct listen_address *ret)
 {
     const char *colon = strrchr(address, ':'), *host = address;
     size_t len = colon ? (size_t)(colon - address) : 0;
@@ -40,7 +40,7 @@ static int read_place(const char *address, struct place *ret)
     return 0;
 }
 
-static int open_at(const struct addrinfo *a)
+static int bind_and_listen(const struct addrinfo *a)
 {
     int on = 1, fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
@@ -55,40 +55,40 @@ static int open_at(const struct addrinfo *a)
     return fd;
 }
 
-static void write_url(int fd, const char *scheme, const char *host, char *ret, size_t size)
+static void format_bound_url(int fd, const char *scheme, const char *host, char *ret, size_t size)
 {
     struct sockaddr_storage where = {0};
     socklen_t len = sizeof where;
     char port[16] = "0";
     (void)getsockname(fd, (struct sockaddr *)&where, &len);
     (void)getnameinfo((struct sockaddr *)&where, len, NULL, 0, port, sizeof port, NI_NUMERICSERV);
-    bool bare = strchr(host, ':') != NULL;
-    (void)snprintf(ret, size, "%s://%s%s%s:%s", scheme, bare ? "[" : "",
-                   strcmp(host, "*") == 0 ? "0.0.0.0" : host, bare ? "]" : "", port);
+    bool is_ipv6 = strchr(host, ':') != NULL;
+    (void)snprintf(ret, size, "%s://%s%s%s:%s", scheme, is_ipv6 ? "[" : "",
+                   strcmp(host, "*") == 0 ? "0.0.0.0" : host, is_ipv6 ? "]" : "", port);
 }
 
 int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t url_size,
               char *why, size_t why_size)
 {
     const char *address = o->address;
-    struct place place;
+    struct listen_address listen_address;
     struct addrinfo *found,
-        wish = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-    if (read_place(address, &place)) {
+        hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
+    if (parse_listen_address(address, &listen_address)) {
         (void)snprintf(why, why_size,
                        "invalid address \"%.200s\": use HOST:PORT, such as 127.0.0.1:7680, with * "
                        "for any free port",
                        address);
         return MUSTER_EINVAL;
     }
-    int error =
-        getaddrinfo(strcmp(place.host, "*") == 0 ? NULL : place.host, place.port, &wish, &found);
+    int error = getaddrinfo(strcmp(listen_address.host, "*") == 0 ? NULL : listen_address.host,
+                            listen_address.port, &hints, &found);
     if (error) {
         (void)snprintf(why, why_size, "listen %.200s: %s", address, gai_strerror(error));
         return error == EAI_AGAIN ? MUSTER_EIO : MUSTER_EINVAL; /* no name server answers yet */
     }
-    error = o->may ? o->may(o->user, found->ai_addr, why, why_size) : 0;
-    *ret_fd = error ? -1 : open_at(found);
+    error = o->check ? o->check(o->user, found->ai_addr, why, why_size) : 0;
+    *ret_fd = error ? -1 : bind_and_listen(found);
     if (!error && *ret_fd < 0 && errno == EADDRINUSE)
         (void)snprintf(
             why, why_size,
@@ -97,7 +97,9 @@ int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t
     else if (!error && *ret_fd < 0)
         (void)snprintf(why, why_size, "cannot listen at %.200s: %s", address, strerror(errno));
     else if (!error)
-        write_url(*ret_fd, o->scheme, place.host, ret_url, url_size);
+        format_bound_url(*ret_fd, o->scheme, listen_address.host, ret_url, url_size);
     freeaddrinfo(found);
-    return error || *ret_fd >= 0 ? error : MUSTER_EIO;
+    if (error)
+        return error;
+    return *ret_fd >= 0 ? 0 : MUSTER_EIO;
 }

@@ -10,15 +10,15 @@
 typedef int listen_check_fn(void *user, const struct sockaddr *address, char *why, size_t why_size);
 
 struct listen_options {
-    const char *address;  /* HOST:PORT, [IPV6]:PORT or *:PORT; with port * or 0, any free one */
-    const char *flag;     /* the option that sets it, for messages */
-    const char *scheme;   /* of the URL */
-    listen_check_fn *may; /* is asked first; may be NULL */
+    const char *address;    /* HOST:PORT, [IPV6]:PORT or *:PORT; with port * or 0, any free one */
+    const char *flag;       /* the option that sets it, for messages */
+    const char *scheme;     /* of the URL */
+    listen_check_fn *check; /* may refuse the address before it is bound; or NULL */
     void *user;
 };
 
-/* Returns 0, a socket that does not block, and its URL; or MUSTER_EINVAL or MUSTER_EIO with
- * `why`. */
+/* Opens a listening socket that does not block. Returns 0 with the socket and its URL, or
+ * MUSTER_EINVAL or MUSTER_EIO with `why`. */
 int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t url_size,
               char *why, size_t why_size) MUSTER_MUSTCHECK;
 

@@ -23,8 +23,8 @@ static const struct transport_option common[] = {
     {ZMQ_LINGER, 0},
 };
 
-/* What a context and its first sockets need. */
-static bool descriptors_left(void)
+/* Whether enough descriptors can be opened for a context and its first sockets. */
+static bool has_spare_descriptors(void)
 {
     int fds[16], count = 0, wanted = sizeof fds / sizeof fds[0];
     while (count < wanted && (fds[count] = eventfd(0, EFD_CLOEXEC)) >= 0)
@@ -38,8 +38,9 @@ static bool descriptors_left(void)
 
 void *transport_context(void)
 {
-    void *context = descriptors_left() ? zmq_ctx_new() : NULL;
-    void *first = context ? zmq_socket(context, ZMQ_PAIR) : NULL; /* starts the threads */
+    void *context = has_spare_descriptors() ? zmq_ctx_new() : NULL;
+    /* The first socket starts the threads. */
+    void *first = context ? zmq_socket(context, ZMQ_PAIR) : NULL;
     if (first) {
         (void)zmq_close(first);
         return context;
@@ -56,7 +57,7 @@ const char *transport_error_text(int error)
                : err_text(error);
 }
 
-static int set(void *socket, const struct transport_option *options, size_t count)
+static int set_options(void *socket, const struct transport_option *options, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (zmq_setsockopt(socket, options[i].option, &options[i].value, sizeof(int)))
@@ -66,7 +67,8 @@ static int set(void *socket, const struct transport_option *options, size_t coun
 
 int transport_set_options(void *socket, const struct transport_option *options, size_t count)
 {
-    return set(socket, common, sizeof common / sizeof common[0]) || set(socket, options, count)
+    return set_options(socket, common, sizeof common / sizeof common[0]) ||
+                   set_options(socket, options, count)
                ? MUSTER_EIO
                : 0;
 }
@@ -74,21 +76,22 @@ int transport_set_options(void *socket, const struct transport_option *options, 
 int transport_set_ip_family(void *socket, const char *endpoint)
 {
     const struct transport_option ipv6 = {ZMQ_IPV6, strchr(endpoint, '[') != NULL};
-    return set(socket, &ipv6, 1);
+    return set_options(socket, &ipv6, 1);
 }
 
-static int option_of(void *socket, int option, int otherwise)
+static int get_int_option(void *socket, int option, int otherwise)
 {
     int value;
     size_t size = sizeof value;
     return zmq_getsockopt(socket, option, &value, &size) ? otherwise : value;
 }
 
-/* Costs two system calls. Afterwards, the socket's descriptor is readable when there is news. If a
- * signal interrupts this, a message may be waiting that the descriptor will never tell of. */
-static short socket_events(const zmq_pollitem_t *item)
+/* Returns which of the item's events the socket has, at the cost of two system calls. Afterwards,
+ * its descriptor becomes readable when that changes. If a signal interrupts the query, the socket
+ * counts as readable, since a message may be waiting that the descriptor will never report. */
+static short get_socket_events(const zmq_pollitem_t *item)
 {
-    return (short)(option_of(item->socket, ZMQ_EVENTS, ZMQ_POLLIN) & item->events);
+    return (short)(get_int_option(item->socket, ZMQ_EVENTS, ZMQ_POLLIN) & item->events);
 }
 
 int transport_poll(zmq_pollitem_t *items, int count, long timeout_ms)
@@ -101,8 +104,8 @@ int transport_poll(zmq_pollitem_t *items, int count, long timeout_ms)
         item->revents = 0;
         if (!item->socket || !item->events)
             continue;
-        fds[i].fd = option_of(item->socket, ZMQ_FD, -1);
-        item->revents = socket_events(item);
+        fds[i].fd = get_int_option(item->socket, ZMQ_FD, -1);
+        item->revents = get_socket_events(item);
         if (item->revents)
             timeout_ms = 0;
     }
@@ -113,8 +116,9 @@ int transport_poll(zmq_pollitem_t *items, int count, long timeout_ms)
         if (fds[i].revents && !item->socket)
             item->revents = fds[i].revents & POLLIN ? ZMQ_POLLIN : ZMQ_POLLERR;
         else if (fds[i].revents && !item->revents)
-            item->revents = socket_events(item);
-        ready += item->revents != 0;
+            item->revents = get_socket_events(item);
+        if (item->revents)
+            ready++;
     }
     return ready;
 }

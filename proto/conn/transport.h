@@ -10,8 +10,8 @@
 /* Creates a libzmq context with running threads. libzmq aborts the process if there are no
  * descriptors for them, so this returns NULL if too few are left. */
 void *transport_context(void);
-/* Like err_text(), directly after the error: for MUSTER_EIO, the reason may be a lack of
- * descriptors. */
+/* Like err_text(), but explains a MUSTER_EIO that was caused by a lack of descriptors. Call this
+ * directly after the error, since it reads errno. */
 const char *transport_error_text(int error);
 
 struct transport_option {

@@ -1,49 +1,50 @@
-/* json_big_int.c: prints a jansson tree. jansson itself would print 19.99 as 19.989999999999998. */
+/* json_big_int.c: prints a jansson tree as JSON, with its big integers. jansson's own printer is
+ * not used, since it would also print 19.99 as 19.989999999999998. */
 #include "proto/json/json_big_int.h"
 
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
 
-static void put(struct buf *out, const char *text)
+static void append_text(struct buf *out, const char *text)
 {
     (void)buf_append(out, text, strlen(text));
 }
 
-static struct slice without_mark(struct slice text)
+static struct slice strip_mark(struct slice text)
 {
     size_t len = sizeof JSON_MARK - 1;
     return slice_of(text.data + len, text.len - len);
 }
 
 /* Prints a single value as msgpack_to_json() does, so that the same rules apply. */
-static void put_packed(struct buf *packed, struct buf *out)
+static void print_packed(struct buf *packed, struct buf *out)
 {
     int error = packed->error ? packed->error : msgpack_to_json(buf_slice(packed), out);
     out->error = out->error ? out->error : error;
     buf_fini(packed);
 }
 
-static void put_text(struct slice text, struct buf *out)
+static void print_quoted(struct slice text, struct buf *out)
 {
     struct buf packed;
     buf_init(&packed, out->max);
     wire_str(&packed, text);
-    put_packed(&packed, out);
+    print_packed(&packed, out);
 }
 
 /* A mark followed by digits is an integer; two marks are a string that begins with one. */
-static void put_string(const json_t *value, struct buf *out)
+static void print_string(const json_t *value, struct buf *out)
 {
     struct slice text = slice_of(json_string_value(value), json_string_length(value));
     bool marked = json_has_mark(text);
-    text = marked ? without_mark(text) : text;
+    text = marked ? strip_mark(text) : text;
     if (marked && !json_has_mark(text))
         (void)buf_append(out, text.data, text.len);
     else
-        put_text(text, out);
+        print_quoted(text, out);
 }
 
-static void put_scalar(const json_t *value, struct buf *out)
+static void print_scalar(const json_t *value, struct buf *out)
 {
     struct buf packed;
     buf_init(&packed, out->max);
@@ -55,52 +56,52 @@ static void put_scalar(const json_t *value, struct buf *out)
         wire_bool(&packed, json_is_true(value));
     else
         wire_nil(&packed);
-    put_packed(&packed, out);
+    print_packed(&packed, out);
 }
 
-static void put_value(const json_t *value, struct buf *out);
+static void print_value(const json_t *value, struct buf *out);
 
-static void put_object(const json_t *object, struct buf *out)
+static void print_object(const json_t *object, struct buf *out)
 {
     const char *key, *before = "";
     json_t *member;
-    put(out, "{");
+    append_text(out, "{");
     /* the macro requires a non-const pointer but changes nothing */
     json_object_foreach((json_t *)(uintptr_t)object, key, member)
     {
-        put(out, before);
-        put_text(slice_str(key), out);
-        put(out, ":");
-        put_value(member, out);
+        append_text(out, before);
+        print_quoted(slice_str(key), out);
+        append_text(out, ":");
+        print_value(member, out);
         before = ",";
     }
-    put(out, "}");
+    append_text(out, "}");
 }
 
-static void put_array(const json_t *array, struct buf *out)
+static void print_array(const json_t *array, struct buf *out)
 {
-    put(out, "[");
+    append_text(out, "[");
     for (size_t i = 0; i < json_array_size(array); i++) {
-        put(out, i ? "," : "");
-        put_value(json_array_get(array, i), out);
+        append_text(out, i ? "," : "");
+        print_value(json_array_get(array, i), out);
     }
-    put(out, "]");
+    append_text(out, "]");
 }
 
-static void put_value(const json_t *value, struct buf *out)
+static void print_value(const json_t *value, struct buf *out)
 {
     if (json_is_object(value))
-        put_object(value, out);
+        print_object(value, out);
     else if (json_is_array(value))
-        put_array(value, out);
+        print_array(value, out);
     else if (json_is_string(value))
-        put_string(value, out);
+        print_string(value, out);
     else
-        put_scalar(value, out);
+        print_scalar(value, out);
 }
 
 int json_print(const json_t *tree, struct buf *out)
 {
-    put_value(tree, out);
+    print_value(tree, out);
     return out->error;
 }

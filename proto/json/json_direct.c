@@ -10,21 +10,22 @@
 
 #include "proto/base/limits.h"
 #include "proto/base/map.h"
-#include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
 #include "proto/wire/wire.h"
 
-#define KEYS_MAX       256 /* in all open objects; each key is compared with those before it */
-#define INTEGER_DIGITS 19  /* more might overflow 64 bits */
-#define EXACT_DIGITS   15  /* a double holds every integer of this length */
-#define HEAD_MAX       5   /* bytes of msgpack in front of the entries of an array or map */
+/* The most keys in all open objects together. It is low because each key is compared with those
+ * before it. */
+#define KEYS_MAX       256
+#define INTEGER_DIGITS 19 /* more might overflow 64 bits */
+#define EXACT_DIGITS   15 /* a double holds every integer of this length */
+#define HEAD_MAX       5  /* bytes of msgpack in front of the entries of an array or map */
 
 struct parser {
     struct slice left;
     struct buf *out;
     struct buf unescaped; /* the current string so far, if it has escapes */
     size_t key_count;
-    uint64_t *key_hashes; /* KEYS_MAX */
+    uint64_t *key_hashes; /* of the keys in open objects; room for KEYS_MAX */
 };
 
 static bool skip_byte(struct parser *p, uint8_t byte)
@@ -43,7 +44,7 @@ static inline void skip_spaces(struct parser *p)
 }
 
 /* Skips one of {}[],:" and the spaces in front of it. */
-static bool skip_sign(struct parser *p, uint8_t sign)
+static bool skip_punctuation(struct parser *p, uint8_t sign)
 {
     skip_spaces(p);
     return skip_byte(p, sign);
@@ -61,19 +62,13 @@ static bool skip_word(struct parser *p, const char *word)
 /* ---- strings ---- */
 
 /* Parses \uXXXX, which is one unit of UTF-16. Returns 0 for anything else. */
-static uint32_t parse_unit(struct parser *p)
+static uint32_t parse_utf16_unit(struct parser *p)
 {
-    uint32_t unit = 0;
-    if (!skip_word(p, "\\u") || p->left.len < 4)
+    int32_t unit = json_parse_unicode_escape(p->left);
+    if (unit < 0)
         return 0;
-    for (size_t i = 0; i < 4; i++) {
-        int digit = hex_value(p->left.data[i]);
-        if (digit < 0)
-            return 0;
-        unit = unit * 16 + (uint32_t)digit;
-    }
-    slice_skip(&p->left, 4);
-    return unit;
+    slice_skip(&p->left, JSON_UNICODE_ESCAPE_BYTES);
+    return (uint32_t)unit;
 }
 
 /* Returns the character that an escape stands for; 0 if it is wrong, or stands for NUL. */
@@ -86,10 +81,10 @@ static uint32_t parse_escape(struct parser *p)
         slice_skip(&p->left, 2);
         return character;
     }
-    uint32_t first = parse_unit(p);
+    uint32_t first = parse_utf16_unit(p);
     if (first < 0xd800 || first >= 0xe000)
         return first;
-    uint32_t second = parse_unit(p);
+    uint32_t second = parse_utf16_unit(p);
     bool pair = first < 0xdc00 && second >= 0xdc00 && second < 0xe000;
     return pair ? 0x10000 + ((first - 0xd800) << 10) + (second - 0xdc00) : 0;
 }
@@ -142,7 +137,7 @@ static size_t parse_digits(struct parser *p, uint64_t *value)
 }
 
 /* Converts the number from `start` to the parser's position, whose syntax is right. */
-static bool convert_any_real(struct parser *p, const uint8_t *start)
+static bool convert_with_strtod(struct parser *p, const uint8_t *start)
 {
     char text[40], *end;
     size_t len = (size_t)(p->left.data - start);
@@ -152,7 +147,8 @@ static bool convert_any_real(struct parser *p, const uint8_t *start)
     text[len] = '\0';
     double value = strtod(text, &end);
     wire_float(p->out, value);
-    return *end == '\0' && isfinite(value); /* it stops early in a locale with a decimal comma */
+    /* Strtod() stops early in a locale with a decimal comma. */
+    return *end == '\0' && isfinite(value);
 }
 
 static bool convert_number(struct parser *p)
@@ -169,7 +165,7 @@ static bool convert_number(struct parser *p)
     if (skip_byte(p, 'e') || skip_byte(p, 'E')) {
         if (!skip_byte(p, '+'))
             (void)skip_byte(p, '-');
-        return parse_digits(p, &exponent) > 0 && convert_any_real(p, start);
+        return parse_digits(p, &exponent) > 0 && convert_with_strtod(p, start);
     }
     if (!point) {
         if (whole > INTEGER_DIGITS || digits > INT64_MAX)
@@ -178,7 +174,7 @@ static bool convert_number(struct parser *p)
         return true;
     }
     if (whole + places > EXACT_DIGITS)
-        return convert_any_real(p, start);
+        return convert_with_strtod(p, start);
     /* Both operands are exact, so the division rounds as strtod() does. */
     double scale = negative ? -1 : 1;
     while (places-- > 0)
@@ -191,12 +187,12 @@ static bool convert_number(struct parser *p)
 
 static bool convert_value(struct parser *p, int depth);
 
-/* `first` is the position in key_hashes of the object's first key. If two hashes are equal, jansson
- * finds out whether the keys are. */
+/* Converts a key, and skips its colon. `first` is the index in key_hashes of the object's first
+ * key. A repeated hash returns false, and jansson then finds out whether the key is a duplicate. */
 static bool convert_key(struct parser *p, size_t first)
 {
     struct slice key;
-    if (p->key_count == KEYS_MAX || !skip_sign(p, '"') || !parse_string(p, &key))
+    if (p->key_count == KEYS_MAX || !skip_punctuation(p, '"') || !parse_string(p, &key))
         return false;
     uint64_t hash = hash_bytes(key);
     for (size_t i = first; i < p->key_count; i++)
@@ -204,12 +200,12 @@ static bool convert_key(struct parser *p, size_t first)
             return false;
     p->key_hashes[p->key_count++] = hash;
     wire_str(p->out, key);
-    return skip_sign(p, ':');
+    return skip_punctuation(p, ':');
 }
 
-/* Moves the head that was appended at `end` into the one byte that was left for it at `at`. For 16
- * entries or more it is longer, and they move up. */
-static void move_head(struct buf *out, size_t at, size_t end)
+/* Moves the header of an array or map, which was appended at `end`, into the one byte that was left
+ * for it at `at`. With 16 entries or more the header is longer, so the entries are moved, too. */
+static void move_header_into_place(struct buf *out, size_t at, size_t end)
 {
     uint8_t head[HEAD_MAX];
     size_t size = out->len - end;
@@ -228,7 +224,7 @@ static bool convert_entries(struct parser *p, bool object, int depth)
     if (depth == VALUE_DEPTH_MAX)
         return false;
     wire_nil(p->out);
-    for (; !skip_sign(p, object ? '}' : ']'); count++) {
+    for (; !skip_punctuation(p, object ? '}' : ']'); count++) {
         if (count > 0 && !skip_byte(p, ','))
             return false;
         if ((object && !convert_key(p, first_key)) || !convert_value(p, depth + 1) || p->out->error)
@@ -241,14 +237,14 @@ static bool convert_entries(struct parser *p, bool object, int depth)
     else
         wire_array(p->out, count);
     if (!p->out->error)
-        move_head(p->out, head_at, end);
+        move_header_into_place(p->out, head_at, end);
     return true;
 }
 
 static bool convert_value(struct parser *p, int depth)
 {
     struct slice text;
-    if (skip_sign(p, '"')) {
+    if (skip_punctuation(p, '"')) {
         if (!parse_string(p, &text))
             return false;
         wire_str(p->out, text);

@@ -4,12 +4,31 @@
 #define PROTO_JSON_JSON_DIRECT_H
 
 #include "proto/base/buf.h"
+#include "proto/base/text/text.h"
+
+#define JSON_UNICODE_ESCAPE_BYTES 6u /* \uXXXX */
 
 /* Appends the same bytes as json_tree_to_msgpack(), and returns true. Returns false, with `out` as
  * before, if the text is wrong or unusual, or if the value does not fit. */
 bool json_direct_to_msgpack(struct slice text, struct buf *out);
-/* json_to_msgpack() by way of a jansson tree. It is slower, but handles every case. */
+/* Like json_to_msgpack(), but always through a jansson tree, which is slower and handles every
+ * case. */
 int json_tree_to_msgpack(struct slice text, struct buf *out, char *why, size_t why_size);
+
+/* Returns the UTF-16 unit of the \uXXXX at the start of `text`, or -1 if there is none. */
+static inline int32_t json_parse_unicode_escape(struct slice text)
+{
+    int32_t unit = 0;
+    if (text.len < JSON_UNICODE_ESCAPE_BYTES || memcmp(text.data, "\\u", 2) != 0)
+        return -1;
+    for (size_t i = 2; i < JSON_UNICODE_ESCAPE_BYTES; i++) {
+        int digit = hex_value(text.data[i]);
+        if (digit < 0)
+            return -1;
+        unit = unit * 16 + digit;
+    }
+    return unit;
+}
 
 /* Returns how many bytes at the start of `text` are ASCII that needs no escape in a string. */
 static inline size_t json_plain_length(struct slice text)
@@ -17,7 +36,8 @@ static inline size_t json_plain_length(struct slice text)
     const uint64_t ones = 0x0101010101010101u;
     size_t at = 0;
     for (; text.len - at >= 8; at += 8) {
-        /* Subtracting from each byte sets its high bit if it was smaller. */
+        /* This tests eight bytes at once. A subtraction sets a byte's high bit if the byte was
+         * smaller than what is subtracted. */
         uint64_t word = slice_u64_at(slice_of(text.data + at, 8), 0);
         uint64_t control = word - ones * 0x20;
         uint64_t quote = (word ^ ones * '"') - ones, backslash = (word ^ ones * '\\') - ones;

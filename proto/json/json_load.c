@@ -14,7 +14,7 @@ struct parser {
 
 static _Thread_local struct parser *parser; /* NULL: this thread is not parsing */
 
-static void *allocate(size_t size)
+static void *tracked_malloc(size_t size)
 {
     void *memory = malloc(size);
     if (parser && (!memory || buf_append(&parser->log, &memory, sizeof memory) != 0)) {
@@ -24,26 +24,27 @@ static void *allocate(size_t size)
     return memory;
 }
 
-/* Searching the log here would take quadratic time when the parser frees a large tree. */
-static void release(void *memory)
+/* A freed pointer is logged a second time instead of being removed. Searching the log would take
+ * quadratic time when the parser frees a large tree. */
+static void tracked_free(void *memory)
 {
     if (parser && buf_append(&parser->log, &memory, sizeof memory) != 0)
         longjmp(parser->back, 1);
     free(memory);
 }
 
-static int compare(const void *a, const void *b)
+static int compare_pointers(const void *a, const void *b)
 {
     return memcmp(a, b, sizeof(void *));
 }
 
-/* The parser still holds what is in the log an odd number of times. */
+/* Frees what the parser still holds: the pointers that are in the log an odd number of times. */
 static void free_held(struct buf *log)
 {
     void **pointers = (void **)(void *)log->data;
     size_t count = log->len / sizeof *pointers;
     if (count)
-        qsort(log->data, count, sizeof *pointers, compare);
+        qsort(log->data, count, sizeof *pointers, compare_pointers);
     for (size_t i = 0; i < count; i++) {
         if (i + 1 < count && pointers[i] == pointers[i + 1])
             i++;
@@ -52,13 +53,14 @@ static void free_held(struct buf *log)
     }
 }
 
-/* Before there are threads. libmuster does not contain this file. */
-__attribute__((constructor)) static void install(void)
+/* Runs before main(), when there are no threads yet. libmuster does not contain this file, so the
+ * jansson of its users is not affected. */
+__attribute__((constructor)) static void install_allocator(void)
 {
-    json_set_alloc_funcs(allocate, release);
+    json_set_alloc_funcs(tracked_malloc, tracked_free);
 }
 
-static int parse(struct slice text, size_t flags, json_t **ret, json_error_t *problem)
+static int parse_with_setjmp(struct slice text, size_t flags, json_t **ret, json_error_t *problem)
 {
     if (setjmp(parser->back) != 0)
         return MUSTER_ENOMEM;
@@ -72,7 +74,7 @@ int json_load(struct slice text, size_t flags, json_t **ret, json_error_t *probl
     buf_init(&p.log, SIZE_MAX);
     *ret = NULL;
     parser = &p;
-    int error = parse(text, flags, ret, problem);
+    int error = parse_with_setjmp(text, flags, ret, problem);
     parser = NULL;
     if (error == MUSTER_ENOMEM)
         free_held(&p.log);

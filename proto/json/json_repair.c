@@ -1,79 +1,69 @@
 /* json_repair.c: repairs the text in one pass. Whether the rest is JSON is up to the parser. */
 #include "proto/json/json_repair.h"
 
-#include <stdlib.h>
-
 #include "proto/base/limits.h"
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
+#include "proto/json/json_direct.h"
 
-#define ESCAPE_BYTES   6u /* of \uXXXX */
-#define INTEGER_BEYOND 19 /* shorter integers fit into 64 bits */
+#define BIG_INTEGER_DIGITS 19 /* shorter integers fit into 64 bits */
 
 static const char replacement[] = "\xef\xbf\xbd"; /* U+FFFD */
 
-struct mender {
+struct repairer {
     struct slice left;
     struct buf *out;
     unsigned depth;
 };
 
-static void copy(struct mender *m, size_t bytes)
+static void copy_bytes(struct repairer *r, size_t bytes)
 {
-    bytes = bytes < m->left.len ? bytes : m->left.len;
-    (void)buf_append(m->out, m->left.data, bytes);
-    slice_skip(&m->left, bytes);
+    bytes = bytes < r->left.len ? bytes : r->left.len;
+    (void)buf_append(r->out, r->left.data, bytes);
+    slice_skip(&r->left, bytes);
 }
 
-static void replace(struct mender *m, size_t bytes)
+static void write_replacement_character(struct repairer *r, size_t bytes)
 {
-    (void)buf_append(m->out, replacement, sizeof replacement - 1);
-    slice_skip(&m->left, bytes);
+    (void)buf_append(r->out, replacement, sizeof replacement - 1);
+    slice_skip(&r->left, bytes);
 }
 
 /* ---- strings ---- */
 
-/* Returns the number of a \uXXXX at the start, or -1. */
-static long escaped_unit(struct slice s)
+static void repair_escape(struct repairer *r, bool in_key)
 {
-    char digits[5] = "";
+    struct slice rest = r->left;
+    int32_t unit = json_parse_unicode_escape(rest), next = -1;
 
-    if (s.len < ESCAPE_BYTES || s.data[0] != '\\' || s.data[1] != 'u')
-        return -1;
-    memcpy(digits, s.data + 2, 4);
-    return strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtol(digits, NULL, 16) : -1;
-}
-
-static void mend_escape(struct mender *m, bool in_key)
-{
-    long unit = escaped_unit(m->left);
-    long next =
-        m->left.len > ESCAPE_BYTES
-            ? escaped_unit(slice_of(m->left.data + ESCAPE_BYTES, m->left.len - ESCAPE_BYTES))
-            : -1;
+    if (unit >= 0) {
+        slice_skip(&rest, JSON_UNICODE_ESCAPE_BYTES);
+        next = json_parse_unicode_escape(rest);
+    }
 
     if (unit >= 0xd800 && unit < 0xdc00 && next >= 0xdc00 && next < 0xe000)
-        copy(m, 2 * ESCAPE_BYTES);
+        copy_bytes(r, 2 * JSON_UNICODE_ESCAPE_BYTES);
     else if ((unit >= 0xd800 && unit < 0xe000) || (unit == 0 && in_key))
-        replace(m, ESCAPE_BYTES);
+        write_replacement_character(r, JSON_UNICODE_ESCAPE_BYTES);
     else
-        copy(m, 2); /* the digits of a complete character are copied as plain text */
+        copy_bytes(r, 2); /* the digits of a complete character are copied as plain text */
 }
 
-/* Handles a character inside quotes that is not an escape. If a string by itself contains line
- * breaks, it is not meant as JSON; within an array or object, it is. */
-static void mend_character(struct mender *m, bool in_value)
+/* Copies a character inside quotes that is not an escape. A raw newline in an ordinary string
+ * stays, so that the parser refuses such text as not being JSON. `escape_newline` is for a nested
+ * value that is being turned into a string. */
+static void repair_character(struct repairer *r, bool escape_newline)
 {
-    size_t bytes = utf8_sequence(m->left);
-    uint8_t c = *m->left.data;
+    size_t bytes = utf8_sequence(r->left);
+    uint8_t c = *r->left.data;
 
     if (!bytes) {
-        replace(m, 1);
-    } else if (c < ' ' && (in_value || c != '\n')) {
-        (void)buf_printf(m->out, "\\u%04x", c);
-        slice_skip(&m->left, 1);
+        write_replacement_character(r, 1);
+    } else if (c < ' ' && (escape_newline || c != '\n')) {
+        (void)buf_printf(r->out, "\\u%04x", c);
+        slice_skip(&r->left, 1);
     } else {
-        copy(m, bytes);
+        copy_bytes(r, bytes);
     }
 }
 
@@ -82,35 +72,36 @@ static bool is_space(uint8_t c)
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-static void mend_string(struct mender *m)
+static void repair_string(struct repairer *r)
 {
-    size_t end = json_string_end((const char *)m->left.data, m->left.len, 0), after = end;
+    size_t end = json_string_end((const char *)r->left.data, r->left.len, 0), after = end;
     const uint8_t *last;
 
-    while (after < m->left.len && is_space(m->left.data[after]))
+    while (after < r->left.len && is_space(r->left.data[after]))
         after++;
-    bool in_key = after < m->left.len && m->left.data[after] == ':';
-    last = m->left.data + (end < m->left.len ? end : m->left.len) - 1;
-    copy(m, 1);
-    while (m->left.len && m->left.data < last) {
-        if (*m->left.data == '\\')
-            mend_escape(m, in_key);
+    bool in_key = after < r->left.len && r->left.data[after] == ':';
+    last = r->left.data + (end < r->left.len ? end : r->left.len) - 1;
+    copy_bytes(r, 1);
+    while (r->left.len && r->left.data < last) {
+        if (*r->left.data == '\\')
+            repair_escape(r, in_key);
         else
-            mend_character(m, false);
+            repair_character(r, false);
     }
-    copy(m, 1);
+    copy_bytes(r, 1);
 }
 
 /* ---- numbers ---- */
 
-static bool is_word(uint8_t c)
+static bool is_word_character(uint8_t c)
 {
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '+' ||
            c == '-' || c == '.';
 }
 
-/* Whether neither 64 bits nor the parser can hold the number. */
-static bool is_beyond(struct slice word, struct buf *out)
+/* Whether the word is an integer beyond 64 bits, a float beyond a double, NaN or Infinity. A lack
+ * of memory is recorded in `out`. */
+static bool is_out_of_range(struct slice word, struct buf *out)
 {
     json_error_t problem = {0};
     uint64_t large;
@@ -132,20 +123,20 @@ static size_t word_length(struct slice s)
 {
     size_t len = 0;
 
-    while (len < s.len && is_word(s.data[len]))
+    while (len < s.len && is_word_character(s.data[len]))
         len++;
     return len;
 }
 
-static void mend_word(struct mender *m)
+static void repair_word(struct repairer *r)
 {
-    size_t len = word_length(m->left);
-    bool quoted = is_beyond(slice_of(m->left.data, len), m->out);
+    size_t len = word_length(r->left);
+    bool quoted = is_out_of_range(slice_of(r->left.data, len), r->out);
     if (quoted)
-        (void)buf_append(m->out, "\"", 1);
-    copy(m, len);
+        (void)buf_append(r->out, "\"", 1);
+    copy_bytes(r, len);
     if (quoted)
-        (void)buf_append(m->out, "\"", 1);
+        (void)buf_append(r->out, "\"", 1);
 }
 
 /* ---- arrays and objects ---- */
@@ -158,44 +149,49 @@ static size_t nested_length(struct slice s)
     while (at < s.len) {
         uint8_t c = s.data[at];
         at = c == '"' ? json_string_end((const char *)s.data, s.len, at) : at + 1;
-        depth += c == '[' || c == '{';
-        if ((c == ']' || c == '}') && --depth == 0)
+        if (c == '[' || c == '{')
+            depth++;
+        else if (c == ']' || c == '}')
+            depth--;
+        if (depth == 0)
             break;
     }
     return at < s.len ? at : s.len;
 }
 
-static void nested_as_text(struct mender *m)
+static void quote_nested_value(struct repairer *r)
 {
-    const uint8_t *end = m->left.data + nested_length(m->left);
+    const uint8_t *end = r->left.data + nested_length(r->left);
 
-    (void)buf_append(m->out, "\"", 1);
-    while (m->left.data < end) {
-        if (*m->left.data == '"' || *m->left.data == '\\')
-            (void)buf_append(m->out, "\\", 1);
-        mend_character(m, true);
+    (void)buf_append(r->out, "\"", 1);
+    while (r->left.data < end) {
+        if (*r->left.data == '"' || *r->left.data == '\\')
+            (void)buf_append(r->out, "\\", 1);
+        repair_character(r, true);
     }
-    (void)buf_append(m->out, "\"", 1);
+    (void)buf_append(r->out, "\"", 1);
 }
 
 int json_repair(struct slice text, struct buf *out)
 {
-    struct mender m = {text, out, 0};
+    struct repairer r = {text, out, 0};
 
-    while (m.left.len && !out->error) {
-        uint8_t c = *m.left.data;
+    while (r.left.len && !out->error) {
+        uint8_t c = *r.left.data;
         bool opens = c == '[' || c == '{', closes = c == ']' || c == '}';
 
-        if (opens && m.depth == VALUE_DEPTH_MAX) {
-            nested_as_text(&m);
+        if (opens && r.depth == VALUE_DEPTH_MAX) {
+            quote_nested_value(&r);
         } else if (c == '"') {
-            mend_string(&m);
-        } else if (is_word(c)) {
-            mend_word(&m);
+            repair_string(&r);
+        } else if (is_word_character(c)) {
+            repair_word(&r);
         } else {
-            m.depth += opens;
-            m.depth -= closes && m.depth;
-            copy(&m, 1);
+            if (opens)
+                r.depth++;
+            else if (closes && r.depth)
+                r.depth--;
+            copy_bytes(&r, 1);
         }
     }
     return out->error;
@@ -203,16 +199,17 @@ int json_repair(struct slice text, struct buf *out)
 
 int json_widen_big_ints(struct slice text, struct buf *out)
 {
-    struct mender m = {text, out, 0};
+    struct repairer r = {text, out, 0};
 
-    while (m.left.len && !out->error) {
-        size_t len = word_length(m.left);
-        bool beyond = len >= INTEGER_BEYOND && is_beyond(slice_of(m.left.data, len), out);
+    while (r.left.len && !out->error) {
+        size_t len = word_length(r.left);
+        bool out_of_range =
+            len >= BIG_INTEGER_DIGITS && is_out_of_range(slice_of(r.left.data, len), out);
 
-        if (*m.left.data == '"')
-            len = json_string_end((const char *)m.left.data, m.left.len, 0);
-        copy(&m, len ? len : 1);
-        if (beyond)
+        if (*r.left.data == '"')
+            len = json_string_end((const char *)r.left.data, r.left.len, 0);
+        copy_bytes(&r, len ? len : 1);
+        if (out_of_range)
             (void)buf_append(out, "e0", 2);
     }
     return out->error;
@@ -225,8 +222,10 @@ bool json_is_open(struct slice text)
     while (at < text.len) {
         uint8_t c = text.data[at];
         at = c == '"' ? json_string_end((const char *)text.data, text.len, at) : at + 1;
-        depth += c == '[' || c == '{';
-        depth -= (c == ']' || c == '}') && depth;
+        if (c == '[' || c == '{')
+            depth++;
+        else if ((c == ']' || c == '}') && depth)
+            depth--;
     }
     return depth || at > text.len;
 }

@@ -1,4 +1,5 @@
-/* job_batch_names.c: lists of names, their rules, and the sentences for refusals. */
+/* job_batch_names.c: parses and checks the names of job batches, and explains why a job batch
+ * refuses a job. */
 #include "proto/model/job_batch_names.h"
 
 #include <inttypes.h>
@@ -32,7 +33,8 @@ bool job_batch_names_have(struct slice names, struct slice name)
     return false;
 }
 
-__attribute__((format(printf, 3, 4))) static int say(char *why, int error, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static int format_error(char *why, int error,
+                                                              const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -41,7 +43,8 @@ __attribute__((format(printf, 3, 4))) static int say(char *why, int error, const
     return error;
 }
 
-/* Exactly as muster prints the IDs of the years 2022 to 2057, so that no word or date is one. */
+/* Matches only IDs of the years 2022 to 2057, written exactly as muster prints them, so that no
+ * word or date is taken for one. */
 static bool is_job_id(struct slice name)
 {
     char text[JOB_ID_TEXT_BYTES];
@@ -58,14 +61,16 @@ static bool is_job_id(struct slice name)
 int job_batch_name_check(struct slice name, char why[JOB_BATCH_WHY_SIZE])
 {
     if (!name.len)
-        return say(why, MUSTER_EINVAL, "a name must not be empty");
+        return format_error(why, MUSTER_EINVAL, "a name must not be empty");
     if (!name_valid(name))
-        return say(why, MUSTER_EINVAL, "\"%.*s\" is not a name: use " NAME_RULE, SHOWN(name));
+        return format_error(why, MUSTER_EINVAL, "\"%.*s\" is not a name: use " NAME_RULE,
+                            SHOWN(name));
     if (is_job_id(name))
-        return say(why, MUSTER_EINVAL,
-                   "%.*s is a job's ID, but jobs wait for batches: give the first job a batch, "
-                   "such as order-17/pay, and the next one that name in \"after\"",
-                   SHOWN(name));
+        return format_error(
+            why, MUSTER_EINVAL,
+            "%.*s is a job's ID, but jobs wait for batches: give the first job a batch, "
+            "such as order-17/pay, and the next one that name in \"after\"",
+            SHOWN(name));
     return 0;
 }
 
@@ -75,28 +80,29 @@ int job_batch_names_check(struct slice names, char why[JOB_BATCH_WHY_SIZE])
         return job_batch_name_check(SLICE_EMPTY, why);
     for (unsigned count = 0; names.len; count++) {
         if (count == AFTER_NAMES_MAX)
-            return say(why, MUSTER_EINVAL, AFTER_TOO_MANY);
+            return format_error(why, MUSTER_EINVAL, AFTER_TOO_MANY);
         struct slice name = job_batch_names_shift(&names);
         if (job_batch_name_check(name, why))
             return MUSTER_EINVAL;
         if (job_batch_names_have(names, name))
-            return say(why, MUSTER_EINVAL, "%.*s is there twice", SHOWN(name));
+            return format_error(why, MUSTER_EINVAL, "%.*s is there twice", SHOWN(name));
     }
     return 0;
 }
 
-static int too_few(struct slice after, uint64_t expect, char *why)
+static int explain_too_few_members(struct slice after, uint64_t expect, char *why)
 {
     const char *which = job_batch_names_count(after) > 1 ? "one of the batches" : "batch";
     if (expect > 1)
-        return say(why, MUSTER_EEXPECT,
-                   "%s %.*s has had fewer than the %" PRIu64
-                   " members expected; submit the missing ones first",
-                   which, SHOWN(after), expect);
-    return say(why, MUSTER_EEXPECT,
-               "%s %.*s has no members; check the name and submit them first, or set expect to 0 "
-               "if it may be empty",
-               which, SHOWN(after));
+        return format_error(why, MUSTER_EEXPECT,
+                            "%s %.*s has had fewer than the %" PRIu64
+                            " members expected; submit the missing ones first",
+                            which, SHOWN(after), expect);
+    return format_error(
+        why, MUSTER_EEXPECT,
+        "%s %.*s has no members; check the name and submit them first, or set expect to 0 "
+        "if it may be empty",
+        which, SHOWN(after));
 }
 
 int job_batch_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
@@ -105,23 +111,26 @@ int job_batch_refusal(enum submit_outcome outcome, struct slice batch, struct sl
     struct slice named = batch.len ? batch : after;
     switch (outcome) {
     case SUBMIT_BATCH_ENDED:
-        return say(why, MUSTER_EBATCH_ENDED,
-                   "batch %.*s has ended, and takes no more members; use a new name, such as one "
-                   "with the date",
-                   SHOWN(named));
+        return format_error(
+            why, MUSTER_EBATCH_ENDED,
+            "batch %.*s has ended, and takes no more members; use a new name, such as one "
+            "with the date",
+            SHOWN(named));
     case SUBMIT_TOO_FEW_MEMBERS:
-        return too_few(after, expect, why);
+        return explain_too_few_members(after, expect, why);
     case SUBMIT_BATCH_CYCLE:
-        return say(why, MUSTER_EBATCH_CYCLE,
-                   "a job already waits for batch %.*s, so its new members can wait only for "
-                   "completed or newer batches; put this job into a new batch",
-                   SHOWN(named));
+        return format_error(
+            why, MUSTER_EBATCH_CYCLE,
+            "a job already waits for batch %.*s, so its new members can wait only for "
+            "completed or newer batches; put this job into a new batch",
+            SHOWN(named));
     case SUBMIT_BATCH_CONFLICT:
-        return say(why, MUSTER_EBATCH_CONFLICT,
-                   "batch %.*s was made from another input; use a new name", SHOWN(named));
+        return format_error(why, MUSTER_EBATCH_CONFLICT,
+                            "batch %.*s was made from another input; use a new name", SHOWN(named));
     case SUBMIT_DENIED:
-        return say(why, MUSTER_EDENIED,
-                   "one of its batches belongs to a queue that you may not use; use other names");
+        return format_error(
+            why, MUSTER_EDENIED,
+            "one of its batches belongs to a queue that you may not use; use other names");
     default:
         return 0;
     }

@@ -10,15 +10,16 @@
 #define AFTER_NAMES_MAX       32
 #define AFTER_MAX_BYTES       (AFTER_NAMES_MAX * (NAME_MAX_BYTES + 1) - 1) /* with commas between */
 #define AFTER_TOO_MANY        "more than 32 batches; put their jobs into one batch"
-#define JOB_BATCH_SHOWN_BYTES 140 /* of a name or a list, in a sentence */
+#define JOB_BATCH_SHOWN_BYTES 140 /* the most bytes of a name or list that a message quotes */
 #define JOB_BATCH_WHY_SIZE    400
 
-/* Takes the first name off a list with commas between. */
+/* Removes the first name from a comma-separated list, and returns it. */
 struct slice job_batch_names_shift(struct slice *names);
 uint32_t job_batch_names_count(struct slice names);
 bool job_batch_names_have(struct slice names, struct slice name);
 
-/* Return MUSTER_EINVAL, with the reason, unless it is a value of `batch`, or of `after`. */
+/* These check a value of the option `batch`, and one of `after`. They return 0, or MUSTER_EINVAL
+ * with the reason. */
 int job_batch_name_check(struct slice name, char why[JOB_BATCH_WHY_SIZE]) MUSTER_MUSTCHECK;
 int job_batch_names_check(struct slice names, char why[JOB_BATCH_WHY_SIZE]) MUSTER_MUSTCHECK;
 

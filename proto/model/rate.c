@@ -10,14 +10,14 @@
 
 #define SHOWN_MAX 40 /* how many bytes of the text a message quotes */
 
-static int refuse(const char *text, const char *what, char *why)
+static int set_invalid(const char *text, const char *what, char *why)
 {
     (void)snprintf(why, RATE_WHY_SIZE, "\"%.*s\" %s", SHOWN_MAX, text, what);
     return MUSTER_EINVAL;
 }
 
-/* A unit alone means one of it. */
-static int read_period(const char *text, uint64_t *ret_ms)
+/* Parses the period of a rate. A unit alone counts as one of it, so "s" is "1s". */
+static int parse_period(const char *text, uint64_t *ret_ms)
 {
     char one[DURATION_TEXT_BYTES];
     (void)snprintf(one, sizeof one, "1%s", text);
@@ -33,19 +33,20 @@ int rate_read(const char *text, uint64_t *ret_count, uint64_t *ret_period_ms,
     if (digits && digits < 10 && !text[digits] && count) {
         (void)snprintf(what, sizeof what, "has no period; write %.9s/s, %.9s/1m or %.9s/1h", text,
                        text, text);
-        return refuse(text, what, why);
+        return set_invalid(text, what, why);
     }
-    if (!digits || text[digits] != '/' || read_period(text + digits + 1, &period_ms))
-        return refuse(text, "is not a rate such as 5/s, 600/1m or 1/10s", why);
+    if (!digits || text[digits] != '/' || parse_period(text + digits + 1, &period_ms))
+        return set_invalid(text, "is not a rate such as 5/s, 600/1m or 1/10s", why);
     if (!count)
-        return refuse(text, "allows no starts; to start nothing, set the concurrency to 0", why);
+        return set_invalid(text, "allows no starts; to start nothing, set the concurrency to 0",
+                           why);
     if (!period_ms)
-        return refuse(text, "has a period of 0; write a rate such as 5/s or 600/1m", why);
+        return set_invalid(text, "has a period of 0; write a rate such as 5/s or 600/1m", why);
     if (count > RATE_COUNT_MAX || period_ms > RATE_PERIOD_MAX_MS) {
         duration_format(RATE_PERIOD_MAX_MS, longest);
         (void)snprintf(what, sizeof what, "is out of range: at most %d starts, in at most %s",
                        RATE_COUNT_MAX, longest);
-        return refuse(text, what, why);
+        return set_invalid(text, what, why);
     }
     *ret_count = count;
     *ret_period_ms = period_ms;

@@ -6,8 +6,8 @@
 
 #define STEP_NAME_MAX_BYTES 128
 #define STEP_NAME_RULE      "1 to 128 bytes without control characters"
-#define STEPS_MAX           1000       /* of one job */
-#define STEPS_MAX_BYTES     (4u << 20) /* values of one job, unless max-payload is more */
+#define STEPS_MAX           1000       /* the most steps of one job */
+#define STEPS_MAX_BYTES     (4u << 20) /* for all steps of a job, unless max-payload is more */
 
 /* These numbers are sent and stored, so they never change. */
 enum step_type { STEP_RUN, STEP_SLEEP, STEP_WAIT, STEP_CALL, STEP_TYPE_COUNT };

@@ -11,7 +11,7 @@ _Static_assert(sizeof form == TRACEPARENT_BYTES + 1, "as long as its limit");
 
 enum { TRACE_AT = 3, TRACE_DIGITS = 32, PARENT_AT = 36, PARENT_DIGITS = 16 };
 
-static bool fits(struct slice text)
+static bool matches_form(struct slice text)
 {
     bool good = text.len == TRACEPARENT_BYTES;
     for (size_t i = 0; i < TRACEPARENT_BYTES && good; i++) {
@@ -21,7 +21,7 @@ static bool fits(struct slice text)
     return good;
 }
 
-static bool is_all(struct slice text, size_t at, size_t digits, char digit)
+static bool are_all_digits_equal_to(struct slice text, size_t at, size_t digits, char digit)
 {
     while (digits && text.data[at + digits - 1] == digit)
         digits--;
@@ -30,14 +30,14 @@ static bool is_all(struct slice text, size_t at, size_t digits, char digit)
 
 const char *traceparent_check(struct slice text)
 {
-    if (!fits(text))
+    if (!matches_form(text))
         return "must be version-traceid-parentid-flags with 2, 32, 16 and 2 hexadecimal digits in "
                "lower case, as 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
-    if (is_all(text, 0, 2, 'f'))
+    if (are_all_digits_equal_to(text, 0, 2, 'f'))
         return "there is no version ff";
-    if (is_all(text, TRACE_AT, TRACE_DIGITS, '0'))
+    if (are_all_digits_equal_to(text, TRACE_AT, TRACE_DIGITS, '0'))
         return "the trace id must not be all zeros";
-    if (is_all(text, PARENT_AT, PARENT_DIGITS, '0'))
+    if (are_all_digits_equal_to(text, PARENT_AT, PARENT_DIGITS, '0'))
         return "the parent id must not be all zeros";
     return NULL;
 }

@@ -4,7 +4,7 @@
 
 #include "proto/base/slice.h"
 
-/* Returns what is wrong with it, for people: "must be ..."; NULL: nothing. */
+/* Returns NULL for a valid traceparent, and otherwise what is wrong with it, for people. */
 const char *traceparent_check(struct slice text);
 
 #endif

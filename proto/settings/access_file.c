@@ -1,4 +1,5 @@
-/* access_file.c: lines of words, and the errors that such files have in common. */
+/* access_file.c: reads the files of keys and tokens line by line, and reports the errors that they
+ * have in common. */
 #include "proto/settings/access_file.h"
 
 #include <stdarg.h>
@@ -51,7 +52,7 @@ int access_file_refuse(struct access_file *f, const char *format, ...)
     return MUSTER_EINVAL;
 }
 
-/* All words of a line must be ASCII. */
+/* Refuses a line with a character that only looks like ASCII, such as a typographic dash. */
 static int refuse_lookalike(struct access_file *f, struct slice line)
 {
     struct lookalike found;
@@ -69,12 +70,12 @@ bool access_file_next(struct access_file *f, struct slice *ret_line, int *ret_er
 {
     *ret_error = 0;
     while (line_take(&f->rest, ret_line)) {
-        struct slice look = *ret_line;
+        struct slice rest_of_line = *ret_line;
         f->line++;
-        *ret_error = refuse_lookalike(f, look);
+        *ret_error = refuse_lookalike(f, rest_of_line);
         if (*ret_error)
             return false;
-        if (word_take(&look).len)
+        if (word_take(&rest_of_line).len)
             return true;
     }
     return false;

@@ -34,21 +34,21 @@ void access_file_close(struct access_file *f);
 /* Returns the next line that has a word; false at the end, and after an error, which is in
  * *ret_error. */
 bool access_file_next(struct access_file *f, struct slice *ret_line, int *ret_error);
-/* Writes `why`, after file and line. Returns MUSTER_EINVAL. */
+/* Writes the error to `why`, with the file and line before it. Returns MUSTER_EINVAL. */
 int access_file_refuse(struct access_file *f, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Returns which of the `count` roles the word is, or MUSTER_EINVAL, which is negative, with
+/* Returns the index of the word among the `count` roles, or MUSTER_EINVAL, which is negative, with
  * `why`. */
 int access_parse_role(struct slice word, const char *const *roles, size_t count, char *why,
                       size_t why_size) MUSTER_MUSTCHECK;
-/* The same for a word in the file. */
+/* Like access_parse_role(), with the file and line in the error. */
 int access_file_parse_role(struct access_file *f, struct slice word, const char *const *roles,
                            size_t count) MUSTER_MUSTCHECK;
 /* Adds a pattern for names of a `thing`, such as "queue", if it is valid. */
 int access_file_add_pattern(struct access_file *f, const char *thing, struct slice word,
                             struct patterns *to) MUSTER_MUSTCHECK;
-/* To be called at the end. Returns MUSTER_EINVAL if the file may have been cut off, which could
- * lock people out or give somebody more queues. */
+/* Returns MUSTER_EINVAL if the file does not end with a newline. It may then have been cut off,
+ * which could lock people out or give somebody more queues. Call this after the last line. */
 int access_file_check_complete(struct access_file *f) MUSTER_MUSTCHECK;
 
 #endif

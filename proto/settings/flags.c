@@ -1,5 +1,6 @@
-/* flags.c: getopt_long() only gets the words that are flags, and never reorders them, because C
- * libraries differ in how they pass over arguments and in where they stand after an error. */
+/* flags.c: parses flags with getopt_long(). It gets one flag at a time, and never reorders the
+ * words, because C libraries differ in how they skip arguments and in where they stand after an
+ * error. */
 #include "proto/settings/flags.h"
 
 #include <assert.h>
@@ -105,7 +106,7 @@ void flags_print_version(const char *program)
     printf("%s %s (commit %s)\n", program, MUSTER_VERSION, build_commit);
 }
 
-static enum flags_result print_common(const struct parser *p, const struct flag *f)
+static enum flags_result run_common_flag(const struct parser *p, const struct flag *f)
 {
     if (f == &common[HELP])
         print_help(p);
@@ -132,7 +133,7 @@ static enum flags_result refuse_unknown(const struct parser *p, struct slice nam
 }
 
 /* getopt does not say whether a name is unknown, is ambiguous, or must not have a value. */
-static enum flags_result refuse_name(const struct parser *p, const char *word)
+static enum flags_result refuse_long_option(const struct parser *p, const char *word)
 {
     int len = (int)strcspn(word + 2, "=");
     const char *matches[2];
@@ -151,7 +152,7 @@ static enum flags_result refuse_name(const struct parser *p, const char *word)
     return FLAGS_WRONG;
 }
 
-static enum flags_result refuse_letter(const struct parser *p, const char *word)
+static enum flags_result refuse_short_option(const struct parser *p, const char *word)
 {
     (void)snprintf(p->why, p->why_size, "unknown option -%c; see %s --help",
                    word[1] & 0x80 ? '?' : word[1], p->line->program);
@@ -199,12 +200,13 @@ static void add_released_abbreviations(struct parser *p)
             if (strcmp(p->names[i].name, released[r].name) != 0)
                 continue;
             *end = p->names[i];
-            end++->name = released[r].abbreviation;
+            end->name = released[r].abbreviation;
+            end++;
         }
     }
 }
 
-static size_t index_of(const struct parser *p, int code)
+static size_t find_flag_by_code(const struct parser *p, int code)
 {
     size_t i = 0;
     while (code != FIRST_CODE + (int)i && code != flag_at(p, i)->letter)
@@ -216,21 +218,23 @@ static size_t index_of(const struct parser *p, int code)
 static enum flags_result parse_flag(const struct parser *p, int argc, char **argv, int *at)
 {
     const char *word = argv[*at];
-    optind = 0; /* starts afresh, with the word before as the program's name */
+    /* Getopt starts afresh, and takes the word before the flag for the program's name. */
+    optind = 0;
     optarg = NULL;
     int code = getopt_long(argc - *at + 1, argv + *at - 1, p->letters, p->names, NULL);
     if (code == '?' && word[1] == '?')
-        return print_common(p, &common[HELP]);
+        return run_common_flag(p, &common[HELP]);
     if (code == '?')
-        return word[1] == '-' ? refuse_name(p, word) : refuse_letter(p, word);
-    size_t index = index_of(p, code == ':' ? optopt : code);
+        return word[1] == '-' ? refuse_long_option(p, word) : refuse_short_option(p, word);
+    size_t index = find_flag_by_code(p, code == ':' ? optopt : code);
     const struct flag *f = flag_at(p, index);
     if (index >= p->line->count)
-        return print_common(p, f);
+        return run_common_flag(p, f);
     bool separate = optarg && optarg == argv[*at + 1];
     if (code == ':' || (separate && p->line->refuses_flag_as_value && !strncmp(optarg, "--", 2)))
         return refuse_no_value(p, f);
-    *at += separate;
+    if (separate)
+        (*at)++;
     return p->line->set_flag(p->user, index, optarg ? optarg : "true", p->why, p->why_size)
                ? FLAGS_PARSED
                : FLAGS_WRONG;
@@ -241,7 +245,8 @@ enum flags_result flags_parse(const struct command_line *line, int argc, char **
 {
     struct parser p = {line, line->count + COMMON_COUNT, .user = user, why, why_size};
     enum flags_result result = FLAGS_PARSED;
-    const char *unexpected = NULL; /* refused last, since --help may follow */
+    /* This is refused at the end, since --help may follow. */
+    const char *unexpected = NULL;
     bool only_arguments = false;
     assert(line->count <= FLAGS_MAX);
     prepare_getopt(&p);

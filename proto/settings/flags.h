@@ -12,15 +12,15 @@
 struct flag {
     const char *name;  /* without dashes */
     int letter;        /* the short form, or 0 */
-    const char *value; /* what its value is called; NULL: it needs none */
+    const char *value; /* the value's name in --help; NULL: the flag needs no value */
     const char *about;
-    const char *def;     /* for --help, unless `about` has it; or NULL */
-    bool optional_value; /* it needs none, but --name=VALUE is allowed */
+    const char *def;     /* the default, for --help; NULL if `about` has it, or there is none */
+    bool optional_value; /* the flag needs no value, but --name=VALUE is allowed */
 };
 
 struct command_line {
     const char *program;
-    const char *arguments; /* their forms for --help, one per line; NULL: it takes none */
+    const char *arguments; /* the arguments' forms for --help, one per line; NULL: none */
     const char *about;     /* for --help; what follows \v comes after the flags */
     const struct flag *flags;
     size_t count;
@@ -34,8 +34,8 @@ struct command_line {
 
 enum flags_result {
     FLAGS_PARSED,
-    FLAGS_PRINTED, /* the help, the usage or the version; what follows that flag is ignored */
-    FLAGS_WRONG    /* `why` says what, and may quote control characters */
+    FLAGS_PRINTED, /* help, usage or version was printed; later words are ignored */
+    FLAGS_WRONG    /* `why` has the mistake, and may quote control characters */
 };
 
 enum flags_result flags_parse(const struct command_line *line, int argc, char **argv, void *user,

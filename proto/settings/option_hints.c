@@ -1,11 +1,11 @@
-/* option_hints.c: the names that people bring from other programs. */
+/* option_hints.c: what other programs call our options, for suggestions after an unknown option. */
 #include "proto/settings/option_hints.h"
 
 #include <string.h>
 
 /* Our options, and what other programs call them. */
 static const struct {
-    const char *name, *others[6]; /* NULL ends them */
+    const char *name, *others[6]; /* `others` ends with NULL */
 } synonyms[] = {
     {"frontend", {"port", "listen", "bind", "address", "host"}},
     {"listen", {"port", "bind", "address", "host"}},

@@ -5,7 +5,8 @@
 
 #include "proto/base/text/nearest.h"
 
-/* Offers our option `name`, without dashes, also under the names that other programs have. */
+/* Makes our option `name`, without dashes, a candidate for the suggestion. It also matches by the
+ * names that other programs have for it. */
 void option_hints_offer(struct nearest *n, const char *name);
 
 #endif

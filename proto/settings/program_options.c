@@ -1,4 +1,5 @@
-/* program_options.c: makes the flags from the table of settings. */
+/* program_options.c: reads a program's settings from flags, environment variables and a file, by
+ * its table of settings. */
 #include "proto/settings/program_options.h"
 
 #include <assert.h>
@@ -10,9 +11,9 @@
 #include "proto/base/text/text.h"
 #include "proto/settings/flags.h"
 
-#define SETTINGS_MAX 32 /* a bit each in `given` */
+#define SETTINGS_MAX 32 /* each needs a bit in `given` */
 
-struct reading {
+struct option_reader {
     const struct program *program;
     void *config, *checked;
     uint32_t given; /* rows that an option or variable has set */
@@ -23,12 +24,13 @@ void program_refuse(const struct program *p, const char *why)
 {
     char text[PATH_MAX + 1024];
     (void)snprintf(text, sizeof text, "%s", why);
-    (void)control_mask(text, "\n"); /* it may quote a value or a file's name */
+    (void)control_mask(text, "\n"); /* the message may quote a value or a file's name */
     fprintf(stderr, "%s: %s\n", p->name, text);
     exit(STATUS_USAGE);
 }
 
-/* One for each row, then --config. Returns their number. */
+/* Fills in a flag for each setting, and --config if the program has a file. Returns their
+ * number. */
 static size_t fill_flags(const struct setting_table *t, struct flag *flags)
 {
     assert(t->count <= SETTINGS_MAX);
@@ -44,7 +46,7 @@ static size_t fill_flags(const struct setting_table *t, struct flag *flags)
 
 static bool set_flag(void *user, size_t index, const char *value, char *why, size_t why_size)
 {
-    struct reading *r = user;
+    struct option_reader *r = user;
     const struct setting_table *t = r->program->settings;
     char reason[320] = "";
     if (index == t->count) {
@@ -64,11 +66,11 @@ static bool set_flag(void *user, size_t index, const char *value, char *why, siz
 
 static bool add_argument(void *user, const char *argument)
 {
-    struct reading *r = user;
+    struct option_reader *r = user;
     return r->program->add_argument && r->program->add_argument(r->config, argument);
 }
 
-static void read_flags(struct reading *r, int argc, char **argv)
+static void read_flags(struct option_reader *r, int argc, char **argv)
 {
     const struct program *p = r->program;
     struct flag flags[SETTINGS_MAX + 1];
@@ -89,7 +91,7 @@ static void read_flags(struct reading *r, int argc, char **argv)
         program_refuse(p, why);
 }
 
-static void read_variables(struct reading *r)
+static void read_variables(struct option_reader *r)
 {
     const struct setting_table *t = r->program->settings;
     for (size_t i = 0; i < t->count; i++) {
@@ -105,10 +107,10 @@ static void read_variables(struct reading *r)
     }
 }
 
-static int take_from_file(void *user, const struct setting *row, const char *value, char *why,
-                          size_t why_size)
+static int store_file_value(void *user, const struct setting *row, const char *value, char *why,
+                            size_t why_size)
 {
-    struct reading *r = user;
+    struct option_reader *r = user;
     bool given = r->given >> (row - r->program->settings->rows) & 1;
     return r->program->store(given ? r->checked : r->config, row, value, why, why_size);
 }
@@ -116,11 +118,11 @@ static int take_from_file(void *user, const struct setting *row, const char *val
 const char *program_options_read(const struct program *p, int argc, char **argv, void *config,
                                  void *checked)
 {
-    struct reading r = {.program = p, .config = config, .checked = checked};
+    struct option_reader r = {.program = p, .config = config, .checked = checked};
     char why[700] = "";
     read_flags(&r, argc, argv);
     read_variables(&r);
-    if (r.file && settings_read_file(p->settings, r.file, take_from_file, &r, why, sizeof why))
+    if (r.file && settings_read_file(p->settings, r.file, store_file_value, &r, why, sizeof why))
         program_refuse(p, why);
     return r.file;
 }

@@ -5,15 +5,16 @@
 
 #include "proto/settings/setting_table.h"
 
-#define STATUS_USAGE 2 /* exit status for wrong settings; systemd does not restart it */
+#define STATUS_USAGE 2 /* the exit status for wrong settings; systemd does not restart then */
 
 struct program {
     const char *name;
     const char *about; /* for --help; what follows \v comes after the options */
     const struct setting_table *settings;
     setting_store_fn *store; /* stores a value in the program's struct */
-    /* Only if it takes words that are no options: their forms for --help, one per line, and what
-     * stores one, or returns false if it is one too many. */
+    /* These two are only for a program with arguments that are not options. `words` has their forms
+     * for --help, one per line. add_argument() stores one, or returns false if it is one too
+     * many. */
     const char *words;
     bool (*add_argument)(void *config, const char *word);
 };

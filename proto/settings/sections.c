@@ -22,7 +22,7 @@ const struct yaml_node *section_find(const struct yaml_tree *t, enum section sec
 }
 
 /* Returns SECTION_COUNT for other keys. */
-static enum section section_named(struct slice key)
+static enum section find_section_by_key(struct slice key)
 {
     enum section i = 0;
     while (i < SECTION_COUNT && !slice_is(key, section_names[i]))
@@ -30,7 +30,7 @@ static enum section section_named(struct slice key)
     return i;
 }
 
-/* Beside other keys, an empty `broker` is a setting of a worker's own file. */
+/* An empty `broker` beside other keys is a setting in a worker's own file, and not a section. */
 bool sections_used(const struct yaml_tree *t, enum section except)
 {
     const struct yaml_node *root = yaml_root(t);
@@ -38,7 +38,7 @@ bool sections_used(const struct yaml_tree *t, enum section except)
     bool empty_section = false, other_key = false;
     while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair)) {
         struct slice key = yaml_text(t, pair.key);
-        enum section section = section_named(key);
+        enum section section = find_section_by_key(key);
         if (section == SECTION_COUNT)
             other_key = other_key || !section_is_extension(key);
         else if (section != except && pair.value->kind == YAML_MAP)
@@ -54,9 +54,10 @@ bool section_is_extension(struct slice key)
     return key.len > 2 && memcmp(key.data, "x-", 2) == 0;
 }
 
-/* A no-break space after a colon makes text of what looks like a map. */
-static bool fault_lookalike(const struct yaml_tree *t, const struct yaml_node *node,
-                            struct yaml_faults *faults)
+/* Reports a character that only looks like ASCII, and returns whether there is one. For example, a
+ * no-break space after a colon turns what looks like a map into text. */
+static bool report_lookalike(const struct yaml_tree *t, const struct yaml_node *node,
+                             struct yaml_faults *faults)
 {
     struct lookalike found;
     char text[LOOKALIKE_TEXT_SIZE];
@@ -67,12 +68,12 @@ static bool fault_lookalike(const struct yaml_tree *t, const struct yaml_node *n
     return true;
 }
 
-static void check_pair(const struct yaml_tree *t, const struct yaml_pair *pair,
-                       struct yaml_faults *faults)
+static void check_top_level_pair(const struct yaml_tree *t, const struct yaml_pair *pair,
+                                 struct yaml_faults *faults)
 {
     struct nearest near;
     char hint[NEAREST_HINT_SIZE];
-    if (fault_lookalike(t, pair->key, faults) || fault_lookalike(t, pair->value, faults))
+    if (report_lookalike(t, pair->key, faults) || report_lookalike(t, pair->value, faults))
         return;
     nearest_init(&near, yaml_text(t, pair->key));
     for (enum section i = 0; i < SECTION_COUNT; i++) {
@@ -95,9 +96,9 @@ void sections_check(const struct yaml_tree *t, struct yaml_faults *faults)
 {
     const struct yaml_node *root = yaml_root(t);
     struct yaml_pair pair = {0};
-    if (root && root->kind != YAML_MAP && !fault_lookalike(t, root, faults))
+    if (root && root->kind != YAML_MAP && !report_lookalike(t, root, faults))
         yaml_faults_add(faults, root->line, root->column, "the file must be a map; " ALL);
     while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair))
         if (!section_is_extension(yaml_text(t, pair.key)))
-            check_pair(t, &pair, faults);
+            check_top_level_pair(t, &pair, faults);
 }

@@ -16,13 +16,14 @@ struct reader {
     void *user;
 };
 
-static int refuse(struct reader *r, const struct yaml_node *at, const char *what)
+static int report_fault(struct reader *r, const struct yaml_node *at, const char *what)
 {
     yaml_faults_add(r->faults, at->line, at->column, "%s", what);
     return MUSTER_EINVAL;
 }
 
-/* A path or command may contain such characters, so this is only a warning. */
+/* A path or command may really contain a character that looks like ASCII, so this is only a
+ * warning. */
 static void warn_of_lookalike(const struct reader *r, const struct yaml_node *value)
 {
     struct lookalike found;
@@ -37,38 +38,39 @@ static void warn_of_lookalike(const struct reader *r, const struct yaml_node *va
     fprintf(stderr, "%s: %s\n", program_invocation_short_name, line);
 }
 
-static int take_value(struct reader *r, const struct setting *row, const struct yaml_node *at,
-                      const char *value)
+static int store_value(struct reader *r, const struct setting *row, const struct yaml_node *at,
+                       const char *value)
 {
     char what[512] = "";
     int error = r->store(r->user, row, value, what, sizeof what);
-    return error == MUSTER_EINVAL ? refuse(r, at, what) : error;
+    return error == MUSTER_EINVAL ? report_fault(r, at, what) : error;
 }
 
-static int take_text(struct reader *r, const struct setting *row, const struct yaml_node *node)
+static int store_text_node(struct reader *r, const struct setting *row,
+                           const struct yaml_node *node)
 {
     char what[128];
     if (node->kind == YAML_TEXT) {
         warn_of_lookalike(r, node);
-        return take_value(r, row, node, yaml_cstr(r->tree, node));
+        return store_value(r, row, node, yaml_cstr(r->tree, node));
     }
     (void)snprintf(what, sizeof what,
                    row->kind >= SETTING_ENDPOINTS ? "%s takes a value or a list of values"
                                                   : "%s takes one value, not a list or map",
                    row->key);
-    return refuse(r, node, what);
+    return report_fault(r, node, what);
 }
 
-static int take_list(struct reader *r, const struct setting *row, const struct yaml_node *list)
+static int store_list(struct reader *r, const struct setting *row, const struct yaml_node *list)
 {
     int error = 0;
     for (const struct yaml_node *i = NULL; !error && (i = yaml_next(r->tree, list, i));)
-        error = take_text(r, row, i);
+        error = store_text_node(r, row, i);
     return error;
 }
 
-/* KIND: COMMAND is KIND=COMMAND. */
-static int take_map(struct reader *r, const struct setting *row, const struct yaml_node *map)
+/* Stores each pair of the map as KEY=VALUE, the form that the option has. */
+static int store_map(struct reader *r, const struct setting *row, const struct yaml_node *map)
 {
     struct yaml_pair pair = {0};
     int error = 0;
@@ -76,20 +78,20 @@ static int take_map(struct reader *r, const struct setting *row, const struct ya
         const char *key = yaml_cstr(r->tree, pair.key);
         char *joined = NULL;
         if (pair.value->kind != YAML_TEXT || strchr(key, '='))
-            return refuse(r, pair.key,
-                          row->kind == SETTING_COMMANDS
-                              ? "a kind and its command must be plain values"
-                              : "a queue and its slots must be plain values");
+            return report_fault(r, pair.key,
+                                row->kind == SETTING_COMMANDS
+                                    ? "a kind and its command must be plain values"
+                                    : "a queue and its slots must be plain values");
         if (asprintf(&joined, "%s=%s", key, yaml_cstr(r->tree, pair.value)) < 0)
             return MUSTER_ENOMEM;
         warn_of_lookalike(r, pair.value);
-        error = take_value(r, row, pair.key, joined);
+        error = store_value(r, row, pair.key, joined);
         free(joined);
     }
     return error;
 }
 
-static int take_pair(struct reader *r, const struct yaml_pair *pair)
+static int store_setting(struct reader *r, const struct yaml_pair *pair)
 {
     char what[384];
     struct slice key = yaml_text(r->tree, pair->key);
@@ -97,16 +99,16 @@ static int take_pair(struct reader *r, const struct yaml_pair *pair)
     if (!row) {
         (void)snprintf(what, sizeof what, "unknown key \"%.64s\"; the nearest is \"%s\"",
                        yaml_cstr(r->tree, pair->key), settings_nearest(r->table, key));
-        return refuse(r, pair->key, what);
+        return report_fault(r, pair->key, what);
     }
     if (pair->value->kind == YAML_LIST && row->kind >= SETTING_ENDPOINTS)
-        return take_list(r, row, pair->value);
+        return store_list(r, row, pair->value);
     if (pair->value->kind == YAML_MAP && row->kind >= SETTING_COMMANDS)
-        return take_map(r, row, pair->value);
-    return take_text(r, row, pair->value);
+        return store_map(r, row, pair->value);
+    return store_text_node(r, row, pair->value);
 }
 
-static int take_all(struct reader *r)
+static int store_all_settings(struct reader *r)
 {
     const struct yaml_node *root = yaml_root(r->tree);
     struct yaml_pair pair = {0};
@@ -118,9 +120,9 @@ static int take_all(struct reader *r)
     if (!root || error)
         return error;
     if (root->kind != YAML_MAP)
-        return refuse(r, root, "the file must consist of lines with `key: value`");
+        return report_fault(r, root, "the file must consist of lines with `key: value`");
     while (!error && yaml_next_pair(r->tree, root, &pair))
-        error = take_pair(r, &pair);
+        error = store_setting(r, &pair);
     return error;
 }
 
@@ -133,7 +135,7 @@ int settings_read_file(const struct setting_table *t, const char *path, setting_
     yaml_faults_init(&faults, 1);
     int error = yaml_tree_read(&tree, path, &faults);
     if (!error)
-        error = take_all(&r);
+        error = store_all_settings(&r);
     yaml_tree_fini(&tree);
     if (error)
         yaml_faults_print(&faults, path, why, why_size);

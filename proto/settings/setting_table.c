@@ -19,7 +19,7 @@ static const char *const level_names[] = {"error", "warn", "info", "debug", NULL
 struct value_kind {
     const char *name, *rule;
     int (*parse)(const char *text, uint64_t *ret); /* NULL: a text, or one of several names */
-    void (*format)(uint64_t value, char *out, size_t out_size); /* NULL: it has no limits */
+    void (*format)(uint64_t value, char *out, size_t out_size); /* NULL: the kind has no limits */
     const char *const *names;
 };
 
@@ -50,7 +50,7 @@ static void number_format(uint64_t value, char *out, size_t out_size)
     snprintf(out, out_size, "%" PRIu64, value);
 }
 
-static void duration_print(uint64_t value, char *out, size_t out_size)
+static void format_duration_value(uint64_t value, char *out, size_t out_size)
 {
     char text[DURATION_TEXT_BYTES];
     duration_format(value, text);
@@ -64,7 +64,7 @@ static const struct value_kind kinds[] = {
     [SETTING_ADDRESS] = {.name = "ADDRESS"},
     [SETTING_COMMAND] = {.name = "COMMAND"},
     [SETTING_NAME] = {.name = "NAME"},
-    [SETTING_DURATION] = {"DURATION", NULL, duration_parse, duration_print, NULL},
+    [SETTING_DURATION] = {"DURATION", NULL, duration_parse, format_duration_value, NULL},
     [SETTING_SIZE] = {"SIZE", "a size such as 4096, 256KiB or 1GiB", size_parse, size_format, NULL},
     [SETTING_NUMBER] = {"NUMBER", "a whole number", number_parse, number_format, NULL},
     [SETTING_FORMAT] = {"FORMAT", "text or json", NULL, NULL, format_names},
@@ -108,8 +108,8 @@ static int set_text(char **field, const struct setting *row, const char *value, 
     return 0;
 }
 
-static int set_word(uint64_t *field, const struct setting *row, const char *value, char *why,
-                    size_t why_size)
+static int set_choice(uint64_t *field, const struct setting *row, const char *value, char *why,
+                      size_t why_size)
 {
     const struct value_kind *kind = &kinds[row->kind];
     for (uint64_t i = 0; kind->names[i]; i++) {
@@ -122,7 +122,8 @@ static int set_word(uint64_t *field, const struct setting *row, const char *valu
     return MUSTER_EINVAL;
 }
 
-static void tell_unread(const struct setting *row, const char *text, char *why, size_t why_size)
+static void explain_parse_error(const struct setting *row, const char *text, char *why,
+                                size_t why_size)
 {
     char fault[DURATION_WHY_SIZE];
     uint64_t ignored;
@@ -138,7 +139,7 @@ static int set_number(uint64_t *field, const struct setting *row, const char *te
     const struct value_kind *kind = &kinds[row->kind];
     uint64_t value;
     if (kind->parse(text, &value)) {
-        tell_unread(row, text, why, why_size);
+        explain_parse_error(row, text, why, why_size);
         return MUSTER_EINVAL;
     }
     if (kind->format && (value < row->least || value > row->most)) {
@@ -160,7 +161,7 @@ int setting_set(void *config, const struct setting *row, const char *value, char
     if (is_text(row))
         return set_text(field, row, value, why, why_size);
     if (kinds[row->kind].names)
-        return set_word(field, row, value, why, why_size);
+        return set_choice(field, row, value, why, why_size);
     return set_number(field, row, value, why, why_size);
 }
 

@@ -10,7 +10,7 @@
 #include "proto/base/slice.h"
 #include "proto/settings/sections.h"
 
-/* The first six are stored as char * that the struct owns, numbers and words as uint64_t. */
+/* The first six kinds are stored as a char * that the struct owns, and the next six as uint64_t. */
 enum setting_kind {
     SETTING_ENDPOINT,
     SETTING_PATH,
@@ -24,11 +24,11 @@ enum setting_kind {
     SETTING_FORMAT,
     SETTING_LEVEL,
     SETTING_SWITCH,
-    /* may be repeated, or be a list; the program itself stores them */
+    /* The kinds from here on may be repeated, or be a list. The program itself stores them. */
     SETTING_ENDPOINTS,
     SETTING_QUEUES,
     SETTING_KEYS,
-    /* NAME=VALUE, in a file also as a map */
+    /* These two have the form NAME=VALUE, and may be a map in a file. */
     SETTING_COMMANDS,
     SETTING_QUEUE_SLOTS
 };
@@ -53,24 +53,24 @@ struct setting_table {
     enum section section; /* of muster.yaml; SECTION_COUNT: there is no --config */
 };
 
-/* "DURATION", and so on. */
+/* Returns what --help calls a value of this kind, such as "DURATION". */
 const char *setting_kind_name(enum setting_kind kind);
 /* Reads a value into the row's field of `config`. On MUSTER_EINVAL and MUSTER_ENOMEM the field is
  * unchanged, and `why` says what is allowed. */
 int setting_set(void *config, const struct setting *row, const char *value, char *why,
                 size_t why_size) MUSTER_MUSTCHECK;
 
-/* Sets all defaults in a zeroed struct. MUSTER_ENOMEM. */
+/* Sets all defaults in a zeroed struct. Returns 0 or MUSTER_ENOMEM. */
 int settings_init(const struct setting_table *t, void *config) MUSTER_MUSTCHECK;
-/* Frees the texts. */
+/* Frees the strings in `config`. */
 void settings_fini(const struct setting_table *t, void *config);
-/* NULL when there is no such key. */
+/* Returns NULL if there is no such key. */
 const struct setting *settings_find(const struct setting_table *t, struct slice key);
-/* The key that was probably meant. */
+/* Returns the known key that is most similar to this one. */
 const char *settings_nearest(const struct setting_table *t, struct slice key);
 
-/* The broker's data directory if none is set; the caller frees it. MUSTER_EINVAL or MUSTER_ENOMEM,
- * with `why`. */
+/* Makes the path of the broker's default data directory, which the caller frees. Returns 0, or
+ * MUSTER_EINVAL or MUSTER_ENOMEM with `why`. */
 int setting_default_data(char **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 /* Stores one value. Returns the same as setting_set(). */

@@ -28,7 +28,7 @@ static inline void put_number(struct map_writer *map, const char *key, uint64_t 
     wire_uint(put_key(map, key), value);
 }
 
-/* nil if it is unknown. */
+/* Writes the value, or nil if it is not known. */
 static inline void put_if_known(struct map_writer *map, const char *key, bool known, uint64_t value)
 {
     struct buf *out = put_key(map, key);
@@ -38,7 +38,7 @@ static inline void put_if_known(struct map_writer *map, const char *key, bool kn
         wire_nil(out);
 }
 
-/* nil for 0. */
+/* Writes the value, or nil if it is 0. */
 static inline void put_nonzero(struct map_writer *map, const char *key, uint64_t value)
 {
     put_if_known(map, key, value != 0, value);
@@ -54,7 +54,7 @@ static inline void put_float(struct map_writer *map, const char *key, double val
     wire_float(put_key(map, key), value);
 }
 
-/* nil for an empty text. */
+/* Writes the text, or nil if it is empty. */
 static inline void put_text(struct map_writer *map, const char *key, struct slice text)
 {
     struct buf *out = put_key(map, key);
@@ -64,13 +64,13 @@ static inline void put_text(struct map_writer *map, const char *key, struct slic
         wire_nil(out);
 }
 
-/* nil for NULL. */
+/* Writes the string, or nil for NULL. */
 static inline void put_cstr(struct map_writer *map, const char *key, const char *text)
 {
     wire_cstr(put_key(map, key), text);
 }
 
-/* A msgpack value, unchanged; nil if it is empty. */
+/* Copies a value that is msgpack already, or writes nil if it is empty. */
 static inline void put_value(struct map_writer *map, const char *key, struct slice value)
 {
     struct buf *out = put_key(map, key);

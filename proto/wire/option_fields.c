@@ -1,4 +1,5 @@
-/* option_fields.c: the table, the rules for `none`, and which options go together. */
+/* option_fields.c: the table of job options with their places in messages, the meaning of `none`,
+ * and the rules for which options go together. */
 #include "proto/wire/option_fields.h"
 
 #include <stdio.h>
@@ -74,8 +75,9 @@ enum job_option job_option_find(struct slice key)
     return (enum job_option)i;
 }
 
-/* For names that people choose, muster has no value of its own. */
-static bool is_name(const struct job_option_row *row)
+/* Whether the option's value is a name that people choose. Such options have no built-in default to
+ * ask for. */
+static bool is_name_option(const struct job_option_row *row)
 {
     return row->kind == JOB_OPTION_IS_NAME || row->kind == JOB_OPTION_IS_KEY ||
            row->kind == JOB_OPTION_IS_BATCH || row->kind == JOB_OPTION_IS_BATCHES;
@@ -84,13 +86,13 @@ static bool is_name(const struct job_option_row *row)
 bool job_option_is_none(enum job_option option, struct slice text)
 {
     const struct job_option_row *row = &job_option_rows[option];
-    return !is_name(row) && row->kind != JOB_OPTION_IS_META && slice_is(text, "none");
+    return !is_name_option(row) && row->kind != JOB_OPTION_IS_META && slice_is(text, "none");
 }
 
 bool job_option_is_builtin_default(enum job_option option, uint64_t value)
 {
     const struct job_option_row *row = &job_option_rows[option];
-    return !is_name(row) && value == row->unsaid;
+    return !is_name_option(row) && value == row->unsaid;
 }
 
 /* Each rule is about a job with the first option: it `needs` the second, or else excludes it. */
@@ -122,7 +124,8 @@ static const struct rule {
     EXCLUDES(unique_key, after, ": a merged submit would not wait; use an idempotency key"),
 };
 
-static int broken(const struct rule *rule, bool flags, char why[JOB_OPTIONS_CONFLICT_SIZE])
+static int explain_broken_rule(const struct rule *rule, bool flags,
+                               char why[JOB_OPTIONS_CONFLICT_SIZE])
 {
     const struct job_option_row *a = &job_option_rows[rule->first];
     const struct job_option_row *b = &job_option_rows[rule->second];
@@ -144,18 +147,19 @@ int job_options_check_given(struct job_options_given given, bool flags,
                                        ": the job would wait for itself"};
     uint32_t has = given.options, group = JOB_OPTION_BIT(JOB_OPTION_group_key);
     has |= given.own & (JOB_OPTION_BIT(JOB_OPTION_run_if) | JOB_OPTION_BIT(JOB_OPTION_expect));
-    if (has & JOB_OPTION_BIT(JOB_OPTION_unique_key) && !(has & group)) { /* the key is its group */
+    /* Without a group, the unique key is the group, and the job is ordered in it. */
+    if (has & JOB_OPTION_BIT(JOB_OPTION_unique_key) && !(has & group)) {
         if (given.own & JOB_OPTION_BIT(JOB_OPTION_ordered))
-            return broken(&unordered, flags, why);
+            return explain_broken_rule(&unordered, flags, why);
         has |= group | JOB_OPTION_BIT(JOB_OPTION_ordered);
     }
     if (given.batch.len && job_batch_names_have(given.after, given.batch))
-        return broken(&circle, flags, why);
+        return explain_broken_rule(&circle, flags, why);
     for (const struct rule *r = rules; r < rules + sizeof rules / sizeof rules[0]; r++)
         if (has & JOB_OPTION_BIT(r->first) && r->needs == !(has & JOB_OPTION_BIT(r->second)))
-            return broken(r, flags, why);
+            return explain_broken_rule(r, flags, why);
     bool fits = !given.debounce_max_ms || given.debounce_max_ms >= given.debounce_ms;
-    return fits ? 0 : broken(&too_short, flags, why);
+    return fits ? 0 : explain_broken_rule(&too_short, flags, why);
 }
 
 void job_option_put_backoff(struct msg_submit *ret, const struct backoff *b)

@@ -30,7 +30,7 @@ enum job_option_kind {
     JOB_OPTION_IS_BATCHES,
     JOB_OPTION_IS_HANDLER
 };
-/* All others are numbers. */
+/* Whether the value of an option of this kind is kept as text. The others are numbers. */
 #define JOB_OPTION_HAS_TEXT(kind)                                                                  \
     ((kind) != JOB_OPTION_IS_NUMBER && (kind) != JOB_OPTION_IS_DURATION &&                         \
      (kind) != JOB_OPTION_IS_TIME && (kind) != JOB_OPTION_IS_FLAG &&                               \
@@ -47,7 +47,8 @@ struct job_option_row {
     enum job_option_kind kind;
     uint64_t unsaid, least, most;
     struct job_option_place submit, schedule;
-    struct job_option_place defaults; /* bit 0: it cannot have a default by kind or queue */
+    /* If its `bit` is 0, the option cannot have a default by kind or queue. */
+    struct job_option_place defaults;
 };
 
 extern const struct job_option_row job_option_rows[JOB_OPTIONS];
@@ -55,18 +56,20 @@ extern const struct job_option_row job_option_rows[JOB_OPTIONS];
 /* Returns the row for a key such as "max_attempts"; JOB_OPTIONS if there is none. */
 enum job_option job_option_find(struct slice key);
 
-/* People may want muster's own value instead of the broker's default for the kind or queue.
- * `no_default` has to say so, because the value itself looks as if nothing had been requested. */
+/* A submit can ask for muster's built-in default instead of the broker's default for the kind or
+ * queue. It has to say so in `no_default`, because the value alone looks as if the option were not
+ * set. */
 
-/* Whether the text requests that: "none", except for options that are names or texts. */
+/* Whether the text asks for the built-in default. That is "none", except for options that are names
+ * or free text. */
 bool job_option_is_none(enum job_option option, struct slice text);
-/* Whether a given value is muster's own: a number, or the number of bytes of a text. */
+/* Whether a value equals the built-in default. For a text, `value` is its number of bytes. */
 bool job_option_is_builtin_default(enum job_option option, uint64_t value);
 
 /* The options of one job, as far as they can contradict each other. */
 struct job_options_given {
-    uint32_t options; /* JOB_OPTION_BIT() of those that differ from what is unsaid */
-    uint32_t own;     /* and of those that were given with that very value */
+    uint32_t options; /* JOB_OPTION_BIT() of those that differ from their built-in default */
+    uint32_t own;     /* the bits of those that were explicitly set to that default */
     uint64_t debounce_ms, debounce_max_ms;
     struct slice batch, after;
 };

@@ -16,7 +16,8 @@ static inline void cond_init(pthread_cond_t *c)
     (void)pthread_condattr_destroy(&attributes);
 }
 
-/* `until_ms` as clock_ms(); UINT64_MAX: no limit. May return early. False: the time is up. */
+/* Waits for the condition until `until_ms`, a time of clock_ms(); UINT64_MAX means no limit.
+ * Returns false if the time is up. It may wake up for no reason, like pthread_cond_wait(). */
 static inline bool cond_wait_until(pthread_cond_t *c, pthread_mutex_t *lock, uint64_t until_ms)
 {
     if (until_ms == UINT64_MAX)

@@ -1,4 +1,5 @@
-/* log_line.c: one write per line, so that lines of several processes do not get mixed up. */
+/* log_line.c: writes each log line with a single write(), so that the lines of several processes do
+ * not get mixed up. */
 #include "proto/base/os/log_line.h"
 
 #include <stdarg.h>
@@ -28,6 +29,8 @@ void log_line(const char *level, const char *format, ...)
     va_end(args);
     size_t len = head + control_mask(line + head, "");
     line[len] = '\n';
-    if (fd_is_writable(STDERR_FILENO, 0)) /* otherwise nobody would answer requests any more */
+    /* A blocked write would keep the program from answering requests, so the line is dropped
+     * instead. */
+    if (fd_is_writable(STDERR_FILENO, 0))
         (void)!write(STDERR_FILENO, line, len + 1);
 }

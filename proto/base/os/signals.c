@@ -18,7 +18,7 @@ static void unblock_all(void)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static bool is_meant(int number)
+static bool may_stay_ignored(int number)
 {
     return number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGPIPE;
 }
@@ -27,9 +27,11 @@ void signals_init(void)
 {
     struct sigaction now;
 
-    /* an existing handler was not inherited; it belongs to a sanitizer, for example */
+    /* Only ignored signals are reset. A handler cannot be inherited, so it belongs to this process,
+     * for example to a sanitizer. */
     for (int number = 1; number < NSIG; number++)
-        if (!is_meant(number) && sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_IGN)
+        if (!may_stay_ignored(number) && sigaction(number, NULL, &now) == 0 &&
+            now.sa_handler == SIG_IGN)
             (void)signal(number, SIG_DFL);
     unblock_all();
 }
@@ -57,7 +59,8 @@ void signals_reset_to_default(void)
 
 bool sigterm_is_echo(struct sigterm_senders *s, bool from_parent, uint64_t now_ms)
 {
-    /* In this order, two threads cannot each take their signal for the echo of the other's. */
+    /* The other time is read before our own is stored, so that two threads cannot both take their
+     * signal for an echo. */
     uint64_t other = atomic_load(&s->last_ms[!from_parent]);
     uint64_t own = atomic_exchange(&s->last_ms[from_parent], now_ms);
 

@@ -1,5 +1,5 @@
-/* signals.h: undoes unwanted signal settings that a program inherits: launchers pass on which
- * signals they ignore and block. And they pass on signals that the program has got already. */
+/* signals.h: undoes what launchers do to signals. A program inherits which signals its launcher
+ * ignores and blocks, and a launcher may forward a SIGTERM that the program has already got. */
 #ifndef PROTO_BASE_OS_SIGNALS_H
 #define PROTO_BASE_OS_SIGNALS_H
 
@@ -14,17 +14,19 @@ void signals_init(void);
 /* Blocks SIGTERM, SIGINT and SIGHUP in this thread and those that it creates from now on, and
  * returns a signalfd that reports them, or MUSTER_EIO. */
 int signals_open(void);
-/* For a child that will run another program: no signal is blocked or ignored. */
+/* Unblocks all signals and restores their default handling, for a child that will run another
+ * program. */
 void signals_reset_to_default(void);
 
-/* When the parent [1] and anybody else [0] last sent SIGTERM. Begins zeroed. */
+/* When SIGTERM last came from the parent (index 1) and from anybody else (index 0). Start with a
+ * zeroed struct. */
 struct sigterm_senders {
     _Atomic uint64_t last_ms[2];
 };
 
-/* Call it for each SIGTERM. Returns whether it only repeats the one before: where a platform sends
- * SIGTERM to every process, a parent that passes it on makes two of it. `now_ms` is not 0.
- * Async-signal-safe. */
+/* Records a SIGTERM, and returns whether it only repeats the previous one. That happens where a
+ * platform sends SIGTERM to every process and the parent forwards it, too. `now_ms` must not be 0.
+ * This is safe in a signal handler. */
 bool sigterm_is_echo(struct sigterm_senders *s, bool from_parent, uint64_t now_ms);
 
 #endif

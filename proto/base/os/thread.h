@@ -8,8 +8,8 @@
 #include <stdint.h>
 #include <unistd.h>
 
-/* Like pthread_create(). All signals are blocked in the thread, so that they reach those that
- * expect them. */
+/* Like pthread_create(), but all signals are blocked in the new thread, so that they reach the
+ * threads that expect them. */
 static inline int thread_start(pthread_t *ret, const pthread_attr_t *attributes,
                                void *(*run)(void *), void *arg)
 {
@@ -21,14 +21,14 @@ static inline int thread_start(pthread_t *ret, const pthread_attr_t *attributes,
     return error;
 }
 
-/* Makes the eventfd readable. Also for signal handlers. False if it is full, and so readable
- * already. */
+/* Makes the eventfd readable. This is safe in a signal handler. Returns false if its counter is
+ * full, in which case it is readable already. */
 static inline bool thread_wake(int fd)
 {
     return write(fd, &(uint64_t){1}, sizeof(uint64_t)) > 0;
 }
 
-/* Makes the eventfd unreadable again. False if it was not readable. */
+/* Makes the eventfd unreadable again. Returns false if it was not readable. */
 static inline bool thread_clear_wakeup(int fd)
 {
     return read(fd, &(uint64_t){0}, sizeof(uint64_t)) > 0;

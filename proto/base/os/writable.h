@@ -1,4 +1,4 @@
-/* writable.h: whether somebody reads what we write. */
+/* writable.h: checks that a write to standard output or error will not block. */
 #ifndef PROTO_BASE_OS_WRITABLE_H
 #define PROTO_BASE_OS_WRITABLE_H
 
@@ -6,9 +6,9 @@
 #include <poll.h>
 #include <stdbool.h>
 
-/* Whether the descriptor takes a line now or within `wait_ms`. A pipe that nobody reads and a
- * suspended terminal (Ctrl-S) do not, and write() would stop the caller. The descriptor is shared
- * with whoever started us, so it cannot be made non-blocking. */
+/* Whether the descriptor accepts a line now or within `wait_ms`. A pipe that nobody reads and a
+ * suspended terminal (Ctrl-S) do not, and write() would block. The descriptor is shared with
+ * whoever started us, so it cannot be made non-blocking. */
 static inline bool fd_is_writable(int fd, int wait_ms)
 {
     struct pollfd out = {.fd = fd, .events = POLLOUT};

@@ -11,8 +11,9 @@ size_t control_bytes(struct slice text)
     if (text.len < 3 || p[0] != 0xe2 || (p[1] != 0x80 && p[1] != 0x81))
         return 0;
     /* U+202A to U+202E and U+2066 to U+2069 change the direction of the following text */
-    bool turns = p[1] == 0x80 ? p[2] >= 0xaa && p[2] <= 0xae : p[2] >= 0xa6 && p[2] <= 0xa9;
-    return turns ? 3 : 0;
+    bool changes_direction =
+        p[1] == 0x80 ? p[2] >= 0xaa && p[2] <= 0xae : p[2] >= 0xa6 && p[2] <= 0xa9;
+    return changes_direction ? 3 : 0;
 }
 
 size_t control_mask(char *text, const char *kept)

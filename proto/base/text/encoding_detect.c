@@ -10,13 +10,14 @@ static const char utf32[] = "UTF-32: save it as UTF-8, or convert it: iconv -f U
 
 #define BYTES(text) (text), sizeof(text) - 1
 
-/* Longer ones first. Some are at an offset, after bytes that vary. */
+/* The magic bytes of other formats. Longer ones come first, because one may begin with another.
+ * `at` is their offset in the file. */
 static const struct {
     const char *bytes;
     size_t len;
     const char *what;
     size_t at;
-} others[] = {
+} signatures[] = {
     {BYTES("\xfd\x37zXZ\0"), "compressed by xz: unpack it first: xz -dc", 0},
     {BYTES("1AY&SY"), "compressed by bzip2: unpack it first: bzip2 -dc", 4},
     {BYTES("\xff\xfe\0\0"), utf32, 0},
@@ -28,26 +29,30 @@ static const struct {
     {BYTES("\x1f\x8b"), "compressed by gzip: unpack it first: gunzip -c", 0},
 };
 
-static bool has(struct slice text, size_t at, const char *bytes, size_t len)
+static bool has_bytes_at(struct slice text, size_t at, const char *bytes, size_t len)
 {
     return text.len >= at + len && memcmp(text.data + at, bytes, len) == 0;
 }
 
-/* Without a byte-order mark: in ASCII text, every second byte is 0. */
-static bool is_bare_utf16(struct slice text)
+/* Recognizes UTF-16 without a byte-order mark: in ASCII text, every second byte is 0. */
+static bool is_utf16_without_bom(struct slice text)
 {
-    return text.len >= 4 && !text.data[0] != !text.data[1] && !text.data[0] == !text.data[2] &&
-           !text.data[1] == !text.data[3];
+    if (text.len < 4)
+        return false;
+    const uint8_t *b = text.data;
+    bool little_endian = b[0] && !b[1] && b[2] && !b[3];
+    bool big_endian = !b[0] && b[1] && !b[2] && b[3];
+    return little_endian || big_endian;
 }
 
 const char *encoding_check_start(struct slice *text)
 {
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (has(*text, others[i].at, others[i].bytes, others[i].len))
-            return others[i].what;
-    if (is_bare_utf16(*text))
+    for (size_t i = 0; i < sizeof signatures / sizeof signatures[0]; i++)
+        if (has_bytes_at(*text, signatures[i].at, signatures[i].bytes, signatures[i].len))
+            return signatures[i].what;
+    if (is_utf16_without_bom(*text))
         return utf16;
-    if (has(*text, 0, BYTES(UTF8_MARK)))
+    if (has_bytes_at(*text, 0, BYTES(UTF8_MARK)))
         slice_skip(text, strlen(UTF8_MARK));
     return NULL;
 }

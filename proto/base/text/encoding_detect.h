@@ -1,5 +1,4 @@
-/* encoding_detect.h: how a text file begins, after editors, Windows or spreadsheets have saved it.
- */
+/* encoding_detect.h: checks that a file that should be UTF-8 text is not something else. */
 #ifndef PROTO_BASE_TEXT_ENCODING_DETECT_H
 #define PROTO_BASE_TEXT_ENCODING_DETECT_H
 

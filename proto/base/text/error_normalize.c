@@ -8,12 +8,12 @@
 #include <stdbool.h>
 #include <strings.h>
 
-#define HEX_LEAST   8  /* shorter ones may be words: "added" */
-#define ID_LEAST    12 /* minimum letters and digits */
-#define ID_NUMBERS  3  /* minimum digits in it */
-#define CODE_MAX    40 /* bytes of a code such as 'ECONNRESET' */
-#define CODE_DIGITS 6  /* bytes of one with digits: longer ones are IDs */
-#define GAP_MAX     4  /* bytes between a code and the word that announces it */
+#define HEX_ID_MIN    8  /* the fewest hex digits of an ID; fewer may be a word: "added" */
+#define ID_MIN        12 /* the fewest letters and digits of any other ID */
+#define ID_DIGITS_MIN 3  /* the fewest digits in such an ID */
+#define CODE_MAX      40 /* the most bytes of a code such as 'ECONNRESET' */
+#define CODE_DIGITS   6  /* the most bytes of a code with digits; longer ones are IDs */
+#define GAP_MAX       4  /* the most bytes between a code and the word before it */
 
 static const struct quote {
     const char *open, *close;
@@ -36,12 +36,21 @@ static bool is_hex(uint8_t c)
     return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
 }
 
-static bool is_word(uint8_t c)
+static bool is_word_character(uint8_t c)
 {
     return is_digit(c) || is_letter(c) || c >= 0x80;
 }
 
-static bool begins(struct slice s, size_t at, const char *text)
+static size_t count_digits(struct slice s, size_t begin, size_t end)
+{
+    size_t count = 0;
+    for (size_t i = begin; i < end; i++)
+        if (is_digit(s.data[i]))
+            count++;
+    return count;
+}
+
+static bool has_text_at(struct slice s, size_t at, const char *text)
 {
     size_t len = strlen(text);
     return s.len - at >= len && memcmp(s.data + at, text, len) == 0;
@@ -50,41 +59,43 @@ static bool begins(struct slice s, size_t at, const char *text)
 /* Returns the length of the quoted word that starts here, with its quotes, or 0. Apostrophes within
  * words do not count, and quoted texts with spaces are kept, since they are sentences with a
  * meaning. */
-static size_t quoted(struct slice s, size_t at)
+static size_t quoted_word_length(struct slice s, size_t at)
 {
-    if (at > 0 && is_word(s.data[at - 1]))
+    if (at > 0 && is_word_character(s.data[at - 1]))
         return 0;
     for (size_t i = 0; i < sizeof quotes / sizeof *quotes; i++) {
-        if (!begins(s, at, quotes[i].open))
+        if (!has_text_at(s, at, quotes[i].open))
             continue;
         size_t end = at + strlen(quotes[i].open), begin = end;
-        while (end < s.len && s.data[end] > ' ' && !begins(s, end, quotes[i].close))
+        while (end < s.len && s.data[end] > ' ' && !has_text_at(s, end, quotes[i].close))
             end++;
-        if (end > begin && end < s.len && begins(s, end, quotes[i].close))
+        if (end > begin && end < s.len && has_text_at(s, end, quotes[i].close))
             return end + strlen(quotes[i].close) - at;
     }
     return 0;
 }
 
 /* Returns the length of the ID, hash or date that starts here, at the start of a word, or 0. */
-static size_t id(struct slice s, size_t at)
+static size_t id_length(struct slice s, size_t at)
 {
-    size_t begin = begins(s, at, "0x") ? at + 2 : at, end = begin, digits = 0;
+    size_t begin = has_text_at(s, at, "0x") ? at + 2 : at, end = begin;
     while (end < s.len && (is_hex(s.data[end]) || s.data[end] == '-'))
-        digits += is_digit(s.data[end++]);
+        end++;
+    size_t digits = count_digits(s, begin, end);
     while (end > begin && s.data[end - 1] == '-')
         end--;
-    bool enough = begin > at ? end > begin : digits && end - begin >= HEX_LEAST;
-    if (enough && (end == s.len || !is_word(s.data[end])))
+    bool enough = begin > at ? end > begin : digits && end - begin >= HEX_ID_MIN;
+    if (enough && (end == s.len || !is_word_character(s.data[end])))
         return end - at;
-    for (end = at, digits = 0; end < s.len && (is_digit(s.data[end]) || is_letter(s.data[end]));)
-        digits += is_digit(s.data[end++]);
-    return end - at >= ID_LEAST && digits >= ID_NUMBERS ? end - at : 0;
+    end = at;
+    while (end < s.len && (is_digit(s.data[end]) || is_letter(s.data[end])))
+        end++;
+    return end - at >= ID_MIN && count_digits(s, at, end) >= ID_DIGITS_MIN ? end - at : 0;
 }
 
 /* Returns the length of the number that starts here, or 0: "7", "1,024.5", "10.0.0.1:5432",
  * "14:06:32". */
-static size_t number(struct slice s, size_t at)
+static size_t number_length(struct slice s, size_t at)
 {
     size_t end = at;
     while (end < s.len && is_digit(s.data[end])) {
@@ -104,14 +115,14 @@ static bool is_one_of(struct slice word, const char *const *words)
     return false;
 }
 
-/* The word before this place, across punctuation and the version in "HTTP/1.1". */
+/* Returns the word before this position, skipping punctuation and the version in "HTTP/1.1". */
 static struct slice word_before(struct slice s, size_t at)
 {
     size_t end = at;
     while (end > 0 && at - end < GAP_MAX && strchr(" :=-\"'([", s.data[end - 1]))
         end--;
     for (size_t i = end; i > 0 && end - i <= strlen("1.1") && !is_letter(s.data[i - 1]); i--)
-        if (s.data[i - 1] == '/' && i >= 5 && begins(s, i - 5, "HTTP"))
+        if (s.data[i - 1] == '/' && i >= 5 && has_text_at(s, i - 5, "HTTP"))
             return slice_of(s.data + i - 5, 4);
     size_t begin = end;
     while (begin > 0 && end - begin < CODE_MAX && is_letter(s.data[begin - 1]))
@@ -121,18 +132,20 @@ static struct slice word_before(struct slice s, size_t at)
 
 /* Returns the length of the status or error code that starts here, at the start of a word, or 0.
  * Only its surroundings tell "answered 503" from "user 503". */
-static size_t code(struct slice s, size_t at)
+static size_t error_code_length(struct slice s, size_t at)
 {
     static const char *const names[] = {"code",  "status",   "statuscode", "errorcode",
                                         "errno", "sqlstate", "ora",        NULL};
     static const char *const verbs[] = {"http",     "error", "answered", "returned", "responded",
                                         "response", "got",   "received", "with",     NULL};
-    size_t quote = s.data[at] == '\'' || s.data[at] == '"', end = at + quote, digits = 0;
-    while (end < s.len && end - at <= CODE_MAX && (is_word(s.data[end]) || s.data[end] == '_'))
-        digits += is_digit(s.data[end++]);
-    size_t len = end - at - quote;
+    bool quote = s.data[at] == '\'' || s.data[at] == '"';
+    size_t begin = quote ? at + 1 : at, end = begin;
+    while (end < s.len && end - at <= CODE_MAX &&
+           (is_word_character(s.data[end]) || s.data[end] == '_'))
+        end++;
+    size_t len = end - begin, digits = count_digits(s, begin, end);
     if (!len || len > (digits ? CODE_DIGITS : CODE_MAX - 1) || (!quote && !digits) ||
-        (!quote && number(s, at) > len))
+        (!quote && number_length(s, at) > len))
         return 0;
     struct slice before = word_before(s, at);
     bool failure = len == 3 && digits == 3 && (s.data[at] == '4' || s.data[at] == '5');
@@ -140,7 +153,7 @@ static size_t code(struct slice s, size_t at)
                   s.data[end + 1] <= 'Z'; /* "503 Service Unavailable" */
     bool error_number =
         digits == len && len >= 3 && is_one_of(before, (const char *[]){"error", NULL});
-    bool bracketed = at > 0 && s.data[at - 1] == '(' && begins(s, end, ")");
+    bool bracketed = at > 0 && s.data[at - 1] == '(' && has_text_at(s, end, ")");
     if (failure && (at == 0 || phrase || bracketed || is_one_of(before, verbs)))
         return len;
     return error_number || is_one_of(before, names) ? end - at : 0;
@@ -148,23 +161,23 @@ static size_t code(struct slice s, size_t at)
 
 size_t error_normalize(struct slice message, char *out)
 {
-    /* in JSON, all words are quoted */
+    /* In JSON, all words are quoted, so quoted words are kept there. */
     bool json = message.len && (message.data[0] == '{' || message.data[0] == '[');
     size_t used = 0;
     for (size_t at = 0; at < message.len;) {
-        bool begin = at == 0 || !is_word(message.data[at - 1]);
-        size_t len = begin ? code(message, at) : 0;
+        bool begin = at == 0 || !is_word_character(message.data[at - 1]);
+        size_t len = begin ? error_code_length(message, at) : 0;
         if (len) {
             memcpy(out + used, message.data + at, len);
             used += len;
             at += len;
             continue;
         }
-        len = json ? 0 : quoted(message, at);
+        len = json ? 0 : quoted_word_length(message, at);
         if (!len && begin)
-            len = id(message, at);
+            len = id_length(message, at);
         if (!len)
-            len = number(message, at);
+            len = number_length(message, at);
         out[used++] = len ? '#' : (char)message.data[at];
         at += len ? len : 1;
     }

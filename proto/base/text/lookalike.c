@@ -1,12 +1,12 @@
-/* lookalike.c: the table, sorted by code point. Names are as in Unicode, or shorter if that is
- * clear. */
+/* lookalike.c: the table of characters that look like ASCII, sorted by code point. Their names are
+ * as in Unicode, or shorter if that is clear. */
 #include "proto/base/text/lookalike.h"
 
 #include <stdio.h>
 
 #include "proto/base/text/utf8.h"
 
-#define VERDICT " is not allowed here; "
+#define NOT_ALLOWED " is not allowed here; "
 
 static const struct row {
     uint32_t first, last;
@@ -51,7 +51,7 @@ static const struct row {
     {0xff01, 0xff5e, "", "fullwidth character"}, /* in the order of ASCII */
 };
 
-static uint32_t decode(const uint8_t *p, size_t len)
+static uint32_t decode_utf8(const uint8_t *p, size_t len)
 {
     static const uint8_t lead[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
     uint32_t code = p[0] & lead[len];
@@ -60,7 +60,7 @@ static uint32_t decode(const uint8_t *p, size_t len)
     return code;
 }
 
-static const struct row *row_of(uint32_t code)
+static const struct row *find_row(uint32_t code)
 {
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (code >= rows[i].first && code <= rows[i].last)
@@ -72,8 +72,8 @@ bool lookalike_find(struct slice text, size_t from, struct lookalike *ret)
 {
     for (size_t at = from, len; at < text.len; at += len ? len : 1) {
         len = utf8_sequence(slice_of(text.data + at, text.len - at));
-        uint32_t code = len ? decode(text.data + at, len) : 0;
-        const struct row *row = row_of(code);
+        uint32_t code = len ? decode_utf8(text.data + at, len) : 0;
+        const struct row *row = find_row(code);
         if (!row)
             continue;
         *ret = (struct lookalike){at, len, code, row->name, {row->instead[0]}};
@@ -91,11 +91,11 @@ void lookalike_describe(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE]
         instead = "a space";
     else if (*instead == '"' || *instead == '\'')
         instead = "a straight quote";
-    (void)snprintf(ret, LOOKALIKE_TEXT_SIZE, "U+%04X (%s)" VERDICT "%s%s", l->code, l->name,
+    (void)snprintf(ret, LOOKALIKE_TEXT_SIZE, "U+%04X (%s)" NOT_ALLOWED "%s%s", l->code, l->name,
                    *instead ? "write " : "delete it", instead);
 }
 
 bool lookalike_is_in_message(const char *message)
 {
-    return strstr(message, VERDICT) != NULL;
+    return strstr(message, NOT_ALLOWED) != NULL;
 }

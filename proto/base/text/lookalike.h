@@ -11,14 +11,14 @@ struct lookalike {
     size_t at, len;   /* position of its bytes in the searched text */
     uint32_t code;    /* code point */
     const char *name; /* "en dash" */
-    char instead[2];  /* the ASCII character it looks like; "": none, or a line end */
+    char instead[2];  /* the ASCII character to write instead; "": delete it */
 };
 
-/* Finds the first one at or after `from`; returns false if there is none. */
+/* Finds the first such character at or after `from`; returns false if there is none. */
 bool lookalike_find(struct slice text, size_t from, struct lookalike *ret);
-/* "U+2013 (en dash) is not allowed here; write -" */
+/* Writes a message such as "U+2013 (en dash) is not allowed here; write -". */
 void lookalike_describe(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE]);
-/* Whether a message contains such words, and needs no further advice. */
+/* Whether a message contains a text from lookalike_describe(), and so needs no further advice. */
 bool lookalike_is_in_message(const char *message);
 
 #endif

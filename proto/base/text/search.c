@@ -1,5 +1,5 @@
-/* search.c: searches for words with Horspool's algorithm, and reads just enough of msgpack: each
- * value's bytes follow its head, and the contents of containers follow as values of their own. */
+/* search.c: searches for words with Horspool's algorithm. It has a small msgpack reader of its own,
+ * which relies on the values having been checked before. */
 #include "proto/base/text/search.h"
 
 #include <inttypes.h>
@@ -9,7 +9,7 @@
 
 static const char number_signs[] = "0123456789+-.e";
 
-static uint8_t lower(uint8_t c)
+static uint8_t to_lower(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c | 0x20) : c;
 }
@@ -29,17 +29,20 @@ static void add_word(struct text_search *s, struct slice word)
         w->steps[word.data[i]] = (uint8_t)(word.len - 1 - i);
     for (size_t i = 0; i < word.len; i++)
         number = number && word.data[i] && strchr(number_signs, word.data[i]);
-    s->fields |= (uint32_t)(memchr(word.data, ':', word.len) != NULL) << s->count;
-    s->numbers |= (uint32_t)number << s->count++;
+    if (memchr(word.data, ':', word.len))
+        s->fields |= 1u << s->count;
+    if (number)
+        s->numbers |= 1u << s->count;
+    s->count++;
 }
 
 bool text_search_begin(struct text_search *s, struct slice text)
 {
     s->count = s->found = s->numbers = s->fields = 0;
-    if (text.len >= TEXT_SEARCH_BYTES) /* `steps` are bytes */
+    if (text.len >= TEXT_SEARCH_BYTES) /* a word's length must fit into the bytes of `steps` */
         return false;
     for (size_t i = 0; i < text.len; i++)
-        s->text[i] = lower(text.data[i]);
+        s->text[i] = to_lower(text.data[i]);
     for (size_t at = 0, end; at < text.len; at = end + 1) {
         for (end = at; end < text.len && !is_blank(s->text[end]);)
             end++;
@@ -56,13 +59,13 @@ void text_search_reset(struct text_search *s)
     s->found = 0;
 }
 
-static bool has(struct slice text, const struct text_search_word *w)
+static bool contains_word(struct slice text, const struct text_search_word *w)
 {
     size_t last = w->word.len - 1;
     for (size_t at = last; at < text.len;) {
-        uint8_t c = lower(text.data[at]);
+        uint8_t c = to_lower(text.data[at]);
         size_t same = 0;
-        while (same <= last && lower(text.data[at - same]) == w->word.data[last - same])
+        while (same <= last && to_lower(text.data[at - same]) == w->word.data[last - same])
             same++;
         if (same > last)
             return true;
@@ -79,49 +82,50 @@ static bool all_found(const struct text_search *s)
 bool text_search_in_text(struct text_search *s, struct slice text)
 {
     for (uint32_t i = 0; i < s->count; i++)
-        if (!(s->found >> i & 1) && has(text, &s->words[i]))
+        if (!(s->found >> i & 1) && contains_word(text, &s->words[i]))
             s->found |= 1u << i;
     return all_found(s);
 }
 
-/* Takes `text` from the beginning of `word`, if it is there. */
-static bool take(struct slice *word, struct slice text)
+/* Removes `text` from the beginning of `word`, ignoring case. Returns false if it is not there. */
+static bool skip_prefix(struct slice *word, struct slice text)
 {
     if (text.len > word->len)
         return false;
     for (size_t i = 0; i < text.len; i++)
-        if (lower(text.data[i]) != word->data[i])
+        if (to_lower(text.data[i]) != word->data[i])
             return false;
     slice_skip(word, text.len);
     return true;
 }
 
-static bool is_field(struct slice word, struct slice name, struct slice value)
+static bool matches_field(struct slice word, struct slice name, struct slice value)
 {
-    if (!take(&word, name) || !take(&word, slice_str(":")) || !word.len)
+    if (!skip_prefix(&word, name) || !skip_prefix(&word, slice_str(":")) || !word.len)
         return false;
     if (word.data[word.len - 1] == '*' && value.len >= word.len - 1)
         value.len = --word.len;
-    return value.len == word.len && take(&word, value);
+    return value.len == word.len && skip_prefix(&word, value);
 }
 
-static void in_field(struct text_search *s, struct slice name, struct slice value)
+static void search_field(struct text_search *s, struct slice name, struct slice value)
 {
     uint32_t open = name.len && value.len ? s->fields & ~s->found : 0;
     for (uint32_t i = 0; open >> i; i++)
-        if (open >> i & 1 && is_field(s->words[i].word, name, value))
+        if (open >> i & 1 && matches_field(s->words[i].word, name, value))
             s->found |= 1u << i;
 }
 
 /* ---- msgpack ---- */
 
-struct head { /* of a value */
+/* What the first byte of a msgpack value says. */
+struct head {
     enum { HEAD_TEXT, HEAD_UINT, HEAD_INT, HEAD_FLOAT, HEAD_ARRAY, HEAD_MAP, HEAD_OTHER } kind;
     uint8_t size;  /* width of its number or length in bytes */
     uint8_t small; /* the number or length itself, if `size` is 0 */
 };
 
-static struct head head_of(uint8_t b)
+static struct head decode_head(uint8_t b)
 {
     if (b < 0x80)
         return (struct head){HEAD_UINT, 0, b};
@@ -146,14 +150,13 @@ static struct head head_of(uint8_t b)
     return (struct head){HEAD_OTHER, 0, b};
 }
 
-/* Applies sign and width. */
-static int64_t extended(uint64_t number, const struct head *h)
+static int64_t sign_extend(uint64_t number, const struct head *h)
 {
     unsigned unused = 64 - 8 * (h->size ? h->size : 1u);
     return (int64_t)(number << unused) >> unused;
 }
 
-static double real_of(uint64_t bits, unsigned size)
+static double bits_to_double(uint64_t bits, unsigned size)
 {
     double real;
     float half;
@@ -163,8 +166,8 @@ static double real_of(uint64_t bits, unsigned size)
     return size == 4 ? half : real;
 }
 
-static void in_number(struct text_search *s, struct slice key, const struct head *h,
-                      uint64_t number)
+static void search_number(struct text_search *s, struct slice key, const struct head *h,
+                          uint64_t number)
 {
     char text[40];
     int len;
@@ -173,34 +176,38 @@ static void in_number(struct text_search *s, struct slice key, const struct head
     if (h->kind == HEAD_UINT)
         len = snprintf(text, sizeof text, "%" PRIu64, number);
     else if (h->kind == HEAD_INT)
-        len = snprintf(text, sizeof text, "%" PRId64, extended(number, h));
+        len = snprintf(text, sizeof text, "%" PRId64, sign_extend(number, h));
     else
-        len = snprintf(text, sizeof text, "%.15g", real_of(number, h->size));
+        len = snprintf(text, sizeof text, "%.15g", bits_to_double(number, h->size));
     (void)text_search_in_text(s, slice_of(text, (size_t)len));
-    in_field(s, key, slice_of(text, (size_t)len));
+    search_field(s, key, slice_of(text, (size_t)len));
 }
 
 /* The array or map that is being read. */
 struct level {
     uint64_t left; /* values; in a map, keys count too */
     bool map;
-    struct slice key; /* that its next value belongs to */
+    struct slice key; /* the key that the next value belongs to */
 };
 
-/* Returns the text if the value is one, and takes it from `rest`. */
-static struct slice in_scalar(struct text_search *s, struct slice key, const struct head *h,
-                              uint64_t number, struct slice *rest)
+/* Searches in a value that is no array or map. If it is a text, returns it, and removes its bytes
+ * from `rest`. */
+static struct slice search_scalar(struct text_search *s, struct slice key, const struct head *h,
+                                  uint64_t number, struct slice *rest)
 {
     struct slice text = SLICE_EMPTY;
     if (h->kind == HEAD_TEXT) {
         text = slice_of(rest->data, number < rest->len ? (size_t)number : rest->len);
         slice_skip(rest, text.len);
         (void)text_search_in_text(s, text);
-        in_field(s, key, text);
+        search_field(s, key, text);
     } else if (h->kind == HEAD_OTHER) {
-        in_field(s, key, slice_str(number == 0xc3 ? "true" : number == 0xc2 ? "false" : "null"));
+        search_field(s, key,
+                     slice_str(number == 0xc3   ? "true"
+                               : number == 0xc2 ? "false"
+                                                : "null"));
     } else {
-        in_number(s, key, h, number);
+        search_number(s, key, h, number);
     }
     return text;
 }
@@ -210,7 +217,7 @@ bool text_search_in_value(struct text_search *s, struct slice value)
     struct level levels[VALUE_DEPTH_MAX + 1], *in = levels;
     *in = (struct level){.left = UINT64_MAX};
     while (value.len && !all_found(s)) {
-        struct head h = head_of(value.data[0]);
+        struct head h = decode_head(value.data[0]);
         uint64_t number = h.small;
         size_t from = 1 + (size_t)h.size;
         if (from > value.len)
@@ -220,11 +227,12 @@ bool text_search_in_value(struct text_search *s, struct slice value)
         slice_skip(&value, from);
         while (!in->left)
             in--;
-        bool is_key = in->left-- % 2 == 0 && in->map;
+        bool is_key = in->map && in->left % 2 == 0;
+        in->left--;
         if (is_key)
             in->key = SLICE_EMPTY;
         if (h.kind != HEAD_ARRAY && h.kind != HEAD_MAP) {
-            struct slice text = in_scalar(s, in->key, &h, number, &value);
+            struct slice text = search_scalar(s, in->key, &h, number, &value);
             in->key = is_key ? text : in->key;
         } else if (in < levels + VALUE_DEPTH_MAX) {
             bool map = h.kind == HEAD_MAP;
@@ -237,10 +245,10 @@ bool text_search_in_value(struct text_search *s, struct slice value)
 
 bool text_search_in_job(struct text_search *s, const struct text_search_job *job)
 {
-    in_field(s, slice_str("worker"), job->worker);
-    in_field(s, slice_str("schedule"), job->schedule);
-    in_field(s, slice_str("group"), job->group);
-    in_field(s, slice_str("batch"), job->batch);
+    search_field(s, slice_str("worker"), job->worker);
+    search_field(s, slice_str("schedule"), job->schedule);
+    search_field(s, slice_str("group"), job->group);
+    search_field(s, slice_str("batch"), job->batch);
     return text_search_in_text(s, job->kind) || text_search_in_text(s, job->code) ||
            text_search_in_text(s, job->message) || text_search_in_text(s, job->meta) ||
            text_search_in_value(s, job->args) || text_search_in_value(s, job->result);

@@ -33,11 +33,11 @@ void text_search_reset(struct text_search *s);
 /* Returns true when all words have been found, here or earlier. Words are literal and may be part
  * of longer ones. ASCII letters match in upper and lower case. */
 bool text_search_in_text(struct text_search *s, struct slice text);
-/* The same for texts, keys and numbers in a msgpack value. Numbers are compared as in JSON.
- * A word NAME:VALUE is also found in a key NAME, at any depth, with that whole value or an array
- * that has it. A * at its end matches any rest. */
+/* Like text_search_in_text(), for the texts, keys and numbers in a msgpack value. Numbers are
+ * compared as in JSON. A word NAME:VALUE also matches a key NAME, at any depth, that has this whole
+ * value or an array with it. A * at the end of such a word matches any rest. */
 bool text_search_in_value(struct text_search *s, struct slice value);
-/* The same for all parts of a job. */
+/* Like text_search_in_value(), for all parts of a job. */
 bool text_search_in_job(struct text_search *s, const struct text_search_job *job);
 
 #endif

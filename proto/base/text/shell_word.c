@@ -13,7 +13,8 @@ const char *shell_word_quote(const char *word, char out[SHELL_WORD_BYTES])
     out[at++] = '\'';
     for (; *word && at + 6 < SHELL_WORD_BYTES; word++) {
         out[at++] = *word;
-        if (*word == '\'') { /* it ends the quotes: itself, and quotes again */
+        /* A quote ends the quoting, so an escaped quote and a new opening one follow it. */
+        if (*word == '\'') {
             memcpy(out + at, "\\''", 3);
             at += 3;
         }

@@ -1,4 +1,5 @@
-/* yaml_warnings.c: finds plain texts whose meaning is doubtful. */
+/* yaml_warnings.c: warns about unquoted values that people may have meant differently. Each check
+ * returns true if it has written a warning to `ret`. */
 #include "proto/settings/yaml/yaml_warnings.h"
 
 #include <stdio.h>
@@ -10,23 +11,28 @@
 
 struct walk {
     const struct yaml_tree *tree;
-    yaml_warning_fn *tell;
+    yaml_warning_fn *warn;
     void *user;
 };
 
+static size_t sign_length(const char *text)
+{
+    return *text == '-' || *text == '+' ? 1 : 0;
+}
+
 /* ---- texts that are something else in YAML 1.1 ---- */
 
-/* `elsewhere` is what YAML 1.1 makes of it. */
-static bool tell_text(const char *text, const char *elsewhere, char *ret)
+/* `in_yaml_1_1` is the value that YAML 1.1 would read. */
+static bool format_text_warning(const char *text, const char *in_yaml_1_1, char *ret)
 {
     (void)snprintf(
         ret, TEXT_SIZE,
         "%s is the text \"%s\" here, not %s as in YAML 1.1; write %s, or \"%s\" in quotes", text,
-        text, elsewhere, elsewhere, text);
+        text, in_yaml_1_1, in_yaml_1_1, text);
     return true;
 }
 
-static bool doubt_switch(const char *text, char *ret)
+static bool check_old_boolean(const char *text, char *ret)
 {
     static const struct {
         const char *words[3], *value;
@@ -37,18 +43,18 @@ static bool doubt_switch(const char *text, char *ret)
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++)
         for (size_t j = 0; j < 3; j++)
             if (strcmp(text, switches[i].words[j]) == 0)
-                return tell_text(text, switches[i].value, ret);
+                return format_text_warning(text, switches[i].value, ret);
     return false;
 }
 
-/* 1_000 and 0b101 */
-static bool doubt_number(const char *text, char *ret)
+/* Checks for forms such as 1_000 and 0b101, which are numbers only in YAML 1.1. */
+static bool check_old_number(const char *text, char *ret)
 {
     char plain[TEXT_MAX + 1];
-    size_t len = 0, sign = *text == '-' || *text == '+';
+    size_t len = 0, sign = sign_length(text);
     if (strncmp(text, "0b", 2) == 0 && text[2] && !text[2 + strspn(text + 2, "01")]) {
         (void)snprintf(plain, sizeof plain, "%llu", strtoull(text + 2, NULL, 2));
-        return tell_text(text, plain, ret);
+        return format_text_warning(text, plain, ret);
     }
     if (!memchr(DIGITS, text[sign], 10) || !strchr(text, '_') ||
         text[sign + strspn(text + sign, DIGITS "_")])
@@ -57,13 +63,13 @@ static bool doubt_number(const char *text, char *ret)
         if (*p != '_')
             plain[len++] = *p;
     plain[len] = '\0';
-    return tell_text(text, plain, ret);
+    return format_text_warning(text, plain, ret);
 }
 
 /* ---- numbers that lose part of what was written ---- */
 
-/* `note` is what YAML 1.1 makes of it, if that is another number. */
-static bool tell_number(const char *text, const char *value, const char *note, char *ret)
+/* `note` names the number that YAML 1.1 would read, if that is another one. */
+static bool format_number_warning(const char *text, const char *value, const char *note, char *ret)
 {
     (void)snprintf(ret, TEXT_SIZE,
                    "%s is the number %s here%s; write \"%s\" in quotes to keep it as it is", text,
@@ -71,13 +77,14 @@ static bool tell_number(const char *text, const char *value, const char *note, c
     return true;
 }
 
-/* 08901, 0755 and +4930123 */
-static bool doubt_integer(const char *text, char *ret)
+/* Checks for integers that lose leading zeros or a plus sign, such as 08901, 0755 and +4930123. */
+static bool check_lossy_integer(const char *text, char *ret)
 {
-    const char *first = text + (*text == '-' || *text == '+');
+    const char *first = text + sign_length(text);
     size_t zeros = strspn(first, "0");
     char value[TEXT_MAX + 2], note[64] = "";
-    zeros -= zeros > 0 && !first[zeros];
+    if (zeros > 0 && !first[zeros]) /* the last zero is the number itself */
+        zeros--;
     if (zeros == 0 && *text != '+')
         return false;
     (void)snprintf(value, sizeof value, "%s%s", *text == '-' ? "-" : "", first + zeros);
@@ -85,55 +92,55 @@ static bool doubt_integer(const char *text, char *ret)
     if (!first[strspn(first, "01234567")] && octal != strtoull(first, NULL, 10))
         (void)snprintf(note, sizeof note, ", not %s%llu as in YAML 1.1", *text == '-' ? "-" : "",
                        octal);
-    return tell_number(text, value, note, ret);
+    return format_number_warning(text, value, note, ret);
 }
 
-/* 1.10, 08.5 and 12e4 */
-static bool doubt_fraction(const char *text, size_t whole, char *ret)
+/* Checks for floats that will not look as they were written, such as 1.10, 08.5 and 12e4. */
+static bool check_lossy_float(const char *text, size_t whole, char *ret)
 {
     char *end, value[TEXT_MAX];
     double number = strtod(text, &end);
-    const char *first = text + (*text == '-' || *text == '+'), *point = first + whole;
+    const char *first = text + sign_length(text), *point = first + whole;
     size_t part = *point == '.' ? strspn(point + 1, DIGITS) : 0;
     bool cut = part > 1 && point[part] == '0' && !point[part + 1];
     bool exponent = (*point | 0x20) == 'e';
     if (*end || !(cut || exponent || (whole > 1 && *first == '0')))
         return false;
     (void)snprintf(value, sizeof value, "%.15g", number);
-    return tell_number(text, value, "", ret);
+    return format_number_warning(text, value, "", ret);
 }
 
-static bool doubt(const char *text, char *ret)
+static bool check_plain_value(const char *text, char *ret)
 {
-    size_t sign = *text == '-' || *text == '+', whole = strspn(text + sign, DIGITS);
+    size_t sign = sign_length(text), whole = strspn(text + sign, DIGITS);
     if (strlen(text) > TEXT_MAX)
         return false;
     if (whole && !text[sign + whole])
-        return doubt_integer(text, ret);
-    return doubt_switch(text, ret) || doubt_number(text, ret) ||
-           (whole && doubt_fraction(text, whole, ret));
+        return check_lossy_integer(text, ret);
+    return check_old_boolean(text, ret) || check_old_number(text, ret) ||
+           (whole && check_lossy_float(text, whole, ret));
 }
 
 /* ---- the tree ---- */
 
-/* The recursion is as deep as in yaml_to_msgpack(). */
-static void look(const struct walk *w, const struct yaml_node *node)
+/* The recursion is limited, because yaml_to_msgpack() has accepted the node. */
+static void walk_node(const struct walk *w, const struct yaml_node *node)
 {
     struct yaml_pair pair = {0};
     char text[TEXT_SIZE];
     if (node->kind == YAML_TEXT && node->style == YAML_PLAIN &&
-        doubt(yaml_cstr(w->tree, node), text))
-        w->tell(w->user, node, text);
+        check_plain_value(yaml_cstr(w->tree, node), text))
+        w->warn(w->user, node, text);
     while (yaml_next_pair(w->tree, node, &pair))
-        look(w, pair.value);
+        walk_node(w, pair.value);
     for (const struct yaml_node *item = NULL;
          node->kind == YAML_LIST && (item = yaml_next(w->tree, node, item));)
-        look(w, item);
+        walk_node(w, item);
 }
 
 void yaml_find_warnings(const struct yaml_tree *t, const struct yaml_node *node,
-                        yaml_warning_fn *tell, void *user)
+                        yaml_warning_fn *warn, void *user)
 {
-    const struct walk w = {t, tell, user};
-    look(&w, node);
+    const struct walk w = {t, warn, user};
+    walk_node(&w, node);
 }

@@ -10,6 +10,6 @@ typedef void yaml_warning_fn(void *user, const struct yaml_node *at, const char 
 /* Reports each plain value in a node accepted by yaml_to_msgpack() that YAML 1.1 would read
  * differently (no, 0755, 1_000), or that loses part of its text as a number (08901, +49, 1.10). */
 void yaml_find_warnings(const struct yaml_tree *t, const struct yaml_node *node,
-                        yaml_warning_fn *tell, void *user);
+                        yaml_warning_fn *warn, void *user);
 
 #endif
