@@ -1,5 +1,5 @@
-/* test_bind.c: what an endpoint is bound to: every address that it stands for; and no path of a
- * Unix socket that is somebody else's. */
+/* test_bind.c: an endpoint is bound to every address that it stands for, and never takes over the
+ * Unix socket of another process. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -47,7 +47,7 @@ static int open_at(struct router **ret, const char *where)
 
 /* ---- addresses ---- */
 
-static bool accepts(const char *host, const char *port)
+static bool can_connect(const char *host, const char *port)
 {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
     struct addrinfo *to;
@@ -80,9 +80,9 @@ static void all_addresses_have_one_port(void **state)
             fail_msg("%s: %s", all[i], why);
         const char *port = strrchr(router_endpoint(r), ':') + 1;
         assert_true(strtoul(port, NULL, 10) > 0);
-        assert_true(accepts("127.0.0.1", port));
+        assert_true(can_connect("127.0.0.1", port));
         if (has_ipv6_loopback())
-            assert_true(accepts("::1", port));
+            assert_true(can_connect("::1", port));
         router_close(&r, 0);
     }
 }
@@ -92,7 +92,7 @@ static void a_name_is_bound_where_it_points(void **state)
     struct router *r = NULL, *other = NULL;
     (void)state;
     assert_int_equal(open_at(&r, "tcp://localhost:*"), 0);
-    assert_true(accepts("127.0.0.1", strrchr(router_endpoint(r), ':') + 1));
+    assert_true(can_connect("127.0.0.1", strrchr(router_endpoint(r), ':') + 1));
     assert_int_equal(open_at(&other, router_endpoint(r)), MUSTER_EIO);
     assert_non_null(strstr(why, "in use"));
     assert_int_equal(open_at(&other, "tcp://no such name:1"), MUSTER_EIO);
@@ -102,7 +102,7 @@ static void a_name_is_bound_where_it_points(void **state)
 
 /* ---- paths ---- */
 
-static bool answers(void)
+static bool path_is_listening(void)
 {
     struct sockaddr_un to = {.sun_family = AF_UNIX};
     int fd = socket(AF_UNIX, SOCK_STREAM, 0);
@@ -121,7 +121,7 @@ static void a_path_in_use_is_left_alone(void **state)
     assert_int_equal(open_at(&second, endpoint), MUSTER_EIO);
     assert_non_null(strstr(why, "another process is listening there"));
     assert_non_null(strstr(why, endpoint));
-    assert_true(answers());
+    assert_true(path_is_listening());
     router_close(&first, 0);
     assert_int_not_equal(access(path, F_OK), 0);
     assert_int_equal(open_at(&second, endpoint), 0);
@@ -146,7 +146,7 @@ static void what_is_no_socket_is_left_alone(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
-/* As after kill -9. */
+/* Leaves a socket file on which nobody listens, as after kill -9. */
 static void leave_a_dead_socket(void)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
@@ -154,10 +154,10 @@ static void leave_a_dead_socket(void)
     snprintf(at.sun_path, sizeof at.sun_path, "%s", path);
     assert_int_equal(bind(fd, (struct sockaddr *)&at, sizeof at), 0);
     close(fd);
-    assert_false(answers());
+    assert_false(path_is_listening());
 }
 
-static void *take_path(void *ret)
+static void *listen_on_path(void *ret)
 {
     struct ipc_file *file = ret;
     int fd = -1;
@@ -176,7 +176,7 @@ static void of_many_that_start_at_once_one_gets_it(void **state)
         int winners = 0, descriptor = -1;
         leave_a_dead_socket();
         for (int i = 0; i < MANY; i++)
-            assert_int_equal(pthread_create(&threads[i], NULL, take_path, &files[i]), 0);
+            assert_int_equal(pthread_create(&threads[i], NULL, listen_on_path, &files[i]), 0);
         for (int i = 0; i < MANY; i++) {
             void *got;
             assert_int_equal(pthread_join(threads[i], &got), 0);
@@ -184,7 +184,7 @@ static void of_many_that_start_at_once_one_gets_it(void **state)
             descriptor = got ? (int)(intptr_t)got - 1 : descriptor;
         }
         assert_int_equal(winners, 1);
-        assert_true(answers());
+        assert_true(path_is_listening());
         close(descriptor);
         assert_int_equal(unlink(path), 0);
     }
@@ -196,11 +196,12 @@ static void the_socket_of_a_dead_broker_is_replaced(void **state)
     (void)state;
     leave_a_dead_socket();
     assert_int_equal(open_at(&r, endpoint), 0);
-    assert_true(answers());
+    assert_true(path_is_listening());
     router_close(&r, 0);
 }
 
-/* Somebody removed the first one's file, and a second broker has the path since. */
+/* Somebody has removed the first broker's socket file, and a second broker has bound the path
+ * since. */
 static void closing_leaves_the_file_of_another(void **state)
 {
     struct router *first = NULL, *second = NULL;
@@ -214,7 +215,7 @@ static void closing_leaves_the_file_of_another(void **state)
     assert_int_equal(open_at(&second, endpoint), 0);
     router_close(&first, 0);
     assert_int_equal(zmq_ctx_term(own), 0); /* all of it is closed */
-    assert_true(answers());
+    assert_true(path_is_listening());
     router_close(&second, 0);
 }
 

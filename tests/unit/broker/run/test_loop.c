@@ -29,7 +29,8 @@ static struct keyring *read_keys(const char *path)
     return keys;
 }
 
-/* SIGHUP while the broker waits to send: the actions that are left are still there after it. */
+/* A SIGHUP comes while the broker waits to send. The core's remaining actions must still be there
+ * afterwards. */
 static void a_reload_waits_for_the_next_turn(void **state)
 {
     (void)state;

@@ -1,5 +1,4 @@
-/* test_sleep.c: a machine that is suspended, and a wall clock that somebody sets: what comes due.
- */
+/* test_sleep.c: which jobs come due when the machine is suspended, or its wall clock is set. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -71,7 +70,7 @@ static void greet_worker(void)
     harness_settle(&h);
 }
 
-static int up(void **unused)
+static int set_up(void **unused)
 {
     static const struct harness_hooks hooks = {.jobs = on_jobs};
     (void)unused;
@@ -82,7 +81,7 @@ static int up(void **unused)
     return 0;
 }
 
-static int down(void **unused)
+static int tear_down(void **unused)
 {
     (void)unused;
     harness_stop(&h);
@@ -90,7 +89,7 @@ static int down(void **unused)
 }
 
 /* The wall clock goes on; the monotonic one does not. */
-static void sleep_for(uint64_t ms)
+static void suspend_for(uint64_t ms)
 {
     struct event e = {.type = EV_SLEPT, .slept = {.ms = ms}};
     h.wall_offset += (int64_t)ms;
@@ -101,8 +100,8 @@ static void sleep_for(uint64_t ms)
 static void delays_go_on_while_the_machine_sleeps(void **unused)
 {
     (void)unused;
-    sleep_for(HOUR_MS / 2);
-    sleep_for(HOUR_MS / 2 - 1000);
+    suspend_for(HOUR_MS / 2);
+    suspend_for(HOUR_MS / 2 - 1000);
     assert_int_equal(given, 0);
     harness_advance(&h, 1000, true);
     assert_int_equal(given, JOBS);
@@ -116,12 +115,12 @@ static void a_clock_that_is_set_moves_no_delay(void **unused)
     assert_int_equal(given, 0);
 }
 
-/* A peer on the same machine slept as well, and one elsewhere was not listened to. */
-static void nobody_is_lost_by_it(void **unused)
+/* A peer on the same machine was suspended too, and the broker could not hear a peer elsewhere. */
+static void a_suspend_ends_no_lease(void **unused)
 {
     struct core_stats stats;
     (void)unused;
-    sleep_for(8 * HOUR_MS);
+    suspend_for(8 * HOUR_MS);
     harness_advance(&h, 1000, true);
     core_get_stats(h.core, &stats);
     assert_int_equal(stats.lapses, 0);
@@ -131,9 +130,9 @@ static void nobody_is_lost_by_it(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(delays_go_on_while_the_machine_sleeps, up, down),
-        cmocka_unit_test_setup_teardown(a_clock_that_is_set_moves_no_delay, up, down),
-        cmocka_unit_test_setup_teardown(nobody_is_lost_by_it, up, down),
+        cmocka_unit_test_setup_teardown(delays_go_on_while_the_machine_sleeps, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_clock_that_is_set_moves_no_delay, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_suspend_ends_no_lease, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* pg_server.c: tests/integration/lib/postgres.py runs until its input ends, however we do. */
+/* pg_server.c: starts PostgreSQL through tests/integration/lib/postgres.py. That script stops the
+ * server when its standard input closes, so it does even if the test crashes. */
 #include "tests/unit/broker/store/pg_server.h"
 
 #include <fcntl.h>
@@ -16,7 +17,7 @@
 
 #define SCRIPT SOURCE_DIR "/tests/integration/lib/postgres.py"
 
-static int start(char *address, int size)
+static int start_server(char *address, int size)
 {
     int in[2], out[2];
     if (pipe2(in, O_CLOEXEC) || pipe2(out, O_CLOEXEC))
@@ -28,12 +29,12 @@ static int start(char *address, int size)
         execlp("python3", "python3", "-B", SCRIPT, (char *)NULL);
         _exit(1);
     }
-    close(in[0]); /* in[1] stays open: that is what it watches */
+    close(in[0]); /* in[1] stays open until this process ends */
     close(out[1]);
-    FILE *said = fdopen(out[0], "r");
-    bool ready = child > 0 && said && fgets(address, size, said);
-    if (said)
-        fclose(said);
+    FILE *output = fdopen(out[0], "r");
+    bool ready = child > 0 && output && fgets(address, size, output);
+    if (output)
+        fclose(output);
     address[strcspn(address, "\n")] = '\0';
     return ready ? 0 : -1;
 }
@@ -41,14 +42,14 @@ static int start(char *address, int size)
 const char *pg_server(void)
 {
     static char address[256];
-    struct buf said;
+    struct buf output;
     if (*address)
         return address;
-    if (start(address, sizeof address) != 0)
+    if (start_server(address, sizeof address) != 0)
         fail_msg("PostgreSQL does not start (Debian: postgresql)");
-    buf_init(&said, 4096);
-    if (pg_migrate(address, &said) != 0)
-        fail_msg("%.*s", SLICE_FMT(buf_slice(&said)));
-    buf_fini(&said);
+    buf_init(&output, 4096);
+    if (pg_migrate(address, &output) != 0)
+        fail_msg("%.*s", SLICE_FMT(buf_slice(&output)));
+    buf_fini(&output);
     return address;
 }

@@ -2,8 +2,8 @@
 #ifndef TESTS_UNIT_BROKER_STORE_PG_SERVER_H
 #define TESTS_UNIT_BROKER_STORE_PG_SERVER_H
 
-/* Its address, prepared for muster. It is started when that is first asked for, and ends with this
- * process. */
+/* Returns the address of a database with muster's schema. The first call starts the server, which
+ * ends with this process. */
 const char *pg_server(void);
 
 #endif

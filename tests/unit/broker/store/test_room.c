@@ -1,5 +1,5 @@
-/* test_room.c: what is given to the data file ahead. It has to hold the worst that a group does,
- * and yet grow about as the jobs do, whatever they are. */
+/* test_room.c: the space that is allocated to the data file in advance. It must suffice for the
+ * worst case of each commit, and yet grow roughly in step with the jobs, whatever they are like. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include <stdio.h>
@@ -13,25 +13,25 @@
 
 static uint64_t ids[JOBS_MOST];
 
-static uint64_t used(struct fixture *fx)
+static uint64_t used_bytes(struct fixture *fx)
 {
     struct room room = {0};
     assert_int_equal(engine_room(fx->engine, 0, &room), 0);
     return room.used;
 }
 
-/* Commits; the file did not grow by more than was reckoned. */
+/* Commits, and checks that the file has not grown by more than room_needed() predicted. */
 static void commit(struct fixture *fx)
 {
-    uint64_t before = used(fx), need = room_needed(fx->store, &fx->b, 1);
+    uint64_t before = used_bytes(fx), need = room_needed(fx->store, &fx->b, 1);
     fx_commit(fx);
     for (uint32_t i = 0; i < fx->b->op_count; i++)
         assert_int_equal(fx->b->ops[i].result, 0);
-    assert_in_range(used(fx) - before, 0, need);
+    assert_in_range(used_bytes(fx) - before, 0, need);
 }
 
-/* A key for each job, in an order that has nothing to do with theirs: `salt` makes others that lie
- * between. */
+/* Gives each job a random key, so that the keys' order differs from the jobs'. Another `salt` gives
+ * keys that sort between these. */
 static void add_keys(struct fixture *fx, struct op *op, unsigned len, unsigned salt)
 {
     uint32_t count = op->submit.count;
@@ -48,7 +48,7 @@ static void add_keys(struct fixture *fx, struct op *op, unsigned len, unsigned s
     op->submit.keys = slice_of(keys, (size_t)count * len);
 }
 
-static void keyed(struct fixture *fx, uint32_t count, unsigned len)
+static void submit_keyed(struct fixture *fx, uint32_t count, unsigned len)
 {
     for (unsigned salt = 1; salt <= 2; salt++) {
         struct op *op = fx_submit(fx, 1, count, "a");
@@ -61,15 +61,15 @@ static void keyed(struct fixture *fx, uint32_t count, unsigned len)
 
 static void short_keys(struct fixture *fx)
 {
-    keyed(fx, JOBS_MOST, 24);
+    submit_keyed(fx, JOBS_MOST, 24);
 }
 
 static void long_keys(struct fixture *fx)
 {
-    keyed(fx, 5000, KEY_MAX_BYTES);
+    submit_keyed(fx, 5000, KEY_MAX_BYTES);
 }
 
-static void delayed(struct fixture *fx)
+static void delayed_jobs(struct fixture *fx)
 {
     struct op *op = fx_submit(fx, 1, JOBS_MOST, "a");
     op->submit.state = JOB_SCHEDULED;
@@ -100,9 +100,9 @@ static void many_lanes(struct fixture *fx)
     commit(fx);
 }
 
-static void retries(struct fixture *fx)
+static void many_retries(struct fixture *fx)
 {
-    keyed(fx, 5000, 24);
+    submit_keyed(fx, 5000, 24);
     for (uint32_t i = 0; i < 5000; i++) {
         struct job_head head = {.id = ids[i],
                                 .seq = ids[i],
@@ -124,7 +124,7 @@ static void retries(struct fixture *fx)
 
 static void bulk_cancel(struct fixture *fx)
 {
-    keyed(fx, JOBS_MOST, 24);
+    submit_keyed(fx, JOBS_MOST, 24);
     for (uint32_t i = 0; i < JOBS_MOST; i++) {
         struct end_row *r = fx_end(fx, ids[i], 1, JOB_CANCELLED);
         r->flags = JOB_KEYED | JOB_HAS_ROW;
@@ -188,11 +188,11 @@ static void the_file_grows_as_the_jobs_do(void **state)
     static const struct {
         const char *name;
         void (*work)(struct fixture *);
-    } rows[] = {
-        {"short keys", short_keys},   {"long keys", long_keys},   {"delayed", delayed},
-        {"large args", large_args},   {"many lanes", many_lanes}, {"retries", retries},
-        {"bulk cancel", bulk_cancel}, {"late logs", late_logs},   {"small commits", small_commits},
-        {"many steps", many_steps}};
+    } rows[] = {{"short keys", short_keys},       {"long keys", long_keys},
+                {"delayed", delayed_jobs},        {"large args", large_args},
+                {"many lanes", many_lanes},       {"retries", many_retries},
+                {"bulk cancel", bulk_cancel},     {"late logs", late_logs},
+                {"small commits", small_commits}, {"many steps", many_steps}};
     char path[96];
     (void)state;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -204,7 +204,7 @@ static void the_file_grows_as_the_jobs_do(void **state)
         rows[i].work(fx);
         snprintf(path, sizeof(path), "%s/data.mdb", fx->dir);
         assert_int_equal(stat(path, &st), 0);
-        uint64_t data = used(fx), size = (uint64_t)st.st_size;
+        uint64_t data = used_bytes(fx), size = (uint64_t)st.st_size;
         print_message("%-13s %3llu MiB used, %3llu MiB in the file\n", rows[i].name,
                       (unsigned long long)(data / MIB), (unsigned long long)(size / MIB));
         assert_in_range(size, data, 3 * data + 32 * MIB);

@@ -1,4 +1,4 @@
-/* Lists of schedules and their runs, which come page by page. */
+/* test_pages.c: paging through the lists of schedules and of their runs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,7 @@
 #include "client/schedules/status.h"
 #include "proto/json/json.h"
 
-static int advance(struct schedules_cursor *c, uint64_t revision, bool reset, bool more)
+static int advance_cursor(struct schedules_cursor *c, uint64_t revision, bool reset, bool more)
 {
     const struct schedules_answer page = {
         .epoch = 7, .revision = revision, .newest = 90, .reset = reset};
@@ -20,12 +20,12 @@ static void schedules_continue(void **state)
 {
     (void)state;
     struct schedules_cursor c = {0};
-    assert_int_equal(advance(&c, 10, true, true), 0);
+    assert_int_equal(advance_cursor(&c, 10, true, true), 0);
     assert_int_equal(c.at.epoch, 7);
     assert_int_equal(c.at.after, 10);
     assert_int_equal(c.at.since, 90);
-    assert_int_equal(advance(&c, 11, false, true), 0);
-    assert_int_equal(advance(&c, 11, false, false), 0); /* nothing new at the end */
+    assert_int_equal(advance_cursor(&c, 11, false, true), 0);
+    assert_int_equal(advance_cursor(&c, 11, false, false), 0); /* nothing new at the end */
     assert_int_equal(c.at.after, 11);
 }
 
@@ -33,8 +33,8 @@ static void schedules_that_would_never_end(void **state)
 {
     (void)state;
     struct schedules_cursor c = {0};
-    assert_int_equal(advance(&c, 10, true, true), 0);
-    assert_int_equal(advance(&c, 10, false, true), MUSTER_EPROTO);
+    assert_int_equal(advance_cursor(&c, 10, true, true), 0);
+    assert_int_equal(advance_cursor(&c, 10, false, true), MUSTER_EPROTO);
 }
 
 /* After a restart of the broker, revisions begin again. */
@@ -43,16 +43,16 @@ static void schedules_start_over(void **state)
     (void)state;
     struct schedules_cursor c = {0};
     int error = 0, restarts = -1;
-    assert_int_equal(advance(&c, 10, true, true), 0);
-    assert_int_equal(advance(&c, 3, true, true), 0);
+    assert_int_equal(advance_cursor(&c, 10, true, true), 0);
+    assert_int_equal(advance_cursor(&c, 3, true, true), 0);
     assert_int_equal(c.at.after, 3);
     for (; !error && restarts < 1000; restarts++)
-        error = advance(&c, 3, true, true);
+        error = advance_cursor(&c, 3, true, true);
     assert_int_equal(error, MUSTER_EPROTO);
     assert_in_range(restarts, 1, 100);
 }
 
-static int ledger(const char *text, uint64_t *before_ms)
+static int read_ledger_page(const char *text, uint64_t *before_ms)
 {
     struct buf packed;
     char why[256];
@@ -64,7 +64,7 @@ static int ledger(const char *text, uint64_t *before_ms)
     return error;
 }
 
-static void ledgers(void **state)
+static void ledger_pages_must_advance(void **state)
 {
     (void)state;
     static const struct {
@@ -80,7 +80,7 @@ static void ledgers(void **state)
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         uint64_t before_ms = rows[i].before_ms;
-        int error = ledger(rows[i].page, &before_ms);
+        int error = read_ledger_page(rows[i].page, &before_ms);
         assert_int_equal(error, rows[i].next_ms ? 0 : MUSTER_EPROTO);
         assert_int_equal(before_ms, !error ? rows[i].next_ms : rows[i].before_ms);
     }
@@ -92,7 +92,7 @@ int main(void)
         cmocka_unit_test(schedules_continue),
         cmocka_unit_test(schedules_that_would_never_end),
         cmocka_unit_test(schedules_start_over),
-        cmocka_unit_test(ledgers),
+        cmocka_unit_test(ledger_pages_must_advance),
     };
     return cmocka_run_group_tests_name("pages", tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* The reader of muster import: random tables in random forms, damaged files, and its messages. */
+/* test_rows.c: the reader of muster import, with random tables in random formats, damaged files,
+ * and its messages. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -22,7 +23,7 @@
 static struct rng rng;
 static struct rows reader;
 static struct buf file, wanted, got, said;
-static uint64_t line; /* of the end of `file` */
+static uint64_t line; /* the line number at the end of `file` */
 
 static int setup(void **state)
 {
@@ -106,7 +107,8 @@ static void end_line(const struct form *f)
     line++;
 }
 
-/* Returns how many line ends it has. A row's first value is never empty. */
+/* Makes a random value, and returns how many line ends it contains. A row's first value is never
+ * empty. */
 static unsigned random_value(char text[64], bool first)
 {
     static const char *const parts[] = {"a",
@@ -221,7 +223,7 @@ static void make_file(uint64_t rows)
         end_line(&f);
 }
 
-static void add_mark(const char *encoding)
+static void encode_with_bom(const char *encoding)
 {
     size_t left = file.len, room = 4 * left + 4, mark_left = 3;
     char mark[] = "\xef\xbb\xbf", *from = mark, *out = malloc(room), *to = out;
@@ -244,7 +246,7 @@ static void test_any_form_gives_the_same_rows(void **state)
         rng.state = seed;
         make_file(seed % 50 ? 1 + rng_below(&rng, 40) : 6000);
         if (one_in(2))
-            add_mark(PICK(encodings));
+            encode_with_bom(PICK(encodings));
         read_all(buf_slice(&file), (struct rows_options){0});
         if (strstr(text_of(&got), "a quote joins lines") && strchr("\t|", reader.dialect.delimiter))
             read_all(buf_slice(&file), (struct rows_options){.quoting = QUOTING_ON});
@@ -253,7 +255,7 @@ static void test_any_form_gives_the_same_rows(void **state)
     }
 }
 
-/* read_all() checks that it ends, and that rows are values. */
+/* read_all() itself checks that reading ends, and that each row is a valid value. */
 static void test_damaged_files(void **state)
 {
     (void)state;
@@ -262,7 +264,7 @@ static void test_damaged_files(void **state)
         rng.state = seed;
         make_file(1 + rng_below(&rng, 8));
         if (one_in(4))
-            add_mark("UTF-16LE");
+            encode_with_bom("UTF-16LE");
         for (uint64_t left = rng_below(&rng, 6); left; left--)
             file.data[rng_below(&rng, file.len)] = PICK(bytes);
         read_all(slice_of(file.data, one_in(2) ? file.len : rng_below(&rng, file.len)),
@@ -295,7 +297,8 @@ static void test_each_byte_at_the_end_of_a_read(void **state)
 /* ---- cases ---- */
 
 static const struct {
-    const char *file, *got, *said; /* parts of those */
+    /* `got` and `said` are parts of the expected rows and messages */
+    const char *file, *got, *said;
     struct rows_options options;
 } cases[] = {
     {"a;b\n 1,5 ;5\" disk\n;\n",
@@ -370,7 +373,7 @@ static const struct {
     {"a,$120.00\nb,x", "looks like data", "", {0}},
     {"a,2026-01-02T10:00:00Z\nb,x", "looks like data", "", {0}},
     {"News\na@b.org,A\nc@d.org,C", "3 {", "add --columns", {.skips = true, .skip = 1}},
-    /* headers that are */
+    /* first lines that really are headers */
     {"name,week 2026-01-02\nx,1", "2 {\"name\":\"x\"", "", {0}},
     {"mail\na@b.org\nnone\nc@d.org\ne@f.org", "2 {\"mail\":\"a@b.org\"}", "", {0}},
     {",a,b\n0,x,y\n1,z,w", "2 {\"column_1\":\"0\",\"a\":\"x\"", "", {0}},
@@ -492,8 +495,8 @@ static void test_wrapped_array_of_any_size(void **state)
     assert_non_null(strstr(text_of(&got), "the array under \"data\""));
 }
 
-/* read_all() checks the memory. */
-static void test_what_never_ends(void **state)
+/* read_all() itself checks that the reader's memory stays bounded. */
+static void test_a_row_without_an_end(void **state)
 {
     (void)state;
     static const char *const rows[][2] = {{"a,b\n1,\"", "! line 2: the quote that opens field 2"},
@@ -520,7 +523,7 @@ int main(void)
         cmocka_unit_test(test_an_address_in_quotes_needs_no_remark),
         cmocka_unit_test(test_late_values_in_unnamed_columns),
         cmocka_unit_test(test_wrapped_array_of_any_size),
-        cmocka_unit_test(test_what_never_ends),
+        cmocka_unit_test(test_a_row_without_an_end),
     };
     return cmocka_run_group_tests_name("rows", tests, setup, teardown);
 }

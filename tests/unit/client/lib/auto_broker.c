@@ -1,4 +1,4 @@
-/* auto_broker.c: what it says by itself. */
+/* auto_broker.c: the fake broker's automatic answers to each type of message. */
 #include "tests/unit/client/lib/auto_broker.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "client/lib/client.h"
 #include "proto/base/text/text.h"
 
-/* Who is gone needs no answer. */
+/* A failure to send is ignored, since a client that is gone needs no answer. */
 static void answer(struct auto_broker *b, const struct msg *m)
 {
     (void)fake_broker_answer(&b->by_hand, m);
@@ -33,7 +33,7 @@ static void on_hello(struct auto_broker *b, const struct msg *m)
     answer(b, &w);
 }
 
-static void tell_ends(struct auto_broker *b, uint64_t first, uint32_t count)
+static void send_done(struct auto_broker *b, uint64_t first, uint32_t count)
 {
     struct buf ids, states;
     buf_init(&ids, 8 * 512);
@@ -54,7 +54,7 @@ static void tell_ends(struct auto_broker *b, uint64_t first, uint32_t count)
     buf_fini(&states);
 }
 
-static bool took(atomic_int *left)
+static bool decrement_if_positive(atomic_int *left)
 {
     if (*left <= 0)
         return false;
@@ -69,10 +69,10 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
     b->submits++;
     b->confirmed = s->confirmed;
     fake_broker_must(s->number < sizeof b->taken / sizeof *b->taken, "too many SUBMITs");
-    bool refuses = took(&b->refuse);
+    bool refuses = decrement_if_positive(&b->refuse);
     if (refuses)
         b->refused = s->number;
-    if (refuses || (s->in_order && s->confirmed < b->refused) || took(&b->busy)) {
+    if (refuses || (s->in_order && s->confirmed < b->refused) || decrement_if_positive(&b->busy)) {
         struct msg y = {.type = MSG_BUSY};
         y.busy = (struct msg_busy){
             .number = s->number, .reason = slice_str("busy"), .retry_ms = !refuses};
@@ -87,7 +87,7 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
         b->next_id += 256 * s->count;
         b->jobs += (int)s->count;
     }
-    if (took(&b->lose)) {
+    if (decrement_if_positive(&b->lose)) {
         b->known = false;
         return;
     }
@@ -101,11 +101,11 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
         a.submit_ack.ids = slice_of(ids, s->count * sizeof ids[0]);
     }
     if (b->end_jobs && s->notify && !again)
-        tell_ends(b, a.submit_ack.first_id, (uint32_t)s->count);
+        send_done(b, a.submit_ack.first_id, (uint32_t)s->count);
     answer(b, &a);
 }
 
-/* A job's map: its id; nil for one that it never took. */
+/* Writes a job as a map with only its ID, or nil if this broker never accepted that job. */
 static void put_job(const struct auto_broker *b, struct buf *body, uint64_t id)
 {
     char text[JOB_ID_TEXT_BYTES];
@@ -133,7 +133,7 @@ static void on_get(struct auto_broker *b, const struct msg *m)
     buf_fini(&body);
 }
 
-/* All that it took, by id. */
+/* Answers a LIST with all jobs that this broker has accepted, by ID. */
 static void on_list(struct auto_broker *b, const struct msg *m)
 {
     struct msg r = {.type = MSG_REPLY, .request = m->request};
@@ -161,7 +161,7 @@ static void on_message(struct auto_broker *b, const struct msg *m)
         on_hello(b, m);
         return;
     }
-    if (took(&b->unknown) || !b->known) {
+    if (decrement_if_positive(&b->unknown) || !b->known) {
         b->known = false;
         answer(b, &plain);
     } else if (m->type == MSG_SUBMIT) {
@@ -176,7 +176,7 @@ static void on_message(struct auto_broker *b, const struct msg *m)
     } else if (m->type == MSG_WAIT) {
         static const char ready[] = "\x91\x81\xa5state\xa5ready", done[] = "\x91\x81\xa5state\xa9"
                                                                            "completed";
-        bool over = !took(&b->waits);
+        bool over = !decrement_if_positive(&b->waits);
         struct msg r = {.type = MSG_REPLY, .request = m->request};
         r.reply.body = over ? slice_of(done, sizeof done - 1) : slice_of(ready, sizeof ready - 1);
         answer(b, &r);
@@ -189,7 +189,7 @@ static void on_message(struct auto_broker *b, const struct msg *m)
     }
 }
 
-static void *run(void *arg)
+static void *run_broker(void *arg)
 {
     struct auto_broker *b = arg;
     while (!b->stop)
@@ -209,7 +209,7 @@ void auto_broker_start_shard(struct auto_broker *b, uint8_t shard)
     b->next_id = b->shard = shard;
     fake_broker_init(&b->by_hand);
     b->endpoint = b->by_hand.endpoint;
-    fake_broker_must(pthread_create(&b->thread, NULL, run, b) == 0, "no thread");
+    fake_broker_must(pthread_create(&b->thread, NULL, run_broker, b) == 0, "no thread");
 }
 
 void auto_broker_stop(struct auto_broker *b)
@@ -226,7 +226,7 @@ int auto_broker_client(const struct auto_broker *b, bool own_loop, muster_client
     return muster_client_new(&options, ret, NULL, 0);
 }
 
-bool reaches(const atomic_int *counter, int value)
+bool wait_for_count(const atomic_int *counter, int value)
 {
     struct timespec tick = {0, 1000000};
     for (int i = 0; i < PATIENCE_MS && *counter < value; i++)
@@ -234,8 +234,9 @@ bool reaches(const atomic_int *counter, int value)
     return *counter == value;
 }
 
-/* A call that is inside gives up the lock only to wait. */
-bool are_waiting(muster_client_t *client, uint32_t calls)
+/* A call that has entered the client releases the lock only to wait, so each call that is counted
+ * here is waiting. */
+bool wait_for_blocked_calls(muster_client_t *client, uint32_t calls)
 {
     struct timespec tick = {0, 1000000};
     struct client *c;

@@ -1,6 +1,5 @@
 /* auto_broker.h: for the client's tests, a fake broker in a thread of its own that answers HELLO,
- * SUBMIT, WAIT, GET, LIST, PAUSE, CANCEL and HEARTBEAT, and can be told to misbehave; and clients
- * of it. */
+ * SUBMIT, WAIT, GET, LIST, PAUSE, CANCEL and HEARTBEAT, and can be made to misbehave. */
 #ifndef TESTS_UNIT_CLIENT_LIB_AUTO_BROKER_H
 #define TESTS_UNIT_CLIENT_LIB_AUTO_BROKER_H
 
@@ -15,7 +14,7 @@
 struct auto_broker {
     struct fake_broker by_hand;
     const char *endpoint;
-    /* what it does: set at any time */
+    /* How the broker misbehaves. A test may set these at any time. */
     atomic_int unknown; /* answer this many messages with UNKNOWN, and forget the route */
     atomic_int lose;    /* take this many SUBMITs, and forget the route before they are answered */
     atomic_int busy;    /* answer this many SUBMITs with BUSY, to be tried again at once */
@@ -26,15 +25,15 @@ struct auto_broker {
     atomic_bool old;      /* have no capabilities */
     /* refuse this many SUBMITs for good; those `in_order` are BUSY until that is confirmed */
     atomic_int refuse;
-    /* what it saw */
+    /* Counts of what the broker has received. */
     atomic_int hellos, goodbyes, submits, jobs, resent, done_acks;
     atomic_ullong confirmed;
-    /* its own */
+    /* Private to auto_broker.c. */
     pthread_t thread;
     atomic_bool stop;
     uint64_t taken[16384];      /* by number of SUBMIT: first id + 1 */
     uint64_t next_id, next_end; /* the last id that was given out */
-    uint64_t refused;           /* number of the last SUBMIT that was */
+    uint64_t refused;           /* the number of the last SUBMIT that was refused */
     uint8_t shard;
     bool known;
 };
@@ -43,11 +42,12 @@ void auto_broker_start(struct auto_broker *b);
 void auto_broker_start_shard(struct auto_broker *b, uint8_t shard);
 void auto_broker_stop(struct auto_broker *b);
 
-/* A client of it, without a name. As muster_client_new(). */
+/* Creates a client of this broker, without a name. Returns what muster_client_new() returns. */
 int auto_broker_client(const struct auto_broker *b, bool own_loop, muster_client_t **ret);
 /* Waits until the counter has that value; false when it takes too long. */
-bool reaches(const atomic_int *counter, int value);
-/* Waits until so many calls of other threads are waiting in the client; false as above. */
-bool are_waiting(muster_client_t *client, uint32_t calls);
+bool wait_for_count(const atomic_int *counter, int value);
+/* Waits until `calls` calls of other threads are blocked in the client. Returns false if that takes
+ * too long. */
+bool wait_for_blocked_calls(muster_client_t *client, uint32_t calls);
 
 #endif

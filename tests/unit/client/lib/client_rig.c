@@ -1,10 +1,12 @@
+/* client_rig.c: feeds messages to the client's session machine, and records its actions. */
 #include "tests/unit/client/lib/client_rig.h"
 
 #include <stdio.h>
 
 #include "proto/base/err.h"
 
-__attribute__((format(printf, 2, 3))) static void note(struct world *w, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void append_trace(struct world *w, const char *format,
+                                                               ...)
 {
     size_t used = strlen(w->trace);
     va_list args;
@@ -13,50 +15,51 @@ __attribute__((format(printf, 2, 3))) static void note(struct world *w, const ch
     va_end(args);
 }
 
-static void note_action(struct world *w, const struct client_action *a)
+static void trace_action(struct world *w, const struct client_action *a)
 {
     switch (a->kind) {
     case CLIENT_DO_CONNECT:
-        note(w, "connect ");
+        append_trace(w, "connect ");
         break;
     case CLIENT_DO_SEND:
-        note(w, "%s", msg_type_name(a->message.type));
+        append_trace(w, "%s", msg_type_name(a->message.type));
         if (a->message.type == MSG_HELLO)
-            note(w, "#%d(%d,%d)", (int)a->message.hello.number,
-                 (int)a->message.hello.submit_confirmed, (int)a->message.hello.done_confirmed);
+            append_trace(w, "#%d(%d,%d)", (int)a->message.hello.number,
+                         (int)a->message.hello.submit_confirmed,
+                         (int)a->message.hello.done_confirmed);
         if (a->message.type == MSG_DONE_ACK)
-            note(w, "#%d", (int)a->message.done_ack.number);
-        note(w, " ");
+            append_trace(w, "#%d", (int)a->message.done_ack.number);
+        append_trace(w, " ");
         break;
     case CLIENT_DO_SUBMIT:
-        note(w, "SUBMIT#%d(%d) ", (int)a->submit->number, (int)a->confirmed);
+        append_trace(w, "SUBMIT#%d(%d) ", (int)a->submit->number, (int)a->confirmed);
         break;
     case CLIENT_DO_REQUEST:
-        note(w, "REQUEST#%d ", (int)a->request->number);
+        append_trace(w, "REQUEST#%d ", (int)a->request->number);
         break;
     case CLIENT_DO_WELCOMED:
-        note(w, "welcomed ");
+        append_trace(w, "welcomed ");
         break;
     case CLIENT_DO_ACKED:
-        note(w, "acked#%d ", (int)a->submit->number);
+        append_trace(w, "acked#%d ", (int)a->submit->number);
         break;
     case CLIENT_DO_REFUSED:
-        note(w, "refused#%d:%s ", (int)a->submit->number, err_code(a->error));
+        append_trace(w, "refused#%d:%s ", (int)a->submit->number, err_code(a->error));
         break;
     case CLIENT_DO_PUT_OFF:
-        note(w, "put-off:%s ", err_code(a->error));
+        append_trace(w, "put-off:%s ", err_code(a->error));
         break;
     case CLIENT_DO_DEFERRED:
-        note(w, "deferred#%d:%s ", (int)a->submit->number, err_code(a->error));
+        append_trace(w, "deferred#%d:%s ", (int)a->submit->number, err_code(a->error));
         break;
     case CLIENT_DO_ENDED:
-        note(w, "ended#%d-%d ", (int)a->received->done.number, (int)a->skip);
+        append_trace(w, "ended#%d-%d ", (int)a->received->done.number, (int)a->skip);
         break;
     case CLIENT_DO_REPLIED:
-        note(w, "replied#%d ", (int)a->request->number);
+        append_trace(w, "replied#%d ", (int)a->request->number);
         break;
     case CLIENT_DO_DROPPED:
-        note(w, "dropped#%d:%s ", (int)a->request->number, err_code(a->error));
+        append_trace(w, "dropped#%d:%s ", (int)a->request->number, err_code(a->error));
         break;
     }
 }
@@ -65,26 +68,26 @@ void drain(struct world *w)
 {
     struct client_action a;
     while (client_core_next(&w->core, w->now_ms, &a)) {
-        note_action(w, &a);
+        trace_action(w, &a);
         if (a.kind == CLIENT_DO_CONNECT && !w->unreachable)
             client_core_connected(&w->core, w->now_ms);
     }
 }
 
-void at(struct world *w, uint64_t now_ms)
+void advance_to(struct world *w, uint64_t now_ms)
 {
     w->now_ms = now_ms;
     client_core_tick(&w->core, now_ms);
     drain(w);
 }
 
-void get(struct world *w, const struct msg *m)
+void receive(struct world *w, const struct msg *m)
 {
     client_core_receive(&w->core, m, w->now_ms);
     drain(w);
 }
 
-void get_welcome(struct world *w, uint64_t hello, uint32_t window)
+void receive_welcome(struct world *w, uint64_t hello, uint32_t window)
 {
     struct msg m = {.type = MSG_WELCOME};
     m.welcome = (struct msg_welcome){.epoch = 7,
@@ -95,34 +98,34 @@ void get_welcome(struct world *w, uint64_t hello, uint32_t window)
                                      .reconnect_spread_ms = 0,
                                      .window = window,
                                      .window_bytes = 1000};
-    get(w, &m);
+    receive(w, &m);
 }
 
-void get_ack(struct world *w, uint64_t number)
+void receive_ack(struct world *w, uint64_t number)
 {
     struct msg m = {.type = MSG_SUBMIT_ACK};
     m.submit_ack = (struct msg_submit_ack){.number = number, .count = 1, .first_id = number << 8};
-    get(w, &m);
+    receive(w, &m);
 }
 
-void get_busy(struct world *w, uint64_t number, uint32_t retry_ms, const char *reason)
+void receive_busy(struct world *w, uint64_t number, uint32_t retry_ms, const char *reason)
 {
     struct msg m = {.type = MSG_BUSY};
     m.busy = (struct msg_busy){.number = number, .reason = slice_str(reason), .retry_ms = retry_ms};
-    get(w, &m);
+    receive(w, &m);
 }
 
-void get_plain(struct world *w, enum msg_type type)
+void receive_plain(struct world *w, enum msg_type type)
 {
     struct msg m = {.type = type};
-    get(w, &m);
+    receive(w, &m);
 }
 
-void get_done(struct world *w, uint64_t last, uint32_t count)
+void receive_done(struct world *w, uint64_t last, uint32_t count)
 {
     struct msg m = {.type = MSG_DONE};
     m.done = (struct msg_done){.number = last, .count = count};
-    get(w, &m);
+    receive(w, &m);
 }
 
 void submit(struct world *w, unsigned n)
@@ -151,11 +154,11 @@ int client_rig_setup(void **state)
     return 0;
 }
 
-struct world *served(void **state)
+struct world *connected_world(void **state)
 {
     struct world *w = *state;
-    at(w, 1000);
-    get_welcome(w, 1, 64);
+    advance_to(w, 1000);
+    receive_welcome(w, 1, 64);
     assert_trace(w, "connect HELLO#1(0,0) welcomed ");
     return w;
 }

@@ -1,5 +1,5 @@
-/* client_rig.h: the client's session machine under virtual time. What it does is written down as a
- * line, which tests compare. */
+/* client_rig.h: runs the client's session machine in virtual time. Its actions are appended to one
+ * line of text, which tests compare with what they expect. */
 #ifndef TESTS_UNIT_CLIENT_LIB_CLIENT_RIG_H
 #define TESTS_UNIT_CLIENT_LIB_CLIENT_RIG_H
 
@@ -16,27 +16,27 @@ struct world {
     uint64_t now_ms;
     struct client_submit submits[80];
     struct client_request requests[8];
-    bool unreachable; /* else there is a connection at once */
+    bool unreachable; /* if false, each attempt to connect succeeds at once */
     char trace[4096];
 };
 
-/* Takes all that there is to do. */
+/* Takes all pending actions from the session machine, and appends them to the trace. */
 void drain(struct world *w);
-void at(struct world *w, uint64_t now_ms);
-void get(struct world *w, const struct msg *m);
-void get_welcome(struct world *w, uint64_t hello, uint32_t window);
-void get_ack(struct world *w, uint64_t number);
-void get_busy(struct world *w, uint64_t number, uint32_t retry_ms, const char *reason);
-void get_plain(struct world *w, enum msg_type type);
-void get_done(struct world *w, uint64_t last, uint32_t count);
+void advance_to(struct world *w, uint64_t now_ms);
+void receive(struct world *w, const struct msg *m);
+void receive_welcome(struct world *w, uint64_t hello, uint32_t window);
+void receive_ack(struct world *w, uint64_t number);
+void receive_busy(struct world *w, uint64_t number, uint32_t retry_ms, const char *reason);
+void receive_plain(struct world *w, enum msg_type type);
+void receive_done(struct world *w, uint64_t last, uint32_t count);
 void submit(struct world *w, unsigned n);
 void ask(struct world *w, unsigned n);
 int client_rig_setup(void **state);
 
-/* Connected, with a window of 64. */
-struct world *served(void **state);
+/* Returns the test's world after its client has connected and been welcomed with a window of 64. */
+struct world *connected_world(void **state);
 
-/* Everything that happened since the last look. */
+/* Checks all actions since the last check, and clears the trace. */
 #define assert_trace(w, expected)                                                                  \
     do {                                                                                           \
         assert_string_equal((w)->trace, expected);                                                 \

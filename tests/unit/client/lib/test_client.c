@@ -72,7 +72,7 @@ static void test_submits_and_learns_the_ids(void **state)
     assert_int_equal(last_id - first_id, 99999 * 256);
     assert_in_range(broker.submits, 100000 / 512, 100000 / 10); /* slower threads: smaller ones */
     muster_client_destroy(&client);
-    assert_true(reaches(&broker.goodbyes, 1));
+    assert_true(wait_for_count(&broker.goodbyes, 1));
 }
 
 static void test_one_job_waits_for_nobody(void **state)
@@ -124,9 +124,9 @@ static void test_end_is_told_also_before_the_acknowledgement(void **state)
     broker.end_jobs = true;
     for (int i = 0; i < 1000; i++)
         assert_int_equal(muster_submit(client, &job), 0);
-    assert_true(reaches(&ended, 1000));
+    assert_true(wait_for_count(&ended, 1000));
     assert_int_equal(acked, 1000);
-    (void)reaches(&broker.done_acks, 1); /* it leaves after the callback */
+    (void)wait_for_count(&broker.done_acks, 1); /* it leaves after the callback */
     assert_true(broker.done_acks > 0);
 }
 
@@ -140,7 +140,7 @@ static void test_one_id_for_many_jobs(void **state)
     broker.one_id = true;
     for (int i = 0; i < 1000; i++)
         assert_int_equal(muster_submit(client, &job), 0);
-    assert_true(reaches(&acked, 1000));
+    assert_true(wait_for_count(&acked, 1000));
     assert_int_equal(ended, 0);
 }
 

@@ -194,12 +194,12 @@ static void test_ends_at_the_limit_are_told_to_a_flush(void **state)
     broker.mute = true;
     assert_int_equal(muster_submit(client, &job), 0);
     assert_int_equal(pthread_create(&thread, NULL, flush_for_ever, &error), 0);
-    assert_true(are_waiting(client, 1));
+    assert_true(wait_for_blocked_calls(client, 1));
     assert_int_equal(client_enter(client, &inside), 0);
     client_unlock(inside);
     for (int i = 0; i < CLIENT_UNPROCESSED_MAX; i++)
         told_end(inside, count_end, NULL, &end);
-    assert_true(reaches(&flushed, 1));
+    assert_true(wait_for_count(&flushed, 1));
     (void)pthread_join(thread, NULL);
     assert_int_equal(error, MUSTER_EFULL);
     assert_int_equal(muster_client_process(client), CLIENT_UNPROCESSED_MAX);

@@ -1,5 +1,5 @@
-/* A client of two brokers, while each of its allocations fails in turn: calls return errors, every
- * accepted job gets one answer, and only what a broker has taken is acknowledged. */
+/* test_memory.c: a client of two brokers, while each of its allocations fails in turn: calls return
+ * errors, every accepted job gets one answer, and only what a broker has taken is acknowledged. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,7 +18,7 @@ static struct auto_broker brokers[BROKERS];
 static struct sweep sweep;
 static atomic_int accepted, answered, acknowledged;
 
-static uint64_t patience(void)
+static uint64_t timeout_ms(void)
 {
     return sweep.round == 1 ? PATIENCE_MS : HURRY_MS;
 }
@@ -58,7 +58,7 @@ static void submit_jobs(muster_client_t *client)
         if (error != MUSTER_EFULL) /* its broker has not answered yet */
             (void)worked(error);
     }
-    (void)worked(muster_client_flush(client, patience(), NULL));
+    (void)worked(muster_client_flush(client, timeout_ms(), NULL));
 }
 
 static void submit_by_names(muster_client_t *client)
@@ -67,24 +67,24 @@ static void submit_by_names(muster_client_t *client)
     struct muster_ack ack;
     if (worked(muster_job_new("k", &job)) && worked(muster_job_set(job, "queue", "q", NULL, 0)) &&
         worked(muster_job_set_args(job, "\x01", 1)))
-        acknowledged += worked(muster_job_submit_wait(client, job, patience(), &ack, NULL, 0));
+        acknowledged += worked(muster_job_submit_wait(client, job, timeout_ms(), &ack, NULL, 0));
     muster_job_destroy(&job);
 }
 
-/* An answer is whole, or it is an error. */
-static void ask(muster_client_t *client)
+/* Each answer must be either complete or an error. */
+static void ask_questions(muster_client_t *client)
 {
     static const uint64_t unknown[BROKERS] = {1u << 20, (1u << 20) + 1};
     muster_reply_t *reply = NULL;
     size_t bytes;
-    if (worked(muster_get(client, unknown, BROKERS, patience(), &reply))) {
+    if (worked(muster_get(client, unknown, BROKERS, timeout_ms(), &reply))) {
         const void *body = muster_reply_body(reply, &bytes);
         assert_true(slice_is(slice_of(body, bytes), "\x92\xc0\xc0"));
     }
     muster_reply_destroy(&reply);
-    (void)worked(muster_list(client, &(struct muster_filter){0}, patience(), &reply));
+    (void)worked(muster_list(client, &(struct muster_filter){0}, timeout_ms(), &reply));
     muster_reply_destroy(&reply);
-    (void)worked(muster_pause(client, "q", true, patience(), &reply));
+    (void)worked(muster_pause(client, "q", true, timeout_ms(), &reply));
     muster_reply_destroy(&reply);
 }
 
@@ -95,7 +95,7 @@ static void run_client(void (*work)(muster_client_t *))
         .brokers = endpoints, .broker_count = BROKERS, .name = "short"};
     muster_client_t *client = NULL;
     if (worked(muster_client_new(&options, &client, NULL, 0)) &&
-        worked(muster_client_ready(client, patience(), NULL)))
+        worked(muster_client_ready(client, timeout_ms(), NULL)))
         work(client);
     assert_int_equal(muster_client_destroy(&client), 0);
 }
@@ -123,7 +123,7 @@ static void test_each_allocation_fails(void **state)
 
 int main(void)
 {
-    static void (*works[])(muster_client_t *) = {submit_jobs, submit_by_names, ask};
+    static void (*works[])(muster_client_t *) = {submit_jobs, submit_by_names, ask_questions};
     const struct CMUnitTest tests[] = {
         {"submitting", test_each_allocation_fails, NULL, NULL, &works[0]},
         {"options by name", test_each_allocation_fails, NULL, NULL, &works[1]},

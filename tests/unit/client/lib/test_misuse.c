@@ -175,7 +175,7 @@ static void test_destroy_ends_a_flush(void **state)
     broker.mute = true;
     assert_int_equal(muster_submit(client, &job), 0);
     assert_int_equal(pthread_create(&thread, NULL, flush_for_ever, &error), 0);
-    assert_true(are_waiting(client, 1));
+    assert_true(wait_for_blocked_calls(client, 1));
     assert_int_equal(muster_client_destroy(&copy), 0);
     (void)pthread_join(thread, NULL);
     assert_int_equal(error, MUSTER_ECLOSED);
@@ -220,7 +220,7 @@ static void test_waiting_in_a_callback_is_refused(void **state)
     wrong = 0;
     job.on_ack = misuse_in_callback;
     assert_int_equal(muster_submit(client, &job), 0);
-    assert_true(reaches(&told, 1));
+    assert_true(wait_for_count(&told, 1));
     assert_int_equal(wrong, 0);
     assert_int_equal(muster_client_flush(client, PATIENCE_MS, NULL), 0);
     assert_int_equal(broker.jobs, 2);

@@ -1,5 +1,5 @@
-/* A question to several brokers that is under way in a loop of the caller's: one answer, in
- * muster_client_process(), or none. */
+/* test_question.c: a question to several brokers, from a client in the caller's own loop. It gets
+ * at most one answer, and gets it in muster_client_process(). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -58,7 +58,7 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     last = reply;
 }
 
-static void process(int until)
+static void process_until_answers(int until)
 {
     struct pollfd p = {muster_client_fd(client), POLLIN, 0};
     while (answers < until) {
@@ -67,7 +67,7 @@ static void process(int until)
     }
 }
 
-/* The entries of both brokers, in the order of the ids. */
+/* The answer has the entries of both brokers, in the order of the IDs. */
 static void test_one_answer_of_both(void **state)
 {
     const uint64_t ids[] = {256, 257, 512};
@@ -77,7 +77,7 @@ static void test_one_answer_of_both(void **state)
     (void)state;
     assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
     assert_int_equal(answers, 0); /* only when it is processed */
-    process(1);
+    process_until_answers(1);
     assert_int_equal(last_error, 0);
     const uint8_t *body = muster_reply_body(last, &bytes);
     assert_true(bytes > 0);
@@ -94,11 +94,11 @@ static void test_many_at_once(void **state)
         struct ask a = ask_get(&id, 1);
         assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
     }
-    process(500);
+    process_until_answers(500);
     assert_int_equal(answers, 500);
 }
 
-/* Who gives up is told why, and hears no more of it. */
+/* A caller that gives up on a question gets the reason, and its callback is never called. */
 static void test_given_up(void **state)
 {
     const uint64_t ids[] = {256, 257};
@@ -111,11 +111,11 @@ static void test_given_up(void **state)
     assert_true(error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER);
     brokers[1].mute = false;
     assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
-    process(1);
+    process_until_answers(1);
     assert_int_equal(answers, 1);
 }
 
-/* The end of the handle answers what is under way. */
+/* Destroying the client answers its open questions with MUSTER_ECLOSED. */
 static void test_closed(void **state)
 {
     const uint64_t ids[] = {256, 257};

@@ -1,4 +1,5 @@
-/* test_doubts.c: what a file of entries says that is taken, but may not be meant. */
+/* test_doubts.c: warnings about values in a file of schedules that are valid, but may not be what
+ * their author meant. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -34,7 +35,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* Reads the text as a file, anew. */
+/* Discards the last entries, and reads the text as a file of schedules. */
 static int read_text(const char *text)
 {
     char path[] = "/tmp/test_doubts.XXXXXX";
@@ -55,7 +56,7 @@ static int read_text(const char *text)
 }
 
 /* All warnings as lines "line:column: text". */
-static const char *told(void)
+static const char *warnings_text(void)
 {
     static char all[4096];
     size_t used = 0;
@@ -67,7 +68,7 @@ static const char *told(void)
     return all;
 }
 
-/* What was taken so far is taken, and told once: also where other entries merge it. */
+/* Doubtful values are accepted. Each gets one warning, even if other entries merge it. */
 static void what_may_not_be_meant_is_a_warning(void **state)
 {
     (void)state;
@@ -83,7 +84,7 @@ static void what_may_not_be_meant_is_a_warning(void **state)
                      0);
     assert_int_equal(entries.count, 4);
     assert_string_equal(
-        told(),
+        warnings_text(),
         "3:21: a: cron: day of week field, position 10: \"2-6\" is tue-sat here, but mon-fri in "
         "Quartz and EventBridge, where \"?\" comes from; write the names that you mean\n"
         "4:15: a: timezone: \"EST\" is 5 hours behind UTC all year, without daylight saving time; "

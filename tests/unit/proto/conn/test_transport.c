@@ -1,4 +1,4 @@
-/* test_transport.c: what a socket of ours has of TCP's options, and waiting for it. */
+/* test_transport.c: the TCP options of muster's sockets, and polling those sockets. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 #include "proto/base/os/thread.h"
 #include "proto/conn/transport.h"
 
-static int option(void *socket, int name)
+static int get_option(void *socket, int name)
 {
     int value = -1;
     size_t size = sizeof value;
@@ -29,13 +29,13 @@ static void a_dead_connection_ends(void **state)
     void *socket = zmq_socket(context, ZMQ_DEALER);
     (void)state;
     assert_int_equal(transport_set_options(socket, &own, 1), 0);
-    assert_int_equal(option(socket, ZMQ_TCP_KEEPALIVE), 1);
-    assert_int_equal(option(socket, ZMQ_TCP_KEEPALIVE_IDLE), 30);
-    assert_int_equal(option(socket, ZMQ_TCP_KEEPALIVE_INTVL), 5);
-    assert_int_equal(option(socket, ZMQ_TCP_KEEPALIVE_CNT), 3);
-    assert_int_equal(option(socket, ZMQ_TCP_MAXRT), 45000);
-    assert_int_equal(option(socket, ZMQ_LINGER), 0);
-    assert_int_equal(option(socket, ZMQ_SNDHWM), 7);
+    assert_int_equal(get_option(socket, ZMQ_TCP_KEEPALIVE), 1);
+    assert_int_equal(get_option(socket, ZMQ_TCP_KEEPALIVE_IDLE), 30);
+    assert_int_equal(get_option(socket, ZMQ_TCP_KEEPALIVE_INTVL), 5);
+    assert_int_equal(get_option(socket, ZMQ_TCP_KEEPALIVE_CNT), 3);
+    assert_int_equal(get_option(socket, ZMQ_TCP_MAXRT), 45000);
+    assert_int_equal(get_option(socket, ZMQ_LINGER), 0);
+    assert_int_equal(get_option(socket, ZMQ_SNDHWM), 7);
     assert_int_equal(zmq_close(socket), 0);
     assert_int_equal(zmq_ctx_term(context), 0);
 }
@@ -67,7 +67,7 @@ static void a_message_is_reported_until_it_is_read(void **state)
     assert_int_equal(zmq_ctx_term(context), 0);
 }
 
-/* Asking fails when a signal arrives, too, but that cannot be timed. */
+/* Reading a socket's events also fails when a signal arrives, but a test cannot time that. */
 static void a_socket_that_cannot_be_asked_is_not_waited_for(void **state)
 {
     void *context = transport_context();

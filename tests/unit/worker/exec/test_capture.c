@@ -1,4 +1,5 @@
-/* What is left of a command's log for people: the last line as a terminal would show it. */
+/* test_capture.c: how the reason for a failure is found in a command's error output, and how its
+ * standard output becomes a result. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -48,7 +49,7 @@ static void the_last_line_is_what_a_terminal_shows(void **state)
     capture_fini(&c);
 }
 
-/* As the runtimes print them, and what went wrong. */
+/* Error output as various runtimes print it, each with the line that says what went wrong. */
 static const char *const reports[][2] = {
     {"starting\n/a.js:1\nconst o={}; o.x();\n              ^\n\nTypeError: o.x is not a "
      "function\n"
@@ -143,7 +144,8 @@ static void the_reason_stands_above_a_stack_trace(void **state)
     capture_fini(&c);
 }
 
-/* They stand in the log as lines of their own, once while they are kept. */
+/* muster's own remarks are lines of their own in the log. A remark is not repeated while the log
+ * still has it. */
 static void remarks_are_not_the_commands_last_line(void **state)
 {
     static const char first[] = "muster: first\n", second[] = "muster: second\n";
@@ -171,7 +173,8 @@ static void remarks_are_not_the_commands_last_line(void **state)
     capture_fini(&c);
 }
 
-/* A bar of many thousand steps and no newline; a line longer than any message. */
+/* The inputs are a progress bar with thousands of updates and no newline, and a line that is longer
+ * than any message. */
 static void long_lines_are_bounded(void **state)
 {
     struct capture c;
@@ -191,7 +194,7 @@ static void long_lines_are_bounded(void **state)
     capture_fini(&c);
 }
 
-/* Messages that handlers name themselves: several lines become one, and colours go as well. */
+/* In a message that a handler sets itself, several lines become one, and colours are removed. */
 static void lines_are_cleaned(void **state)
 {
     static const char *const rows[][2] = {
@@ -211,7 +214,8 @@ static void lines_are_cleaned(void **state)
 
 /* ---- results ---- */
 
-/* What the result is as JSON, and what the log says of it. */
+/* Checks the result that the output gives, as JSON, and that the remark for the log contains
+ * `words`. */
 static void expect_result(struct capture *c, struct slice output, const char *json,
                           const char *words)
 {
@@ -235,7 +239,8 @@ static void expect_result(struct capture *c, struct slice output, const char *js
 
 #define MARK "\xEF\xBB\xBF" /* a byte-order mark */
 
-/* As shells, Windows programs and languages with other ideas of JSON write them. */
+/* Results as they are written by shells, Windows programs, and languages whose JSON is not
+ * standard. */
 static void results_as_programs_write_them(void **state)
 {
     static const char *const rows[][3] = {
@@ -269,7 +274,7 @@ static void results_as_programs_write_them(void **state)
     capture_fini(&c);
 }
 
-static void json_that_is_too_long_is_told_of(void **state)
+static void json_that_is_too_long_is_reported(void **state)
 {
     struct capture c;
 
@@ -282,7 +287,8 @@ static void json_that_is_too_long_is_told_of(void **state)
     capture_fini(&c);
 }
 
-/* Bytes that are no UTF-8 become three each: a text that fits as it was written may not fit so. */
+/* Each byte that is not UTF-8 becomes three bytes, so a text that fitted as written may no longer
+ * fit. */
 static void a_text_that_grows_is_cut_with_a_mark(void **state)
 {
     static const char end[] = "[cut: the output had 500 bytes]";
@@ -312,7 +318,7 @@ int main(void)
         cmocka_unit_test(long_lines_are_bounded),
         cmocka_unit_test(lines_are_cleaned),
         cmocka_unit_test(results_as_programs_write_them),
-        cmocka_unit_test(json_that_is_too_long_is_told_of),
+        cmocka_unit_test(json_that_is_too_long_is_reported),
         cmocka_unit_test(a_text_that_grows_is_cut_with_a_mark),
     };
 

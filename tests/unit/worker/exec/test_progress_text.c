@@ -1,4 +1,4 @@
-/* How far a job is, as handlers write it in text. */
+/* test_progress_text.c: parsing the progress that handlers write as text. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -36,7 +36,7 @@ static void numbers_and_text_are_read(void **state)
     }
 }
 
-static void what_is_neither_is_explained(void **state)
+static void invalid_progress_is_explained(void **state)
 {
     static const char *const rows[] = {"",     "much",  "1/",   "/2",  "1/2x",
                                        "42 %", "1 / 2", "42.5", "-1%", "1/0"};
@@ -52,7 +52,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_and_text_are_read),
-        cmocka_unit_test(what_is_neither_is_explained),
+        cmocka_unit_test(invalid_progress_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* CPU quotas, on files as Linux shows them: what containers and services are limited to. */
+/* test_cpu_count.c: reading the CPU quota of a container or service from files such as Linux
+ * provides. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -79,14 +80,14 @@ static const struct row rows[] = {
      "0::/docker/1f00\n",
      {{"/mnt/cpu.max", "100000 100000\n"}},
      UNLIMITED},
-    /* no sense at all */
+    /* malformed files */
     {"x\n - cgroup2\n1 2 3 - cgroup2 a b\n", "0\n::\n", {{NULL, NULL}}, UNLIMITED},
 };
 
 static char root[] = "/tmp/muster-cores-XXXXXX";
 
 /* Writes a file below the root, and the folders that it needs. */
-static void put(const char *path, const char *text)
+static void write_file(const char *path, const char *text)
 {
     char full[PATH_MAX];
     size_t top = strlen(root);
@@ -104,7 +105,7 @@ static void put(const char *path, const char *text)
     assert_int_equal(fclose(file), 0);
 }
 
-static int drop(const char *path, const struct stat *st, int type, struct FTW *at)
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)st;
     (void)type;
@@ -119,12 +120,12 @@ static void quotas_of_groups(void **state)
         const struct row *row = &rows[i];
         memset(root + sizeof root - 7, 'X', 6);
         assert_non_null(mkdtemp(root));
-        put("/proc/self/mountinfo", row->mounts);
-        put("/proc/self/cgroup", row->groups);
+        write_file("/proc/self/mountinfo", row->mounts);
+        write_file("/proc/self/cgroup", row->groups);
         for (size_t f = 0; f < FILES_MAX && row->files[f].path; f++)
-            put(row->files[f].path, row->files[f].text);
+            write_file(row->files[f].path, row->files[f].text);
         uint32_t quota = cpu_count_quota(root);
-        assert_int_equal(nftw(root, drop, 16, FTW_DEPTH | FTW_PHYS), 0);
+        assert_int_equal(nftw(root, remove_entry, 16, FTW_DEPTH | FTW_PHYS), 0);
         if (quota != row->quota)
             fail_msg("row %zu: %u CPUs, not %u", i, quota, row->quota);
     }

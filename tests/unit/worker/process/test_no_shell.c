@@ -1,4 +1,5 @@
-/* Which commands need no shell: those that a shell would execute word by word as they stand. */
+/* test_no_shell.c: which commands need no shell, namely those that a shell would execute word by
+ * word as they stand. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,8 +10,9 @@
 
 #include "worker/process/no_shell.h"
 
-/* The words with "|" between them; "shell" when it takes one. */
-static void expect(const char *command, const char *wanted)
+/* `wanted` is the command's words with "|" between them, or "shell" if the command needs a
+ * shell. */
+static void expect_split(const char *command, const char *wanted)
 {
     char **words = no_shell_split(command), text[200] = "";
 
@@ -24,9 +26,9 @@ static void expect(const char *command, const char *wanted)
 static void only_a_path_and_plain_words(void **state)
 {
     (void)state;
-    expect("exec /bin/true", "/bin/true");
-    expect("exec ./a.py", "./a.py");
-    expect("exec  bin/run\t--to=a,b  -n 5% x@y:1+2 ", "bin/run|--to=a,b|-n|5%|x@y:1+2");
+    expect_split("exec /bin/true", "/bin/true");
+    expect_split("exec ./a.py", "./a.py");
+    expect_split("exec  bin/run\t--to=a,b  -n 5% x@y:1+2 ", "bin/run|--to=a,b|-n|5%|x@y:1+2");
 }
 
 static void a_shell_for_all_else(void **state)
@@ -66,7 +68,7 @@ static void a_shell_for_all_else(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
-        expect(commands[i], "shell");
+        expect_split(commands[i], "shell");
 }
 
 int main(void)

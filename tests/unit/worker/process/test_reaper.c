@@ -1,4 +1,5 @@
-/* Reapers whose system calls fail. The linker has this file between them and libc (--wrap). */
+/* test_reaper.c: reapers whose system calls fail. The linker puts this file between them and libc
+ * (--wrap). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,7 +20,7 @@ int __wrap_poll(struct pollfd *fds, nfds_t count, int timeout);
 static const char *const commands[] = {"exec sleep 1000"};
 
 static pid_t worker;
-/* What fails in reapers. They are forked with it. */
+/* Which calls fail in reapers. A reaper inherits these flags when it is forked. */
 static bool kill_fails, poll_fails;
 
 /* The supervisor is the worker's child, a reaper the supervisor's. */
@@ -44,7 +45,7 @@ int __wrap_poll(struct pollfd *fds, nfds_t count, int timeout)
     return -1;
 }
 
-/* As `exec sudo sleep` does. */
+/* The reaper may not kill its command, as happens with `exec sudo sleep`. */
 static void a_job_ends_though_its_command_became_another_user(void **state)
 {
     struct exec_rig rig;

@@ -1,6 +1,6 @@
-/* Who gets which child, and what the keeper does without descriptors. The linker has this file
- * between the pool and what it calls (--wrap), so that the keeper is held up where a test wants
- * it. */
+/* test_serve_pool.c: how the pool of --serve hands out its children, and what its keeper thread
+ * does when descriptors run out. The linker puts this file between the pool and what it calls
+ * (--wrap), so that the keeper is held up where a test wants it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,13 +29,13 @@ static const char *const commands[] = {"exec cat"};
 
 static sem_t tending, somebody_waits, polled;
 static pthread_t tester;
-static atomic_int refused; /* polls */
+static atomic_int refused; /* how many calls of poll() failed with EINVAL */
 static atomic_bool broken; /* poll() only works for a single descriptor, and no time passes */
 
 void __wrap_serve_child_tend(struct serve_child *c, const struct pollfd items[SERVE_FDS],
                              uint64_t now_ms)
 {
-    static bool before; /* the keeper's */
+    static bool before; /* only the keeper thread gets here */
 
     if (!before) {
         before = true;
@@ -114,24 +114,24 @@ static void children_that_are_down_need_no_descriptors(void **state)
     exec_rig_fini(&rig);
 }
 
-static void a_failing_poll_is_told_once(void **state)
+static void a_failing_poll_is_logged_once(void **state)
 {
     struct exec_rig rig;
     struct serve_pool *pool;
-    const char *told;
+    const char *warning;
 
     (void)state;
     sem_init(&polled, 0, 0);
     exec_rig_init(&rig, commands, 1);
-    broken = true; /* not for the supervisor */
+    broken = true; /* after the supervisor is forked, so that it is spared */
     assert_int_equal(serve_pool_new((struct command *[]){&rig.commands[0]}, 1, 1, &pool), 0);
     for (int i = 0; i < 3; i++)
         sem_wait(&polled);
     broken = false;
     serve_pool_free(pool, 10000);
-    told = strstr(rig.log, "cannot watch the idle processes of --serve");
-    assert_non_null(told);
-    assert_null(strstr(told + 1, "cannot watch"));
+    warning = strstr(rig.log, "cannot watch the idle processes of --serve");
+    assert_non_null(warning);
+    assert_null(strstr(warning + 1, "cannot watch"));
     exec_rig_fini(&rig);
 }
 
@@ -141,7 +141,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_child_that_is_tended_is_waited_for),
         cmocka_unit_test(children_that_are_down_need_no_descriptors),
-        cmocka_unit_test(a_failing_poll_is_told_once),
+        cmocka_unit_test(a_failing_poll_is_logged_once),
     };
 
     sem_init(&tending, 0, 0);

@@ -1,4 +1,4 @@
-/* The sentences that say why a job waits for its group or its batch. */
+/* test_explain.c: the sentences that say why a job waits for its group or its batch. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,8 +17,8 @@
 static struct crowd crowd;
 static uint32_t lane;
 
-/* The only worker is busy. */
-static int start(void **state)
+/* Sets up a core whose only worker is busy. */
+static int set_up(void **state)
 {
     (void)state;
     crowd_start(&crowd, &CORE_OPTIONS_DEFAULT);
@@ -29,14 +29,14 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int tear_down(void **state)
 {
     (void)state;
     crowd_stop(&crowd);
     return 0;
 }
 
-static void assert_says(struct job_view *view, bool whole, const char *words)
+static void assert_explanation(struct job_view *view, bool whole, const char *words)
 {
     view->id = SELF;
     view->head.lane = lane;
@@ -50,7 +50,7 @@ static void assert_says(struct job_view *view, bool whole, const char *words)
 static const struct {
     struct group_view group;
     enum waits_reason reason;
-    uint64_t job; /* that it waits for */
+    uint64_t job; /* the job that the explained one waits for, or 0 */
     const char *words;
 } groups[] = {
     {{.state.hold = {LATER, 0}}, WAITS_HOLD, 0, "--queue QUEUE --group GROUP --hold 0s lifts"},
@@ -112,7 +112,7 @@ static void a_job_in_a_group(void **state)
         struct job_view view = {.group = &group};
         group.name = slice_str("g");
         group.first.lane = lane;
-        assert_says(&view, true, groups[i].words);
+        assert_explanation(&view, true, groups[i].words);
         assert_int_equal(view.waits, groups[i].reason);
         assert_int_equal(view.waits_job, groups[i].job);
     }
@@ -139,7 +139,7 @@ static void a_job_that_waits_for_a_batch(void **state)
         struct job_view view = {.awaited = &awaited, .spec.run_if = cases[i].run_if};
         awaited.batch.parked = cases[i].parked;
         awaited.batch.queue = slice_str(cases[i].queue);
-        assert_says(&view, cases[i].whole, cases[i].words);
+        assert_explanation(&view, cases[i].whole, cases[i].words);
     }
 }
 
@@ -149,5 +149,5 @@ int main(void)
         cmocka_unit_test(a_job_in_a_group),
         cmocka_unit_test(a_job_that_waits_for_a_batch),
     };
-    return cmocka_run_group_tests(tests, start, stop);
+    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

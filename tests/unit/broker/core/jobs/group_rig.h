@@ -1,4 +1,5 @@
-/* group_rig.h: a crowd whose jobs have groups and options, in virtual time. */
+/* group_rig.h: helpers for tests of groups and limits. They drive a core and its store through
+ * crowd.h, in virtual time. */
 #ifndef TESTS_UNIT_BROKER_CORE_JOBS_GROUP_RIG_H
 #define TESTS_UNIT_BROKER_CORE_JOBS_GROUP_RIG_H
 
@@ -51,7 +52,7 @@ static inline void step(struct event e)
     harness_settle(&crowd.h);
 }
 
-static inline void pass(uint64_t ms)
+static inline void advance_ms(uint64_t ms)
 {
     harness_advance(&crowd.h, ms, true);
 }
@@ -70,7 +71,7 @@ struct jobs {
     uint64_t expires_in_ms, debounce_ms, total_timeout_ms;
 };
 
-/* Returns the first ID; the next ones follow in steps of 256. */
+/* Submits the jobs, and returns the first one's ID. The others follow in steps of 256. */
 static inline uint64_t submit(struct jobs j)
 {
     static struct job_text jobs[BATCH_JOBS_MAX];
@@ -101,7 +102,7 @@ static inline uint64_t submit(struct jobs j)
     return crowd.first_id;
 }
 
-/* Without a group, for each group. */
+/* Sets the group's own limit or, if `group` is NULL, the limit for each group of the queue. */
 static inline void set_limit(const char *group, struct limit limit)
 {
     struct limit_row to = {.scope = group ? LIMIT_OF_GROUP : LIMIT_OF_EACH_GROUP,
@@ -112,9 +113,9 @@ static inline void set_limit(const char *group, struct limit limit)
         .type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_CONCURRENCY | LIMIT_RATE, to}});
 }
 
-/* Of a kind or a group; replaces its limit and its hold. */
-static inline void restrict_to(enum limit_scope scope, const char *name, struct limit limit,
-                               uint64_t hold_ms)
+/* Replaces the limit and the hold of a kind or a group. */
+static inline void set_limit_and_hold(enum limit_scope scope, const char *name, struct limit limit,
+                                      uint64_t hold_ms)
 {
     struct limit_row to = {.scope = (uint8_t)scope,
                            .name = slice_str(scope == LIMIT_OF_GROUP ? "q" : name),
@@ -143,7 +144,7 @@ static inline uint64_t last_held(void)
 }
 
 /* The worker reports on the job that it got last. */
-static inline void report(enum outcome outcome, uint64_t delay_ms, uint8_t hold)
+static inline void report_last_job(enum outcome outcome, uint64_t delay_ms, uint8_t hold)
 {
     struct result_text text = {
         .id = last_held(), .run = crowd.runs[crowd.held_count - 1], .outcome = (uint8_t)outcome};
@@ -160,12 +161,12 @@ static inline void cancel(uint64_t id)
     step(event_ids(EV_CANCEL, CLIENT, &id, 1));
 }
 
-static inline void order(enum parked_action action, uint64_t id)
+static inline void send_order(enum parked_action action, uint64_t id)
 {
     step(event_parked(CLIENT, action, &id, 1));
 }
 
-static inline uint32_t held_from(uint64_t first_id)
+static inline uint32_t count_held_from(uint64_t first_id)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < crowd.held_count; i++)

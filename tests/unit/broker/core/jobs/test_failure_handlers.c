@@ -1,4 +1,5 @@
-/* What real processes cannot bring about quickly: a broker that has no lane left. */
+/* test_failure_handlers.c: a failure handler when the broker has no lane left, which would take too
+ * long to bring about with real processes. */
 #include "tests/unit/broker/core/jobs/group_rig.h"
 
 #include "broker/core/state.h"
@@ -24,10 +25,10 @@ static void test_a_job_without_its_handler_is_not_discarded(void **state)
     submit((struct jobs){.count = 2, .on_failure = "broken", .discard_failed = true});
     uint32_t count = crowd.h.core->lane_count;
     crowd.h.core->lane_count = LANES_MAX;
-    report(OUTCOME_PARKED, 0, 0);
+    report_last_job(OUTCOME_PARKED, 0, 0);
     crowd.h.core->lane_count = count;
     assert_true(seen.handlers == 0 && seen.parked == 1 && seen.cancelled == 0);
-    report(OUTCOME_PARKED, 0, 0);
+    report_last_job(OUTCOME_PARKED, 0, 0);
     assert_true(seen.handlers == 1 && seen.parked == 1 && seen.cancelled == 1);
 }
 

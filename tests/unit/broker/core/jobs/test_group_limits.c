@@ -1,4 +1,5 @@
-/* A group's new limit applies to its jobs that are ready already. */
+/* test_group_limits.c: a group's new limit also applies to those of its jobs that are ready
+ * already. */
 #include "tests/unit/broker/core/jobs/group_rig.h"
 
 /* Six jobs of the group are ready, and none is handed out. */
@@ -8,7 +9,7 @@ static void make_ready(void)
     submit((struct jobs){.group = "g", .count = 6});
     crowd_credit(&crowd, 0);
     while (crowd.held_count > 0)
-        report(OUTCOME_RELEASED, 0, 0);
+        report_last_job(OUTCOME_RELEASED, 0, 0);
 }
 
 static void lower_and_raise_concurrency(const char *group)
@@ -16,13 +17,13 @@ static void lower_and_raise_concurrency(const char *group)
     make_ready();
     set_limit(group, at_most(2));
     crowd_hello(&crowd, 6, 6);
-    pass(1000);
+    advance_ms(1000);
     assert_int_equal(crowd.held_count, 2);
     set_limit(group, at_most(5));
     assert_int_equal(crowd.held_count, 5);
 }
 
-static void test_its_own_concurrency(void **state)
+static void test_a_groups_own_concurrency(void **state)
 {
     (void)state;
     lower_and_raise_concurrency("g");
@@ -41,7 +42,7 @@ static void test_a_concurrency_from_before_a_restart(void **state)
     set_limit(NULL, at_most(0));
     crash();
     crowd_hello(&crowd, 1, 1);
-    pass(1000);
+    advance_ms(1000);
     assert_int_equal(crowd.held_count, 0);
     set_limit(NULL, at_most(1));
     assert_int_equal(crowd.held_count, 1);
@@ -53,7 +54,7 @@ static void test_a_new_rate(void **state)
     make_ready();
     set_limit(NULL, per_second(1));
     crowd_credit(&crowd, 6);
-    for (uint32_t started = 1; started <= 6; started++, pass(1000))
+    for (uint32_t started = 1; started <= 6; started++, advance_ms(1000))
         assert_int_equal(crowd.held_count, started);
 }
 
@@ -62,12 +63,12 @@ static void test_a_hold_that_stops_no_other_group(void **state)
     (void)state;
     make_ready();
     uint64_t other = submit((struct jobs){.group = "other"});
-    restrict_to(LIMIT_OF_GROUP, "g", (struct limit){0}, 5000);
+    set_limit_and_hold(LIMIT_OF_GROUP, "g", (struct limit){0}, 5000);
     crowd_credit(&crowd, 7);
-    pass(4999);
+    advance_ms(4999);
     assert_int_equal(crowd.held_count, 1);
     assert_int_equal(last_held(), other);
-    pass(1);
+    advance_ms(1);
     assert_int_equal(crowd.held_count, 7);
 }
 
@@ -78,7 +79,7 @@ static void test_a_refused_start_keeps_the_order_and_begins_no_total_timeout(voi
         submit((struct jobs){.group = "g", .count = 2, .ordered = true, .total_timeout_ms = 1000});
     set_limit("g", at_most(0));
     crowd_hello(&crowd, 2, 2);
-    pass(5000);
+    advance_ms(5000);
     assert_int_equal(crowd.held_count, 0);
     set_limit("g", at_most(2));
     assert_int_equal(crowd.held_count, 1);
@@ -90,7 +91,7 @@ static void test_a_refused_start_keeps_the_order_and_begins_no_total_timeout(voi
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_its_own_concurrency),
+        TEST(test_a_groups_own_concurrency),
         TEST(test_the_concurrency_of_each_group),
         TEST(test_a_concurrency_from_before_a_restart),
         TEST(test_a_new_rate),

@@ -1,4 +1,4 @@
-/* Limits and holds of queues and kinds, in virtual time. */
+/* test_limiter.c: limits and holds of queues and kinds, in virtual time. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,15 +18,15 @@
 static struct crowd crowd;
 static enum limit_scope scope; /* most tests run for both the queue q and the kind a */
 static struct queue_view queue;
-static struct limit_view told;
-static uint32_t told_count, commits;
+static struct limit_view last_limit;
+static uint32_t limit_count, commits;
 
 static void on_action(const struct action *a)
 {
     if (a->type == ACT_REPLY_QUEUES)
         queue = a->reply.queues[0];
-    if (a->type == ACT_REPLY_LIMITS && (told_count = a->limits.count))
-        told = a->limits.views[0];
+    if (a->type == ACT_REPLY_LIMITS && (limit_count = a->limits.count))
+        last_limit = a->limits.views[0];
 }
 
 static void on_committed(const struct batch *b)
@@ -38,7 +38,7 @@ static void on_committed(const struct batch *b)
 static int start(void **state)
 {
     struct core_options options = CORE_OPTIONS_DEFAULT;
-    options.lease_ms = options.heartbeat_ms = 100 * (uint64_t)HOLD_MAX_MS; /* nobody is lost */
+    options.lease_ms = options.heartbeat_ms = 100 * (uint64_t)HOLD_MAX_MS; /* no lease ends */
     scope = *(enum limit_scope *)*state;
     crowd_start(&crowd, &options);
     crowd.on_action = on_action;
@@ -59,12 +59,12 @@ static void step(struct event e)
     harness_settle(&crowd.h);
 }
 
-static void pass(uint64_t ms)
+static void advance_ms(uint64_t ms)
 {
     harness_advance(&crowd.h, ms, true);
 }
 
-static void change(uint8_t parts, struct limit limit, uint64_t hold_ms)
+static void change_limit(uint8_t parts, struct limit limit, uint64_t hold_ms)
 {
     struct limit_row to = {.scope = (uint8_t)scope,
                            .name = slice_str(scope == LIMIT_OF_KIND ? "a" : "q"),
@@ -75,21 +75,21 @@ static void change(uint8_t parts, struct limit limit, uint64_t hold_ms)
 
 static void set_concurrency(uint32_t most)
 {
-    change(LIMIT_CONCURRENCY, (struct limit){.capped = true, .concurrency = most}, 0);
+    change_limit(LIMIT_CONCURRENCY, (struct limit){.capped = true, .concurrency = most}, 0);
 }
 
 static void set_rate(uint32_t per_s)
 {
-    change(LIMIT_RATE, (struct limit){.rate_count = per_s, .rate_period_ms = 1000}, 0);
+    change_limit(LIMIT_RATE, (struct limit){.rate_count = per_s, .rate_period_ms = 1000}, 0);
 }
 
-static void ask(enum event_type type)
+static void send_question(enum event_type type)
 {
     step((struct event){.type = type, .route = CLIENT});
 }
 
 /* The worker snoozes its last job with a hold. */
-static uint64_t hold(uint64_t ms, enum hold_scope what, uint32_t runs_ago)
+static uint64_t snooze_with_hold(uint64_t ms, enum hold_scope what, uint32_t runs_ago)
 {
     uint32_t at = --crowd.held_count;
     struct result_text text = {
@@ -102,7 +102,7 @@ static uint64_t hold(uint64_t ms, enum hold_scope what, uint32_t runs_ago)
     return text.id;
 }
 
-static enum hold_scope asked_scope(void)
+static enum hold_scope hold_scope_to_test(void)
 {
     return scope == LIMIT_OF_KIND ? HOLD_GROUP : HOLD_QUEUE; /* these jobs have no group */
 }
@@ -127,8 +127,8 @@ static void test_concurrency_counts_prefetched_and_stopping_jobs(void **state)
     assert_int_equal(crowd.given, 5);
     crowd_complete(&crowd, 2);
     assert_int_equal(crowd.given, 7);
-    ask(EV_LIMITS);
-    assert_int_equal(told.used, 5);
+    send_question(EV_LIMITS);
+    assert_int_equal(last_limit.used, 5);
 }
 
 static void test_a_change_applies_to_jobs_that_run_and_wait(void **state)
@@ -137,7 +137,7 @@ static void test_a_change_applies_to_jobs_that_run_and_wait(void **state)
     crowd_submit(&crowd, "a", 50, 8, 0);
     crowd_hello(&crowd, 10, 10);
     set_concurrency(3);
-    assert_int_equal(told.used, 10);
+    assert_int_equal(last_limit.used, 10);
     crowd_complete(&crowd, 7);
     assert_int_equal(crowd.held_count, 3);
     set_concurrency(6);
@@ -145,11 +145,11 @@ static void test_a_change_applies_to_jobs_that_run_and_wait(void **state)
     set_concurrency(0);
     crowd_complete(&crowd, 6);
     assert_int_equal(crowd.held_count, 0);
-    change(LIMIT_CONCURRENCY, (struct limit){0}, 0);
+    change_limit(LIMIT_CONCURRENCY, (struct limit){0}, 0);
     assert_int_equal(crowd.held_count, 10);
     crash();
-    ask(EV_LIMITS);
-    assert_int_equal(told_count, 0);
+    send_question(EV_LIMITS);
+    assert_int_equal(limit_count, 0);
 }
 
 static void test_other_kinds_pass_a_full_kind(void **state)
@@ -169,25 +169,25 @@ static void test_a_rate_is_used_and_never_exceeded(void **state)
         crowd_submit(&crowd, "a", 500, 8, 0);
     set_rate(7);
     crowd_hello(&crowd, 2000, 2000);
-    for (uint64_t ms = 0; ms <= 2000; ms += 50, pass(50))
+    for (uint64_t ms = 0; ms <= 2000; ms += 50, advance_ms(50))
         assert_in_range(crowd.given, 1 + ms * 699 / 100000, 1 + ms * 7 / 1000);
     set_rate(1000); /* with a burst of 100 */
-    pass(1000);
+    advance_ms(1000);
     assert_in_range(crowd.given, 15 + 999, 15 + 1100);
 }
 
 static void test_a_faster_rate_forgives_the_wait_of_a_slow_one(void **state)
 {
     (void)state;
-    change(LIMIT_RATE, (struct limit){.rate_count = 1, .rate_period_ms = 3600000}, 0);
+    change_limit(LIMIT_RATE, (struct limit){.rate_count = 1, .rate_period_ms = 3600000}, 0);
     crowd_submit(&crowd, "a", 5, 8, 0);
     crowd_hello(&crowd, 5, 5);
     set_rate(10);
-    pass(100);
+    advance_ms(100);
     assert_int_equal(crowd.given, 2);
 }
 
-/* Jobs without a rate must not take the slot that it waits for, either. */
+/* Nor may prefetched jobs without a rate take the slot that a job under the rate waits for. */
 static void test_nothing_under_a_rate_is_prefetched(void **state)
 {
     (void)state;
@@ -214,9 +214,9 @@ static void test_a_slow_disk_does_not_bunch_starts(void **state)
     crowd_hello(&crowd, 5, 5);
     harness_advance(&crowd.h, 1000, false);
     harness_settle(&crowd.h);
-    pass(99);
+    advance_ms(99);
     assert_int_equal(crowd.given, 2);
-    pass(1);
+    advance_ms(1);
     assert_int_equal(crowd.given, 3);
 }
 
@@ -243,9 +243,9 @@ static void test_after_a_restart_concurrency_waits_for_all_workers(void **state)
     step(hello);
     event_release(&hello);
     crowd_credit(&crowd, 9);
-    pass(crowd.h.options.restart_grace_ms - 1);
+    advance_ms(crowd.h.options.restart_grace_ms - 1);
     assert_int_equal(crowd.given, 2);
-    pass(2);
+    advance_ms(2);
     assert_int_equal(crowd.given, 4);
 }
 
@@ -273,7 +273,7 @@ static void test_after_a_restart_a_rate_has_nothing_saved_up(void **state)
     crash();
     crowd_hello(&crowd, 50, 50);
     assert_int_equal(crowd.given, 0);
-    pass(30);
+    advance_ms(30);
     assert_int_equal(crowd.given, 3);
 }
 
@@ -282,23 +282,23 @@ static void test_a_hold_outlasts_a_restart_and_costs_nothing(void **state)
     (void)state;
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 2, 2);
-    uint64_t id = hold(30000, asked_scope(), 0);
-    hold(20000, asked_scope(), 0); /* the later one wins */
-    ask(EV_QUEUES);
+    uint64_t id = snooze_with_hold(30000, hold_scope_to_test(), 0);
+    snooze_with_hold(20000, hold_scope_to_test(), 0); /* the later one wins */
+    send_question(EV_QUEUES);
     assert_int_equal(queue.holds, 2);
     crash();
     crowd_return(&crowd, 2, 2);
-    ask(EV_LIMITS);
-    assert_int_equal(told.row.scope, scope);
-    assert_int_equal(told.row.hold.by, id);
-    assert_int_equal(told.row.hold.until_ms, harness_wall_ms(&crowd.h) + 30000);
-    pass(1000);
+    send_question(EV_LIMITS);
+    assert_int_equal(last_limit.row.scope, scope);
+    assert_int_equal(last_limit.row.hold.by, id);
+    assert_int_equal(last_limit.row.hold.until_ms, harness_wall_ms(&crowd.h) + 30000);
+    advance_ms(1000);
     commits = 0;
-    pass(18000);
+    advance_ms(18000);
     assert_int_equal(commits, 0);
-    pass(10999);
+    advance_ms(10999);
     assert_int_equal(crowd.given, 2);
-    pass(1);
+    advance_ms(1);
     assert_int_equal(crowd.given, 4);
     crash();
     assert_int_equal(crowd.h.boot.limit_count, 0);
@@ -309,10 +309,10 @@ static void test_a_hold_lasts_at_most_a_day_and_can_be_lifted(void **state)
     (void)state;
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 1, 1);
-    hold(3 * (uint64_t)HOLD_MAX_MS, asked_scope(), 0);
-    ask(EV_LIMITS);
-    assert_int_equal(told.row.hold.until_ms, harness_wall_ms(&crowd.h) + HOLD_MAX_MS);
-    change(LIMIT_HOLD, (struct limit){0}, 0);
+    snooze_with_hold(3 * (uint64_t)HOLD_MAX_MS, hold_scope_to_test(), 0);
+    send_question(EV_LIMITS);
+    assert_int_equal(last_limit.row.hold.until_ms, harness_wall_ms(&crowd.h) + HOLD_MAX_MS);
+    change_limit(LIMIT_HOLD, (struct limit){0}, 0);
     assert_int_equal(crowd.given, 2);
 }
 
@@ -327,9 +327,9 @@ static void test_holds_by_hand_are_limited_in_number_and_those_of_handlers_are_n
     }
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 1, 1);
-    hold(1000, asked_scope(), 0);
-    ask(EV_LIMITS);
-    assert_int_equal(told_count, LIMITS_MAX + 1);
+    snooze_with_hold(1000, hold_scope_to_test(), 0);
+    send_question(EV_LIMITS);
+    assert_int_equal(limit_count, LIMITS_MAX + 1);
     assert_int_equal(crowd.given, 1);
 }
 
@@ -338,9 +338,9 @@ static void test_a_stale_result_holds_nothing(void **state)
     (void)state;
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 1, 1);
-    hold(1000, asked_scope(), 1);
-    ask(EV_LIMITS);
-    assert_int_equal(told_count, 0);
+    snooze_with_hold(1000, hold_scope_to_test(), 1);
+    send_question(EV_LIMITS);
+    assert_int_equal(limit_count, 0);
 }
 
 static void test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers(void **state)
@@ -350,18 +350,18 @@ static void test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers(void **st
     set_concurrency(2);
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 5, 5);
-    pass(20000);
+    advance_ms(20000);
     core_get_health(crowd.h.core, &health);
     assert_int_equal(health.count, 0);
-    ask(EV_QUEUES);
+    send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_ready_ms, 20000);
     assert_int_equal(queue.oldest_waiting_ms, 0);
     set_concurrency(6); /* now the worker is too small */
-    pass(1000);
-    ask(EV_QUEUES);
+    advance_ms(1000);
+    send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 21000);
     step((struct event){.type = EV_PAUSE, .route = CLIENT, .pause = {slice_str("q"), true}});
-    ask(EV_QUEUES);
+    send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 0);
 }
 
@@ -375,12 +375,12 @@ static void test_a_group_that_waits_for_its_turn_waits_for_a_worker(void **state
     step(e);
     event_release(&e);
     crowd_hello(&crowd, 1, 1);
-    pass(5000);
-    ask(EV_QUEUES);
+    advance_ms(5000);
+    send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 5000);
     crash(); /* with no job in memory but the one that runs */
     crowd_return(&crowd, 1, 0);
-    ask(EV_QUEUES);
+    send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 5000);
 }
 

@@ -1,4 +1,5 @@
-/* Jobs whose time is up end by themselves, wherever they wait. No test here looks at a job. */
+/* test_overdue.c: jobs whose time is up end by themselves, wherever they wait. No test here
+ * requests a job, since that would make the broker notice. */
 #include "tests/unit/broker/core/jobs/group_rig.h"
 
 #include "broker/store/inner.h"
@@ -34,9 +35,9 @@ static int start_counting(void **state)
 static void assert_expiry_in(uint64_t ms, uint64_t count)
 {
     uint64_t before = seen.expired;
-    pass(ms - 1);
+    advance_ms(ms - 1);
     assert_int_equal(seen.expired, before);
-    pass(SOON_MS);
+    advance_ms(SOON_MS);
     assert_int_equal(seen.expired, before + count);
 }
 
@@ -45,7 +46,7 @@ static void test_in_a_window_a_closed_lane_a_line_and_a_delay(void **state)
     (void)state;
     crowd.kind = "a";
     crowd_hello(&crowd, 1, 1);
-    restrict_to(LIMIT_OF_KIND, "a", at_most(0), 0);
+    set_limit_and_hold(LIMIT_OF_KIND, "a", at_most(0), 0);
     submit((struct jobs){.expires_in_ms = 5000});
     submit((struct jobs){.expires_in_ms = 5000, .kind = "unserved"});
     submit((struct jobs){.expires_in_ms = 5000, .group = "g", .count = 3, .ordered = true});
@@ -67,7 +68,7 @@ static void test_each_at_its_own_time_amid_a_backlog_and_after_a_restart(void **
         assert_expiry_in(10000 - (SOON_MS - 1), 1);
     }
     uint64_t searches = seen.searches;
-    pass(HOUR_MS / 2);
+    advance_ms(HOUR_MS / 2);
     assert_int_equal(seen.searches, searches);
 }
 
@@ -79,7 +80,7 @@ static void test_many_expire_in_slices_and_leave_nothing_in_memory(void **state)
     assert_int_equal(crowd.h.store->deadlines.count, 2);
     assert_expiry_in(5000, 20000);
     assert_in_range(seen.most_at_once, 500, 2000);
-    pass(5000);
+    advance_ms(5000);
     assert_int_equal(crowd.h.store->deadlines.count, 0);
 }
 
@@ -88,11 +89,11 @@ static void test_a_run_goes_on_and_its_job_expires_when_it_comes_back(void **sta
     (void)state;
     crowd_hello(&crowd, 1, 1);
     submit((struct jobs){.expires_in_ms = 1000});
-    pass(600000);
+    advance_ms(600000);
     assert_int_equal(seen.expired, 0);
     assert_in_range(seen.searches, 1, 12);
-    report(OUTCOME_FAILED, HOUR_MS, 0);
-    pass(SOON_MS);
+    report_last_job(OUTCOME_FAILED, HOUR_MS, 0);
+    advance_ms(SOON_MS);
     assert_int_equal(seen.expired, 1);
 }
 
@@ -102,13 +103,13 @@ static void test_a_job_that_waits_beyond_its_total_timeout_is_parked(void **stat
     crowd_hello(&crowd, 2, 2);
     submit((struct jobs){.total_timeout_ms = 5000});
     submit((struct jobs){.total_timeout_ms = 5000, .group = "g"});
-    restrict_to(LIMIT_OF_KIND, "a", at_most(0), 0);
+    set_limit_and_hold(LIMIT_OF_KIND, "a", at_most(0), 0);
     set_limit("g", at_most(0));
-    report(OUTCOME_FAILED, 1, 0);
-    report(OUTCOME_FAILED, 1, 0);
-    pass(4999);
+    report_last_job(OUTCOME_FAILED, 1, 0);
+    report_last_job(OUTCOME_FAILED, 1, 0);
+    advance_ms(4999);
     assert_int_equal(seen.parked, 0);
-    pass(SOON_MS);
+    advance_ms(SOON_MS);
     assert_int_equal(seen.parked, 2);
 }
 

@@ -1,5 +1,5 @@
-/* A host that cannot start its jobs, in numbers: how long it pauses, that nobody takes the broker
- * for ill meanwhile, and that many such kinds stand in no other's way. */
+/* test_start_failures.c: a host that cannot start its jobs. The tests check how long it is paused,
+ * that the broker counts as healthy meanwhile, and that many failing kinds do not block another. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,17 +15,17 @@
 
 static struct crowd crowd;
 
-static void start(uint32_t slots)
+static void start_with_worker(uint32_t slots)
 {
     struct core_options options = CORE_OPTIONS_DEFAULT;
-    options.heartbeat_ms = 600000; /* the worker is quiet, and well */
+    options.heartbeat_ms = 600000; /* the worker sends no heartbeats */
     options.lease_ms = 3600000;
     crowd_start(&crowd, &options);
     crowd_hello(&crowd, slots, slots);
 }
 
-/* All that the worker holds ends as `outcome`. */
-static void report(enum outcome outcome, const char *code)
+/* Reports `outcome` for all jobs that the worker holds. */
+static void report_all_held(enum outcome outcome, const char *code)
 {
     static struct result_text texts[CROWD_HELD_MOST];
     uint32_t count = crowd.held_count;
@@ -54,44 +54,44 @@ static void pauses_grow_to_a_minute(void **unused)
 {
     static const uint32_t seconds[] = {1, 2, 4, 8, 16, 32, 60, 60};
     (void)unused;
-    start(3);
+    start_with_worker(3);
     crowd_submit(&crowd, "a", 100, 10, 0);
-    report(OUTCOME_FAILED, "not_executable");
+    report_all_held(OUTCOME_FAILED, "not_executable");
     for (size_t i = 0; i < sizeof seconds / sizeof seconds[0]; i++) {
         harness_advance(&crowd.h, seconds[i] * 1000 - 1, true);
         assert_int_equal(crowd.held_count, 0);
         assert_healthy();
         harness_advance(&crowd.h, 1, true);
         assert_int_equal(crowd.held_count, 1);
-        report(OUTCOME_FAILED, "cannot_start");
+        report_all_held(OUTCOME_FAILED, "cannot_start");
     }
     harness_advance(&crowd.h, 60000, true);
-    report(OUTCOME_FAILED, "exit_1"); /* it ran */
+    report_all_held(OUTCOME_FAILED, "exit_1"); /* it ran */
     assert_int_equal(crowd.held_count, 3);
     crowd_stop(&crowd);
 }
 
-/* Now and then a job is to blame itself. */
-static void jobs_that_run_between_them(void **unused)
+/* Now and then, it is the job and not the host that cannot start. */
+static void successes_between_start_failures_prevent_a_pause(void **unused)
 {
     (void)unused;
-    start(1);
+    start_with_worker(1);
     for (int i = 0; i < 20; i++) {
         crowd_submit(&crowd, "a", 1, 10, 0);
         for (int run = 0; run < 4; run++) /* there is no other worker to wait for */
-            report(OUTCOME_FAILED, "not_executable");
+            report_all_held(OUTCOME_FAILED, "not_executable");
         crowd_submit(&crowd, "a", 1, 10, 0);
-        report(OUTCOME_COMPLETED, NULL);
+        report_all_held(OUTCOME_COMPLETED, NULL);
     }
     assert_int_equal(crowd.given, 100);
     crowd_stop(&crowd);
 }
 
-/* More than a pick looks past, if all of them were shunned. */
-static void many_kinds(void **unused)
+/* There are more failing kinds than the dispatcher would skip in one search for a job. */
+static void many_failing_kinds_do_not_block_another(void **unused)
 {
     (void)unused;
-    start(KINDS * 4);
+    start_with_worker(KINDS * 4);
     for (int i = 0; i < KINDS; i++) {
         char kind[16];
         snprintf(kind, sizeof kind, "k%d", i);
@@ -99,7 +99,7 @@ static void many_kinds(void **unused)
     }
     assert_int_equal(crowd.held_count, KINDS * 4);
     while (crowd.held_count > 0)
-        report(OUTCOME_FAILED, "cannot_start");
+        report_all_held(OUTCOME_FAILED, "cannot_start");
     crowd_submit(&crowd, "well", 1, 10, 0);
     assert_int_equal(crowd.held_count, 1);
     crowd_stop(&crowd);
@@ -109,8 +109,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pauses_grow_to_a_minute),
-        cmocka_unit_test(jobs_that_run_between_them),
-        cmocka_unit_test(many_kinds),
+        cmocka_unit_test(successes_between_start_failures_prevent_a_pause),
+        cmocka_unit_test(many_failing_kinds_do_not_block_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* Groups, with core and store in virtual time: who goes next, and what that costs. */
+/* test_unblock.c: which job of a group goes next, and how many commits that takes. Core and store
+ * run in virtual time. */
 #include "tests/unit/broker/core/jobs/group_rig.h"
 
 #include "broker/core/state.h"
@@ -21,10 +22,10 @@ static void test_a_newcomer_takes_the_second_free_slot_and_soon_half_of_them(voi
     crowd_hello(&crowd, 10, 10);
     uint64_t newcomer = submit((struct jobs){.group = "new", .count = 100});
     crowd_complete(&crowd, 2);
-    assert_int_equal(held_from(newcomer), 1);
+    assert_int_equal(count_held_from(newcomer), 1);
     for (int i = 0; i < 20; i++)
         crowd_complete(&crowd, 1);
-    assert_in_range(held_from(newcomer), 4, 6);
+    assert_in_range(count_held_from(newcomer), 4, 6);
 }
 
 static void test_a_limit_of_the_queue_does_not_make_a_newcomer_wait(void **state)
@@ -37,7 +38,7 @@ static void test_a_limit_of_the_queue_does_not_make_a_newcomer_wait(void **state
     submit((struct jobs){.group = "big", .count = 200});
     uint64_t newcomer = submit((struct jobs){.group = "new"});
     crowd_complete(&crowd, 2);
-    assert_int_equal(held_from(newcomer), 1);
+    assert_int_equal(count_held_from(newcomer), 1);
 }
 
 static void test_blocked_jobs_go_before_less_urgent_ones(void **state)
@@ -46,9 +47,9 @@ static void test_blocked_jobs_go_before_less_urgent_ones(void **state)
     crowd_submit(&crowd, "a", 50, 1, 0);
     uint64_t urgent = submit((struct jobs){.group = "g", .count = 12, .urgent = true});
     crowd_hello(&crowd, 10, 10);
-    assert_int_equal(held_from(urgent), 10);
+    assert_int_equal(count_held_from(urgent), 10);
     crowd_complete(&crowd, 10);
-    assert_int_equal(held_from(urgent), 2);
+    assert_int_equal(count_held_from(urgent), 2);
     assert_int_equal(crowd.held_count, 10);
 }
 
@@ -65,7 +66,7 @@ static void test_limits_apply_to_jobs_that_wait_and_outlast_a_restart(void **sta
     set_limit(NULL, at_most(2));
     assert_int_equal(crowd.given, 4);
     set_limit("two", at_most(5));
-    assert_int_equal(held_from(two), 5);
+    assert_int_equal(count_held_from(two), 5);
     crash();
     crowd_return(&crowd, 20, 40);
     assert_int_equal(crowd.given, 7);
@@ -80,12 +81,12 @@ static void test_a_rate_is_used_and_never_exceeded(void **state)
     (void)state;
     set_limit(NULL, per_second(10));
     submit((struct jobs){.group = "g", .count = 100});
-    pass(5000); /* a job that is ready for long saves up nothing */
+    advance_ms(5000); /* a job that is ready for long saves up nothing */
     crowd_hello(&crowd, 100, 100);
     for (uint64_t i = 1; i <= 20; i++) {
-        pass(99);
+        advance_ms(99);
         assert_int_equal(crowd.given, i);
-        pass(1);
+        advance_ms(1);
     }
     assert_int_equal(crowd.given, 21);
 }
@@ -96,12 +97,12 @@ static void test_a_job_that_comes_back_needs_another_start(void **state)
     set_limit("g", per_second(1));
     crowd_hello(&crowd, 5, 5);
     uint64_t first = submit((struct jobs){.group = "g", .count = 2});
-    report(OUTCOME_RELEASED, 0, HOLD_NONE);
+    report_last_job(OUTCOME_RELEASED, 0, HOLD_NONE);
     crash();
     crowd_return(&crowd, 5, 5);
-    pass(999);
+    advance_ms(999);
     assert_int_equal(crowd.given, 1);
-    pass(1);
+    advance_ms(1);
     assert_int_equal(last_held(), first);
     assert_int_equal(crowd.runs[0], 2);
 }
@@ -111,15 +112,15 @@ static void test_a_hold_stops_one_group_and_costs_nothing(void **state)
     (void)state;
     crowd_hello(&crowd, 5, 5);
     submit((struct jobs){.group = "held"});
-    report(OUTCOME_SNOOZED, 30000, HOLD_GROUP);
+    report_last_job(OUTCOME_SNOOZED, 30000, HOLD_GROUP);
     submit((struct jobs){.group = "held", .count = 3});
     uint64_t other = submit((struct jobs){.group = "other"});
     assert_int_equal(crowd.held_count, 1);
     assert_int_equal(last_held(), other);
     commits = 0;
-    pass(29999);
+    advance_ms(29999);
     assert_int_equal(commits, 0);
-    pass(1);
+    advance_ms(1);
     assert_int_equal(crowd.held_count, 5);
 }
 
@@ -131,16 +132,16 @@ static void test_a_cancelled_run_keeps_its_slot_until_it_stops(void **state)
     cancel(first);
     crash();
     crowd_return(&crowd, 5, 5); /* it is still running */
-    pass(1000);
+    advance_ms(1000);
     assert_int_equal(crowd.given, 1);
-    report(OUTCOME_CANCELLED, 0, HOLD_NONE);
+    report_last_job(OUTCOME_CANCELLED, 0, HOLD_NONE);
     assert_int_equal(last_held(), first + 256);
 
     crash();
     cancel(first + 256); /* in doubt */
     assert_int_equal(crowd.h.core->jobs.count, 0);
     crowd_hello(&crowd, 5, 5); /* it is not running */
-    pass(1);
+    advance_ms(1);
     assert_int_equal(last_held(), first + 2 * 256);
 }
 
@@ -155,7 +156,7 @@ static void test_an_ordered_job_runs_alone_until_it_has_stopped(void **state)
     cancel(ordered);
     assert_int_equal(crowd.given, 1);
     step(event_ids(EV_GET, CLIENT, &blocked, 1)); /* its owner has no row any more */
-    report(OUTCOME_CANCELLED, 0, HOLD_NONE);
+    report_last_job(OUTCOME_CANCELLED, 0, HOLD_NONE);
     assert_int_equal(crowd.held_count, 3);
 }
 
@@ -181,16 +182,16 @@ static void test_an_ordered_job_keeps_its_place_while_it_fails_and_is_parked(voi
     (void)state;
     crowd_hello(&crowd, 5, 5);
     uint64_t first = submit((struct jobs){.group = "g", .count = 2, .ordered = true});
-    report(OUTCOME_FAILED, 1000, HOLD_NONE);
+    report_last_job(OUTCOME_FAILED, 1000, HOLD_NONE);
     assert_int_equal(crowd.held_count, 0);
-    pass(1000);
+    advance_ms(1000);
     assert_int_equal(last_held(), first);
-    report(OUTCOME_PARKED, 0, HOLD_NONE);
+    report_last_job(OUTCOME_PARKED, 0, HOLD_NONE);
     assert_int_equal(crowd.held_count, 0);
-    order(PARKED_RETRY, first);
+    send_order(PARKED_RETRY, first);
     assert_int_equal(last_held(), first);
-    report(OUTCOME_PARKED, 0, HOLD_NONE);
-    order(PARKED_DELETE, first);
+    report_last_job(OUTCOME_PARKED, 0, HOLD_NONE);
+    send_order(PARKED_DELETE, first);
     assert_int_equal(last_held(), first + 256);
 }
 
@@ -200,8 +201,8 @@ static void test_with_skip_parked_a_retried_job_waits_for_the_one_that_runs(void
     crowd_hello(&crowd, 5, 5);
     uint64_t first =
         submit((struct jobs){.group = "g", .count = 3, .ordered = true, .skip_parked = true});
-    report(OUTCOME_PARKED, 0, HOLD_NONE);
-    order(PARKED_RETRY, first);
+    report_last_job(OUTCOME_PARKED, 0, HOLD_NONE);
+    send_order(PARKED_RETRY, first);
     assert_int_equal(crowd.held_count, 1);
     assert_int_equal(last_held(), first + 256);
     crowd_complete(&crowd, 1);
@@ -216,7 +217,7 @@ static void test_a_job_that_losses_have_parked_is_not_adopted(void **state)
     for (int i = 0; i < MAX_LOSSES; i++) {
         crowd_hello(&crowd, 5, 5);
         crowd.h.core->options.lease_ms = 1000;
-        pass(2000);
+        advance_ms(2000);
     }
     crowd_return(&crowd, 5, 5);
     assert_int_equal(last_held(), first + 256);
@@ -231,9 +232,9 @@ static void test_running_a_job_now_skips_no_limit(void **state)
     set_limit("g", at_most(1));
     crowd_hello(&crowd, 5, 5);
     uint64_t first = submit((struct jobs){.group = "g", .count = 2});
-    report(OUTCOME_FAILED, 60000, HOLD_NONE);
+    report_last_job(OUTCOME_FAILED, 60000, HOLD_NONE);
     for (int i = 0; i < 2; i++) /* first it waits for its retry, then it is blocked */
-        order(PARKED_RUN_NOW, first);
+        send_order(PARKED_RUN_NOW, first);
     assert_int_equal(crowd.held_count, 1);
     crowd_complete(&crowd, 1);
     assert_int_equal(last_held(), first);
@@ -247,7 +248,7 @@ static void test_blocked_jobs_that_are_cancelled_or_expire_leave_the_line(void *
     submit((struct jobs){.group = "g", .count = 3, .ordered = true, .expires_in_ms = 10});
     uint64_t last = submit((struct jobs){.group = "g", .ordered = true});
     cancel(first + 256);
-    pass(10);
+    advance_ms(10);
     crowd_complete(&crowd, 1);
     assert_int_equal(last_held(), last);
     assert_int_equal(crowd.given, 2);
@@ -270,15 +271,15 @@ static void test_a_job_in_memory_starts_with_the_latest_args(void **state)
     crowd_hello(&crowd, 1, 1);
     crowd_submit(&crowd, "a", 1, 1, 0);
     submit((struct jobs){.unique = "u", .args = "1", .debounce_ms = 10});
-    pass(10);
+    advance_ms(10);
     submit((struct jobs){.unique = "u", .args = "2", .debounce_ms = 10});
-    pass(10);
+    advance_ms(10);
     crowd_complete(&crowd, 1);
     assert_int_equal(given_args, '2');
 }
 
-/* With a debounce of 100 ms, and so of at most 1 s. */
-static uint64_t edit(const char *args, uint64_t expires_in_ms)
+/* Submits an edit: a unique job with a debounce of 100 ms, and so a debounce_max of 1 s. */
+static uint64_t submit_debounced(const char *args, uint64_t expires_in_ms)
 {
     crowd.on_action = note_args;
     return submit((struct jobs){
@@ -287,9 +288,9 @@ static uint64_t edit(const char *args, uint64_t expires_in_ms)
 
 static void assert_starts_in(uint64_t ms, uint64_t id, char args)
 {
-    pass(ms - 1);
+    advance_ms(ms - 1);
     assert_int_equal(crowd.held_count, 0);
-    pass(1);
+    advance_ms(1);
     assert_int_equal(last_held(), id);
     assert_int_equal(given_args, args);
 }
@@ -299,10 +300,10 @@ static void test_an_edit_postpones_a_ready_job_and_frees_its_slot_and_group(void
     (void)state;
     crowd_hello(&crowd, 1, 1);
     crowd_submit(&crowd, "a", 1, 1, 0);
-    uint64_t id = edit("1", 0);
-    pass(100);
+    uint64_t id = submit_debounced("1", 0);
+    advance_ms(100);
     uint64_t other = submit((struct jobs){.group = "u", .ordered = true});
-    edit("2", 0);
+    submit_debounced("2", 0);
     crowd_complete(&crowd, 1);
     assert_int_equal(last_held(), other);
     crowd_complete(&crowd, 1);
@@ -314,15 +315,15 @@ static void test_edits_postpone_a_blocked_job_up_to_the_maximum(void **state)
 {
     (void)state;
     crowd_hello(&crowd, 5, 5);
-    edit("0", 0);
-    pass(100);
-    uint64_t id = edit("1", 0);
-    pass(500);
-    edit("2", 0);
+    submit_debounced("0", 0);
+    advance_ms(100);
+    uint64_t id = submit_debounced("1", 0);
+    advance_ms(500);
+    submit_debounced("2", 0);
     crowd_complete(&crowd, 1);
     for (int i = 0; i < 9; i++) {
-        pass(50);
-        edit("3", 0);
+        advance_ms(50);
+        submit_debounced("3", 0);
     }
     assert_starts_in(50, id, '3');
 }
@@ -330,15 +331,15 @@ static void test_edits_postpone_a_blocked_job_up_to_the_maximum(void **state)
 static void test_a_postponed_start_outlasts_a_restart_but_not_an_order_to_run(void **state)
 {
     (void)state;
-    uint64_t id = edit("1", 0);
-    pass(100);
-    edit("2", 0);
+    uint64_t id = submit_debounced("1", 0);
+    advance_ms(100);
+    submit_debounced("2", 0);
     crash();
     crowd_hello(&crowd, 5, 5);
-    pass(10);
+    advance_ms(10);
     assert_int_equal(crowd.held_count, 0);
-    edit("3", 0);
-    order(PARKED_RUN_DELAYED, id);
+    submit_debounced("3", 0);
+    send_order(PARKED_RUN_DELAYED, id);
     assert_int_equal(last_held(), id);
 }
 
@@ -347,9 +348,9 @@ static void test_a_postponed_start_uses_up_no_rate(void **state)
     (void)state;
     struct limit_row to = {LIMIT_OF_KIND, slice_str("a"), .limit = per_second(1)};
     step((struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_RATE, to}});
-    uint64_t id = edit("1", 0);
-    pass(100);
-    edit("2", 0);
+    uint64_t id = submit_debounced("1", 0);
+    advance_ms(100);
+    submit_debounced("2", 0);
     crowd_hello(&crowd, 5, 5);
     assert_starts_in(100, id, '2');
 }
@@ -362,10 +363,10 @@ static void test_the_latest_expiry_of_its_edits_counts(void **state)
     } cases[] = {{150, 150, 149, true}, {150, 150, 150, false}, {150, 0, 5000, true},
                  {0, 150, 5000, true},  {900, 150, 800, true},  {900, 150, 810, false}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        edit("1", cases[i].first_ms);
-        pass(90);
-        edit("2", cases[i].second_ms);
-        pass(cases[i].worker_ms);
+        submit_debounced("1", cases[i].first_ms);
+        advance_ms(90);
+        submit_debounced("2", cases[i].second_ms);
+        advance_ms(cases[i].worker_ms);
         crowd_hello(&crowd, 5, 5);
         assert_int_equal(crowd.held_count, cases[i].runs);
         stop(state);
@@ -386,8 +387,8 @@ static void test_a_job_does_not_expire_while_its_edit_is_being_stored(void **sta
                                .count = 1};
     text.spec.debounce_ms = 100;
     crowd_hello(&crowd, 5, 5);
-    uint64_t id = edit("1", 100);
-    pass(99);
+    uint64_t id = submit_debounced("1", 100);
+    advance_ms(99);
     struct event e = event_submit(CLIENT, &text);
     harness_step(&crowd.h, &e);
     event_release(&e);

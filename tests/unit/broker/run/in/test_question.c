@@ -16,9 +16,9 @@
 
 static struct harness h;
 static struct translator translator = {.max_payload = 1000};
-static struct broker broker; /* its body has the last answer */
+static struct broker broker; /* broker.body has the last answer */
 
-static void answer(void *ctx, const struct action *action)
+static void on_action(void *ctx, const struct action *action)
 {
     struct action a = *action;
     (void)ctx;
@@ -27,9 +27,9 @@ static void answer(void *ctx, const struct action *action)
         a.answer.by(&broker, &a);
 }
 
-static const struct harness_hooks hooks = {.action = answer};
+static const struct harness_hooks hooks = {.action = on_action};
 
-static void say(const struct msg *msg)
+static void send_message(const struct msg *msg)
 {
     const struct sender client = {.side = SIDE_CLIENT, .route = ROUTE, .key = &principal_anyone};
     struct event event;
@@ -45,7 +45,7 @@ static void say(const struct msg *msg)
     buf_fini(&bytes);
 }
 
-/* A schedule that has run once, by hand. */
+/* Creates a schedule, and triggers it once. */
 static void put_and_trigger(void)
 {
     const struct msg_schedule daily = {.name = slice_str("daily"),
@@ -61,14 +61,14 @@ static void put_and_trigger(void)
     put.schedule_put.count = 1;
     put.schedule_put.lengths = slice_of(length, sizeof length);
     put.schedule_put.schedules = buf_slice(&map);
-    say(&put);
+    send_message(&put);
     struct msg fire = {.type = MSG_FIRE};
     fire.fire.epoch = h.boot.epoch;
     fire.fire.count = 1;
     fire.fire.mode = FIRE_TRIGGER;
     fire.fire.revisions = slice_of(first, sizeof first);
     fire.fire.nominals_ms = slice_of(now, sizeof now);
-    say(&fire);
+    send_message(&fire);
     buf_fini(&map);
 }
 
@@ -86,7 +86,7 @@ static void a_ledger_is_asked_for(void **state)
     hello.client_hello.number = 1;
     harness_step(&h, &hello);
     put_and_trigger();
-    say(&(struct msg){.type = MSG_LEDGER, .ledger = {.name = slice_str("daily")}});
+    send_message(&(struct msg){.type = MSG_LEDGER, .ledger = {.name = slice_str("daily")}});
     assert_int_equal(msgpack_to_json(buf_slice(&broker.body), &json), 0);
     assert_int_equal(buf_append(&json, "", 1), 0);
     assert_non_null(

@@ -132,7 +132,7 @@ void inbox_wait(struct inbox *i, int fd, int ms)
     (void)poll(&stop, 1, ms < 10 ? ms : 10);
 }
 
-/* ---- */
+/* ---- tests ---- */
 
 static atomic_int failures_left;
 
@@ -184,7 +184,7 @@ static void a_hanging_statement_is_reported(void **state)
     assert_in_range(after.oldest_ms, 5000, 25000);
 }
 
-/* Without a descriptor, its thread could not be woken or stopped. */
+/* Without a descriptor, the intake's thread could not be woken or stopped. */
 static void no_descriptor_is_left(void **state)
 {
     static struct serving serving;
@@ -209,7 +209,7 @@ static void no_descriptor_is_left(void **state)
     }
 }
 
-/* The rows form chains of so many steps. */
+/* Fills the inbox with chains of `steps` rows, in which each row waits for the one before it. */
 static void fill_chains(uint32_t count, uint32_t steps)
 {
     memset(&table, 0, sizeof table);
@@ -218,7 +218,8 @@ static void fill_chains(uint32_t count, uint32_t steps)
         table.awaited[id] = (id - 1) % steps ? id - 1 : 0;
 }
 
-/* Plays the loop until all rows are stored, which has to take one pass. Returns the commits. */
+/* Acts as the broker's loop until all rows are stored, which must take one pass over the inbox.
+ * Returns the number of commits. */
 static uint32_t store_all(void)
 {
     static struct serving serving;
@@ -274,8 +275,8 @@ static void a_small_read_skips_no_row(void **state)
     (void)store_all();
 }
 
-static void given(const char *args, const char *options, struct buf *ret_args,
-                  struct msg_submit *ret)
+static void draft_row(const char *args, const char *options, struct buf *ret_args,
+                      struct msg_submit *ret)
 {
     const struct inbox_row row = {
         .kind = slice_str("k"), .args = slice_str(args), .options = slice_str(options)};
@@ -303,7 +304,7 @@ static void large_floats_are_floats(void **state)
     struct buf args;
     (void)state;
     buf_init(&args, 1000);
-    given(
+    draft_row(
         "{\"a 602000000000000000000000\": [602000000000000000000000, -100000000000000000000, 1.5],"
         " \"n\": [18446744073709551615, -9223372036854775808]}",
         "{}", &args, &submit);
@@ -313,13 +314,13 @@ static void large_floats_are_floats(void **state)
 }
 
 /* An empty text is a value, and no default takes its place. */
-static void no_meta_is_asked_for(void **state)
+static void an_empty_meta_overrides_defaults(void **state)
 {
     struct msg_submit submit;
     struct buf args;
     (void)state;
     buf_init(&args, 1000);
-    given("1", "{\"meta\": \"\", \"priority\": 5, \"max_attempts\": 3}", &args, &submit);
+    draft_row("1", "{\"meta\": \"\", \"priority\": 5, \"max_attempts\": 3}", &args, &submit);
     assert_int_equal(submit.no_default, MSG_BIT(submit, meta) | MSG_BIT(submit, priority));
     assert_int_equal(submit.max_attempts, 3);
     buf_fini(&args);
@@ -331,15 +332,15 @@ static void generated_keys_are_temporary(void **state)
     struct buf args;
     (void)state;
     buf_init(&args, 1000);
-    given("1", "{\"temporary_keys\": 1}", &args, &generated);
-    given("1", "{}", &args, &chosen);
+    draft_row("1", "{\"temporary_keys\": 1}", &args, &generated);
+    draft_row("1", "{}", &args, &chosen);
     assert_int_equal(generated.temporary_keys, 1);
     assert_int_equal(chosen.temporary_keys, 0);
     buf_fini(&args);
 }
 
 /* Jobs share a SUBMIT unless their delays would differ. */
-static void rows_of_other_times(void **state)
+static void rows_share_a_submit_unless_their_times_differ(void **state)
 {
     static const struct {
         const char *options;
@@ -369,9 +370,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_floats_are_floats),
-        cmocka_unit_test(no_meta_is_asked_for),
+        cmocka_unit_test(an_empty_meta_overrides_defaults),
         cmocka_unit_test(generated_keys_are_temporary),
-        cmocka_unit_test(rows_of_other_times),
+        cmocka_unit_test(rows_share_a_submit_unless_their_times_differ),
         cmocka_unit_test(memory_is_short_once),
         cmocka_unit_test(a_hanging_statement_is_reported),
         cmocka_unit_test(no_descriptor_is_left),

@@ -44,8 +44,8 @@ static uint64_t add_job(struct fixture *fx)
     return id;
 }
 
-/* Leaves a transaction open, for the damage. */
-static int fill(void **state)
+/* Fills the store, and leaves a transaction open in which the test does its damage. */
+static int set_up(void **state)
 {
     (void)fixture_memory(state);
     struct fixture *fx = *state;
@@ -62,7 +62,7 @@ static int fill(void **state)
     return engine_begin(fx->engine);
 }
 
-static int finish(void **state)
+static int tear_down(void **state)
 {
     engine_abort(((struct fixture *)*state)->engine);
     return fixture_down(state);
@@ -109,7 +109,7 @@ static struct record job_of(struct fixture *fx, uint64_t id)
     return job;
 }
 
-/* `names`: of its steps by number, each followed by a space. */
+/* Checks the job's state and steps. `names` lists the steps by number, each followed by a space. */
 static void expect_job(struct fixture *fx, uint64_t id, uint8_t state, const char *names)
 {
     char found[256] = "";
@@ -125,13 +125,13 @@ static void expect_job(struct fixture *fx, uint64_t id, uint8_t state, const cha
 }
 
 /* An empty name stands for the totals. */
-static void drop(struct fixture *fx, uint64_t id, const char *name)
+static void delete_step(struct fixture *fx, uint64_t id, const char *name)
 {
     struct key k;
     assert_int_equal(row_del(fx->store, TABLE_STEP, key_step(&k, id, slice_str(name))), 0);
 }
 
-static void put(struct fixture *fx, uint64_t id, const char *name, uint32_t number)
+static void put_done_step(struct fixture *fx, uint64_t id, const char *name, uint32_t number)
 {
     const struct step step = {.name = slice_str(name), .state = STEP_DONE, .number = number};
     assert_int_equal(step_put(fx->store, id, &step), 0);
@@ -164,9 +164,9 @@ static void intact_steps_are_kept_without_a_word(void **state)
 static void a_lost_step_parks_its_job_and_the_others_keep_their_numbers(void **state)
 {
     struct fixture *fx = *state;
-    drop(fx, ids.asleep, "a");
+    delete_step(fx, ids.asleep, "a");
     expect_problem(fx, "its steps do not match their totals");
-    drop(fx, ids.parked, "c");
+    delete_step(fx, ids.parked, "c");
     salvage(fx);
     expect_line("parked: job");
     expect_line("still parked: job");
@@ -179,11 +179,11 @@ static void a_lost_step_parks_its_job_and_the_others_keep_their_numbers(void **s
 static void without_totals_nothing_says_that_all_steps_are_there(void **state)
 {
     struct fixture *fx = *state;
-    drop(fx, ids.running, "");
+    delete_step(fx, ids.running, "");
     expect_problem(fx, "its steps do not match their totals");
     expect_line("the totals of its job do not count it");
     for (const char *const *name = (const char *[]){"", "a", "b", "c", NULL}; *name; name++)
-        drop(fx, ids.asleep, *name);
+        delete_step(fx, ids.asleep, *name);
     salvage(fx);
     expect_job(fx, ids.running, JOB_PARKED, "a b c ");
     expect_job(fx, ids.asleep, JOB_PARKED, "");
@@ -204,9 +204,9 @@ static void an_unreadable_step_is_reported_as_a_loss(void **state)
 static void steps_that_the_totals_do_not_count(void **state)
 {
     struct fixture *fx = *state;
-    put(fx, ids.running, "d", 4);
+    put_done_step(fx, ids.running, "d", 4);
     expect_problem(fx, "the totals of its job do not count it");
-    put(fx, ids.asleep, "b", 1);
+    put_done_step(fx, ids.asleep, "b", 1);
     expect_problem(fx, "its steps do not match their totals");
     salvage(fx);
     expect_job(fx, ids.running, JOB_PARKED, "a b c d ");
@@ -228,7 +228,7 @@ static void wrong_totals_are_derived_again(void **state)
 static void a_job_must_not_sleep_without_an_open_step(void **state)
 {
     struct fixture *fx = *state;
-    put(fx, ids.asleep, "c", 3);
+    put_done_step(fx, ids.asleep, "c", 3);
     expect_problem(fx, "it is asleep, but");
     salvage(fx);
     expect_job(fx, ids.asleep, JOB_PARKED, "a b c ");
@@ -279,7 +279,8 @@ static void parked_bytes_cover_the_steps(void **state)
     salvage(fx);
 }
 
-/* The first job could have got a signal in them, and the second may have gone on. */
+/* In the lost commits, the sleeping job could have got a signal, and the running one could have
+ * written more steps. */
 static void lost_commits_park_all_jobs_with_steps_that_have_run(void **state)
 {
     struct fixture *fx = *state;
@@ -319,7 +320,7 @@ static void steps_in_the_history_must_decode(void **state)
     expect_line("may be lost: finished jobs");
 }
 
-#define DAMAGE(test) cmocka_unit_test_setup_teardown(test, fill, finish)
+#define DAMAGE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
 {

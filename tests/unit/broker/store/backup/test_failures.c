@@ -1,6 +1,6 @@
 /* test_failures.c: starting, backing up, restoring, compacting and moving, while each call of the
- * system, of LMDB and for memory, and each SQL statement, fails in turn. Success is whole, and
- * failure has a reason and loses no job. */
+ * system, of LMDB and for memory, and each SQL statement, fails in turn. A success must be
+ * complete, and a failure must give a reason and lose no job. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include <errno.h>
@@ -104,7 +104,7 @@ static int compact(struct fixture *fx)
     return compact_run(&(struct compact){.data = target}, why, sizeof why);
 }
 
-static int start(struct fixture *fx)
+static int open_and_close_store(struct fixture *fx)
 {
     struct store *store = NULL;
     struct store_options options = fx->options;
@@ -115,10 +115,10 @@ static int start(struct fixture *fx)
     return error;
 }
 
-static void judge_copy(struct fixture *fx, int error)
+static void check_copy(struct fixture *fx, int error)
 {
     (void)fx;
-    file_remove(target, LOCK_FILE); /* only its holder may remove it, and it hinders nobody */
+    file_remove(target, LOCK_FILE); /* a leftover lock file is harmless */
     if (error)
         assert_true(rmdir(target) == 0 || errno == ENOENT);
     else
@@ -126,23 +126,23 @@ static void judge_copy(struct fixture *fx, int error)
     remove_all(target);
 }
 
-static void judge_kept(struct fixture *fx, int error)
+static void check_jobs_kept(struct fixture *fx, int error)
 {
     (void)fx;
     (void)error;
     assert_true(has_all_jobs(target));
 }
 
-static void judge_first_start(struct fixture *fx, int error)
+static void check_next_start(struct fixture *fx, int error)
 {
     (void)error;
-    if (start(fx) != 0)
+    if (open_and_close_store(fx) != 0)
         fail_msg("the next start: %s", why);
     remove_all(target);
 }
 
 static void run_round(struct fixture *fx, struct sweep *s, int (*work)(struct fixture *),
-                      void (*judge)(struct fixture *, int error))
+                      void (*check)(struct fixture *, int error))
 {
     why[0] = '\0';
     sweep_arm(s);
@@ -150,17 +150,17 @@ static void run_round(struct fixture *fx, struct sweep *s, int (*work)(struct fi
     sweep_arm(NULL);
     if (error && (!s->failed || !why[0]))
         fail_msg("call %u: %s: %s", s->failing, err_code(error), why);
-    judge(fx, error);
+    check(fx, error);
 }
 
 static void sweep_work(struct fixture *fx, int (*work)(struct fixture *),
-                       void (*judge)(struct fixture *, int error))
+                       void (*check)(struct fixture *, int error))
 {
     static const int reasons[] = {EIO, ENOSPC};
     for (unsigned i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         reason = reasons[i];
         for (struct sweep s = {.new_stacks_only = true, .kind = i}; sweep_next(&s);)
-            run_round(fx, &s, work, judge);
+            run_round(fx, &s, work, check);
     }
 }
 
@@ -185,22 +185,23 @@ static int tear_down(void **state)
 
 static void a_backup_is_whole_or_removed(void **state)
 {
-    sweep_work(*state, back_up, judge_copy);
+    sweep_work(*state, back_up, check_copy);
 }
 
 static void a_restore_is_whole_or_removed(void **state)
 {
-    sweep_work(*state, restore, judge_copy);
+    sweep_work(*state, restore, check_copy);
 }
 
 static void compacting_and_starting_lose_no_job(void **state)
 {
     assert_int_equal(restore(*state), 0);
-    sweep_work(*state, compact, judge_kept);
-    sweep_work(*state, start, judge_kept);
+    sweep_work(*state, compact, check_jobs_kept);
+    sweep_work(*state, open_and_close_store, check_jobs_kept);
 }
 
-/* One file says that no store may be created here. */
+/* A file of a backup shows that no store may be created in this directory. A failing call must not
+ * make the broker overlook it. */
 static void an_error_does_not_hide_a_file(void **state)
 {
     assert_int_equal(back_up(*state), 0);
@@ -208,7 +209,7 @@ static void an_error_does_not_hide_a_file(void **state)
     reason = EIO;
     for (struct sweep s = {0}; sweep_next(&s);) {
         sweep_arm(&s);
-        int error = start(*state);
+        int error = open_and_close_store(*state);
         sweep_arm(NULL);
         assert_int_not_equal(error, 0);
     }
@@ -216,7 +217,7 @@ static void an_error_does_not_hide_a_file(void **state)
 
 static void a_first_start_can_be_repeated(void **state)
 {
-    sweep_work(*state, start, judge_first_start);
+    sweep_work(*state, open_and_close_store, check_next_start);
 }
 
 #if MUSTER_STORE_PG
@@ -238,7 +239,7 @@ static int move_in(struct fixture *fx)
     return pg_move_in(&m, why, sizeof why);
 }
 
-static void judge_move_in(struct fixture *fx, int error)
+static void check_move_in(struct fixture *fx, int error)
 {
     (void)fx;
     uint64_t rows[2];
@@ -259,35 +260,35 @@ static int move_out(struct fixture *fx)
     return pg_move_out(&m, why, sizeof why);
 }
 
-static void judge_move_out(struct fixture *fx, int error)
+static void check_move_out(struct fixture *fx, int error)
 {
     if (error && file_find(target, DATA_FILE, why, sizeof why) && move_out(fx) != 0)
         fail_msg("the next move: %s", why);
-    judge_copy(fx, 0);
+    check_copy(fx, 0);
 }
 
-/* These rounds are slow, so a call only fails alone. */
+/* These rounds are slow, so each call only fails alone, never together with all later ones. */
 static void sweep_briefly(struct fixture *fx, int (*work)(struct fixture *),
-                          void (*judge)(struct fixture *, int error))
+                          void (*check)(struct fixture *, int error))
 {
     reason = EIO;
     for (struct sweep s = {.new_stacks_only = true}; sweep_next(&s);)
         if (!s.lasting)
-            run_round(fx, &s, work, judge);
+            run_round(fx, &s, work, check);
 }
 
 static void a_move_can_be_repeated(void **state)
 {
     assert_int_equal(db_open(&db, pg_server(), "test"), 0);
     assert_int_equal(restore(*state), 0);
-    sweep_briefly(*state, move_in, judge_move_in);
+    sweep_briefly(*state, move_in, check_move_in);
     assert_int_equal(move_in(*state), 0);
     remove_all(target);
-    sweep_briefly(*state, move_out, judge_move_out);
+    sweep_briefly(*state, move_out, check_move_out);
     db_close(&db);
 }
 
-static int follow(struct fixture *fx, uint32_t number)
+static int follow_shard(struct fixture *fx, uint32_t number)
 {
     struct local_copy copy;
     struct store_options options = fx->options;
@@ -302,7 +303,7 @@ static int follow(struct fixture *fx, uint32_t number)
 
 static int follow_empty_shard(struct fixture *fx)
 {
-    return follow(fx, shard + 1);
+    return follow_shard(fx, shard + 1);
 }
 
 static int follow_after_reboot(struct fixture *fx)
@@ -311,7 +312,7 @@ static int follow_after_reboot(struct fixture *fx)
     return follow_empty_shard(fx);
 }
 
-static void judge_aside(struct fixture *fx, int error)
+static void check_copy_set_aside(struct fixture *fx, int error)
 {
     char aside[128], copy[128];
     uint64_t epoch;
@@ -323,7 +324,7 @@ static void judge_aside(struct fixture *fx, int error)
     snprintf(copy, sizeof copy, "%s/postgresql", target);
     assert_true(has_all_jobs(aside) || (error && has_all_jobs(copy)));
     remove_all(target);
-    assert_int_equal(follow(fx, shard), 0);
+    assert_int_equal(follow_shard(fx, shard), 0);
 }
 
 static void a_copy_that_is_ahead_is_never_lost(void **state)
@@ -332,26 +333,26 @@ static void a_copy_that_is_ahead_is_never_lost(void **state)
     assert_int_equal(restore(*state), 0);
     assert_int_equal(move_in(*state), 0);
     remove_all(target);
-    assert_int_equal(follow(*state, shard), 0);
-    sweep_briefly(*state, follow_empty_shard, judge_aside);
-    sweep_briefly(*state, follow_after_reboot, judge_aside);
+    assert_int_equal(follow_shard(*state, shard), 0);
+    sweep_briefly(*state, follow_empty_shard, check_copy_set_aside);
+    sweep_briefly(*state, follow_after_reboot, check_copy_set_aside);
     db_close(&db);
 }
 
 static int migrate(struct fixture *fx)
 {
     (void)fx;
-    struct buf said;
-    buf_init(&said, sizeof why);
-    int error = pg_migrate(db.address, &said);
+    struct buf output;
+    buf_init(&output, sizeof why);
+    int error = pg_migrate(db.address, &output);
     snprintf(why, sizeof why, "%.*s",
-             SLICE_FMT(said.error ? slice_str("out of memory") : buf_slice(&said)));
-    buf_fini(&said);
+             SLICE_FMT(output.error ? slice_str("out of memory") : buf_slice(&output)));
+    buf_fini(&output);
     return error;
 }
 
 /* The views and the version come back together, or not at all. */
-static void judge_migration(struct fixture *fx, int error)
+static void check_migration(struct fixture *fx, int error)
 {
     (void)fx;
     uint64_t found[2];
@@ -369,7 +370,7 @@ static void a_migration_is_whole_or_undone(void **state)
 {
     assert_int_equal(db_open(&db, pg_server(), "test"), 0);
     assert_int_equal(db_run(&db, UNDO_MIGRATION), 0);
-    sweep_briefly(*state, migrate, judge_migration);
+    sweep_briefly(*state, migrate, check_migration);
     assert_int_equal(migrate(*state), 0);
     db_close(&db);
 }

@@ -12,7 +12,7 @@ static struct {
 
 static char problems[4096];
 
-/* `count` jobs with this one-letter key as their group, or as their unique key. */
+/* Submits `count` jobs with this one-letter key as their group, or as their unique key. */
 static uint64_t submit(struct fixture *fx, const char *key, uint32_t count, bool ordered,
                        bool unique)
 {
@@ -27,7 +27,7 @@ static uint64_t submit(struct fixture *fx, const char *key, uint32_t count, bool
 }
 
 /* Group o is owned, t waits for a worker, a is on the agenda, s has a run that is stopping. */
-static void fill(struct fixture *fx)
+static void fill_store(struct fixture *fx)
 {
     static const struct limit_row each_group = {.scope = LIMIT_OF_EACH_GROUP,
                                                 .name = {(const uint8_t *)"q", 1},
@@ -47,7 +47,7 @@ static void fill(struct fixture *fx)
     fx_verify(fx);
 }
 
-static void note(void *user, const char *text)
+static void add_problem(void *user, const char *text)
 {
     (void)user;
     size_t len = strlen(problems);
@@ -55,9 +55,9 @@ static void note(void *user, const char *text)
 }
 
 /* Verifies what the open transaction has done, and undoes it. */
-static void expect(struct fixture *fx, const char *words)
+static void expect_problem(struct fixture *fx, const char *words)
 {
-    struct verify v = {.engine = fx->engine, .on_problem = note};
+    struct verify v = {.engine = fx->engine, .on_problem = add_problem};
     problems[0] = '\0';
     assert_int_equal(verify_records(&v), 0);
     engine_abort(fx->engine);
@@ -92,7 +92,7 @@ static void rows_that_are_missing_or_unreadable(void **state)
     };
     struct fixture *fx = *state;
     struct key k;
-    fill(fx);
+    fill_store(fx);
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
         enum table table = tables[t].table;
         assert_int_equal(fx_rows(fx, table), tables[t].rows);
@@ -100,12 +100,12 @@ static void rows_that_are_missing_or_unreadable(void **state)
             begin_at_row(fx, table, n, &k);
             assert_int_equal(
                 engine_put(fx->engine, table, key_slice(&k), slice_str("garbage"), PUT_SET), 0);
-            expect(fx, "the record is damaged");
+            expect_problem(fx, "the record is damaged");
             if (!tables[t].missing)
                 continue;
             begin_at_row(fx, table, n, &k);
             assert_int_equal(row_del(fx->store, table, key_slice(&k)), 0);
-            expect(fx, tables[t].missing);
+            expect_problem(fx, tables[t].missing);
         }
     }
 }
@@ -134,7 +134,7 @@ static void put_group(struct fixture *fx, const char *name, const struct group_r
         struct group_record g = get_group(fx, name);                                               \
         change;                                                                                    \
         put_group(fx, name, &g);                                                                   \
-        expect(fx, words);                                                                         \
+        expect_problem(fx, words);                                                                 \
     } while (0)
 
 static void drop_turn(struct fixture *fx, struct group_record *g, const char *name)
@@ -145,8 +145,9 @@ static void drop_turn(struct fixture *fx, struct group_record *g, const char *na
     g->index_key_len = 0;
 }
 
-/* The sum of the queue stays right. */
-static void take_active(struct fixture *fx, struct group_record *to, const char *from)
+/* Moves one from a group's count of active jobs to another's, so that the queue's sum stays
+ * right. */
+static void move_active_count(struct fixture *fx, struct group_record *to, const char *from)
 {
     struct group_record g = get_group(fx, from);
     g.state.active--;
@@ -157,9 +158,9 @@ static void take_active(struct fixture *fx, struct group_record *to, const char 
 static void groups_that_are_wrong(void **state)
 {
     struct fixture *fx = *state;
-    fill(fx);
+    fill_store(fx);
     GROUP_WITH("o", g.state.active++, "miscounts");
-    GROUP_WITH("o", take_active(fx, &g, "s"), "miscounts");
+    GROUP_WITH("o", move_active_count(fx, &g, "s"), "miscounts");
     GROUP_WITH("o", g.state.blocked--, "miscounts");
     GROUP_WITH("o", g.state.reserved++, "miscounts");
     GROUP_WITH("o", g.state.owner = 0, "does not own its group");
@@ -180,14 +181,14 @@ static void groups_that_are_wrong(void **state)
         assert_int_equal(job_get(fx->store, id, &r), 0);                                           \
         change;                                                                                    \
         assert_int_equal(job_put(fx->store, &r.head, &r.spec, r.args), 0);                         \
-        expect(fx, words);                                                                         \
+        expect_problem(fx, words);                                                                 \
     } while (0)
 
 static void jobs_that_are_wrong(void **state)
 {
     struct fixture *fx = *state;
     struct key k;
-    fill(fx);
+    fill_store(fx);
     uint64_t blocked = ids.shared + 256;
     JOB_WITH(ids.shared, r.head.flags |= JOB_BLOCKED, "the record is damaged");
     JOB_WITH(ids.shared, r.spec.group_key = SLICE_EMPTY, "the record is damaged");
@@ -203,12 +204,12 @@ static void jobs_that_are_wrong(void **state)
     struct record r;
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
     assert_int_equal(row_put_empty(fx->store, TABLE_DUE, key_pair(&k, r.head.due_ms, blocked)), 0);
-    expect(fx, "no job is due then");
+    expect_problem(fx, "no job is due then");
     begin_at_row(fx, TABLE_STOPPING, 0, &k);
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
     r.head.id = key_u64_at(key_slice(&k), 0);
     assert_int_equal(job_put(fx->store, &r.head, &r.spec, r.args), 0);
-    expect(fx, "its job has not ended");
+    expect_problem(fx, "its job has not ended");
 }
 
 static struct op *submit_to(struct fixture *fx, const char *batch, const char *after,
@@ -244,26 +245,26 @@ static void each_row_of_batches_is_missed(void **state)
         for (uint64_t n = 0; n < fx_rows(fx, tables[t]); n++) {
             begin_at_row(fx, tables[t], n, &k);
             assert_int_equal(row_del(fx->store, tables[t], key_slice(&k)), 0);
-            expect(fx, tables[t] == TABLE_UNFINISHED ? "does not agree" : "batch");
+            expect_problem(fx, tables[t] == TABLE_UNFINISHED ? "does not agree" : "batch");
         }
     }
 }
 
-static void expect_in(struct fixture *fx, enum table table)
+static void expect_problem_in_table(struct fixture *fx, enum table table)
 {
     char words[64];
     snprintf(words, sizeof words, "table %s,", table_name(table));
-    expect(fx, words);
+    expect_problem(fx, words);
 }
 
-/* Its checksum is right. */
+/* The stray row has a valid checksum. */
 static void no_table_takes_a_stray_row(void **state)
 {
     struct fixture *fx = *state;
     for (enum table table = 0; table < TABLE_COUNT; table++) {
         assert_int_equal(engine_begin(fx->engine), 0);
         assert_int_equal(row_put_empty(fx->store, table, slice_str("abc")), 0);
-        expect_in(fx, table);
+        expect_problem_in_table(fx, table);
     }
 }
 
@@ -305,7 +306,7 @@ static void rows_under_other_keys(void **state)
         do {
             begin_at_row(fx, tables[t], 0, &k);
             copy_row(fx, tables[t], &k, byte);
-            expect_in(fx, tables[t]);
+            expect_problem_in_table(fx, tables[t]);
         } while (++byte < k.len);
     }
     JOB_WITH(id, r.head.state = JOB_SCHEDULED, "no such job is parked");

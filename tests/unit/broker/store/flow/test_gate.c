@@ -109,7 +109,7 @@ static void test_a_parked_owner_that_is_deleted_by_age_frees_its_group(void **st
     op = unblock(fx, 8, 8);
     fx_commit(fx);
     assert_int_equal(op->unblock.count, 0);
-    for (int i = 0; i < 2; i++) { /* ages count an hour after a jump of the clock */
+    for (int i = 0; i < 2; i++) { /* after a clock jump, nothing is trimmed for an hour */
         fx->wall_ms += i ? DAY_MS / 2 : fx->options.parked_age_ms;
         fx_submit(fx, 1, 1, "plain");
         fx_commit(fx);
@@ -121,7 +121,7 @@ static void test_a_parked_owner_that_is_deleted_by_age_frees_its_group(void **st
     fx_verify(fx);
 }
 
-/* Commits; the file did not grow by more than was reckoned. */
+/* Commits, and checks that the file has not grown by more than room_needed() predicted. */
 static void commit_within_room(struct fixture *fx)
 {
     struct room before = {0}, after = {0};

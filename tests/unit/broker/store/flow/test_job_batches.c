@@ -24,25 +24,27 @@ static struct op *submit(struct fixture *fx, const char *batch, const char *afte
     return op;
 }
 
-static uint64_t members(struct fixture *fx, const char *batch, uint32_t count)
+static uint64_t submit_members(struct fixture *fx, const char *batch, uint32_t count)
 {
     return submit(fx, batch, "", count)->submit.first_id;
 }
 
-static uint64_t waiter(struct fixture *fx, const char *batch, const char *after, enum run_if run_if)
+static uint64_t submit_waiter(struct fixture *fx, const char *batch, const char *after,
+                              enum run_if run_if)
 {
     struct op *op = submit(fx, batch, after, 1);
     op->submit.spec->run_if = run_if;
     return op->submit.first_id;
 }
 
-static void become(struct fixture *fx, uint64_t id, uint8_t state)
+static void set_job_state(struct fixture *fx, uint64_t id, uint8_t state)
 {
     struct job_head head = fx_failed_head(fx, id, state);
     fx_update(fx, &head);
 }
 
-/* Commits, and verifies. The file does not grow by more than was reckoned. */
+/* Commits, verifies the store, and checks that the file has not grown by more than room_needed()
+ * predicted. */
 static void commit(struct fixture *fx)
 {
     struct room before = {0}, after = {0};
@@ -64,15 +66,16 @@ static struct op *unblock(struct fixture *fx, uint32_t most, bool settle)
     return op;
 }
 
-/* Commits; the outcome of the job at this index of the last SUBMIT. */
-static uint8_t outcome(struct fixture *fx, uint32_t index)
+/* Commits, and returns the outcome of the job at this index of the last SUBMIT. */
+static uint8_t commit_and_get_outcome(struct fixture *fx, uint32_t index)
 {
     commit(fx);
     const struct op *op = &fx->b->ops[fx->b->op_count - 1];
     return op->submit.outcomes ? op->submit.outcomes[index] : SUBMIT_NEW;
 }
 
-/* Only its numbers are valid; all 0 if there is none. */
+/* Reads the batch's row, of which only the numbers stay valid. All are 0 if there is no such
+ * batch. */
 static struct job_batch batch_of(struct fixture *fx, const char *name)
 {
     struct job_batch b;
@@ -100,7 +103,7 @@ static uint32_t flags_of(struct fixture *fx, uint64_t id)
 static void test_members_stay_plain_and_a_day_later_no_row_is_left(void **state)
 {
     struct fixture *fx = *state;
-    members(fx, "", 1);
+    submit_members(fx, "", 1);
     commit(fx);
     assert_int_equal(fx->store->format, STORE_FORMAT_FIRST);
     struct op *op = submit(fx, "b", "", 5);
@@ -109,7 +112,7 @@ static void test_members_stay_plain_and_a_day_later_no_row_is_left(void **state)
     commit(fx);
     assert_int_equal(fx->store->format, STORE_FORMAT_FLOW);
     assert_int_equal(fx_rows(fx, TABLE_JOB), 0);
-    uint64_t last = waiter(fx, "", "b", RUN_IF_COMPLETED);
+    uint64_t last = submit_waiter(fx, "", "b", RUN_IF_COMPLETED);
     for (uint64_t i = 0; i < 8; i++) /* each result is repeated */
         fx_end(fx, first + i % 4 * ID_STEP, 1, JOB_COMPLETED)->result = slice_str("\x07");
     assert_int_equal(unblock(fx, 8, false)->unblock.count, 0);
@@ -148,15 +151,15 @@ static void test_each_condition_for_each_fate_of_a_member(void **state)
     for (size_t i = 0; i < 3 * sizeof cases / sizeof *cases; i++) {
         char name[16];
         snprintf(name, sizeof name, "b%zu", i);
-        uint64_t id = members(fx, name, 2), early = waiter(fx, "", name, i % 3);
+        uint64_t id = submit_members(fx, name, 2), early = submit_waiter(fx, "", name, i % 3);
         for (int n = 0; n < 2; n++, id += ID_STEP) {
             uint8_t fate = n ? cases[i / 3].other : cases[i / 3].fate;
             if (fate == JOB_PARKED || fate == JOB_SCHEDULED)
-                become(fx, id, fate);
+                set_job_state(fx, id, fate);
             else if (fate != JOB_READY)
                 fx_end(fx, id, 1, fate);
         }
-        uint64_t late = waiter(fx, "", name, i % 3);
+        uint64_t late = submit_waiter(fx, "", name, i % 3);
         unblock(fx, 8, false);
         assert_int_equal(flags_of(fx, early), cases[i / 3].flags[i % 3]);
         assert_int_equal(flags_of(fx, late), cases[i / 3].flags[i % 3]);
@@ -166,12 +169,12 @@ static void test_each_condition_for_each_fate_of_a_member(void **state)
 static void test_a_waiter_is_judged_if_a_commit_returns_to_the_same_state(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = members(fx, "b", 1), report = waiter(fx, "", "b", RUN_IF_COMPLETED);
-    become(fx, id, JOB_PARKED);
+    uint64_t id = submit_members(fx, "b", 1), report = submit_waiter(fx, "", "b", RUN_IF_COMPLETED);
+    set_job_state(fx, id, JOB_PARKED);
     unblock(fx, 8, false);
-    become(fx, id, JOB_READY);
-    uint64_t cleanup = waiter(fx, "", "b", RUN_IF_ENDED);
-    become(fx, id, JOB_PARKED);
+    set_job_state(fx, id, JOB_READY);
+    uint64_t cleanup = submit_waiter(fx, "", "b", RUN_IF_ENDED);
+    set_job_state(fx, id, JOB_PARKED);
     unblock(fx, 8, false);
     assert_int_equal(flags_of(fx, cleanup), GOES);
     fx_end(fx, id, 1, JOB_COMPLETED); /* a late result */
@@ -182,9 +185,9 @@ static void test_a_waiter_is_judged_if_a_commit_returns_to_the_same_state(void *
 static void test_a_waiter_that_is_not_needed_counts_as_completed(void **state)
 {
     struct fixture *fx = *state;
-    fx_end(fx, members(fx, "a", 1), 1, JOB_COMPLETED);
-    fx_end(fx, waiter(fx, "b", "a", RUN_IF_FAILED), 1, JOB_CANCELLED);
-    uint64_t last = waiter(fx, "", "a,b", RUN_IF_COMPLETED);
+    fx_end(fx, submit_members(fx, "a", 1), 1, JOB_COMPLETED);
+    fx_end(fx, submit_waiter(fx, "b", "a", RUN_IF_FAILED), 1, JOB_CANCELLED);
+    uint64_t last = submit_waiter(fx, "", "a,b", RUN_IF_COMPLETED);
     commit(fx);
     assert_int_equal(flags_of(fx, last), GOES);
 }
@@ -192,7 +195,7 @@ static void test_a_waiter_that_is_not_needed_counts_as_completed(void **state)
 static void test_a_cancelled_run_is_pending_until_it_has_stopped(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t first = members(fx, "b", 4), cleanup = waiter(fx, "", "b", RUN_IF_ENDED);
+    uint64_t first = submit_members(fx, "b", 4), cleanup = submit_waiter(fx, "", "b", RUN_IF_ENDED);
     for (uint64_t i = 0; i < 4; i++) {
         struct end_row *row = fx_end(fx, first + i * ID_STEP, 1, JOB_CANCELLED);
         row->by_hand = true;
@@ -211,13 +214,13 @@ static void test_a_waiter_is_judged_when_it_is_due_and_then_joins_its_group(void
 {
     static const uint8_t ones[] = {1, 0, 0, 0, 1, 0, 0, 0};
     struct fixture *fx = *state;
-    uint64_t id = members(fx, "b", 1);
+    uint64_t id = submit_members(fx, "b", 1);
     struct op *op = submit(fx, "", "b", 2);
     uint64_t first = op->submit.first_id;
     op->submit.state = JOB_SCHEDULED;
     op->submit.job_keys = (struct job_keys){slice_of(ones, 8), slice_str("gg"), {0}, {0}};
-    become(fx, first, JOB_READY);
-    become(fx, first + ID_STEP, JOB_READY);
+    set_job_state(fx, first, JOB_READY);
+    set_job_state(fx, first + ID_STEP, JOB_READY);
     commit(fx);
     assert_int_equal(fx_rows(fx, TABLE_GROUP), 0);
     fx_end(fx, id, 1, JOB_COMPLETED);
@@ -228,9 +231,9 @@ static void test_a_waiter_is_judged_when_it_is_due_and_then_joins_its_group(void
 static void test_a_long_line_goes_in_slices_and_holds_up_no_other(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t a = members(fx, "a", 1), b = members(fx, "b", 1);
+    uint64_t a = submit_members(fx, "a", 1), b = submit_members(fx, "b", 1);
     submit(fx, "", "a", 1500);
-    uint64_t other = waiter(fx, "", "b", RUN_IF_COMPLETED);
+    uint64_t other = submit_waiter(fx, "", "b", RUN_IF_COMPLETED);
     commit(fx);
     fx_end(fx, a, 1, JOB_COMPLETED);
     fx_end(fx, b, 1, JOB_COMPLETED);
@@ -253,16 +256,16 @@ static void test_refusals_change_nothing_and_duplicates_stay_duplicates(void **s
     fx_keys(fx, op, (const char *[]){"old"});
     fx_end(fx, op->submit.first_id, 1, JOB_COMPLETED);
     submit(fx, "", "b,typo", 1);
-    assert_int_equal(outcome(fx, 0), SUBMIT_TOO_FEW_MEMBERS);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_TOO_FEW_MEMBERS);
     submit(fx, "", "b", 1)->access = &elsewhere;
-    assert_int_equal(outcome(fx, 0), SUBMIT_DENIED);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_DENIED);
     assert_int_equal(state_of(fx, "b"), JOB_BATCH_OPEN);
     submit(fx, "", "b,empty", 1)->submit.terms.expect = 0;
-    assert_int_equal(outcome(fx, 0), SUBMIT_NEW);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_NEW);
     assert_int_equal(state_of(fx, "empty"), JOB_BATCH_COMPLETED);
     op = submit(fx, "b", "", 2);
     fx_keys(fx, op, (const char *[]){"old", "new"});
-    assert_int_equal(outcome(fx, 0), SUBMIT_DUPLICATE);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_DUPLICATE);
     assert_int_equal(op->submit.outcomes[1], SUBMIT_BATCH_ENDED);
     assert_int_equal(op->submit.ids[1], 0);
     assert_int_equal(fx_rows(fx, TABLE_KEY), 1);
@@ -272,21 +275,21 @@ static void test_refusals_change_nothing_and_duplicates_stay_duplicates(void **s
 static void test_a_sealed_batch_waits_only_for_younger_ones(void **state)
 {
     struct fixture *fx = *state;
-    fx_end(fx, members(fx, "done", 1), 1, JOB_COMPLETED);
-    members(fx, "a", 1);
-    waiter(fx, "b", "a", RUN_IF_COMPLETED);
-    waiter(fx, "c", "b", RUN_IF_COMPLETED);
-    waiter(fx, "a", "c", RUN_IF_COMPLETED);
-    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CYCLE);
-    waiter(fx, "nested", "done", RUN_IF_COMPLETED);
-    waiter(fx, "a", "nested,done", RUN_IF_COMPLETED);
-    assert_int_equal(outcome(fx, 0), SUBMIT_NEW);
-    waiter(fx, "nested", "a", RUN_IF_COMPLETED);
-    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CYCLE);
+    fx_end(fx, submit_members(fx, "done", 1), 1, JOB_COMPLETED);
+    submit_members(fx, "a", 1);
+    submit_waiter(fx, "b", "a", RUN_IF_COMPLETED);
+    submit_waiter(fx, "c", "b", RUN_IF_COMPLETED);
+    submit_waiter(fx, "a", "c", RUN_IF_COMPLETED);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CYCLE);
+    submit_waiter(fx, "nested", "done", RUN_IF_COMPLETED);
+    submit_waiter(fx, "a", "nested,done", RUN_IF_COMPLETED);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_NEW);
+    submit_waiter(fx, "nested", "a", RUN_IF_COMPLETED);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CYCLE);
 }
 
-static void import(struct fixture *fx, const char *batch, struct job_batch_terms terms,
-                   uint32_t count)
+static void submit_import(struct fixture *fx, const char *batch, struct job_batch_terms terms,
+                          uint32_t count)
 {
     submit(fx, batch, *batch ? "" : "b", count)->submit.terms = terms;
 }
@@ -294,25 +297,25 @@ static void import(struct fixture *fx, const char *batch, struct job_batch_terms
 static void test_an_import_adds_what_is_missing_and_nothing_twice(void **state)
 {
     struct fixture *fx = *state;
-    import(fx, "b", (struct job_batch_terms){.source = 7, .position = 1}, 1);
-    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
-    import(fx, "b", (struct job_batch_terms){.source = 7}, 2);
-    import(fx, "b", (struct job_batch_terms){.source = 8}, 1);
-    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
-    import(fx, "b", (struct job_batch_terms){.source = 7, .position = 3, .seal = true}, 1);
-    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
+    submit_import(fx, "b", (struct job_batch_terms){.source = 7, .position = 1}, 1);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
+    submit_import(fx, "b", (struct job_batch_terms){.source = 7}, 2);
+    submit_import(fx, "b", (struct job_batch_terms){.source = 8}, 1);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
+    submit_import(fx, "b", (struct job_batch_terms){.source = 7, .position = 3, .seal = true}, 1);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
     assert_int_equal(state_of(fx, "b"), JOB_BATCH_OPEN);
     for (int again = 0; again < 2; again++) {
-        import(fx, "b", (struct job_batch_terms){.source = 7, .seal = true}, 3);
-        assert_int_equal(outcome(fx, 2), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
+        submit_import(fx, "b", (struct job_batch_terms){.source = 7, .seal = true}, 3);
+        assert_int_equal(commit_and_get_outcome(fx, 2), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
         assert_int_equal(state_of(fx, "b"), JOB_BATCH_RUNNING);
-        import(fx, "", (struct job_batch_terms){.source = 7, .position = 3}, 1);
-        assert_int_equal(outcome(fx, 0), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
+        submit_import(fx, "", (struct job_batch_terms){.source = 7, .position = 3}, 1);
+        assert_int_equal(commit_and_get_outcome(fx, 0), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
     }
     assert_int_equal(fx_counters(fx, "q").submitted, 4);
 }
 
-static uint64_t cancel(struct fixture *fx, const char *name, uint64_t after)
+static uint64_t cancel_batches(struct fixture *fx, const char *name, uint64_t after)
 {
     struct op *op = fx_op(fx, OP_BATCH_CANCEL);
     op->batch_cancel.name = slice_str(name);
@@ -325,21 +328,21 @@ static void test_batches_are_cancelled_in_slices_unless_they_have_completed(void
 {
     struct fixture *fx = *state;
     char name[16];
-    fx_end(fx, members(fx, "x/done", 1), 1, JOB_COMPLETED);
-    members(fx, "y", 1);
+    fx_end(fx, submit_members(fx, "x/done", 1), 1, JOB_COMPLETED);
+    submit_members(fx, "y", 1);
     for (int i = 0; i <= JOB_BATCH_CANCEL_MAX; i++) {
         snprintf(name, sizeof name, "x/%d", i);
-        members(fx, name, 1);
+        submit_members(fx, name, 1);
     }
-    uint64_t id = waiter(fx, "", "x/0,x/done", RUN_IF_COMPLETED);
-    uint64_t last = cancel(fx, "x/*", 0);
+    uint64_t id = submit_waiter(fx, "", "x/0,x/done", RUN_IF_COMPLETED);
+    uint64_t last = cancel_batches(fx, "x/*", 0);
     assert_false(batch_of(fx, name).cancelled);
-    assert_int_equal(cancel(fx, "x/*", last), 0);
-    cancel(fx, "x/done", 0);
+    assert_int_equal(cancel_batches(fx, "x/*", last), 0);
+    cancel_batches(fx, "x/done", 0);
     assert_int_equal(state_of(fx, "x/done"), JOB_BATCH_COMPLETED);
     assert_int_equal(state_of(fx, "y"), JOB_BATCH_OPEN);
-    members(fx, name, 1);
-    assert_int_equal(outcome(fx, 0), SUBMIT_BATCH_ENDED);
+    submit_members(fx, name, 1);
+    assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_ENDED);
     unblock(fx, 8, false);
     assert_int_equal(flags_of(fx, id), FAILS);
 }
@@ -361,12 +364,12 @@ static void test_results_are_counted_instead_of_kept_on_a_full_disk(void **state
 static void test_a_parked_member_that_is_deleted_by_age_is_lost(void **state)
 {
     struct fixture *fx = *state;
-    become(fx, members(fx, "b", 1), JOB_PARKED);
-    uint64_t id = waiter(fx, "", "b", RUN_IF_COMPLETED);
+    set_job_state(fx, submit_members(fx, "b", 1), JOB_PARKED);
+    uint64_t id = submit_waiter(fx, "", "b", RUN_IF_COMPLETED);
     commit(fx);
-    for (int i = 0; i < 2; i++) { /* ages count an hour after a jump of the clock */
+    for (int i = 0; i < 2; i++) { /* after a clock jump, nothing is trimmed for an hour */
         fx->wall_ms += i ? DAY_MS / 2 : fx->options.parked_age_ms;
-        members(fx, "", 1);
+        submit_members(fx, "", 1);
         commit(fx);
     }
     assert_in_range(fx->b->flow->agenda_ms, 0, fx->wall_ms);
@@ -378,14 +381,14 @@ static const struct slice other_queue = {(const uint8_t *)"other", 5};
 static const struct access elsewhere = {.patterns = &other_queue, .count = 1};
 
 /* a1 has completed and keeps two results, a2 has a parked and a pending member, b1 goes on. */
-static uint64_t three_batches(struct fixture *fx)
+static uint64_t add_three_batches(struct fixture *fx)
 {
     struct op *op = submit(fx, "a1", "", 2);
     uint64_t first = op->submit.first_id;
     op->submit.spec->keep_result = 1;
-    become(fx, members(fx, "a2", 2), JOB_PARKED);
-    members(fx, "b1", 1);
-    waiter(fx, "", "a1", RUN_IF_COMPLETED); /* seals it */
+    set_job_state(fx, submit_members(fx, "a2", 2), JOB_PARKED);
+    submit_members(fx, "b1", 1);
+    submit_waiter(fx, "", "a1", RUN_IF_COMPLETED); /* seals it */
     for (uint64_t i = 0; i < 2; i++)
         fx_end(fx, first + i * ID_STEP, 1, JOB_COMPLETED)->result = slice_str("\x07");
     commit(fx);
@@ -419,7 +422,7 @@ static void test_batches_are_listed_by_name_state_and_right(void **state)
         {"a", "", ANY, 1, NULL, MUSTER_ENOTFOUND, "", "", 0},
     };
     struct fixture *fx = *state;
-    three_batches(fx);
+    add_three_batches(fx);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct op *op = fx_op(fx, OP_BATCHES);
         op->access = cases[i].access;
@@ -452,7 +455,7 @@ static struct op *results_of(struct fixture *fx, const char *name, uint64_t afte
 static void test_results_are_read_in_pages(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t first = three_batches(fx);
+    uint64_t first = add_three_batches(fx);
     const struct op *op = results_of(fx, "a1", 0, NULL);
     assert_int_equal(op->batch_results.rows[0].id, first);
     assert_true(slice_is(op->batch_results.rows[0].result, "\x07"));
@@ -466,8 +469,8 @@ static void test_results_are_read_in_pages(void **state)
 static void test_a_waiter_shows_the_batch_that_it_waits_for(void **state)
 {
     struct fixture *fx = *state;
-    three_batches(fx);
-    uint64_t id = waiter(fx, "", "b1", RUN_IF_COMPLETED);
+    add_three_batches(fx);
+    uint64_t id = submit_waiter(fx, "", "b1", RUN_IF_COMPLETED);
     commit(fx);
     struct op shown = fx_jobs(fx, id);
     assert_true(slice_is(shown.jobs.views[0].awaited->name, "b1"));
@@ -500,9 +503,9 @@ static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         fixture_again(state);
         struct fixture *fx = *state;
-        uint64_t first = members(fx, "b", 2);
-        become(fx, first + 256, JOB_PARKED);
-        waiter(fx, "", "b", RUN_IF_COMPLETED);
+        uint64_t first = submit_members(fx, "b", 2);
+        set_job_state(fx, first + 256, JOB_PARKED);
+        submit_waiter(fx, "", "b", RUN_IF_COMPLETED);
         commit(fx);
         struct job_batch b = batch_of(fx, "b");
         b.pending = cases[i].pending;

@@ -1,9 +1,9 @@
-/* test_defaults.c: defaults of kinds and queues are kept, jobs say which they got, and the data are
- * of a newer format from the first one on. */
+/* test_defaults.c: the defaults of kinds and queues are stored, each job records which it has got,
+ * and the first default raises the store's format. */
 #include "broker/store/tables/meta.h"
 #include "tests/unit/broker/store/fixture.h"
 
-static struct defaults of(const char *name, bool kind)
+static struct defaults empty_defaults(const char *name, bool kind)
 {
     return (struct defaults){
         .name = slice_str(name), .of_kind = kind, .asked = job_request_empty()};
@@ -18,15 +18,15 @@ static uint64_t format_of(struct fixture *fx)
     return format;
 }
 
-static void they_are_kept_and_replaced(void **state)
+static void defaults_are_kept_and_replaced(void **state)
 {
     struct fixture *fx = *state;
-    struct defaults kind = of("same", true), queue = of("same", false);
+    struct defaults kind = empty_defaults("same", true), queue = empty_defaults("same", false);
     assert_int_equal(format_of(fx), STORE_FORMAT_FIRST);
     kind.asked.said = JOB_OPTION_BIT(JOB_OPTION_priority) | JOB_OPTION_BIT(JOB_OPTION_meta) |
                       JOB_OPTION_BIT(JOB_OPTION_max_attempts);
     kind.asked.priority = 3;
-    kind.asked.spec.max_attempts = MAX_ATTEMPTS_DEFAULT; /* as usual, and said */
+    kind.asked.spec.max_attempts = MAX_ATTEMPTS_DEFAULT; /* set, although it is the default */
     kind.asked.spec.meta = slice_str("team a");
     queue.asked.said = JOB_OPTION_BIT(JOB_OPTION_expires_in) | JOB_OPTION_BIT(JOB_OPTION_delay);
     queue.asked.expires_in_ms = DELAY_MAX_MS;
@@ -52,7 +52,7 @@ static void they_are_kept_and_replaced(void **state)
     kind.asked.said = 0;
     queue.asked.said = JOB_OPTION_BIT(JOB_OPTION_delay);
     fx_defaults(fx, &kind);
-    fx_defaults(fx, &kind); /* there is none */
+    fx_defaults(fx, &kind); /* the kind has no defaults left to remove */
     fx_defaults(fx, &queue);
     fx_commit(fx);
     fx_reopen(fx);
@@ -63,7 +63,7 @@ static void they_are_kept_and_replaced(void **state)
     boot_free(&boot);
 }
 
-static void jobs_say_which_they_got(void **state)
+static void jobs_record_which_defaults_they_got(void **state)
 {
     struct fixture *fx = *state;
     struct job_spec spec = job_spec_default;
@@ -97,7 +97,7 @@ static void jobs_say_which_they_got(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {BOTH(they_are_kept_and_replaced),
-                                       BOTH(jobs_say_which_they_got)};
+    const struct CMUnitTest tests[] = {BOTH(defaults_are_kept_and_replaced),
+                                       BOTH(jobs_record_which_defaults_they_got)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

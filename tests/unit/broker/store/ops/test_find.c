@@ -2,9 +2,9 @@
 #include "proto/base/rng.h"
 #include "tests/unit/broker/store/fixture.h"
 
-/* Commits and reads: by falling id, or by rising id. */
-static struct op find(struct fixture *fx, const struct job_search *search, uint64_t place,
-                      bool newest)
+/* Commits a search, and returns its page: by falling ID if `newest`, otherwise by rising ID. */
+static struct op commit_search(struct fixture *fx, const struct job_search *search, uint64_t place,
+                               bool newest)
 {
     struct op *op = fx_op(fx, OP_LIST);
     op->list.state = LIST_ANY;
@@ -16,12 +16,12 @@ static struct op find(struct fixture *fx, const struct job_search *search, uint6
     return fx_take(op);
 }
 
-/* These are found, in this order and the other way round. */
-static void expect(struct fixture *fx, const struct job_search *search, const uint64_t *ids,
-                   uint32_t count)
+/* Checks that the search finds exactly `ids`, in both directions. */
+static void expect_found(struct fixture *fx, const struct job_search *search, const uint64_t *ids,
+                         uint32_t count)
 {
     for (int newest = 0; newest < 2; newest++) {
-        struct op op = find(fx, search, newest ? UINT64_MAX : 0, newest);
+        struct op op = commit_search(fx, search, newest ? UINT64_MAX : 0, newest);
         assert_int_equal(op.list.count, count);
         assert_false(op.list.more);
         for (uint32_t i = 0; i < count; i++)
@@ -32,10 +32,11 @@ static void expect(struct fixture *fx, const struct job_search *search, const ui
 
 static void expect_words(struct fixture *fx, const char *words, const uint64_t *ids, uint32_t count)
 {
-    expect(fx, &(struct job_search){.text = slice_str(words)}, ids, count);
+    expect_found(fx, &(struct job_search){.text = slice_str(words)}, ids, count);
 }
 
-/* A text of msgpack, with the number of the job at its end. */
+/* Args that are one msgpack string. Its length includes the job's number, which fx_submit()
+ * appends. */
 #define ARGS(length, text) length text
 
 static uint64_t submit(struct fixture *fx, uint32_t lane, const char *args)
@@ -87,9 +88,9 @@ static void words_are_found(void **state)
     expect_words(fx, "sent ada-0", &kept, 1);
     expect_words(fx, "port", &plain, 1);
     expect_words(fx, "bob-1", NULL, 0);
-    expect(fx, &(struct job_search){.text = slice_str("ada"), .no_values = true},
-           (uint64_t[]){parked, failed}, 2);
-    expect(fx, &(struct job_search){.text = slice_str("sent"), .no_values = true}, NULL, 0);
+    expect_found(fx, &(struct job_search){.text = slice_str("ada"), .no_values = true},
+                 (uint64_t[]){parked, failed}, 2);
+    expect_found(fx, &(struct job_search){.text = slice_str("sent"), .no_values = true}, NULL, 0);
     expect_words(fx, " ", (uint64_t[]){waits, parked, plain, kept, failed}, 5);
 }
 
@@ -109,18 +110,19 @@ static void ends_are_found(void **state)
             (void)fx_end(fx, ids[5 - i], 1, JOB_COMPLETED);
         fx_commit(fx);
     }
-    expect(fx, &(struct job_search){.ended = true}, ids + 1, 5);
-    expect(fx, &(struct job_search){.ended = true, .since_ms = from + 60000}, ids + 1, 4);
-    expect(fx,
-           &(struct job_search){.ended = true, .since_ms = from + 60000, .until_ms = from + 180000},
-           ids + 3, 2);
-    expect(fx, &(struct job_search){.ended = true, .since_ms = from + 240001}, NULL, 0);
-    expect(fx, &(struct job_search){.end = ids[2]}, ids, 2);
-    expect(fx, &(struct job_search){.end = ids[2], .ended = true}, ids + 1, 1);
+    expect_found(fx, &(struct job_search){.ended = true}, ids + 1, 5);
+    expect_found(fx, &(struct job_search){.ended = true, .since_ms = from + 60000}, ids + 1, 4);
+    expect_found(
+        fx,
+        &(struct job_search){.ended = true, .since_ms = from + 60000, .until_ms = from + 180000},
+        ids + 3, 2);
+    expect_found(fx, &(struct job_search){.ended = true, .since_ms = from + 240001}, NULL, 0);
+    expect_found(fx, &(struct job_search){.end = ids[2]}, ids, 2);
+    expect_found(fx, &(struct job_search){.end = ids[2], .ended = true}, ids + 1, 1);
 }
 
-/* Nothing is found: each call looks at some, says how far, and gets on; small jobs by number, large
- * ones by their size. */
+/* The search finds nothing. Each call examines a bounded part, limited by the number of small jobs
+ * or the size of large ones, and returns where the next call goes on. */
 static void work_is_bounded(void **state)
 {
     struct fixture *fx = *state;
@@ -142,7 +144,7 @@ static void work_is_bounded(void **state)
         uint64_t place = newest ? UINT64_MAX : 0;
         int calls = 0;
         for (bool more = true; more; calls++) {
-            struct op op = find(fx, &search, place, newest);
+            struct op op = commit_search(fx, &search, place, newest);
             assert_int_equal(op.list.count, 0);
             assert_true(!op.list.more || (newest ? op.list.last < place : op.list.last > place));
             place = op.list.last;
@@ -173,16 +175,16 @@ static void failing_jobs_by_failures_and_time(void **state)
     fx_lane(fx, 1, "default", "mail");
     for (int i = 0; i < 4; i++)
         ids[i] = submit(fx, 1, ARGS("\xa1", "a"));
-    expect(fx, &(struct job_search){.failing = 1}, NULL, 0);
+    expect_found(fx, &(struct job_search){.failing = 1}, NULL, 0);
     fail_once(fx, ids[0], JOB_SCHEDULED, 1, 1000);
     fail_once(fx, ids[1], JOB_READY, 3, 2000);
     fail_once(fx, ids[2], JOB_PARKED, 3, 2000);
-    expect(fx, &(struct job_search){.failing = 1}, ids, 2);
-    expect(fx, &(struct job_search){.failing = 3}, ids + 1, 1);
-    expect(fx, &(struct job_search){.failing = 1, .since_ms = 2000}, ids + 1, 1);
-    expect(fx, &(struct job_search){.failing = 1, .until_ms = 2000}, ids, 1);
+    expect_found(fx, &(struct job_search){.failing = 1}, ids, 2);
+    expect_found(fx, &(struct job_search){.failing = 3}, ids + 1, 1);
+    expect_found(fx, &(struct job_search){.failing = 1, .since_ms = 2000}, ids + 1, 1);
+    expect_found(fx, &(struct job_search){.failing = 1, .until_ms = 2000}, ids, 1);
     fx_reopen(fx);
-    expect(fx, &(struct job_search){.failing = 1}, ids, 2);
+    expect_found(fx, &(struct job_search){.failing = 1}, ids, 2);
 }
 
 /* ---- few among many ---- */
@@ -198,7 +200,8 @@ static int counted_get(struct engine *e, enum table table, struct slice key, str
     return uncounted->get(e, table, key, ret);
 }
 
-/* The first page, newest first, is complete, and reads only a small part of MANY jobs. */
+/* Checks that the first page, newest first, is complete, and that the store has read only a small
+ * part of the MANY jobs for it. */
 static void expect_cheap(struct fixture *fx, int state, struct job_search search, uint32_t count)
 {
     struct engine_type counting = *(uncounted = fx->engine->type);
@@ -262,7 +265,8 @@ static void recent_among_parked(void **state)
     expect_cheap(fx, JOB_PARKED, recent, 2);
 }
 
-/* One call cannot sort them all, and the one that was parked last comes first. */
+/* One call cannot sort so many recently parked jobs. The job that was parked last has the lowest
+ * ID, and must still come first. */
 static void very_many_recent(void **state)
 {
     struct fixture *fx = *state;
@@ -273,7 +277,8 @@ static void very_many_recent(void **state)
     fx->wall_ms = since_ms;
     (void)park_new(fx, LOOK_MAX);
     park(fx, first, ++fx->wall_ms, "");
-    struct op op = find(fx, &(struct job_search){.ended = true, .since_ms = since_ms}, 0, false);
+    struct op op =
+        commit_search(fx, &(struct job_search){.ended = true, .since_ms = since_ms}, 0, false);
     assert_int_equal(op.list.count, 100);
     assert_int_equal(op.list.views[0].id, first);
     blob_unref(op.memory);
@@ -329,7 +334,7 @@ static struct op random_search(const struct fixture *fx, struct rng *rng)
     return op;
 }
 
-static bool selects(const struct op *op, const struct job_view *job)
+static bool search_matches(const struct op *op, const struct job_view *job)
 {
     const struct job_search *search = &op->list.search;
     bool parked = job->head.state == JOB_PARKED;
@@ -351,7 +356,7 @@ static void expect_selected(struct fixture *fx, struct op search, const struct j
     uint32_t count = 0, found = 0;
     for (uint32_t i = 0; i < SEEDED_JOBS; i++) {
         const struct job_view *job = &all[search.list.before ? SEEDED_JOBS - 1 - i : i];
-        if (selects(&search, job))
+        if (search_matches(&search, job))
             wanted[count++] = job->id;
     }
     for (bool more = true; more;) {

@@ -1,5 +1,5 @@
-/* test_pg.c: what PostgreSQL adds to the store's contract: the log has all of it, once, also when a
- * connection ends in the middle, and only one broker writes it. */
+/* test_pg.c: what PostgreSQL adds to the store's contract. The log has each commit exactly once,
+ * even if a connection ends in the middle of one, and only one broker writes the log. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include <poll.h>
@@ -17,19 +17,19 @@
 /* A connection of the test's own. */
 static struct db db;
 
-static int up(void **state)
+static int set_up(void **state)
 {
     int error = fixture_pg(state);
     return error ? error : db_open(&db, pg_server(), "test");
 }
 
-static int down(void **state)
+static int tear_down(void **state)
 {
     db_close(&db);
     return fixture_down(state);
 }
 
-static uint64_t ask(const char *format, uint32_t shard)
+static uint64_t query_number(const char *format, uint32_t shard)
 {
     char sql[256];
     uint64_t number;
@@ -38,8 +38,8 @@ static uint64_t ask(const char *format, uint32_t shard)
     return number;
 }
 
-/* Of all rows but the copy's own. */
-static uint32_t sum_of(struct fixture *fx)
+/* The checksum leaves out the one row that describes the local copy itself. */
+static uint32_t checksum_of_rows(struct fixture *fx)
 {
     uint32_t sum = 0;
     assert_int_equal(engine_begin(fx->engine), 0);
@@ -59,7 +59,7 @@ static uint32_t sum_of(struct fixture *fx)
 }
 
 /* Submits, ends and updates: rows come, change and go. */
-static void work(struct fixture *fx, int rounds)
+static void commit_rounds(struct fixture *fx, int rounds)
 {
     for (int i = 0; i < rounds; i++) {
         struct op *op = fx_submit(fx, 1, 20, "some args ");
@@ -75,36 +75,37 @@ static void the_log_makes_the_same_copy(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    work(fx, 10);
-    uint32_t sum = sum_of(fx);
+    commit_rounds(fx, 10);
+    uint32_t sum = checksum_of_rows(fx);
     local_copy_invalidate(fx->dir);
     fx_reopen(fx);
-    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(checksum_of_rows(fx), sum);
     assert_int_equal(fx_rows(fx, TABLE_READY), 10);
     fx_verify(fx);
 }
 
-/* Until the log has been cut behind a snapshot. */
+/* Commits until a snapshot is written and the log before it is deleted. */
 static void work_until_snapshot(struct fixture *fx)
 {
     fx->pg.snapshot_bytes = 1;
     fx_reopen(fx);
     fx_lane(fx, 1, "default", "mail");
-    for (int i = 0;
-         i < 100 && ask("SELECT min(number) FROM muster.log WHERE shard = ", fx->pg.shard) == 1;
+    for (int i = 0; i < 100 && query_number("SELECT min(number) FROM muster.log WHERE shard = ",
+                                            fx->pg.shard) == 1;
          i++)
-        work(fx, 60);
-    assert_true(ask("SELECT min(number) FROM muster.log WHERE shard = ", fx->pg.shard) > 1);
+        commit_rounds(fx, 60);
+    assert_true(query_number("SELECT min(number) FROM muster.log WHERE shard = ", fx->pg.shard) >
+                1);
 }
 
 static void a_snapshot_makes_the_same_copy(void **state)
 {
     struct fixture *fx = *state;
     work_until_snapshot(fx);
-    uint32_t sum = sum_of(fx);
+    uint32_t sum = checksum_of_rows(fx);
     local_copy_invalidate(fx->dir);
     fx_reopen(fx);
-    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(checksum_of_rows(fx), sum);
     fx_verify(fx);
 }
 
@@ -114,7 +115,7 @@ static void half_a_snapshot_is_no_copy(void **state)
     struct fixture *fx = *state;
     struct local_copy copy;
     work_until_snapshot(fx);
-    uint32_t sum = sum_of(fx);
+    uint32_t sum = checksum_of_rows(fx);
     engine_destroy(store_detach(&fx->store));
     local_copy_invalidate(fx->dir);
     assert_int_equal(local_copy_open(&copy, &fx->options), 0);
@@ -129,7 +130,7 @@ static void half_a_snapshot_is_no_copy(void **state)
     assert_int_equal(local_copy_follow(&copy, &db, fx->pg.shard), 0);
     local_copy_close(&copy);
     assert_int_equal(engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why), 0);
-    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(checksum_of_rows(fx), sum);
     assert_int_equal(
         store_open_engine(&fx->store, fx->engine, &fx->options, fx->why, sizeof fx->why), 0);
 }
@@ -140,21 +141,22 @@ static void a_copy_of_lost_commits_is_made_anew(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint32_t sum = sum_of(fx);
-    uint64_t last = ask("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
-    work(fx, 3);
+    uint32_t sum = checksum_of_rows(fx);
+    uint64_t last = query_number("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
+    commit_rounds(fx, 3);
     engine_destroy(store_detach(&fx->store));
     assert_int_equal(db_run(&db, "DELETE FROM muster.log WHERE shard = %u AND number > %llu",
                             fx->pg.shard, (unsigned long long)last),
                      0);
     assert_int_equal(engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why), 0);
-    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(checksum_of_rows(fx), sum);
     assert_int_equal(
         store_open_engine(&fx->store, fx->engine, &fx->options, fx->why, sizeof fx->why), 0);
 }
 
-/* Only in the copy, and only who reads that table notices. */
-static void damage(struct fixture *fx, enum table table)
+/* Adds a damaged row to the local copy alone. It goes unnoticed until something reads that
+ * table. */
+static void damage_local_copy(struct fixture *fx, enum table table)
 {
     struct engine *copy = fx->engine->copy;
     assert_int_equal(engine_begin(copy), 0);
@@ -167,7 +169,7 @@ static void a_damaged_copy_is_made_anew(void **state)
     struct fixture *fx = *state;
     struct boot boot;
     fx_lane(fx, 1, "default", "mail");
-    damage(fx, TABLE_DEFAULTS); /* which only store_boot() reads */
+    damage_local_copy(fx, TABLE_DEFAULTS); /* which only store_boot() reads */
     store_close(&fx->store);
     if (store_open_pg(&fx->store, &boot, &fx->options, &fx->pg, fx->why, sizeof fx->why) != 0)
         fail_msg("%s", fx->why);
@@ -182,7 +184,7 @@ static void a_snapshot_has_no_damaged_record(void **state)
     struct fixture *fx = *state;
     int error = 0;
     fx_lane(fx, 1, "default", "mail");
-    damage(fx, TABLE_DEFAULTS);
+    damage_local_copy(fx, TABLE_DEFAULTS);
     fx->pg.snapshot_bytes = 1;
     fx_reopen(fx);
     for (int i = 0; i < 1000 && !error; i++) {
@@ -192,22 +194,24 @@ static void a_snapshot_has_no_damaged_record(void **state)
     }
     assert_int_equal(error, MUSTER_EDAMAGED);
     assert_non_null(strstr(fx->why, "the local copy is damaged"));
-    assert_int_equal(ask("SELECT count(*) FROM muster.snap WHERE shard = ", fx->pg.shard), 0);
+    assert_int_equal(query_number("SELECT count(*) FROM muster.snap WHERE shard = ", fx->pg.shard),
+                     0);
     fx_reopen(fx);
     fx_verify(fx);
 }
 
-static void who_was_replaced_writes_nothing(void **state)
+static void a_replaced_broker_writes_nothing(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t last = ask("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
-    (void)ask("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
-              fx->pg.shard);
+    uint64_t last = query_number("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
+    (void)query_number("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
+                       fx->pg.shard);
     (void)fx_submit(fx, 1, 5, "late ");
     assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
     assert_non_null(strstr(fx->why, "another broker serves shard"));
-    assert_int_equal(ask("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard), last);
+    assert_int_equal(
+        query_number("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard), last);
     for (int i = 0; i < 100 && !fx->serving.over; i++)
         poll(NULL, 0, 50);
     assert_true(fx->serving.over);
@@ -217,7 +221,7 @@ static void who_was_replaced_writes_nothing(void **state)
 /* Ends the broker's connections again and again. */
 static atomic_bool cutting;
 
-static void *cut(void *arg)
+static void *cut_connections(void *arg)
 {
     const struct fixture *fx = arg;
     int error = 0;
@@ -237,21 +241,21 @@ static void each_commit_happens_once(void **state)
     pthread_t thread;
     fx_lane(fx, 1, "default", "mail");
     cutting = true;
-    assert_int_equal(pthread_create(&thread, NULL, cut, fx), 0);
-    work(fx, 100);
+    assert_int_equal(pthread_create(&thread, NULL, cut_connections, fx), 0);
+    commit_rounds(fx, 100);
     cutting = false;
     void *failed;
     pthread_join(thread, &failed);
     assert_null(failed);
-    uint32_t sum = sum_of(fx);
+    uint32_t sum = checksum_of_rows(fx);
     assert_int_equal(fx_rows(fx, TABLE_READY), 100);
     local_copy_invalidate(fx->dir);
     fx_reopen(fx);
-    assert_int_equal(sum_of(fx), sum);
+    assert_int_equal(checksum_of_rows(fx), sum);
     fx_verify(fx);
 }
 
-/* Two jobs out of the inbox, whose rows have the highest ids. */
+/* Puts two rows into the inbox, and adds a submit of their jobs to the open batch. */
 static void submit_from_inbox(struct fixture *fx)
 {
     static uint8_t ids[16];
@@ -260,7 +264,7 @@ static void submit_from_inbox(struct fixture *fx)
                             " SELECT %u, 'mail', '{}', 'key', '{}' FROM generate_series(1, 2)",
                             fx->pg.shard),
                      0);
-    uint64_t last = ask("SELECT max(id) FROM muster.inbox WHERE shard = ", fx->pg.shard);
+    uint64_t last = query_number("SELECT max(id) FROM muster.inbox WHERE shard = ", fx->pg.shard);
     for (int i = 0; i < 16; i++)
         ids[i] = (uint8_t)((last - (uint64_t)(i / 8)) >> 8 * (i % 8));
     fx_submit(fx, 1, 2, "some args ")->submit.rows = slice_of(ids, sizeof ids);
@@ -272,9 +276,9 @@ static void rows_leave_the_inbox_with_their_jobs(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     submit_from_inbox(fx);
-    assert_int_equal(ask(left, fx->pg.shard), 2);
+    assert_int_equal(query_number(left, fx->pg.shard), 2);
     fx_commit(fx);
-    assert_int_equal(ask(left, fx->pg.shard), 0);
+    assert_int_equal(query_number(left, fx->pg.shard), 0);
     assert_int_equal(fx_rows(fx, TABLE_READY), 2);
 
     /* What a person has locked holds up no commit. */
@@ -282,26 +286,27 @@ static void rows_leave_the_inbox_with_their_jobs(void **state)
     assert_int_equal(db_run(&db, "BEGIN; SELECT * FROM muster.inbox FOR UPDATE"), 0);
     fx_commit(fx);
     assert_int_equal(db_run(&db, "COMMIT"), 0);
-    assert_int_equal(ask(left, fx->pg.shard), 2);
-    assert_int_equal(ask("SELECT count(*) FROM muster.inbox_stored JOIN muster.inbox USING (id, "
-                         "tx) WHERE shard = ",
-                         fx->pg.shard),
-                     2);
+    assert_int_equal(query_number(left, fx->pg.shard), 2);
+    assert_int_equal(
+        query_number("SELECT count(*) FROM muster.inbox_stored JOIN muster.inbox USING (id, "
+                     "tx) WHERE shard = ",
+                     fx->pg.shard),
+        2);
 
     submit_from_inbox(fx);
-    (void)ask("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
-              fx->pg.shard);
+    (void)query_number("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
+                       fx->pg.shard);
     assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
-    assert_int_equal(ask(left, fx->pg.shard), 4);
+    assert_int_equal(query_number(left, fx->pg.shard), 4);
     assert_int_equal(db_run(&db, "DELETE FROM muster.inbox"), 0);
 }
 
 static int migrate(void)
 {
-    struct buf said;
-    buf_init(&said, 4096);
-    int error = pg_migrate(pg_server(), &said);
-    buf_fini(&said);
+    struct buf output;
+    buf_init(&output, 4096);
+    int error = pg_migrate(pg_server(), &output);
+    buf_fini(&output);
     return error;
 }
 
@@ -320,8 +325,8 @@ static void a_newer_schema_is_refused(void **state)
     assert_int_equal(migrate(), 0);
 }
 
-/* Any bytes: an error, and nothing is read beyond them. */
-static void what_is_no_change_is_said(void **state)
+/* A write set that is cut short gives an error, and nothing is read beyond its end. */
+static void an_invalid_write_set_is_refused(void **state)
 {
     struct fixture *fx = *state;
     struct buf b;
@@ -352,23 +357,17 @@ static void passwords_are_seen(void **state)
     assert_false(pg_has_password("host=a user=password"));
 }
 
-#define TEST(test) cmocka_unit_test_setup_teardown(test, up, down)
+#define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(the_log_makes_the_same_copy),
-        TEST(a_snapshot_makes_the_same_copy),
-        TEST(half_a_snapshot_is_no_copy),
-        TEST(a_copy_of_lost_commits_is_made_anew),
-        TEST(a_damaged_copy_is_made_anew),
-        TEST(a_snapshot_has_no_damaged_record),
-        TEST(who_was_replaced_writes_nothing),
-        TEST(each_commit_happens_once),
-        TEST(rows_leave_the_inbox_with_their_jobs),
-        TEST(a_newer_schema_is_refused),
-        TEST(what_is_no_change_is_said),
-        cmocka_unit_test(passwords_are_seen),
+        TEST(the_log_makes_the_same_copy),          TEST(a_snapshot_makes_the_same_copy),
+        TEST(half_a_snapshot_is_no_copy),           TEST(a_copy_of_lost_commits_is_made_anew),
+        TEST(a_damaged_copy_is_made_anew),          TEST(a_snapshot_has_no_damaged_record),
+        TEST(a_replaced_broker_writes_nothing),     TEST(each_commit_happens_once),
+        TEST(rows_leave_the_inbox_with_their_jobs), TEST(a_newer_schema_is_refused),
+        TEST(an_invalid_write_set_is_refused),      cmocka_unit_test(passwords_are_seen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

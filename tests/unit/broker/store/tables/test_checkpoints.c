@@ -1,4 +1,4 @@
-/* test_checkpoints.c: where jobs can go on: which value counts, and how long it is kept. */
+/* test_checkpoints.c: which of a job's checkpoints counts, and how long it is kept. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include "broker/store/backup/verify.h"
@@ -11,14 +11,15 @@ static uint64_t submit(struct fixture *fx)
     return id;
 }
 
-static void write(struct fixture *fx, uint64_t id, uint32_t run, uint32_t number, const char *value)
+static void write_checkpoint(struct fixture *fx, uint64_t id, uint32_t run, uint32_t number,
+                             const char *value)
 {
     fx_checkpoint(fx, id, run, number, value);
     fx_commit(fx);
 }
 
-/* "": the job has none. */
-static void expect(struct fixture *fx, uint64_t id, const char *value)
+/* Checks the job's stored checkpoint. The value "" means that it has none. */
+static void expect_checkpoint(struct fixture *fx, uint64_t id, const char *value)
 {
     struct op show = fx_jobs(fx, id);
     const struct job_view *v = show.jobs.views;
@@ -28,7 +29,7 @@ static void expect(struct fixture *fx, uint64_t id, const char *value)
     blob_unref(show.memory);
 }
 
-static void update(struct fixture *fx, uint64_t id, uint8_t state)
+static void set_job_state(struct fixture *fx, uint64_t id, uint8_t state)
 {
     struct job_head head = fx_failed_head(fx, id, state);
     fx_update(fx, &head);
@@ -39,23 +40,23 @@ static void the_newest_counts(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
-    expect(fx, id, "");
-    write(fx, id, 1, 1, "page1");
-    write(fx, id, 1, 3, "page3");
-    expect(fx, id, "page3");
-    write(fx, id, 1, 3, "again");
-    write(fx, id, 1, 2, "page2");
-    expect(fx, id, "page3");
-    write(fx, id, 2, 1, "next");
-    expect(fx, id, "next");
-    write(fx, id, 1, 9, "older run");
-    expect(fx, id, "next");
+    expect_checkpoint(fx, id, "");
+    write_checkpoint(fx, id, 1, 1, "page1");
+    write_checkpoint(fx, id, 1, 3, "page3");
+    expect_checkpoint(fx, id, "page3");
+    write_checkpoint(fx, id, 1, 3, "again");
+    write_checkpoint(fx, id, 1, 2, "page2");
+    expect_checkpoint(fx, id, "page3");
+    write_checkpoint(fx, id, 2, 1, "next");
+    expect_checkpoint(fx, id, "next");
+    write_checkpoint(fx, id, 1, 9, "older run");
+    expect_checkpoint(fx, id, "next");
     assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 1);
     fx_verify(fx);
 }
 
-/* Two in one batch, and the change of the job behind them, as a run ends. */
-static void one_commit_has_it_with_the_retry(void **state)
+/* One batch has two checkpoints and then the job's update, as happens when a run ends. */
+static void a_retry_gets_a_checkpoint_of_the_same_commit(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
@@ -72,66 +73,66 @@ static void one_commit_has_it_with_the_retry(void **state)
     blob_unref(page.memory);
 }
 
-static void it_survives_a_restart(void **state)
+static void a_checkpoint_survives_a_restart(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
-    write(fx, id, 1, 2, "page2");
+    write_checkpoint(fx, id, 1, 2, "page2");
     fx_reopen(fx);
-    expect(fx, id, "page2");
-    write(fx, id, 1, 1, "page1");
-    expect(fx, id, "page2");
+    expect_checkpoint(fx, id, "page2");
+    write_checkpoint(fx, id, 1, 1, "page1");
+    expect_checkpoint(fx, id, "page2");
     fx_end(fx, id, 1, JOB_COMPLETED);
     fx_commit(fx);
     assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
 }
 
-static void it_goes_with_the_job(void **state)
+static void a_checkpoint_is_deleted_with_its_job(void **state)
 {
     struct fixture *fx = *state;
     static const uint8_t ends[] = {JOB_COMPLETED, JOB_CANCELLED, JOB_EXPIRED, JOB_STATE_COUNT};
     for (size_t i = 0; i < 2 * sizeof ends; i++) {
         uint64_t id = submit(fx);
-        write(fx, id, 1, 1, "here");
+        write_checkpoint(fx, id, 1, 1, "here");
         bool has_row = i % 2;
         if (has_row)
-            update(fx, id, JOB_SCHEDULED);
-        expect(fx, id, "here");
+            set_job_state(fx, id, JOB_SCHEDULED);
+        expect_checkpoint(fx, id, "here");
         fx_end(fx, id, 1, ends[i / 2])->flags = has_row ? JOB_HAS_ROW : 0;
         fx_commit(fx);
-        expect(fx, id, "");
+        expect_checkpoint(fx, id, "");
         assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
     }
     fx_verify(fx);
 }
 
-static void it_stays_while_the_job_is_parked(void **state)
+static void a_parked_job_keeps_its_checkpoint(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
-    write(fx, id, 1, 1, "here");
-    update(fx, id, JOB_PARKED);
-    expect(fx, id, "here");
+    write_checkpoint(fx, id, 1, 1, "here");
+    set_job_state(fx, id, JOB_PARKED);
+    expect_checkpoint(fx, id, "here");
     fx_reopen(fx);
-    expect(fx, id, "here");
-    update(fx, id, JOB_READY); /* retried */
-    expect(fx, id, "here");
-    update(fx, id, JOB_PARKED);
+    expect_checkpoint(fx, id, "here");
+    set_job_state(fx, id, JOB_READY); /* retried */
+    expect_checkpoint(fx, id, "here");
+    set_job_state(fx, id, JOB_PARKED);
     fx->wall_ms += fx->options.parked_age_ms;
     fx_lane(fx, 2, "default", "other");
     fx->wall_ms += 3600000;
-    fx_lane(fx, 3, "default", "others"); /* any commit lets old ones go */
-    expect(fx, id, "");
+    fx_lane(fx, 3, "default", "others"); /* any commit trims old parked jobs */
+    expect_checkpoint(fx, id, "");
     assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
 }
 
-/* Whoever orders it: in the same commit as the new run. */
-static void a_retry_from_the_start_drops_it(void **state)
+/* The checkpoint is dropped in the same commit that makes the job ready. */
+static void a_retry_from_the_start_drops_the_checkpoint(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
-    write(fx, id, 1, 1, "here");
-    update(fx, id, JOB_PARKED);
+    write_checkpoint(fx, id, 1, 1, "here");
+    set_job_state(fx, id, JOB_PARKED);
     struct job_head head = fx_failed_head(fx, id, JOB_READY);
     struct op *op = fx_update(fx, &head);
     op->update.from_start = op->update.want = true;
@@ -140,17 +141,17 @@ static void a_retry_from_the_start_drops_it(void **state)
     assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);
 }
 
-/* Else the settings would keep many times what they say. */
-static void it_counts_in_the_space_of_parked_jobs(void **state)
+/* Otherwise, parked jobs could take many times the space that the settings allow. */
+static void a_checkpoint_counts_in_the_space_of_parked_jobs(void **state)
 {
     struct fixture *fx = *state;
     static char large[CHECKPOINT_MAX_BYTES];
     memset(large, 'c', sizeof large - 1);
     uint64_t id = submit(fx);
-    write(fx, id, 1, 1, large);
-    update(fx, id, JOB_PARKED);
+    write_checkpoint(fx, id, 1, 1, large);
+    set_job_state(fx, id, JOB_PARKED);
     assert_true(fx->store->parked_bytes >= sizeof large - 1);
-    update(fx, id, JOB_READY);
+    set_job_state(fx, id, JOB_READY);
     assert_int_equal(fx->store->parked_bytes, 0);
     fx_verify(fx);
 }
@@ -175,7 +176,7 @@ static void a_run_that_was_given_up_may_go_on(void **state)
         op->checkpoint.rows = &row;
         op->checkpoint.count = 1;
         fx_commit(fx);
-        expect(fx, id, writes[i].value);
+        expect_checkpoint(fx, id, writes[i].value);
     }
     head.flags = 0; /* parked by failures: its run is over */
     fx_update(fx, &head);
@@ -184,28 +185,28 @@ static void a_run_that_was_given_up_may_go_on(void **state)
     op->checkpoint.rows = &row;
     op->checkpoint.count = 1;
     fx_commit(fx);
-    expect(fx, id, "late");
+    expect_checkpoint(fx, id, "late");
 }
 
 /* Older programs refuse the data only when there is something that they would not understand. */
-static void the_format_is_raised_by_the_first(void **state)
+static void the_first_checkpoint_raises_the_format(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
     fx_end(fx, fx_submit(fx, 1, 1, "b")->submit.first_id, 1, JOB_COMPLETED);
     fx_commit(fx);
     assert_true(fx->store->format < 4);
-    write(fx, id, 1, 1, "here");
+    write_checkpoint(fx, id, 1, 1, "here");
     assert_int_equal(fx->store->format, 4);
     fx_reopen(fx);
     assert_int_equal(fx->store->format, 4);
 }
 
-static void verify_finds_a_damaged_one(void **state)
+static void verify_finds_a_damaged_checkpoint(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
-    write(fx, id, 1, 1, "here");
+    write_checkpoint(fx, id, 1, 1, "here");
     fx_verify(fx);
     struct key k;
     struct slice value;
@@ -229,15 +230,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH(the_newest_counts),
-        BOTH(one_commit_has_it_with_the_retry),
-        BOTH(it_survives_a_restart),
-        BOTH(it_goes_with_the_job),
-        BOTH(it_stays_while_the_job_is_parked),
-        BOTH(a_retry_from_the_start_drops_it),
-        BOTH(it_counts_in_the_space_of_parked_jobs),
+        BOTH(a_retry_gets_a_checkpoint_of_the_same_commit),
+        BOTH(a_checkpoint_survives_a_restart),
+        BOTH(a_checkpoint_is_deleted_with_its_job),
+        BOTH(a_parked_job_keeps_its_checkpoint),
+        BOTH(a_retry_from_the_start_drops_the_checkpoint),
+        BOTH(a_checkpoint_counts_in_the_space_of_parked_jobs),
         BOTH(a_run_that_was_given_up_may_go_on),
-        BOTH(the_format_is_raised_by_the_first),
-        BOTH(verify_finds_a_damaged_one),
+        BOTH(the_first_checkpoint_raises_the_format),
+        BOTH(verify_finds_a_damaged_checkpoint),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

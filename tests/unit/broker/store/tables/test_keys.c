@@ -1,4 +1,4 @@
-/* test_keys.c: who holds an idempotency key, after whatever end its job had. */
+/* test_keys.c: when an idempotency key is still held, for each way in which its job can end. */
 #include <stdio.h>
 
 #include "broker/store/tables/value_hash.h"
@@ -20,14 +20,14 @@ static int outcome(const struct op *op)
     return op->submit.outcomes ? op->submit.outcomes[0] : SUBMIT_NEW;
 }
 
-static int claim(struct fixture *fx, const char *key)
+static int try_key(struct fixture *fx, const char *key)
 {
     struct op *op = submit(fx, key, "a");
     fx_commit(fx);
     return outcome(op);
 }
 
-static uint64_t first(struct fixture *fx, const char *key)
+static uint64_t submit_new(struct fixture *fx, const char *key)
 {
     struct op *op = submit(fx, key, "a");
     fx_commit(fx);
@@ -35,7 +35,7 @@ static uint64_t first(struct fixture *fx, const char *key)
     return op->submit.first_id;
 }
 
-static struct end_row *end(struct fixture *fx, uint64_t id, uint8_t state, bool by_hand)
+static struct end_row *end_job(struct fixture *fx, uint64_t id, uint8_t state, bool by_hand)
 {
     struct end_row *r = fx_end(fx, id, 1, state);
     r->flags = JOB_HAS_ROW | JOB_KEYED;
@@ -74,29 +74,29 @@ static void an_end_by_hand_frees_the_key(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        uint64_t id = first(fx, rows[i].key);
-        assert_int_equal(claim(fx, rows[i].key), SUBMIT_DUPLICATE);
+        uint64_t id = submit_new(fx, rows[i].key);
+        assert_int_equal(try_key(fx, rows[i].key), SUBMIT_DUPLICATE);
         if (rows[i].parked)
             park(fx, id);
-        end(fx, id, rows[i].state, rows[i].by_hand);
+        end_job(fx, id, rows[i].state, rows[i].by_hand);
         fx_commit(fx);
         fx_reopen(fx);
-        assert_int_equal(claim(fx, rows[i].key), rows[i].then);
-        assert_int_equal(claim(fx, rows[i].key), SUBMIT_DUPLICATE);
+        assert_int_equal(try_key(fx, rows[i].key), rows[i].then);
+        assert_int_equal(try_key(fx, rows[i].key), SUBMIT_DUPLICATE);
     }
     fx_verify(fx);
 }
 
-/* A conflict is one with the job that holds the key, and with no other. */
+/* A submit conflicts only with the job that holds the key now, not with an earlier holder. */
 static void another_body_may_take_a_freed_key(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = first(fx, "k");
+    uint64_t id = submit_new(fx, "k");
     struct op *op = submit(fx, "k", "other");
     fx_commit(fx);
     assert_int_equal(outcome(op), SUBMIT_CONFLICT);
-    end(fx, id, JOB_CANCELLED, true);
+    end_job(fx, id, JOB_CANCELLED, true);
     op = submit(fx, "k", "other"); /* in the same commit */
     fx_commit(fx);
     assert_int_equal(outcome(op), SUBMIT_NEW);
@@ -111,31 +111,32 @@ static void a_run_that_goes_on_keeps_the_key(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = first(fx, "k");
-    end(fx, id, JOB_CANCELLED, true)->ran = true;
+    uint64_t id = submit_new(fx, "k");
+    end_job(fx, id, JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
-    assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
+    assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
     fx_op(fx, OP_STOPPED)->stopped.id = id;
     struct op *op = submit(fx, "k", "a");
     fx_commit(fx);
     assert_int_equal(outcome(op), SUBMIT_NEW);
-    /* One that ended otherwise meanwhile is no matter. */
+    /* An OP_STOPPED for a job that was not cancelled frees no key. */
     fx_op(fx, OP_STOPPED)->stopped.id = op->submit.first_id;
     fx_commit(fx);
-    assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
+    assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
 }
 
-/* After a restart nobody knows of the run, before the workers have spoken. */
+/* After a restart, the broker cannot know whether the run goes on until its workers have
+ * reported. */
 static void a_restart_keeps_the_key_until_all_is_settled(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t stopping = first(fx, "stopping"), doubt = first(fx, "doubt");
-    end(fx, stopping, JOB_CANCELLED, true)->ran = true;
+    uint64_t stopping = submit_new(fx, "stopping"), doubt = submit_new(fx, "doubt");
+    end_job(fx, stopping, JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
     struct boot boot = fx_boot(fx);
     boot_free(&boot);
-    end(fx, doubt, JOB_CANCELLED, true);
+    end_job(fx, doubt, JOB_CANCELLED, true);
     fx_commit(fx);
     static const char *const keys[] = {"stopping", "doubt"};
     for (int i = 0; i < 2; i++) {
@@ -143,44 +144,44 @@ static void a_restart_keeps_the_key_until_all_is_settled(void **state)
         op->submit.settled = false;
         fx_commit(fx);
         assert_int_equal(outcome(op), SUBMIT_DUPLICATE);
-        assert_int_equal(claim(fx, keys[i]), SUBMIT_NEW);
+        assert_int_equal(try_key(fx, keys[i]), SUBMIT_NEW);
     }
 }
 
-/* What says that a key is free goes with age; the key, which is older, is not held again by that.
- */
+/* The row that marks a key as free is deleted by age. That must not make the key, whose row is
+ * older, held again. */
 static void a_freed_key_stays_free(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = first(fx, "k");
+    uint64_t id = submit_new(fx, "k");
     fx->wall_ms += DAY_MS / 2;
-    end(fx, id, JOB_CANCELLED, true);
+    end_job(fx, id, JOB_CANCELLED, true);
     fx_commit(fx);
     assert_int_equal(fx_rows(fx, TABLE_KEY), 2);
     fx->wall_ms += DAY_MS + 1;
-    assert_int_equal(claim(fx, "k"), SUBMIT_NEW);
+    assert_int_equal(try_key(fx, "k"), SUBMIT_NEW);
     for (int i = 0; i < 3; i++)
-        assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
-    (void)first(fx, "other");
+        assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
+    (void)submit_new(fx, "other");
     assert_int_equal(fx_rows(fx, TABLE_KEY), 2);
 }
 
 /* A completed job's key is held for a day, whether or not it has been swept away by then. */
-static void a_day_is_a_day(void **state)
+static void a_key_is_held_for_exactly_a_day(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = first(fx, "k");
-    end(fx, id, JOB_COMPLETED, false);
+    uint64_t id = submit_new(fx, "k");
+    end_job(fx, id, JOB_COMPLETED, false);
     fx_commit(fx);
     fx->wall_ms += DAY_MS;
-    assert_int_equal(claim(fx, "k"), SUBMIT_DUPLICATE);
+    assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
     fx->wall_ms += 1;
-    assert_int_equal(claim(fx, "k"), SUBMIT_NEW);
+    assert_int_equal(try_key(fx, "k"), SUBMIT_NEW);
 }
 
-static uint64_t temporary(struct fixture *fx, const char *key)
+static uint64_t submit_temporary(struct fixture *fx, const char *key)
 {
     struct op *op = submit(fx, key, "a");
     op->submit.temporary_keys = true;
@@ -189,8 +190,8 @@ static uint64_t temporary(struct fixture *fx, const char *key)
     return op->submit.first_id;
 }
 
-/* A commit that writes, and so sweeps. */
-static void sweep(struct fixture *fx)
+/* Old keys are swept only in a commit that writes. */
+static void trigger_sweep(struct fixture *fx)
 {
     fx_submit(fx, 1, 1, "plain");
     fx_commit(fx);
@@ -200,59 +201,59 @@ static void a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job(void **stat
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t ended = temporary(fx, "ended"), slow = temporary(fx, "slow");
-    uint64_t chosen = first(fx, "chosen");
-    end(fx, ended, JOB_COMPLETED, false);
-    end(fx, chosen, JOB_COMPLETED, false);
+    uint64_t ended = submit_temporary(fx, "ended"), slow = submit_temporary(fx, "slow");
+    uint64_t chosen = submit_new(fx, "chosen");
+    end_job(fx, ended, JOB_COMPLETED, false);
+    end_job(fx, chosen, JOB_COMPLETED, false);
     submit(fx, "chosen", "a")->submit.temporary_keys = true; /* a duplicate changes nothing */
     fx_commit(fx);
     fx_reopen(fx);
     fx_verify(fx);
     fx->wall_ms += 10 * MINUTE_MS;
-    sweep(fx);
-    assert_int_equal(claim(fx, "ended"), SUBMIT_DUPLICATE);
+    trigger_sweep(fx);
+    assert_int_equal(try_key(fx, "ended"), SUBMIT_DUPLICATE);
     fx->wall_ms += 1;
-    assert_int_equal(claim(fx, "ended"), SUBMIT_NEW);
-    assert_int_equal(claim(fx, "chosen"), SUBMIT_DUPLICATE);
+    assert_int_equal(try_key(fx, "ended"), SUBMIT_NEW);
+    assert_int_equal(try_key(fx, "chosen"), SUBMIT_DUPLICATE);
     fx->wall_ms += 2 * DAY_MS;
-    sweep(fx);
-    assert_int_equal(claim(fx, "slow"), SUBMIT_DUPLICATE);
-    end(fx, slow, JOB_COMPLETED, false);
-    assert_int_equal(claim(fx, "slow"), SUBMIT_NEW);
+    trigger_sweep(fx);
+    assert_int_equal(try_key(fx, "slow"), SUBMIT_DUPLICATE);
+    end_job(fx, slow, JOB_COMPLETED, false);
+    assert_int_equal(try_key(fx, "slow"), SUBMIT_NEW);
 }
 
 static void a_temporary_key_is_freed_like_any_other(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t waiting = temporary(fx, "waiting"), running = temporary(fx, "running");
-    end(fx, waiting, JOB_CANCELLED, true);
-    assert_int_equal(claim(fx, "waiting"), SUBMIT_NEW);
+    uint64_t waiting = submit_temporary(fx, "waiting"), running = submit_temporary(fx, "running");
+    end_job(fx, waiting, JOB_CANCELLED, true);
+    assert_int_equal(try_key(fx, "waiting"), SUBMIT_NEW);
     fx->wall_ms += 60 * MINUTE_MS;
-    end(fx, running, JOB_CANCELLED, true)->ran = true;
+    end_job(fx, running, JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
-    sweep(fx);
-    assert_int_equal(claim(fx, "running"), SUBMIT_DUPLICATE);
+    trigger_sweep(fx);
+    assert_int_equal(try_key(fx, "running"), SUBMIT_DUPLICATE);
     fx_op(fx, OP_STOPPED)->stopped.id = running;
-    assert_int_equal(claim(fx, "running"), SUBMIT_NEW);
+    assert_int_equal(try_key(fx, "running"), SUBMIT_NEW);
 }
 
-/* Nobody ever said that the run has stopped. */
+/* The cancelled run is never reported as stopped. */
 static void a_blocked_key_goes_after_a_day(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    end(fx, temporary(fx, "k"), JOB_CANCELLED, true)->ran = true;
+    end_job(fx, submit_temporary(fx, "k"), JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
     fx->wall_ms += DAY_MS + 1;
-    sweep(fx);
+    trigger_sweep(fx);
     assert_int_equal(fx_rows(fx, TABLE_KEY), 0);
 }
 
 enum { PER_MINUTE = 100 };
 
 /* Submits a minute's jobs with keys in no order, or in rising order, and completes them. */
-static void busy_minute(struct fixture *fx, uint32_t minute, bool rising)
+static void run_busy_minute(struct fixture *fx, uint32_t minute, bool rising)
 {
     char texts[PER_MINUTE][16];
     const char *keys[PER_MINUTE];
@@ -266,7 +267,7 @@ static void busy_minute(struct fixture *fx, uint32_t minute, bool rising)
     op->submit.temporary_keys = true;
     uint64_t first_id = op->submit.first_id;
     for (uint64_t i = 0; i < PER_MINUTE; i++)
-        end(fx, first_id + (i << SHARD_BITS), JOB_COMPLETED, false);
+        end_job(fx, first_id + (i << SHARD_BITS), JOB_COMPLETED, false);
     fx_commit(fx);
     fx->wall_ms += MINUTE_MS;
 }
@@ -276,7 +277,7 @@ static void temporary_keys_go_as_fast_as_they_come(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     for (uint32_t minute = 0; minute < 120; minute++) {
-        busy_minute(fx, minute, minute >= 60);
+        run_busy_minute(fx, minute, minute >= 60);
         assert_in_range(fx_rows(fx, TABLE_KEY), (minute < 10 ? minute : 10) * PER_MINUTE,
                         23 * PER_MINUTE);
     }
@@ -289,7 +290,7 @@ static uint64_t hash_of(struct slice value)
     return hash;
 }
 
-/* They are on disk. */
+/* These hashes are stored on disk, so a change would break existing data. */
 static void value_hashes_never_change(void **state)
 {
     (void)state;
@@ -312,7 +313,7 @@ static void equal_values_have_one_hash(void **state)
     assert_int_not_equal(HASH("\xca\xdf\x80\x00\x00"), HASH("\xca\xe0\x00\x00\x00"));
 }
 
-/* Of {i % keys: i} for 40 numbers i, beginning at `first`. */
+/* Returns the hash of the map {i % keys: i} for 40 numbers i, beginning at `first`. */
 static uint64_t hash_of_map(unsigned keys, unsigned first)
 {
     uint8_t map[3 + 2 * 40] = {0xde, 0, 40};
@@ -351,7 +352,7 @@ int main(void)
         BOTH(a_run_that_goes_on_keeps_the_key),
         BOTH(a_restart_keeps_the_key_until_all_is_settled),
         BOTH(a_freed_key_stays_free),
-        BOTH(a_day_is_a_day),
+        BOTH(a_key_is_held_for_exactly_a_day),
         BOTH(a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job),
         BOTH(a_temporary_key_is_freed_like_any_other),
         BOTH(a_blocked_key_goes_after_a_day),

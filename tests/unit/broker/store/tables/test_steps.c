@@ -17,7 +17,7 @@ static uint64_t submit(struct fixture *fx)
 }
 
 /* Commits, and returns the result of the operation. */
-static int result_of(struct fixture *fx, const struct op *op)
+static int commit_and_get_result(struct fixture *fx, const struct op *op)
 {
     fx_commit(fx);
     return op->result;
@@ -33,7 +33,7 @@ static const char *value_of_size(size_t size)
 }
 
 /* The job's view, with its steps. It is valid until the next operation. */
-static const struct job_view *show(struct fixture *fx, uint64_t id)
+static const struct job_view *read_job_view(struct fixture *fx, uint64_t id)
 {
     struct op *op = fx_op(fx, OP_JOBS);
     op->jobs.ids = memcpy(batch_alloc(fx->b, sizeof id), &id, sizeof id);
@@ -43,7 +43,7 @@ static const struct job_view *show(struct fixture *fx, uint64_t id)
     return op->jobs.views;
 }
 
-static void update(struct fixture *fx, uint64_t id, uint8_t state, bool from_start)
+static void set_job_state(struct fixture *fx, uint64_t id, uint8_t state, bool from_start)
 {
     struct job_head head = fx_failed_head(fx, id, state);
     fx_update(fx, &head)->update.from_start = from_start;
@@ -51,7 +51,7 @@ static void update(struct fixture *fx, uint64_t id, uint8_t state, bool from_sta
     fx_verify(fx);
 }
 
-static void end(struct fixture *fx, uint64_t id, uint8_t state)
+static void end_job(struct fixture *fx, uint64_t id, uint8_t state)
 {
     fx_end(fx, id, 1, state); /* without JOB_HAS_ROW: the core does not know of that row */
     fx_commit(fx);
@@ -68,13 +68,15 @@ static void a_closed_step_stays_as_it_is(void **state)
     fx_commit(fx);
     fx_reopen(fx);
     const struct op *op = fx_step_done(fx, id, 1, "second by name", "3");
-    assert_int_equal(result_of(fx, op), 0);
+    assert_int_equal(commit_and_get_result(fx, op), 0);
     assert_true(text_is(op->step.list.steps->value, "1"));
-    assert_int_equal(result_of(fx, fx_step_wait(fx, id, 1, "first by name", 1)), MUSTER_EINVAL);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "first by name", "2")), MUSTER_ECONFLICT);
+    assert_int_equal(commit_and_get_result(fx, fx_step_wait(fx, id, 1, "first by name", 1)),
+                     MUSTER_EINVAL);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "first by name", "2")),
+                     MUSTER_ECONFLICT);
     struct op *read = fx_step(fx, &(struct step_request){.id = id, .run = 1});
     read->type = OP_STEPS;
-    assert_int_equal(result_of(fx, read), 0);
+    assert_int_equal(commit_and_get_result(fx, read), 0);
     assert_int_equal(read->step.list.count, 2);
     assert_true(text_is(read->step.list.steps[0].value, "1"));
     assert_true(text_is(read->step.list.steps[1].value, "2"));
@@ -89,10 +91,10 @@ static void only_the_last_run_writes_and_each_counts_as_one_try(void **state)
         .id = id, .run = 1, .name = slice_str("a"), .code = slice_str("E")};
     fx_step(fx, &failure);
     fx_step(fx, &failure);
-    update(fx, id, JOB_READY, false);
-    assert_int_equal(result_of(fx, fx_step_done(fx, id, 1, "a", "1")), MUSTER_ESTATE);
-    assert_int_equal(result_of(fx, fx_step_done(fx, id, 2, "a", "2")), 0);
-    const struct step *step = show(fx, id)->steps.steps;
+    set_job_state(fx, id, JOB_READY, false);
+    assert_int_equal(commit_and_get_result(fx, fx_step_done(fx, id, 1, "a", "1")), MUSTER_ESTATE);
+    assert_int_equal(commit_and_get_result(fx, fx_step_done(fx, id, 2, "a", "2")), 0);
+    const struct step *step = read_job_view(fx, id)->steps.steps;
     assert_true(step->tries == 2 && text_is(step->value, "2") && step->code.len == 0);
 }
 
@@ -105,14 +107,14 @@ static void a_signal_ends_the_snooze_whichever_comes_first(void **state)
         if (!signal_first) {
             fx_snooze(fx, id, 1, HOUR_MS);
             fx_signal(fx, id, "another", "1");
-            assert_true(show(fx, id)->head.flags & JOB_ASLEEP);
+            assert_true(read_job_view(fx, id)->head.flags & JOB_ASLEEP);
             fx_verify(fx);
             fx_reopen(fx);
         }
         fx_signal(fx, id, "approved", "1");
         if (signal_first)
             fx_snooze(fx, id, 1, HOUR_MS);
-        const struct job_head *head = &show(fx, id)->head;
+        const struct job_head *head = &read_job_view(fx, id)->head;
         assert_int_equal(head->due_ms, fx->wall_ms);
         assert_false(head->flags & JOB_ASLEEP);
         fx_verify(fx);
@@ -124,10 +126,10 @@ static void a_signal_ends_no_other_delay(void **state)
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
     fx_step_wait(fx, id, 1, "approved", STEP_NO_TIMEOUT);
-    update(fx, id, JOB_READY, false);
+    set_job_state(fx, id, JOB_READY, false);
     fx_snooze(fx, id, 2, HOUR_MS); /* this run has not come as far as the wait */
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "approved", "1")), 0);
-    assert_int_equal(show(fx, id)->head.due_ms, fx->wall_ms + HOUR_MS);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "approved", "1")), 0);
+    assert_int_equal(read_job_view(fx, id)->head.due_ms, fx->wall_ms + HOUR_MS);
 }
 
 static void a_signal_at_the_deadline_is_too_late(void **state)
@@ -138,9 +140,9 @@ static void a_signal_at_the_deadline_is_too_late(void **state)
     fx_step_wait(fx, id, 1, "b", HOUR_MS + 1);
     fx_commit(fx);
     fx->wall_ms += HOUR_MS;
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "a", "1")), MUSTER_ETOOLATE);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "b", "1")), 0);
-    const struct step *steps = show(fx, id)->steps.steps;
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "a", "1")), MUSTER_ETOOLATE);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "b", "1")), 0);
+    const struct step *steps = read_job_view(fx, id)->steps.steps;
     assert_true(steps[0].state == STEP_TIMEOUT && steps[1].state == STEP_DONE);
     fx_verify(fx);
 }
@@ -152,11 +154,12 @@ static void a_signal_finds_a_job_that_the_core_does_not_have(void **state)
     struct op *op = fx_signal(fx, id, "approved", "1");
     op->step.known = false;
     op->step.lane = 0;
-    assert_int_equal(result_of(fx, op), 0);
+    assert_int_equal(commit_and_get_result(fx, op), 0);
     assert_int_equal(fx_counters(fx, "default").ready, 1);
-    assert_int_equal(result_of(fx, fx_signal(fx, id + ID_STEP, "a", "1")), MUSTER_ENOTFOUND);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id + ID_STEP, "a", "1")),
+                     MUSTER_ENOTFOUND);
     op = fx_step_wait(fx, id, 1, "approved", 0);
-    assert_int_equal(result_of(fx, op), 0);
+    assert_int_equal(commit_and_get_result(fx, op), 0);
     assert_true(text_is(op->step.list.steps->value, "1"));
     fx_verify(fx);
 }
@@ -165,7 +168,7 @@ static void the_number_of_steps_is_limited(void **state)
 {
     struct fixture *fx = *state;
     char name[16];
-    fx->rehearsals = INT32_MAX / 2; /* they would take too long with so many rows */
+    fx->rehearsals = INT32_MAX / 2; /* rehearsals would take too long here */
     uint64_t id = submit(fx);
     fx_step_wait(fx, id, 1, "open", STEP_NO_TIMEOUT);
     for (int i = 1; i < STEPS_MAX; i++) {
@@ -173,30 +176,31 @@ static void the_number_of_steps_is_limited(void **state)
         fx_step_done(fx, id, 1, name, "1");
     }
     fx_commit(fx);
-    assert_int_equal(result_of(fx, fx_step_done(fx, id, 1, "more", "1")), MUSTER_ETOOBIG);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "more", "1")), MUSTER_ETOOBIG);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "open", "1")), 0);
+    assert_int_equal(commit_and_get_result(fx, fx_step_done(fx, id, 1, "more", "1")),
+                     MUSTER_ETOOBIG);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "more", "1")), MUSTER_ETOOBIG);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "open", "1")), 0);
     fx_verify(fx);
-    end(fx, id, JOB_COMPLETED);
-    assert_int_equal(show(fx, id)->steps.count, STEPS_MAX);
+    end_job(fx, id, JOB_COMPLETED);
+    assert_int_equal(read_job_view(fx, id)->steps.count, STEPS_MAX);
 }
 
-static void their_bytes_are_limited(void **state)
+static void the_bytes_of_steps_are_limited(void **state)
 {
     struct fixture *fx = *state;
     fx->rehearsals = INT32_MAX / 2;
     uint64_t id = submit(fx);
     assert_int_equal(
-        result_of(fx, fx_step_done(fx, id, 1, "a", value_of_size(STEPS_MAX_BYTES + 1))),
+        commit_and_get_result(fx, fx_step_done(fx, id, 1, "a", value_of_size(STEPS_MAX_BYTES + 1))),
         MUSTER_ETOOBIG);
     assert_int_equal(fx_rows(fx, TABLE_STEP), 0);
     assert_true(fx->store->format < STORE_FORMAT_STEPS);
     fx_step_done(fx, id, 1, "a", value_of_size(STEPS_MAX_BYTES - 1));
-    assert_int_equal(result_of(fx, fx_step_done(fx, id, 1, "b", "1")), 0);
-    assert_int_equal(result_of(fx, fx_step_done(fx, id, 1, "c", "1")), MUSTER_ETOOBIG);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "c", "1")), MUSTER_ETOOBIG);
-    assert_int_equal(result_of(fx, fx_step_wait(fx, id, 1, "c", 1)), 0);
-    const struct step *large = show(fx, id)->steps.steps;
+    assert_int_equal(commit_and_get_result(fx, fx_step_done(fx, id, 1, "b", "1")), 0);
+    assert_int_equal(commit_and_get_result(fx, fx_step_done(fx, id, 1, "c", "1")), MUSTER_ETOOBIG);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "c", "1")), MUSTER_ETOOBIG);
+    assert_int_equal(commit_and_get_result(fx, fx_step_wait(fx, id, 1, "c", 1)), 0);
+    const struct step *large = read_job_view(fx, id)->steps.steps;
     assert_true(large->value.len == 0 && large->value_bytes == STEPS_MAX_BYTES - 1);
     fx_verify(fx);
 }
@@ -215,9 +219,9 @@ static void the_history_keeps_values_as_far_as_it_keeps_args(void **state)
         uint64_t id = submit(fx);
         for (size_t i = 0; i < 3; i++)
             fx_step_done(fx, id, 1, names[i], value_of_size(rows[0].kept[i]));
-        end(fx, id, row ? JOB_CANCELLED : JOB_COMPLETED);
+        end_job(fx, id, row ? JOB_CANCELLED : JOB_COMPLETED);
         fx_reopen(fx);
-        const struct job_view *view = show(fx, id);
+        const struct job_view *view = read_job_view(fx, id);
         assert_true(text_is(view->args, rows[row].retain_args ? "a0" : ""));
         assert_int_equal(view->steps.count, 3);
         for (size_t i = 0; i < 3; i++) {
@@ -238,13 +242,14 @@ static void a_repeated_signal_is_recognized_after_the_end(void **state)
     fx_signal(fx, id, "approved", "1");
     fx_end(fx, id, 1, JOB_COMPLETED);
     const struct op *again = fx_signal(fx, id, "approved", "1");
-    assert_true(result_of(fx, again) == 0 && again->step.duplicate);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "approved", "2")), MUSTER_ECONFLICT);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "another", "1")), MUSTER_ESTATE);
+    assert_true(commit_and_get_result(fx, again) == 0 && again->step.duplicate);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "approved", "2")),
+                     MUSTER_ECONFLICT);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "another", "1")), MUSTER_ESTATE);
     assert_int_equal(fx_rows(fx, TABLE_STEP), 0);
 }
 
-static void they_are_erased_with_their_job(void **state)
+static void steps_are_erased_with_their_job(void **state)
 {
     struct fixture *fx = *state;
     uint64_t ids[2];
@@ -255,58 +260,59 @@ static void they_are_erased_with_their_job(void **state)
         fx_signal(fx, ids[i], "approved", i ? "2" : "1");
     }
     fx_end(fx, ids[0], 1, JOB_COMPLETED); /* both in one row of the history */
-    end(fx, ids[1], JOB_COMPLETED);
+    end_job(fx, ids[1], JOB_COMPLETED);
     uint8_t column[sizeof *ids];
     column_put_u64(column, 0, ids[0]);
     fx_op(fx, OP_DELETE)->jobs.column = slice_of(column, sizeof column);
-    assert_int_equal(show(fx, ids[0])->steps.count, 0);
-    assert_int_equal(result_of(fx, fx_signal(fx, ids[0], "approved", "1")), MUSTER_EGONE);
-    assert_true(text_is(show(fx, ids[1])->steps.steps->value, "2"));
+    assert_int_equal(read_job_view(fx, ids[0])->steps.count, 0);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, ids[0], "approved", "1")),
+                     MUSTER_EGONE);
+    assert_true(text_is(read_job_view(fx, ids[1])->steps.steps->value, "2"));
 
     uint64_t parked = submit(fx);
     fx_step_done(fx, parked, 1, "a", "1");
-    update(fx, parked, JOB_PARKED, false);
-    end(fx, parked, JOB_STATE_COUNT); /* deleted */
-    assert_int_equal(show(fx, parked)->steps.count, 0);
+    set_job_state(fx, parked, JOB_PARKED, false);
+    end_job(fx, parked, JOB_STATE_COUNT); /* deleted */
+    assert_int_equal(read_job_view(fx, parked)->steps.count, 0);
     assert_int_equal(fx->store->parked_bytes, 0);
 }
 
-static void a_parked_job_keeps_them_until_it_is_trimmed(void **state)
+static void a_parked_job_keeps_its_steps_until_it_is_trimmed(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx);
     fx_step_done(fx, id, 1, "a", value_of_size(10000));
-    update(fx, id, JOB_PARKED, false);
+    set_job_state(fx, id, JOB_PARKED, false);
     assert_in_range(fx->store->parked_bytes, 10000, 11000);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "b", "1")), 0);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "b", "1")), 0);
     uint64_t parked_bytes = fx->store->parked_bytes;
     fx_verify(fx);
-    update(fx, id, JOB_READY, false);
+    set_job_state(fx, id, JOB_READY, false);
     assert_int_equal(fx->store->parked_bytes, 0);
-    update(fx, id, JOB_PARKED, false);
+    set_job_state(fx, id, JOB_PARKED, false);
     assert_int_equal(fx->store->parked_bytes, parked_bytes);
-    assert_int_equal(show(fx, id)->steps.count, 2);
+    assert_int_equal(read_job_view(fx, id)->steps.count, 2);
     fx->wall_ms += fx->options.parked_age_ms;
     fx_lane(fx, 2, "default", "other");
     fx->wall_ms += HOUR_MS;
-    fx_lane(fx, 3, "default", "others"); /* any commit lets old ones go */
+    fx_lane(fx, 3, "default", "others"); /* any commit trims old parked jobs */
     assert_int_equal(fx_rows(fx, TABLE_STEP), 0);
     fx_verify(fx);
 }
 
-static void a_retry_from_the_start_drops_those_of_one_job(void **state)
+static void a_retry_from_the_start_drops_the_steps_of_one_job(void **state)
 {
     struct fixture *fx = *state;
     uint64_t id = submit(fx), neighbor = submit(fx);
     fx_step_done(fx, id, 1, "a", "1");
     fx_signal(fx, id, "b", "1");
     fx_step_done(fx, neighbor, 1, "a", "1");
-    update(fx, id, JOB_PARKED, false);
-    update(fx, id, JOB_READY, true);
-    assert_int_equal(show(fx, id)->steps.count, 0);
-    assert_int_equal(show(fx, neighbor)->steps.count, 1);
+    set_job_state(fx, id, JOB_PARKED, false);
+    set_job_state(fx, id, JOB_READY, true);
+    assert_int_equal(read_job_view(fx, id)->steps.count, 0);
+    assert_int_equal(read_job_view(fx, neighbor)->steps.count, 1);
     fx_step_done(fx, id, 2, "a", "2");
-    assert_true(text_is(show(fx, id)->steps.steps->value, "2"));
+    assert_true(text_is(read_job_view(fx, id)->steps.steps->value, "2"));
     fx_verify(fx);
 }
 
@@ -322,10 +328,10 @@ static void a_full_disk_refuses_signals_but_not_steps(void **state)
         const struct op *signal = fx_signal(fx, id, "b", "1");
         engine_fault(fx->engine, puts ? FAULT_PUT : FAULT_COMMIT, puts ? 2 * puts : 1, 1,
                      MUSTER_ENOSPACE);
-        assert_int_equal(result_of(fx, signal), MUSTER_ENOSPACE);
+        assert_int_equal(commit_and_get_result(fx, signal), MUSTER_ENOSPACE);
         assert_null(signal->step.woken);
         fx_reopen(fx);
-        const struct job_view *view = show(fx, id);
+        const struct job_view *view = read_job_view(fx, id);
         assert_true(view->head.flags & JOB_ASLEEP);
         assert_int_equal(view->steps.count, 2); /* so the format was raised again, too */
         assert_true(view->steps.steps[0].tries == 1 && view->steps.steps[1].state == STEP_OPEN);
@@ -342,7 +348,7 @@ static void a_full_disk_still_recognizes_a_repeated_signal(void **state)
     fx_step_done(fx, id, 1, "b", "1");
     const struct op *again = fx_signal(fx, id, "a", "1");
     engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
-    assert_true(result_of(fx, again) == 0 && again->step.duplicate);
+    assert_true(commit_and_get_result(fx, again) == 0 && again->step.duplicate);
 }
 
 static void the_first_step_raises_the_format(void **state)
@@ -350,14 +356,14 @@ static void the_first_step_raises_the_format(void **state)
     struct fixture *fx = *state;
     uint64_t id = submit(fx), before = fx->store->format;
     fx_step(fx, &(struct step_request){.id = id, .run = 1})->type = OP_STEPS;
-    assert_int_equal(result_of(fx, fx_step_done(fx, id, 2, "a", "1")), MUSTER_ESTATE);
+    assert_int_equal(commit_and_get_result(fx, fx_step_done(fx, id, 2, "a", "1")), MUSTER_ESTATE);
     assert_int_equal(fx->store->format, before);
-    assert_int_equal(result_of(fx, fx_signal(fx, id, "a", "1")), 0);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "a", "1")), 0);
     fx_reopen(fx);
     assert_int_equal(fx->store->format, 9);
 }
 
-/* To go on without it would run the step again. */
+/* If the store went on without the row, the step would run again. */
 static void a_missing_row_stops_the_store(void **state)
 {
     struct fixture *fx = *state;
@@ -384,12 +390,12 @@ int main(void)
         BOTH(a_signal_at_the_deadline_is_too_late),
         BOTH(a_signal_finds_a_job_that_the_core_does_not_have),
         BOTH(the_number_of_steps_is_limited),
-        BOTH(their_bytes_are_limited),
+        BOTH(the_bytes_of_steps_are_limited),
         BOTH(the_history_keeps_values_as_far_as_it_keeps_args),
         BOTH(a_repeated_signal_is_recognized_after_the_end),
-        BOTH(they_are_erased_with_their_job),
-        BOTH(a_parked_job_keeps_them_until_it_is_trimmed),
-        BOTH(a_retry_from_the_start_drops_those_of_one_job),
+        BOTH(steps_are_erased_with_their_job),
+        BOTH(a_parked_job_keeps_its_steps_until_it_is_trimmed),
+        BOTH(a_retry_from_the_start_drops_the_steps_of_one_job),
         BOTH(a_full_disk_refuses_signals_but_not_steps),
         BOTH(a_full_disk_still_recognizes_a_repeated_signal),
         BOTH(the_first_step_raises_the_format),

@@ -12,7 +12,7 @@ static struct slice length_of(struct fixture *fx, const char *text)
 }
 
 /* One job with the unique key "u", and the args "<prefix>0". */
-static struct op *unique(struct fixture *fx, uint32_t lane, const char *prefix)
+static struct op *submit_unique(struct fixture *fx, uint32_t lane, const char *prefix)
 {
     struct op *op = fx_submit(fx, lane, 1, prefix);
     op->submit.job_keys.unique_lengths = length_of(fx, "u");
@@ -20,9 +20,9 @@ static struct op *unique(struct fixture *fx, uint32_t lane, const char *prefix)
     return op;
 }
 
-static struct op *debounced(struct fixture *fx, const char *prefix, uint64_t most_ms)
+static struct op *submit_debounced(struct fixture *fx, const char *prefix, uint64_t most_ms)
 {
-    struct op *op = unique(fx, 1, prefix);
+    struct op *op = submit_unique(fx, 1, prefix);
     op->submit.state = JOB_SCHEDULED;
     op->submit.spec->debounce_ms = op->submit.delay_ms = PERIOD_MS;
     op->submit.spec->debounce_max_ms = most_ms;
@@ -30,8 +30,8 @@ static struct op *debounced(struct fixture *fx, const char *prefix, uint64_t mos
     return op;
 }
 
-/* Commits it, and returns the ID that its submitter gets. */
-static uint64_t id_of(struct fixture *fx, const struct op *op)
+/* Commits the submit, and returns the ID that its submitter gets. */
+static uint64_t commit_and_get_id(struct fixture *fx, const struct op *op)
 {
     fx_commit(fx);
     assert_int_equal(op->result, 0);
@@ -51,7 +51,8 @@ static struct job_head head_of(struct fixture *fx, uint64_t id, const char *args
     return head;
 }
 
-/* As the core does when the job's time has come. */
+/* Makes the job ready, as the core does when it is due, and returns the head that the store has
+ * kept. */
 static struct job_head make_ready(struct fixture *fx, struct job_head head, const char *args)
 {
     head.state = JOB_READY;
@@ -66,11 +67,11 @@ static void a_waiting_job_absorbs_submits_of_its_lane(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
     fx_lane(fx, 2, "q", "other");
-    uint64_t id = id_of(fx, unique(fx, 1, "first"));
+    uint64_t id = commit_and_get_id(fx, submit_unique(fx, 1, "first"));
     fx_reopen(fx);
-    assert_int_equal(id_of(fx, unique(fx, 1, "second")), id);
+    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "second")), id);
     (void)head_of(fx, id, "first0");
-    assert_int_not_equal(id_of(fx, unique(fx, 2, "third")), id);
+    assert_int_not_equal(commit_and_get_id(fx, submit_unique(fx, 2, "third")), id);
     assert_int_equal(fx_counters(fx, "q").submitted, 2);
     fx_verify(fx);
 }
@@ -79,24 +80,24 @@ static void an_expired_job_absorbs_none(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    struct op *op = unique(fx, 1, "a");
+    struct op *op = submit_unique(fx, 1, "a");
     op->submit.spec->expires_ms = fx->wall_ms + 10;
-    uint64_t id = id_of(fx, op);
+    uint64_t id = commit_and_get_id(fx, op);
     fx->wall_ms += 9;
-    assert_int_equal(id_of(fx, unique(fx, 1, "a")), id);
+    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "a")), id);
     fx->wall_ms += 1;
-    uint64_t next = id_of(fx, unique(fx, 1, "a"));
+    uint64_t next = commit_and_get_id(fx, submit_unique(fx, 1, "a"));
     assert_int_not_equal(next, id);
-    assert_int_equal(id_of(fx, unique(fx, 1, "a")), next);
+    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "a")), next);
 }
 
 static void the_row_goes_with_its_job(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = id_of(fx, unique(fx, 1, "a"));
+    uint64_t id = commit_and_get_id(fx, submit_unique(fx, 1, "a"));
     fx->wall_ms += 2 * fx->options.key_age_ms;
-    assert_int_equal(id_of(fx, unique(fx, 1, "a")), id);
+    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "a")), id);
     assert_int_equal(fx_rows(fx, TABLE_KEY), 1);
     fx_end(fx, id, 1, JOB_COMPLETED)->flags = JOB_HAS_ROW;
     fx_commit(fx);
@@ -108,23 +109,24 @@ static void debounce_postpones_up_to_the_first_maximum(void **state)
     struct fixture *fx = *state;
     uint64_t began_ms = fx->wall_ms;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = id_of(fx, debounced(fx, "a", 2000));
+    uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 2000));
     struct job_head head = head_of(fx, id, "a0");
     fx->wall_ms += 600;
-    assert_int_equal(id_of(fx, debounced(fx, "longer", 9000)), id);
+    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "longer", 9000)), id);
     fx_reopen(fx);
     fx->wall_ms = head.due_ms;
     head = make_ready(fx, head, "longer0");
     assert_int_equal(head.state, JOB_SCHEDULED);
     assert_int_equal(head.due_ms, began_ms + 1600);
     fx->wall_ms += 500;
-    assert_int_equal(id_of(fx, debounced(fx, "c", 9000)), id);
+    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "c", 9000)), id);
     fx->wall_ms = head.due_ms;
     head = make_ready(fx, head, "c0");
     assert_int_equal(head.due_ms, began_ms + 2000);
     fx->wall_ms = head.due_ms;
     assert_int_equal(make_ready(fx, head, "c0").state, JOB_READY);
-    assert_int_equal(id_of(fx, debounced(fx, "d", 9000)), id); /* it is due: only the args change */
+    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "d", 9000)),
+                     id); /* it is due: only the args change */
     assert_int_equal(head_of(fx, id, "d0").state, JOB_READY);
     fx_verify(fx);
 }
@@ -133,10 +135,10 @@ static void an_earlier_time_of_the_core_wins(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = id_of(fx, debounced(fx, "a", 9000));
+    uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 9000));
     struct job_head head = head_of(fx, id, "a0");
     fx->wall_ms += 600;
-    assert_int_equal(id_of(fx, debounced(fx, "b", 9000)), id);
+    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "b", 9000)), id);
     head.due_ms = fx->wall_ms -= 3600000; /* the clock was corrected */
     assert_int_equal(make_ready(fx, head, "b0").state, JOB_READY);
 }
@@ -145,9 +147,9 @@ static void nothing_is_merged_within_the_disk_reserve(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = id_of(fx, debounced(fx, "a", 9000));
+    uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 9000));
     fx->store->options.disk_reserve = UINT64_MAX;
-    struct op *op = debounced(fx, "b", 9000);
+    struct op *op = submit_debounced(fx, "b", 9000);
     fx_commit(fx);
     assert_int_equal(op->result, MUSTER_EDISK_RESERVE);
     (void)head_of(fx, id, "a0");

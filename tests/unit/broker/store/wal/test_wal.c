@@ -13,14 +13,15 @@
 #include "tests/lib/store_mem.h"
 #include "tests/unit/broker/store/fixture.h"
 
-/* Only the log's calls arrive here, not LMDB's. An error is for the next call. */
+/* The wrappers below get only the log's calls, not LMDB's. An error that a test sets fails the next
+ * call. */
 static int syncs, sync_error, write_error;
 
 int __wrap_fdatasync(int fd);
 ssize_t __real_pwrite(int fd, const void *data, size_t bytes, off_t at);
 ssize_t __wrap_pwrite(int fd, const void *data, size_t bytes, off_t at);
 
-static bool fails(int *error)
+static bool consume_error(int *error)
 {
     errno = *error;
     *error = 0;
@@ -31,12 +32,12 @@ int __wrap_fdatasync(int fd)
 {
     (void)fd;
     syncs++;
-    return fails(&sync_error) ? -1 : 0;
+    return consume_error(&sync_error) ? -1 : 0;
 }
 
 ssize_t __wrap_pwrite(int fd, const void *data, size_t bytes, off_t at)
 {
-    return fails(&write_error) ? -1 : __real_pwrite(fd, data, bytes, at);
+    return consume_error(&write_error) ? -1 : __real_pwrite(fd, data, bytes, at);
 }
 
 static void begin_log(struct fixture *fx)
@@ -55,16 +56,16 @@ static int set_up(void **state)
     return 0;
 }
 
-static int start(struct fixture *fx)
+static int open_store(struct fixture *fx)
 {
     return store_open_lmdb(&fx->store, &fx->options, fx->why, sizeof fx->why);
 }
 
-/* Closing commits nothing. */
+/* Closing the store writes nothing to the data file, so it is as good as a crash. */
 static void crash(struct fixture *fx)
 {
     store_close(&fx->store);
-    assert_int_equal(start(fx), 0);
+    assert_int_equal(open_store(fx), 0);
     begin_log(fx);
 }
 
@@ -112,7 +113,7 @@ static void a_failed_sync_is_final(void **state)
     expect_after_crash(fx, 3); /* the last one was not acknowledged, but written */
 }
 
-static void a_refused_write_is_not(void **state)
+static void a_refused_write_is_not_final(void **state)
 {
     struct fixture *fx = *state;
     write_error = EINVAL; /* O_DIRECT */
@@ -124,8 +125,8 @@ static void a_refused_write_is_not(void **state)
     expect_after_crash(fx, 3);
 }
 
-/* Then the data file has everything. */
-static void it_rests_when_space_is_short(void **state)
+/* While the log is unused, the data file alone has every commit. */
+static void the_log_is_unused_when_space_is_short(void **state)
 {
     struct fixture *fx = *state;
     uint64_t stored = 0;
@@ -143,7 +144,7 @@ static void it_rests_when_space_is_short(void **state)
     assert_int_equal(syncs, 0);
     store_close(&fx->store);
     file_remove(fx->dir, WAL_FILE);
-    assert_int_equal(start(fx), 0);
+    assert_int_equal(open_store(fx), 0);
     assert_int_equal(fx_counters(fx, "queue").ready, stored);
 }
 
@@ -151,7 +152,7 @@ static void it_rests_when_space_is_short(void **state)
 
 static void expect_refusal(struct fixture *fx, const char *problem)
 {
-    assert_int_equal(start(fx), MUSTER_EDAMAGED);
+    assert_int_equal(open_store(fx), MUSTER_EDAMAGED);
     assert_non_null(strstr(fx->why, problem));
 }
 
@@ -202,7 +203,7 @@ static void a_log_needs_a_store(void **state)
 /* ---- the last record ---- */
 
 #define SECTOR      512u
-#define LAST        (2 * WAL_BLOCK_BYTES) /* where it starts */
+#define LAST        (2 * WAL_BLOCK_BYTES) /* the offset of the last record */
 #define FIRST_BYTES 100
 
 enum verdict { CLEAN, TORN, DAMAGED };
@@ -216,7 +217,8 @@ struct write {
 };
 
 /* Earlier rounds have records of `old_bytes` zeros. */
-static struct write write_last(struct fixture *fx, uint64_t round, size_t old_bytes, size_t bytes)
+static struct write write_last_record(struct fixture *fx, uint64_t round, size_t old_bytes,
+                                      size_t bytes)
 {
     static uint8_t zeros[WAL_CHANGES_MAX], changes[WAL_CHANGES_MAX];
     struct write w = {.fx = fx};
@@ -264,7 +266,7 @@ static void a_torn_write_is_never_damage(void **state)
     const size_t old_bytes[] = {10, 3 * SECTOR, WAL_CHANGES_MAX};
     uint8_t left[4 * SECTOR];
     for (size_t i = 0; i < 4; i++) {
-        struct write w = write_last(*state, i ? 2 : 1, i ? old_bytes[i - 1] : 0, 3 * SECTOR);
+        struct write w = write_last_record(*state, i ? 2 : 1, i ? old_bytes[i - 1] : 0, 3 * SECTOR);
         for (unsigned written = 0; written < 15; written++) { /* a bit for each sector */
             for (size_t at = 0; at < sizeof left; at++)
                 left[at] = (written >> at / SECTOR & 1 ? w.after : w.before)[LAST + at];
@@ -288,12 +290,12 @@ static enum verdict read_flipped(const struct write *w, size_t at)
 static void a_flipped_bit_is_never_ignored(void **state)
 {
     for (uint64_t round = 1; round <= 2; round++) {
-        struct write w = write_last(*state, round, 10, 50);
+        struct write w = write_last_record(*state, round, 10, 50);
         for (size_t at = 0; at <= WAL_HEAD_BYTES; at++)
             if (at != 5) /* a length of two sectors */
                 assert_int_equal(read_flipped(&w, at), DAMAGED);
         write_free(&w);
-        w = write_last(*state, round, 10, 3 * SECTOR);
+        w = write_last_record(*state, round, 10, 3 * SECTOR);
         assert_int_equal(read_flipped(&w, 2 * SECTOR), round == 1 ? DAMAGED : TORN);
         write_free(&w);
     }
@@ -303,7 +305,7 @@ static void zeros_are_never_ignored(void **state)
 {
     uint8_t *zeros = calloc(1, WAL_BYTES);
     for (uint64_t round = 1; round <= 2; round++) {
-        struct write w = write_last(*state, round, 10, 50);
+        struct write w = write_last_record(*state, round, 10, 50);
         assert_int_equal(read_with(&w, LAST, zeros, SECTOR), round == 1 ? DAMAGED : TORN);
         assert_int_equal(read_with(&w, LAST, zeros, 128u << 10), DAMAGED);
         assert_int_equal(read_with(&w, LAST, zeros, WAL_BYTES - LAST), DAMAGED);
@@ -343,7 +345,7 @@ static void compare(struct engine *e, struct engine *model)
     }
 }
 
-static void transact(struct engine *e, struct engine *model, unsigned *seed)
+static void run_random_transaction(struct engine *e, struct engine *model, unsigned *seed)
 {
     struct room room;
     assert_int_equal(engine_room(e, 0, &room), 0);
@@ -376,7 +378,7 @@ static void only_commits_remain(void **state)
             fail_msg("%s", fx->why);
         struct engine *e = wal_begin(lmdb, &fx->options, fx->why, sizeof fx->why);
         for (int n = 0; n < 100; n++) {
-            transact(e, model, &seed);
+            run_random_transaction(e, model, &seed);
             if (rand_r(&seed) % 50 == 0)
                 assert_int_equal(wal_write_back(e), 0);
         }
@@ -393,8 +395,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(only_small_commits_are_logged),
         TEST(a_failed_sync_is_final),
-        TEST(a_refused_write_is_not),
-        TEST(it_rests_when_space_is_short),
+        TEST(a_refused_write_is_not_final),
+        TEST(the_log_is_unused_when_space_is_short),
         TEST(damage_is_not_taken_for_the_end),
         TEST(only_commits_remain),
         TEST(a_log_needs_a_store),

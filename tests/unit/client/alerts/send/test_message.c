@@ -1,4 +1,5 @@
-/* test_message.c: the signature of a message, and its forms with the worst that a job can hold. */
+/* test_message.c: the signature of a message, and its formats with the most awkward content that a
+ * job can have. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -44,13 +45,14 @@ static json_t *json_of(struct message *m)
     return json;
 }
 
-static json_t *written(const struct rule *rule, const struct message_group *groups, size_t count)
+static json_t *message_json(const struct rule *rule, const struct message_group *groups,
+                            size_t count)
 {
     return json_of(&(struct message){
         .rule = rule, .id = "x", .count = count, .groups = groups, .group_count = count});
 }
 
-static const json_t *block(const json_t *slack, size_t index)
+static const json_t *slack_block_text(const json_t *slack, size_t index)
 {
     return json_object_get(json_array_get(json_object_get(slack, "blocks"), index), "text");
 }
@@ -69,13 +71,13 @@ static void text_stays_text_in_slack(void **state)
                                         .kind = slice_str("send"),
                                         .error = slice_str("<!channel> *a* & \x1b[31mb\xff"),
                                         .job = 1};
-    json_t *slack = written(&rule, &group, 1);
+    json_t *slack = message_json(&rule, &group, 1);
     assert_string_equal(json_text(slack, "text"), "A job failed for good");
     assert_string_equal(
-        json_text(block(slack, 0), "text"),
+        json_text(slack_block_text(slack, 0), "text"),
         "*A job failed for good* · rule `failed` · <http://page/job?id=0000000000001|Show>");
-    assert_string_equal(json_text(block(slack, 1), "type"), "plain_text");
-    assert_string_equal(json_text(block(slack, 1), "text"),
+    assert_string_equal(json_text(slack_block_text(slack, 1), "type"), "plain_text");
+    assert_string_equal(json_text(slack_block_text(slack, 1), "text"),
                         "send in mail\n&lt;!channel&gt; *a* &amp; b\xef\xbf\xbd");
     json_decref(slack);
 }
@@ -88,7 +90,7 @@ static void an_error_that_is_over_is_told_as_past(void **state)
         .count = 1, .name = slice_str("tcp://a:1"), .error = slice_str("connection refused")};
     json_t *slack = json_of(&(struct message){
         .rule = &rule, .id = "x", .count = 1, .over = true, .groups = &group, .group_count = 1});
-    assert_string_equal(json_text(block(slack, 1), "text"),
+    assert_string_equal(json_text(slack_block_text(slack, 1), "text"),
                         "tcp://a:1\nThe problem was: connection refused");
     json_decref(slack);
 }
@@ -102,12 +104,12 @@ static void the_largest_message_is_within_limits(void **state)
     const struct rule rule = {.name = name, .action = ACTION_SLACK};
     for (size_t i = 0; i < 60; i++)
         groups[i] = (struct message_group){1, huge, huge, huge, huge, huge, 1, SLICE_EMPTY};
-    json_t *slack = written(&rule, groups, 60);
+    json_t *slack = message_json(&rule, groups, 60);
     assert_int_equal(json_array_size(json_object_get(slack, "blocks")), 21);
-    assert_in_range(strlen(json_text(block(slack, 20), "text")), 2000, 3000);
+    assert_in_range(strlen(json_text(slack_block_text(slack, 20), "text")), 2000, 3000);
     json_decref(slack);
     memset(text, 1, sizeof text); /* six bytes each as JSON */
-    json_t *message = written(&(struct rule){.name = name}, groups, 60);
+    json_t *message = message_json(&(struct rule){.name = name}, groups, 60);
     assert_int_equal(json_array_size(groups_of(message)), 20);
     json_decref(message);
 }
@@ -140,7 +142,7 @@ static void a_shortened_message_loses_text_before_groups(void **state)
 static bool has_args(bool wanted, struct slice args)
 {
     const struct rule rule = {.name = name, .args = wanted};
-    json_t *message = written(&rule, &(struct message_group){.args = args}, 1);
+    json_t *message = message_json(&rule, &(struct message_group){.args = args}, 1);
     bool has = json_object_get(json_array_get(groups_of(message), 0), "args") != NULL;
     json_decref(message);
     return has;

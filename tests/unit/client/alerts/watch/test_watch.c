@@ -1,4 +1,5 @@
-/* No storm, no silence: a watch among random events, outages, failed deliveries and crashes. */
+/* test_watch.c: a watch must send neither too many messages nor too few, amid random events,
+ * outages, failed deliveries and crashes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 #define STEPS    1500
 #define CALM     600 /* further steps without faults or news */
 #define BROKERS  2
-#define THINGS   3 /* that a condition can hold for, at each broker */
+#define THINGS   3 /* objects at each broker for which a condition can hold */
 #define EVERY_MS 20000
 #define FOR_MS   3000
 #define START_MS 1000000000
@@ -27,17 +28,19 @@ struct world {
     uint64_t now_ms;
     bool calm, faults;
     const struct message *sending;
-    uint64_t delivered_ms[2], failed_ms; /* the last ones */
+    uint64_t delivered_ms[2], failed_ms; /* when the last ones were */
     struct {
         size_t broker;
         uint64_t at_ms;
-        unsigned told;
+        unsigned deliveries;
     } events[STEPS];
     size_t event_count;
     struct thing {
-        bool holds, believed; /* by the receiver */
-        uint64_t seen_ms;     /* since when looks have seen it hold; 0: the last one did not */
-        bool lasted, owed;    /* long enough, ever; and the receiver has not heard of it since */
+        bool holds, believed; /* believed: the receiver thinks that the condition holds */
+        uint64_t seen_ms;     /* since when scans have seen it hold; 0: the last scan did not */
+        /* lasted: the condition has held for FOR_MS at some time. owed: the receiver has not got a
+         * message about that yet. */
+        bool lasted, owed;
     } things[BROKERS * THINGS];
 };
 
@@ -46,7 +49,7 @@ static bool chance(struct world *x, uint64_t one_in)
     return rng_below(&x->rng, one_in) == 0;
 }
 
-static bool fault(struct world *x, uint64_t one_in)
+static bool draw_fault(struct world *x, uint64_t one_in)
 {
     return x->faults && !x->calm && chance(x, one_in);
 }
@@ -58,7 +61,7 @@ static void save(struct world *x)
     x->watch.unsaved = false;
 }
 
-static void start(struct world *x)
+static void restart_watch(struct world *x)
 {
     watch_fini(&x->watch);
     assert_int_equal(watch_init(&x->watch, &x->rule, BROKERS, x->now_ms), 0);
@@ -71,18 +74,18 @@ static void start(struct world *x)
 }
 
 /* The name of a group is the index of its event or thing. */
-static struct message_group named(char name[16], size_t index)
+static struct message_group make_group(char name[16], size_t index)
 {
     (void)snprintf(name, 16, "%zu", index);
     return (struct message_group){.count = 1, .name = slice_str(name), .job = index + 1};
 }
 
-static void look_at_things(struct world *x, size_t broker)
+static void report_conditions(struct world *x, size_t broker)
 {
     char name[16];
     for (size_t i = broker * THINGS; i < (broker + 1) * THINGS; i++) {
         struct thing *t = &x->things[i];
-        const struct message_group g = named(name, i);
+        const struct message_group g = make_group(name, i);
         if (t->holds)
             assert_non_null(watch_report_condition(&x->watch, broker, &g, x->now_ms));
         t->seen_ms = !t->holds ? 0 : t->seen_ms ? t->seen_ms : x->now_ms;
@@ -92,7 +95,7 @@ static void look_at_things(struct world *x, size_t broker)
     }
 }
 
-static void look(struct world *x, size_t broker)
+static void scan_broker(struct world *x, size_t broker)
 {
     char name[16];
     /* With faults, the counter may miss events. */
@@ -101,13 +104,13 @@ static void look(struct world *x, size_t broker)
     if (!watch_begin_scan(&x->watch, broker, x->now_ms))
         return;
     if (triggers[x->rule.on].condition)
-        look_at_things(x, broker);
+        report_conditions(x, broker);
     for (size_t i = 0; i < x->event_count; i++) {
         if (x->events[i].broker != broker || !watch_covers(&x->watch, broker, x->events[i].at_ms))
             continue;
-        if (fault(x, 40))
+        if (draw_fault(x, 40))
             return;
-        const struct message_group g = named(name, i);
+        const struct message_group g = make_group(name, i);
         watch_add_event(&x->watch, broker, &g, x->events[i].at_ms);
     }
     watch_end_scan(&x->watch, broker, x->now_ms);
@@ -119,7 +122,7 @@ static void receive(struct world *x, const struct message *m)
     for (size_t i = 0; i < m->group_count; i++) {
         size_t index = strtoul((const char *)m->groups[i].name.data, NULL, 10);
         if (!triggers[x->rule.on].condition) {
-            x->events[index].told++;
+            x->events[index].deliveries++;
             continue;
         }
         struct thing *t = &x->things[index];
@@ -131,14 +134,14 @@ static void receive(struct world *x, const struct message *m)
 
 static void finish_delivery(struct world *x)
 {
-    bool arrives = !fault(x, 4), over = x->sending->over;
+    bool arrives = !draw_fault(x, 4), over = x->sending->over;
     if (arrives)
         receive(x, x->sending);
-    if (fault(x, 10)) {
-        start(x);
+    if (draw_fault(x, 10)) {
+        restart_watch(x);
         return;
     }
-    bool success = arrives && !fault(x, 10);
+    bool success = arrives && !draw_fault(x, 10);
     if (success) {
         assert_true(x->now_ms >= x->delivered_ms[over] + EVERY_MS);
         x->delivered_ms[over] = x->now_ms;
@@ -149,8 +152,9 @@ static void finish_delivery(struct world *x)
                           x->now_ms);
 }
 
-/* Before and after a look, in the same millisecond. */
-static void happen(struct world *x)
+/* Perhaps adds an event or flips a condition. This runs both before and after a scan, in the same
+ * millisecond. */
+static void make_random_change(struct world *x)
 {
     if (x->calm || !chance(x, 16))
         return;
@@ -165,25 +169,25 @@ static void happen(struct world *x)
 static void step(struct world *x)
 {
     x->now_ms += 1 + rng_below(&x->rng, 1000);
-    if (fault(x, 100))
-        start(x);
-    bool news = x->event_count && x->events[x->event_count - 1].told == 0;
+    if (draw_fault(x, 100))
+        restart_watch(x);
+    bool news = x->event_count && x->events[x->event_count - 1].deliveries == 0;
     bool at_once = !x->faults && news && !x->sending && x->now_ms >= x->delivered_ms[0] + EVERY_MS;
-    happen(x);
+    make_random_change(x);
     for (size_t broker = 0; broker < BROKERS; broker++)
-        if (!fault(x, 5))
-            look(x, broker);
+        if (!draw_fault(x, 5))
+            scan_broker(x, broker);
     const struct message *m = watch_next_message(&x->watch, x->now_ms);
     assert_true(m || !at_once);
     assert_true(!m || (!x->sending && x->now_ms >= x->failed_ms + WATCH_RETRY_MS));
     x->sending = m ? m : x->sending;
-    if (x->watch.unsaved || chance(x, 4)) /* another rule may want to */
+    if (x->watch.unsaved || chance(x, 4)) /* another rule may cause a save */
         save(x);
     if (x->sending && chance(x, 2))
         finish_delivery(x);
     if (x->watch.unsaved)
         save(x);
-    happen(x);
+    make_random_change(x);
 }
 
 static void simulate(enum trigger on, uint64_t seed)
@@ -195,14 +199,14 @@ static void simulate(enum trigger on, uint64_t seed)
                        .now_ms = START_MS,
                        .faults = seed % 4 != 0};
     buf_init(&x.saved, SAVED_MAX);
-    start(&x);
+    restart_watch(&x);
     for (int i = 0; i < STEPS + CALM; i++) {
         x.calm = i >= STEPS;
         step(&x);
     }
     for (size_t i = 0; i < x.event_count; i++)
-        if (x.faults ? x.events[i].told == 0 : x.events[i].told != 1)
-            fail_msg("seed %d: event %zu was told %u times", (int)seed, i, x.events[i].told);
+        if (x.faults ? x.events[i].deliveries == 0 : x.events[i].deliveries != 1)
+            fail_msg("seed %d: event %zu was told %u times", (int)seed, i, x.events[i].deliveries);
     for (size_t i = 0; i < sizeof x.things / sizeof x.things[0]; i++)
         if (x.things[i].believed != x.things[i].holds || x.things[i].owed)
             fail_msg("seed %d: the receiver is wrong about thing %zu", (int)seed, i);
@@ -210,7 +214,7 @@ static void simulate(enum trigger on, uint64_t seed)
     buf_fini(&x.saved);
 }
 
-static void every_event_is_told(void **state)
+static void every_event_is_delivered(void **state)
 {
     (void)state;
     for (uint64_t seed = 0; seed < SEEDS; seed++)
@@ -230,9 +234,9 @@ static void a_digest_is_bounded_and_knows_its_events(void **state)
     static struct digest forward, backward;
     char name[16];
     for (size_t i = 0; i < 1000; i++) {
-        struct message_group g = named(name, i);
+        struct message_group g = make_group(name, i);
         digest_add(&forward, &g, START_MS + i);
-        g = named(name, 999 - i);
+        g = make_group(name, 999 - i);
         digest_add(&backward, &g, START_MS + 999 - i);
     }
     assert_int_equal(forward.count, 1000);
@@ -256,12 +260,12 @@ static void frequent_errors_come_first_in_any_order(void **state)
     char name[16];
     for (size_t o = 0; o < sizeof orders / sizeof orders[0]; o++) {
         for (size_t i = 0; i < 500; i++) {
-            const struct message_group g = named(name, 1 + i % 10);
+            const struct message_group g = make_group(name, 1 + i % 10);
             digest_add(&d, &g, START_MS);
         }
         for (size_t i = 0, left = 300; i < 20000; i++) {
             bool frequent = left && i >= orders[o].first && i % orders[o].step == 0;
-            const struct message_group g = named(name, frequent ? 0 : 100 + i);
+            const struct message_group g = make_group(name, frequent ? 0 : 100 + i);
             left -= frequent;
             digest_add(&d, &g, START_MS);
         }
@@ -311,7 +315,7 @@ static void a_refused_message_is_shortened_and_whole_again_after_an_outage(void 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_event_is_told),
+        cmocka_unit_test(every_event_is_delivered),
         cmocka_unit_test(the_receiver_learns_what_holds),
         cmocka_unit_test(a_digest_is_bounded_and_knows_its_events),
         cmocka_unit_test(frequent_errors_come_first_in_any_order),

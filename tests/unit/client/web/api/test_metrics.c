@@ -1,4 +1,4 @@
-/* Brokers' answers become Prometheus' lines. */
+/* test_metrics.c: how the answers of brokers become lines for Prometheus. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +17,8 @@ struct fixture {
     char text[MAX];
 };
 
-static const char *written(struct fixture *f, const struct metrics_broker *brokers, size_t count)
+static const char *render_metrics(struct fixture *f, const struct metrics_broker *brokers,
+                                  size_t count)
 {
     buf_reset(&f->page);
     assert_int_equal(metrics_write(&f->page, brokers, count), 0);
@@ -58,7 +59,7 @@ static void put_worker(struct buf *out, const char *name, uint64_t slots, uint64
     wire_cstr(out, retry_at);
 }
 
-static struct metrics_broker broker(const struct fixture *f, const char *name)
+static struct metrics_broker make_broker(const struct fixture *f, const char *name)
 {
     struct metrics_broker b = {.name = name};
     for (size_t i = 0; i < METRICS_ASKS; i++)
@@ -74,9 +75,9 @@ static void test_names_are_escaped(void **state)
     put(&f->bodies[METRICS_QUEUES], "ready", 3);
     wire_cstr(&f->bodies[METRICS_QUEUES], "queue");
     wire_cstr(&f->bodies[METRICS_QUEUES], "a\"b\\c\nd");
-    struct metrics_broker b = broker(f, "ipc://\"x\"");
+    struct metrics_broker b = make_broker(f, "ipc://\"x\"");
     assert_line(
-        written(f, &b, 1),
+        render_metrics(f, &b, 1),
         "muster_jobs{broker=\"ipc://\\\"x\\\"\",queue=\"a\\\"b\\\\c\\nd\",state=\"ready\"} 3");
 }
 
@@ -96,8 +97,8 @@ static void test_oldest_waiting_falls_back_to_oldest_ready(void **state)
         put(queues, "oldest_ready_s", 600);
         put(queues, i == 2 ? "oldest_waiting_s" : "ready", 2);
     }
-    struct metrics_broker b = broker(f, "b");
-    const char *page = written(f, &b, 1);
+    struct metrics_broker b = make_broker(f, "b");
+    const char *page = render_metrics(f, &b, 1);
     assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"old\"} 600");
     assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"paused\"} 0");
     assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"limited\"} 2");
@@ -117,7 +118,7 @@ static void put_histogram(struct buf *out, const char *key, uint64_t count)
     wire_float(out, 7.5);
 }
 
-/* Where nothing was measured there is none. */
+/* A histogram without measurements has no lines. */
 static void test_histograms(void **state)
 {
     struct fixture *f = *state;
@@ -128,8 +129,8 @@ static void test_histograms(void **state)
     wire_cstr(queues, "q");
     put_histogram(queues, "wait_histogram", 5);
     put_histogram(queues, "run_histogram", 0);
-    struct metrics_broker b = broker(f, "b");
-    const char *page = written(f, &b, 1);
+    struct metrics_broker b = make_broker(f, "b");
+    const char *page = render_metrics(f, &b, 1);
     assert_line(page, "muster_job_wait_seconds_bucket{broker=\"b\",queue=\"q\",le=\"0.005\"} 2\n"
                       "muster_job_wait_seconds_bucket{broker=\"b\",queue=\"q\",le=\"+Inf\"} 5\n"
                       "muster_job_wait_seconds_sum{broker=\"b\",queue=\"q\"} 7.5\n"
@@ -137,17 +138,17 @@ static void test_histograms(void **state)
     assert_null(strstr(page, "muster_job_run_seconds_count{"));
 }
 
-/* Two lines with the same labels would be refused. */
+/* Prometheus would refuse two lines with the same labels. */
 static void test_workers_of_one_name_are_one(void **state)
 {
     struct fixture *f = *state;
     struct buf *workers = &f->bodies[METRICS_WORKERS];
     wire_array(workers, 3);
-    put_worker(workers, "w", 4, 6, "2026-01-01T00:00:00.000Z"); /* two of them wait there */
+    put_worker(workers, "w", 4, 6, "2026-01-01T00:00:00.000Z"); /* 2 of 6 are prefetched */
     put_worker(workers, "other", 1, 0, NULL);
     put_worker(workers, "w", 2, 1, NULL);
-    struct metrics_broker b = broker(f, "b");
-    const char *page = written(f, &b, 1);
+    struct metrics_broker b = make_broker(f, "b");
+    const char *page = render_metrics(f, &b, 1);
     assert_line(page, "muster_worker_slots{broker=\"b\",worker=\"w\"} 6");
     assert_line(page, "muster_worker_busy_slots{broker=\"b\",worker=\"w\"} 5");
     assert_line(page, "muster_worker_failing_kinds{broker=\"b\",worker=\"w\"} 1");
@@ -166,8 +167,8 @@ static void test_what_is_not_known_has_no_line(void **state)
     put(stats, "clients", 2);
     wire_cstr(stats, "uptime_s");
     wire_float(stats, 1.25);
-    struct metrics_broker both[] = {broker(f, "here"), {.name = "away"}};
-    const char *page = written(f, both, 2);
+    struct metrics_broker both[] = {make_broker(f, "here"), {.name = "away"}};
+    const char *page = render_metrics(f, both, 2);
     assert_line(page, "muster_up{broker=\"here\"} 1\nmuster_up{broker=\"away\"} 0");
     assert_line(page, "muster_clients{broker=\"here\"} 2");
     assert_line(page, "muster_uptime_seconds{broker=\"here\"} 1.25");
@@ -175,7 +176,7 @@ static void test_what_is_not_known_has_no_line(void **state)
     assert_null(strstr(page, "muster_workers{"));
 }
 
-/* Of a newer broker, or a broken one. */
+/* Answers of an unexpected shape, as from a newer or broken broker, are ignored. */
 static void test_other_answers(void **state)
 {
     struct fixture *f = *state;
@@ -183,11 +184,11 @@ static void test_other_answers(void **state)
                                    slice_str("\x92\x81\xa5queue\xa1q"), slice_str("\xc0")};
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
         struct metrics_broker b = {.name = "b", .bodies = {bodies[i], bodies[i], bodies[i]}};
-        assert_line(written(f, &b, 1), "muster_up{broker=\"b\"} 1");
+        assert_line(render_metrics(f, &b, 1), "muster_up{broker=\"b\"} 1");
     }
 }
 
-static int begin(void **state)
+static int set_up(void **state)
 {
     struct fixture *f = *state = calloc(1, sizeof *f);
     buf_init(&f->page, MAX);
@@ -196,7 +197,7 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int tear_down(void **state)
 {
     struct fixture *f = *state;
     buf_fini(&f->page);
@@ -208,7 +209,7 @@ static int end(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(test_##name, begin, end)
+#define TEST(name) cmocka_unit_test_setup_teardown(test_##name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(names_are_escaped),
         TEST(oldest_waiting_falls_back_to_oldest_ready),

@@ -1,4 +1,4 @@
-/* test_access.c: every verdict, as a table: what a request says, and what it gets. */
+/* test_access.c: who is let in, as tables of requests and the verdicts that they must get. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 
 #define NOW 1800000000u
 
-/* The signer's texts, which rows name as <shop>. */
+/* Tokens and other secret texts. A row refers to one by its name, as in <shop>. */
 static struct {
     const char *name, *line;
     char text[TOKEN_TEXT_BYTES];
@@ -24,12 +24,12 @@ static struct {
     {"shop", "shop submit %s shop.* mail\n", ""},
     {"cron", "cron submit %s schedule=nightly\n", ""},
     {"root", "root operate %s\n", ""},
-    {"watch", NULL, ""},  /* of job 7 */
-    {"ended", NULL, ""},  /* the same, but it is over */
+    {"watch", NULL, ""},  /* a watch token for job 7 */
+    {"ended", NULL, ""},  /* a watch token for job 7 that has expired */
     {"visit", NULL, ""},  /* root's session */
-    {"glance", NULL, ""}, /* looker's */
-    {"past", NULL, ""},   /* root's, which is over */
-    {"cookie", NULL, ""}, /* what the session's is called, by the row's rules */
+    {"glance", NULL, ""}, /* looker's session */
+    {"past", NULL, ""},   /* a session of root that has expired */
+    {"cookie", NULL, ""}, /* the name of the session cookie under the row's rules */
 };
 
 static struct tokens *tokens, *anyone;
@@ -94,17 +94,17 @@ static int tear_down(void **state)
 
 struct row {
     const char *host, *origin, *site, *authorization, *cookie, *token, *queue, *schedule;
-    const char *url; /* public */
+    const char *url; /* --public-url */
     enum right right;
     enum access_subject about;
     bool changes;
     uint64_t job;
     unsigned status;
-    const char *said; /* of why not; or whose it is */
+    const char *expected_text; /* part of the reason for a refusal, or else of the token's name */
 };
 
-/* Puts texts in the place of their names. */
-static struct slice filled(const char *form, char out[300])
+/* Replaces each <name> in `form` with that secret text. */
+static struct slice expand_names(const char *form, char out[300])
 {
     size_t len = 0;
     if (!form)
@@ -121,7 +121,7 @@ static struct slice filled(const char *form, char out[300])
     return slice_of(out, len);
 }
 
-static void check(const struct row *rows, size_t count, bool open)
+static void check_rows(const struct row *rows, size_t count, bool open)
 {
     for (size_t i = 0; i < count; i++) {
         const struct row *row = &rows[i];
@@ -132,9 +132,9 @@ static void check(const struct row *rows, size_t count, bool open)
             .host = slice_str(row->host),
             .origin = slice_str(row->origin),
             .fetch_site = slice_str(row->site),
-            .authorization = filled(row->authorization, authorization),
-            .cookie = filled(row->cookie, cookie),
-            .token = filled(row->token, token),
+            .authorization = expand_names(row->authorization, authorization),
+            .cookie = expand_names(row->cookie, cookie),
+            .token = expand_names(row->token, token),
             .changes = row->changes,
             .right = row->right,
             .about = row->about,
@@ -144,46 +144,57 @@ static void check(const struct row *rows, size_t count, bool open)
         };
         struct access_verdict verdict;
         access_decide(&rules, &request, NOW, &verdict);
-        const char *said = verdict.status ? verdict.why : grant_name(&verdict.grant);
-        if (verdict.status != row->status || !strstr(said, row->said))
+        const char *text = verdict.status ? verdict.why : grant_name(&verdict.grant);
+        if (verdict.status != row->status || !strstr(text, row->expected_text))
             fail_msg("row %zu: %u, not %u; \"%s\", not \"%s\"", i, verdict.status, row->status,
-                     said, row->said);
+                     text, row->expected_text);
         assert_int_equal(verdict.status == 401, verdict.challenge != NULL);
         assert_true(!verdict.status || !verdict.grant.token);
         grant_release(&verdict.grant);
     }
 }
 
-#define CHECK(rows, open) check(rows, sizeof(rows) / sizeof(rows)[0], open)
+#define CHECK(rows, open) check_rows(rows, sizeof(rows) / sizeof(rows)[0], open)
 
 static void without_tokens(void **state)
 {
     (void)state;
 #define HERE "localhost:7680"
     static const struct row rows[] = {
-        {.host = HERE, .right = RIGHT_OPERATE, .said = "this-machine"},
-        {.host = "127.0.0.1", .right = RIGHT_READ, .said = "this-machine"},
-        {.host = "[::1]:80", .right = RIGHT_READ, .said = "this-machine"},
-        {.host = "LocalHost:1", .right = RIGHT_READ, .said = "this-machine"},
+        {.host = HERE, .right = RIGHT_OPERATE, .expected_text = "this-machine"},
+        {.host = "127.0.0.1", .right = RIGHT_READ, .expected_text = "this-machine"},
+        {.host = "[::1]:80", .right = RIGHT_READ, .expected_text = "this-machine"},
+        {.host = "LocalHost:1", .right = RIGHT_READ, .expected_text = "this-machine"},
         /* a name that somebody else may give to 127.0.0.1 */
-        {.host = "evil.example:7680", .right = RIGHT_READ, .status = 421, .said = "evil.example"},
-        {.host = "evil.example", .right = RIGHT_ANYONE, .status = 421, .said = "evil.example"},
-        {.host = "localhost.evil.example", .status = 421, .said = "only this machine"},
-        {.host = "127.0.0.1.evil.example", .status = 421, .said = "only this machine"},
-        {.host = "127.0.0.2", .status = 421, .said = "only this machine"},
-        {.host = "localhost:1:1", .status = 421, .said = "only this machine"},
-        {.host = "::1", .status = 421, .said = "only this machine"},
-        {.host = "", .status = 421, .said = "only this machine"},
-        {.right = RIGHT_READ, .status = 421, .said = "only this machine"},
+        {.host = "evil.example:7680",
+         .right = RIGHT_READ,
+         .status = 421,
+         .expected_text = "evil.example"},
+        {.host = "evil.example",
+         .right = RIGHT_ANYONE,
+         .status = 421,
+         .expected_text = "evil.example"},
+        {.host = "localhost.evil.example", .status = 421, .expected_text = "only this machine"},
+        {.host = "127.0.0.1.evil.example", .status = 421, .expected_text = "only this machine"},
+        {.host = "127.0.0.2", .status = 421, .expected_text = "only this machine"},
+        {.host = "localhost:1:1", .status = 421, .expected_text = "only this machine"},
+        {.host = "::1", .status = 421, .expected_text = "only this machine"},
+        {.host = "", .status = 421, .expected_text = "only this machine"},
+        {.right = RIGHT_READ, .status = 421, .expected_text = "only this machine"},
         /* programs */
-        {.host = HERE, .right = RIGHT_SUBMIT, .changes = true, .said = "this-machine"},
+        {.host = HERE, .right = RIGHT_SUBMIT, .changes = true, .expected_text = "this-machine"},
         {.host = HERE,
          .right = RIGHT_SUBMIT,
          .changes = true,
          .authorization = "Bearer for-another-place",
-         .said = "this-machine"},
-        /* a watch token limits here, too: so that a page is tried as it will be */
-        {.host = HERE, .right = RIGHT_WATCH, .token = "x", .status = 401, .said = "not known"},
+         .expected_text = "this-machine"},
+        /* A watch token is checked here too, so that a page behaves in development as it will in
+         * production. */
+        {.host = HERE,
+         .right = RIGHT_WATCH,
+         .token = "x",
+         .status = 401,
+         .expected_text = "not known"},
     };
     CHECK(rows, true);
 }
@@ -198,99 +209,125 @@ static void pages_without_tokens(void **state)
          .changes = true,
          .origin = "http://" HERE,
          .site = "same-origin",
-         .said = "this-machine"},
+         .expected_text = "this-machine"},
         {.host = HERE,
          .right = RIGHT_OPERATE,
          .changes = true,
          .origin = "null",
          .site = "same-origin",
-         .said = "this-machine"},
+         .expected_text = "this-machine"},
         /* pages of others */
         {.host = HERE,
          .right = RIGHT_SUBMIT,
          .changes = true,
          .origin = "http://evil.example",
          .status = 403,
-         .said = "evil.example"},
+         .expected_text = "evil.example"},
         {.host = HERE,
          .right = RIGHT_SUBMIT,
          .changes = true,
          .origin = "http://localhost:3000",
          .status = 403,
-         .said = "localhost:3000"},
+         .expected_text = "localhost:3000"},
         {.host = HERE,
          .right = RIGHT_SUBMIT,
          .changes = true,
          .origin = "https://" HERE,
          .status = 403,
-         .said = "--public-url"},
+         .expected_text = "--public-url"},
         {.host = HERE,
          .right = RIGHT_SUBMIT,
          .changes = true,
          .origin = "null",
          .status = 403,
-         .said = "null"},
+         .expected_text = "null"},
         {.host = HERE,
          .right = RIGHT_SUBMIT,
          .changes = true,
          .site = "cross-site",
          .status = 403,
-         .said = "pages of other sites"},
+         .expected_text = "pages of other sites"},
         {.host = HERE,
          .right = RIGHT_SUBMIT,
          .changes = true,
          .site = "same-site",
          .status = 403,
-         .said = "pages of other sites"},
+         .expected_text = "pages of other sites"},
         {.host = HERE,
          .right = RIGHT_ANYONE,
          .changes = true,
          .site = "cross-site",
          .status = 403,
-         .said = "pages of other sites"},
+         .expected_text = "pages of other sites"},
     };
     CHECK(rows, true);
 }
 
-static void whose_token(void **state)
+static void which_token_identifies_a_request(void **state)
 {
     (void)state;
     static const struct row rows[] = {
-        {.right = RIGHT_ANYONE, .said = "nobody"},
-        {.right = RIGHT_READ, .status = 401, .said = "a token is missing: set MUSTER_API_TOKEN"},
-        {.right = RIGHT_OPERATE, .status = 401, .said = "--role operate"},
-        {.right = RIGHT_WATCH, .status = 401, .said = "--role read"},
-        {.right = RIGHT_READ, .authorization = "Bearer <looker>", .said = "looker"},
-        {.right = RIGHT_READ, .authorization = "bearer  <looker>", .said = "looker"},
-        {.right = RIGHT_READ, .authorization = "<looker>", .status = 401, .said = "Bearer TOKEN"},
-        {.right = RIGHT_READ, .authorization = "Basic eDp5", .status = 401, .said = "Bearer TOKEN"},
-        {.right = RIGHT_READ, .authorization = "Bearer ", .status = 401, .said = "not known"},
+        {.right = RIGHT_ANYONE, .expected_text = "nobody"},
+        {.right = RIGHT_READ,
+         .status = 401,
+         .expected_text = "a token is missing: set MUSTER_API_TOKEN"},
+        {.right = RIGHT_OPERATE, .status = 401, .expected_text = "--role operate"},
+        {.right = RIGHT_WATCH, .status = 401, .expected_text = "--role read"},
+        {.right = RIGHT_READ, .authorization = "Bearer <looker>", .expected_text = "looker"},
+        {.right = RIGHT_READ, .authorization = "bearer  <looker>", .expected_text = "looker"},
+        {.right = RIGHT_READ,
+         .authorization = "<looker>",
+         .status = 401,
+         .expected_text = "Bearer TOKEN"},
+        {.right = RIGHT_READ,
+         .authorization = "Basic eDp5",
+         .status = 401,
+         .expected_text = "Bearer TOKEN"},
+        {.right = RIGHT_READ,
+         .authorization = "Bearer ",
+         .status = 401,
+         .expected_text = "not known"},
         {.right = RIGHT_READ,
          .authorization = "Bearer <root>x",
          .status = 401,
-         .said = "not known"},
-        /* the first one given counts, and is not passed over when it is wrong */
+         .expected_text = "not known"},
+        /* Only the first credential counts. If it is wrong, the others are not tried. */
         {.right = RIGHT_READ,
          .authorization = "Bearer x",
          .cookie = "<cookie>=<visit>",
          .status = 401,
-         .said = "not known"},
-        {.right = RIGHT_READ, .token = "<root>", .status = 401, .said = "written into logs"},
-        {.right = RIGHT_READ, .cookie = "<cookie>=<visit>", .said = "root"},
-        {.right = RIGHT_READ, .cookie = "a=b; <cookie>=<visit>; c", .said = "root"},
-        {.right = RIGHT_READ, .cookie = "<cookie>=<past>", .status = 401, .said = "has expired"},
-        {.right = RIGHT_READ, .cookie = "<cookie>=<root>", .status = 401, .said = "not known"},
-        {.right = RIGHT_READ, .cookie = "x<cookie>=<visit>", .status = 401, .said = "missing"},
+         .expected_text = "not known"},
+        {.right = RIGHT_READ,
+         .token = "<root>",
+         .status = 401,
+         .expected_text = "written into logs"},
+        {.right = RIGHT_READ, .cookie = "<cookie>=<visit>", .expected_text = "root"},
+        {.right = RIGHT_READ, .cookie = "a=b; <cookie>=<visit>; c", .expected_text = "root"},
+        {.right = RIGHT_READ,
+         .cookie = "<cookie>=<past>",
+         .status = 401,
+         .expected_text = "has expired"},
+        {.right = RIGHT_READ,
+         .cookie = "<cookie>=<root>",
+         .status = 401,
+         .expected_text = "not known"},
+        {.right = RIGHT_READ,
+         .cookie = "x<cookie>=<visit>",
+         .status = 401,
+         .expected_text = "missing"},
         {.right = RIGHT_READ,
          .authorization = "Bearer <visit>",
          .status = 401,
-         .said = "not known"},
-        {.right = RIGHT_READ, .cookie = "muster_session=<visit>", .status = 401, .said = "missing"},
+         .expected_text = "not known"},
+        {.right = RIGHT_READ,
+         .cookie = "muster_session=<visit>",
+         .status = 401,
+         .expected_text = "missing"},
     };
     CHECK(rows, false);
 }
 
-static void what_a_role_may(void **state)
+static void the_rights_of_each_role(void **state)
 {
     (void)state;
     static const char *const names[] = {"looker", "shop", "root"};
@@ -310,8 +347,8 @@ static void what_a_role_may(void **state)
                                     .changes = true,
                                     .authorization = header,
                                     .status = may[right][who] ? 0 : 403,
-                                    .said = may[right][who] ? names[who] : needs};
-            check(&row, 1, false);
+                                    .expected_text = may[right][who] ? names[who] : needs};
+            check_rows(&row, 1, false);
         }
     }
 }
@@ -322,17 +359,18 @@ static void what_a_token_reaches(void **state)
 #define SHOP .authorization = "Bearer <shop>", .right = RIGHT_SUBMIT
 #define CRON .authorization = "Bearer <cron>", .right = RIGHT_SUBMIT
     static const struct row rows[] = {
-        {SHOP, .said = "shop"},
-        {SHOP, .queue = "mail", .said = "shop"},
-        {SHOP, .queue = "shop.orders", .said = "shop"},
-        {SHOP, .queue = "other", .status = 403, .said = "not for the queue other"},
-        {SHOP, .about = ABOUT_SCHEDULES, .schedule = "nightly", .said = "shop"},
-        {CRON, .about = ABOUT_SCHEDULES, .schedule = "nightly", .said = "cron"},
-        {CRON, .about = ABOUT_SCHEDULES, .said = "cron"},
-        {CRON, .about = ABOUT_ITSELF, .said = "cron"},
-        {CRON, .about = ABOUT_SCHEDULES, .schedule = "x", .status = 403, .said = "the schedule x"},
-        {CRON, .status = 403, .said = "for schedules alone (nightly)"},
-        {CRON, .queue = "mail", .status = 403, .said = "for schedules alone"},
+        {SHOP, .expected_text = "shop"},
+        {SHOP, .queue = "mail", .expected_text = "shop"},
+        {SHOP, .queue = "shop.orders", .expected_text = "shop"},
+        {SHOP, .queue = "other", .status = 403, .expected_text = "not for the queue other"},
+        {SHOP, .about = ABOUT_SCHEDULES, .schedule = "nightly", .expected_text = "shop"},
+        {CRON, .about = ABOUT_SCHEDULES, .schedule = "nightly", .expected_text = "cron"},
+        {CRON, .about = ABOUT_SCHEDULES, .expected_text = "cron"},
+        {CRON, .about = ABOUT_ITSELF, .expected_text = "cron"},
+        {CRON, .about = ABOUT_SCHEDULES, .schedule = "x", .status = 403,
+         .expected_text = "the schedule x"},
+        {CRON, .status = 403, .expected_text = "for schedules alone (nightly)"},
+        {CRON, .queue = "mail", .status = 403, .expected_text = "for schedules alone"},
     };
     CHECK(rows, false);
 }
@@ -341,24 +379,45 @@ static void a_watch_token(void **state)
 {
     (void)state;
     static const struct row rows[] = {
-        {.token = "<watch>", .right = RIGHT_WATCH, .job = 7, .said = "shop"},
-        {.authorization = "Bearer <watch>", .right = RIGHT_WATCH, .job = 7, .said = "shop"},
-        {.token = "<watch>", .right = RIGHT_WATCH, .job = 8, .status = 403, .said = "another job"},
-        {.token = "<watch>", .right = RIGHT_WATCH, .status = 403, .said = "another job"},
+        {.token = "<watch>", .right = RIGHT_WATCH, .job = 7, .expected_text = "shop"},
+        {.authorization = "Bearer <watch>",
+         .right = RIGHT_WATCH,
+         .job = 7,
+         .expected_text = "shop"},
+        {.token = "<watch>",
+         .right = RIGHT_WATCH,
+         .job = 8,
+         .status = 403,
+         .expected_text = "another job"},
+        {.token = "<watch>", .right = RIGHT_WATCH, .status = 403, .expected_text = "another job"},
         {.token = "<watch>",
          .right = RIGHT_READ,
          .job = 7,
          .status = 403,
-         .said = "only reading one job"},
-        {.token = "<watch>", .right = RIGHT_SUBMIT, .status = 403, .said = "only reading one job"},
-        {.token = "<ended>", .right = RIGHT_WATCH, .job = 7, .status = 401, .said = "has expired"},
-        {.token = "<visit>", .right = RIGHT_WATCH, .job = 7, .status = 401, .said = "not known"},
-        {.cookie = "<cookie>=<watch>", .right = RIGHT_READ, .status = 401, .said = "session"},
+         .expected_text = "only reading one job"},
+        {.token = "<watch>",
+         .right = RIGHT_SUBMIT,
+         .status = 403,
+         .expected_text = "only reading one job"},
+        {.token = "<ended>",
+         .right = RIGHT_WATCH,
+         .job = 7,
+         .status = 401,
+         .expected_text = "has expired"},
+        {.token = "<visit>",
+         .right = RIGHT_WATCH,
+         .job = 7,
+         .status = 401,
+         .expected_text = "not known"},
+        {.cookie = "<cookie>=<watch>",
+         .right = RIGHT_READ,
+         .status = 401,
+         .expected_text = "session"},
     };
     CHECK(rows, false);
 }
 
-/* A cookie goes along with whatever page makes the browser ask. */
+/* A browser sends its cookie with every request, whichever page has caused the request. */
 static void what_browsers_send_by_themselves(void **state)
 {
     (void)state;
@@ -367,31 +426,34 @@ static void what_browsers_send_by_themselves(void **state)
     .cookie = "<cookie>=<visit>", .right = RIGHT_OPERATE, .host = "127.0.0.1:7680",                \
     .url = "https://jobs.example/muster"
     static const struct row rows[] = {
-        {VISIT, .said = "root"},
-        {VISIT, .site = "cross-site", .said = "root"}, /* it only reads */
-        {VISIT, .changes = true, .status = 403, .said = "the Origin header is required"},
-        {VISIT, .changes = true, .origin = "http://10.0.0.5:7680", .said = "root"},
-        {VISIT, .changes = true, .site = "same-origin", .said = "root"},
-        {VISIT, .changes = true, .origin = "http://10.0.0.5", .status = 403, .said = "10.0.0.5"},
+        {VISIT, .expected_text = "root"},
+        {VISIT, .site = "cross-site", .expected_text = "root"}, /* it only reads */
+        {VISIT, .changes = true, .status = 403, .expected_text = "the Origin header is required"},
+        {VISIT, .changes = true, .origin = "http://10.0.0.5:7680", .expected_text = "root"},
+        {VISIT, .changes = true, .site = "same-origin", .expected_text = "root"},
+        {VISIT, .changes = true, .origin = "http://10.0.0.5", .status = 403,
+         .expected_text = "10.0.0.5"},
         {VISIT, .changes = true, .origin = "http://10.0.0.5:7680/", .status = 403,
-         .said = "pages of http"},
-        {VISIT, .changes = true, .origin = "http://", .status = 403, .said = "pages of http"},
+         .expected_text = "pages of http"},
+        {VISIT, .changes = true, .origin = "http://", .status = 403,
+         .expected_text = "pages of http"},
         {VISIT, .changes = true, .origin = "http://10.0.0.5:7680", .site = "same-site",
-         .status = 403, .said = "pages of other sites"},
-        {SECURE, .changes = true, .origin = "https://jobs.example", .said = "root"},
-        {SECURE, .changes = true, .origin = "https://Jobs.example:443", .said = "root"},
+         .status = 403, .expected_text = "pages of other sites"},
+        {SECURE, .changes = true, .origin = "https://jobs.example", .expected_text = "root"},
+        {SECURE, .changes = true, .origin = "https://Jobs.example:443", .expected_text = "root"},
         {SECURE, .changes = true, .origin = "http://jobs.example", .status = 403,
-         .said = "pages of http"},
-        {SECURE, .changes = true, .origin = "https://jobs.example:8", .status = 403, .said = ":8"},
+         .expected_text = "pages of http"},
+        {SECURE, .changes = true, .origin = "https://jobs.example:8", .status = 403,
+         .expected_text = ":8"},
         {SECURE, .changes = true, .origin = "https://a.example", .status = 403,
-         .said = "a.example"},
+         .expected_text = "a.example"},
         /* a page that has a token itself may be anywhere */
         {.authorization = "Bearer <root>",
          .right = RIGHT_OPERATE,
          .changes = true,
          .origin = "https://elsewhere.example",
          .site = "cross-site",
-         .said = "root"},
+         .expected_text = "root"},
     };
     CHECK(rows, false);
 }
@@ -408,8 +470,8 @@ static void sessions(void **state)
     assert_null(strstr(cookie, "Secure"));
     *strchr(cookie, ';') = '\0';
     struct row row = {
-        .right = RIGHT_OPERATE, .host = "10.0.0.5:7680", .cookie = cookie, .said = "root"};
-    check(&row, 1, false);
+        .right = RIGHT_OPERATE, .host = "10.0.0.5:7680", .cookie = cookie, .expected_text = "root"};
+    check_rows(&row, 1, false);
     root.until_unix = NOW + 60; /* a session cannot make itself longer */
     access_format_cookie(&rules, host, &root, NOW, cookie);
     assert_non_null(strstr(cookie, "; Max-Age=60;"));
@@ -422,7 +484,8 @@ static void sessions(void **state)
     assert_non_null(strstr(cookie, "; Secure"));
 }
 
-/* A browser has one cookie of a name for all that serve at one host. */
+/* A browser shares a cookie between all servers on one host, so each server needs a cookie name of
+ * its own. */
 static void names_of_cookies(void **state)
 {
     (void)state;
@@ -469,13 +532,13 @@ static void what_a_grant_reaches(void **state)
     root.token->revoked = false;
 }
 
-static void where_it_may_listen(void **state)
+static void where_the_server_may_listen(void **state)
 {
     (void)state;
     static const struct {
         uint32_t address;
         bool open;
-        const char *url, *said; /* NULL: it may */
+        const char *url, *expected_text; /* NULL: it may listen there */
     } rows[] = {
         {INADDR_LOOPBACK, true, NULL, NULL},
         {INADDR_LOOPBACK + 1, true, "https://localhost:8443", NULL},
@@ -495,9 +558,9 @@ static void where_it_may_listen(void **state)
         why[0] = '\0';
         int error =
             access_check_listen_address(&rules, (const struct sockaddr *)&address, why, sizeof why);
-        assert_int_equal(error, rows[i].said ? MUSTER_EINVAL : 0);
-        if (rows[i].said && !strstr(why, rows[i].said))
-            fail_msg("not \"%s\": %s", rows[i].said, why);
+        assert_int_equal(error, rows[i].expected_text ? MUSTER_EINVAL : 0);
+        if (rows[i].expected_text && !strstr(why, rows[i].expected_text))
+            fail_msg("not \"%s\": %s", rows[i].expected_text, why);
     }
     const struct access_rules open = {NULL, true, NULL, NULL};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
@@ -513,15 +576,15 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(without_tokens),
         cmocka_unit_test(pages_without_tokens),
-        cmocka_unit_test(whose_token),
-        cmocka_unit_test(what_a_role_may),
+        cmocka_unit_test(which_token_identifies_a_request),
+        cmocka_unit_test(the_rights_of_each_role),
         cmocka_unit_test(what_a_token_reaches),
         cmocka_unit_test(a_watch_token),
         cmocka_unit_test(what_browsers_send_by_themselves),
         cmocka_unit_test(sessions),
         cmocka_unit_test(names_of_cookies),
         cmocka_unit_test(what_a_grant_reaches),
-        cmocka_unit_test(where_it_may_listen),
+        cmocka_unit_test(where_the_server_may_listen),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

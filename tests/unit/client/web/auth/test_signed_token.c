@@ -1,5 +1,5 @@
-/* test_signed_token.c: what is signed holds as it was signed, for that alone, and with that signer.
- */
+/* test_signed_token.c: a signed token is valid only unchanged, for its own purpose, and with its
+ * own signer. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,7 +24,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void as_it_was_signed(void **state)
+static void a_token_verifies_only_as_it_was_signed(void **state)
 {
     (void)state;
     struct token *by = strmap_get(&tokens->by_name, SLICE_EMPTY);
@@ -51,7 +51,7 @@ static void as_it_was_signed(void **state)
     }
 }
 
-static void of_another_signer(void **state)
+static void another_signers_token_is_refused(void **state)
 {
     (void)state;
     struct tokens *others;
@@ -68,8 +68,8 @@ static void of_another_signer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(as_it_was_signed),
-        cmocka_unit_test(of_another_signer),
+        cmocka_unit_test(a_token_verifies_only_as_it_was_signed),
+        cmocka_unit_test(another_signers_token_is_refused),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,4 +1,4 @@
-/* test_tokens.c: the file of tokens: read, read again, and added to. */
+/* test_tokens.c: reading, reloading and adding to the file of tokens. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -58,7 +58,7 @@ static struct tokens *read_text(const char *text)
     return read_bytes(text, strlen(text));
 }
 
-static struct token *named(const struct tokens *tokens, const char *name)
+static struct token *token_named(const struct tokens *tokens, const char *name)
 {
     return strmap_get(&tokens->by_name, slice_str(name));
 }
@@ -72,7 +72,7 @@ static void a_line_a_token(void **state)
                                       "root operate " HASH("C") "\n");
     assert_non_null(tokens);
     assert_int_equal(tokens->by_name.count, 3);
-    const struct token *shop = named(tokens, "shop"), *cron = named(tokens, "cron");
+    const struct token *shop = token_named(tokens, "shop"), *cron = token_named(tokens, "cron");
     assert_int_equal(shop->role, WEB_ROLE_SUBMIT);
     assert_true(access_covers(&shop->queues, slice_str("shop.x")));
     assert_false(access_covers(&shop->queues, slice_str("other")));
@@ -80,11 +80,11 @@ static void a_line_a_token(void **state)
     assert_true(access_is_whole(&cron->queues));
     assert_true(access_covers(&cron->schedules, slice_str("nightly")));
     assert_false(access_covers(&cron->schedules, slice_str("weekly")));
-    assert_int_equal(named(tokens, "root")->role, WEB_ROLE_OPERATE);
+    assert_int_equal(token_named(tokens, "root")->role, WEB_ROLE_OPERATE);
     tokens_free(&tokens);
 }
 
-/* What sha256sum says of it is what belongs into the file. */
+/* The hash in the file is what sha256sum prints for the token's text. */
 static void a_text_and_its_hash(void **state)
 {
     (void)state;
@@ -95,7 +95,7 @@ static void a_text_and_its_hash(void **state)
     assert_non_null(tokens);
     assert_null(tokens_find(tokens, slice_str("password"))); /* has the second hash */
     assert_null(tokens_find(tokens, SLICE_EMPTY));
-    assert_ptr_equal(tokens_find(tokens, slice_str(known)), named(tokens, "x"));
+    assert_ptr_equal(tokens_find(tokens, slice_str(known)), token_named(tokens, "x"));
     tokens_free(&tokens);
 
     char text[TOKEN_TEXT_BYTES], digits[CURVE_TEXT_BYTES], line[200];
@@ -105,7 +105,7 @@ static void a_text_and_its_hash(void **state)
     curve_format(hash, digits);
     (void)snprintf(line, sizeof line, "other read %s\nx read %s\n", HASH("1"), digits);
     tokens = read_text(line);
-    assert_ptr_equal(tokens_find(tokens, slice_str(text)), named(tokens, "x"));
+    assert_ptr_equal(tokens_find(tokens, slice_str(text)), token_named(tokens, "x"));
     text[20] = text[20] == '0' ? '1' : '0';
     assert_null(tokens_find(tokens, slice_str(text)));
     tokens_free(&tokens);
@@ -170,27 +170,28 @@ static void reading_again(void **state)
     struct tokens *tokens = read_text("same read " HASH("a") " q\nrole read " HASH(
         "b") "\n"
              "queues read " HASH("c") " q\ngone read " HASH("d") "\n");
-    struct token *same = named(tokens, "same"), *role = token_hold(named(tokens, "role")),
-                 *queues = token_hold(named(tokens, "queues")),
-                 *gone = token_hold(named(tokens, "gone"));
+    struct token *same = token_named(tokens, "same"),
+                 *role = token_hold(token_named(tokens, "role")),
+                 *queues = token_hold(token_named(tokens, "queues")),
+                 *gone = token_hold(token_named(tokens, "gone"));
     struct tokens *newer = read_text("new read " HASH("e") "\nqueues read " HASH(
         "c") " r\n"
              "role submit " HASH("b") "\nsame read " HASH("a") " q\n");
     tokens_replace(tokens, &newer);
     assert_null(newer);
     assert_int_equal(tokens->by_name.count, 4);
-    assert_ptr_equal(named(tokens, "same"), same);
+    assert_ptr_equal(token_named(tokens, "same"), same);
     assert_false(same->revoked);
     assert_true(role->revoked && queues->revoked && gone->revoked);
-    assert_int_equal(named(tokens, "role")->role, WEB_ROLE_SUBMIT);
-    assert_null(named(tokens, "gone"));
+    assert_int_equal(token_named(tokens, "role")->role, WEB_ROLE_SUBMIT);
+    assert_null(token_named(tokens, "gone"));
     token_release(role);
     token_release(queues);
     token_release(gone);
     tokens_free(&tokens);
 }
 
-static int add(const char *name, const char *pattern)
+static int add_token(const char *name, const char *pattern)
 {
     struct token token = {.role = WEB_ROLE_SUBMIT};
     struct slice queue = slice_str(pattern);
@@ -203,32 +204,32 @@ static int add(const char *name, const char *pattern)
     return tokens_add(path, &token, why, sizeof why);
 }
 
-static void adding(void **state)
+static void tokens_are_added(void **state)
 {
     (void)state;
     struct tokens *tokens;
     struct stat about;
     (void)unlink(path);
-    assert_int_equal(add("a", NULL), 0);
+    assert_int_equal(add_token("a", NULL), 0);
     assert_int_equal(stat(path, &about), 0);
     assert_int_equal(about.st_mode & 0777, 0600);
-    assert_int_equal(add("b", "mail.*"), 0);
-    assert_int_equal(add("a", NULL), MUSTER_EINUSE);
+    assert_int_equal(add_token("b", "mail.*"), 0);
+    assert_int_equal(add_token("a", NULL), MUSTER_EINUSE);
     assert_non_null(strstr(why, "already has a token a"));
     assert_int_equal(tokens_read(path, &tokens, why, sizeof why), 0);
     assert_int_equal(tokens->by_name.count, 2);
-    assert_true(access_covers(&named(tokens, "b")->queues, slice_str("mail.x")));
-    assert_false(access_covers(&named(tokens, "b")->schedules, slice_str("x")));
+    assert_true(access_covers(&token_named(tokens, "b")->queues, slice_str("mail.x")));
+    assert_false(access_covers(&token_named(tokens, "b")->schedules, slice_str("x")));
     tokens_free(&tokens);
-    /* what is broken stays as it is */
+    /* A file with errors is left unchanged. */
     tokens = read_text("nonsense\n");
-    assert_int_equal(add("c", NULL), MUSTER_EINVAL);
+    assert_int_equal(add_token("c", NULL), MUSTER_EINVAL);
     assert_int_equal(stat(path, &about), 0);
     assert_int_equal(about.st_size, 9);
 }
 
-/* None of those who add at the same time is lost. */
-static void adding_at_once(void **state)
+/* If several processes add tokens at the same time, no token is lost. */
+static void concurrent_additions_are_all_kept(void **state)
 {
     (void)state;
     struct tokens *tokens;
@@ -237,7 +238,7 @@ static void adding_at_once(void **state)
         char name[16];
         (void)snprintf(name, sizeof name, "n%d", i);
         if (fork() == 0)
-            _exit(add(name, NULL) ? 1 : 0);
+            _exit(add_token(name, NULL) ? 1 : 0);
     }
     for (int i = 0; i < 16; i++) {
         int status;
@@ -252,10 +253,13 @@ static void adding_at_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_line_a_token),         cmocka_unit_test(a_text_and_its_hash),
-        cmocka_unit_test(faults_have_their_line), cmocka_unit_test(a_file_that_was_saved_anew),
-        cmocka_unit_test(reading_again),          cmocka_unit_test(adding),
-        cmocka_unit_test(adding_at_once),
+        cmocka_unit_test(a_line_a_token),
+        cmocka_unit_test(a_text_and_its_hash),
+        cmocka_unit_test(faults_have_their_line),
+        cmocka_unit_test(a_file_that_was_saved_anew),
+        cmocka_unit_test(reading_again),
+        cmocka_unit_test(tokens_are_added),
+        cmocka_unit_test(concurrent_additions_are_all_kept),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

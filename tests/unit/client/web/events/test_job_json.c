@@ -1,4 +1,4 @@
-/* test_job_json.c: what is told of a job that is no longer kept. */
+/* test_job_json.c: the JSON for a job that the broker no longer keeps. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,8 @@
 
 #include "client/web/events/job_json.h"
 
-/* Of all that the feed may have told last, only an end can be its state now. */
+/* The job's last event gives its state only if that event was an end. After any other event, the
+ * state is null. */
 static void test_absent(void **state)
 {
     static const char *const rows[][2] = {

@@ -1,4 +1,4 @@
-/* test_ring.c: what a ring of events gives back, and what it says when that is gone. */
+/* test_ring.c: which events a ring returns, and how a reader learns that it has missed some. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,8 +27,9 @@ static int teardown(void **state)
     return 0;
 }
 
-/* The text is the number, up to `len` bytes long. */
-static uint64_t add(size_t len)
+/* Adds a record whose text has `len` bytes and begins with the record's number. Returns that
+ * number. */
+static uint64_t add_record(size_t len)
 {
     static char text[SIZE];
     memset(text, 'x', sizeof text);
@@ -57,19 +58,19 @@ static void test_in_order(void **state)
     (void)state;
     assert_int_equal(ring_read(&ring, &place, &record), RING_END);
     for (uint64_t i = 1; i <= 5; i++)
-        assert_int_equal(add(20 + i), i);
+        assert_int_equal(add_record(20 + i), i);
     for (uint64_t i = 1; i <= 5; i++) {
         assert_int_equal(ring_read(&ring, &place, &record), RING_RECORD);
         assert_int_equal(record.text.len, 20 + i);
         assert_number(&record, i);
     }
     assert_int_equal(ring_read(&ring, &place, &record), RING_END);
-    add(10);
+    add_record(10);
     assert_int_equal(ring_read(&ring, &place, &record), RING_RECORD);
     assert_number(&record, 6);
 }
 
-/* A reader is given all, or told that he is behind; never anything else. */
+/* A reader gets either the next record or RING_BEHIND; it never skips a record unknowingly. */
 static void test_random(void **state)
 {
     struct rng rng = {7};
@@ -82,7 +83,7 @@ static void test_random(void **state)
         struct reader *r = &readers[rng_below(&rng, 8)];
         struct ring_record record;
         if (rng_below(&rng, 3) == 0) {
-            add(10 + rng_below(&rng, 900));
+            add_record(10 + rng_below(&rng, 900));
             continue;
         }
         enum ring_found found = ring_read(&ring, &r->place, &record);
@@ -110,7 +111,7 @@ static void test_find(void **state)
     assert_true(ring_find(&ring, 0, &place));
     assert_false(ring_find(&ring, 1, &place));
     for (int i = 0; i < 100; i++)
-        add(100);
+        add_record(100);
     assert_true(ring.first > 1);
     for (uint64_t number = 0; number <= 102; number++) {
         bool there = number + 1 >= ring.first && number <= ring.last;
@@ -125,19 +126,20 @@ static void test_find(void **state)
     assert_false(ring_find(&ring, UINT64_MAX, &place));
 }
 
-/* Who has read everything before it finds himself behind, too. */
+/* A record that is too large is lost, so even a reader that had read everything is behind
+ * afterwards. */
 static void test_too_large(void **state)
 {
     static char text[SIZE];
     struct ring_record record = {.text = slice_of(text, sizeof text)};
     (void)state;
-    add(30);
+    add_record(30);
     uint64_t place = ring.end;
     assert_int_equal(ring_add(&ring, &record), MUSTER_ETOOBIG);
     assert_int_equal(ring_read(&ring, &place, &record), RING_BEHIND);
     assert_false(ring_find(&ring, 1, &place));
     assert_true(ring_find(&ring, 2, &place));
-    assert_int_equal(add(30), 3);
+    assert_int_equal(add_record(30), 3);
     assert_int_equal(ring_read(&ring, &place, &record), RING_RECORD);
     assert_number(&record, 3);
 }

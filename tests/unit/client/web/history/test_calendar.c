@@ -36,8 +36,10 @@ static int teardown(void **state)
     return 0;
 }
 
-/* `first`: of a row for `count`. All from MIDNIGHT. */
-static void row(const char *verdict, const char *reason, int64_t at, int64_t first, int count)
+/* Counts one row of a ledger. A row for `count` nominal times begins at `first`. All times are
+ * seconds from MIDNIGHT. */
+static void add_ledger_row(const char *verdict, const char *reason, int64_t at, int64_t first,
+                           int count)
 {
     struct buf one;
     buf_init(&one, 1024);
@@ -57,31 +59,31 @@ static void row(const char *verdict, const char *reason, int64_t at, int64_t fir
 /* Compares the verdicts; returns the number of completed runs. */
 static json_int_t assert_days(const char *days, const char *due)
 {
-    json_t *told = calendar_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000), *day;
+    json_t *shown = calendar_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000), *day;
     json_int_t completed = 0;
     size_t i;
-    json_array_foreach(json_object_get(told, "days"), i, day)
+    json_array_foreach(json_object_get(shown, "days"), i, day)
     {
         completed += json_integer_value(json_object_get(day, "completed"));
         assert_int_equal(json_object_del(day, "completed"), 0);
     }
     json_t *expected = json_loads(days, 0, NULL);
-    assert_true(json_equal(json_object_get(told, "days"), expected));
-    assert_string_equal(json_string_value(json_array_get(json_object_get(told, "due"), 0)), due);
+    assert_true(json_equal(json_object_get(shown, "days"), expected));
+    assert_string_equal(json_string_value(json_array_get(json_object_get(shown, "due"), 0)), due);
     json_decref(expected);
-    json_decref(told);
+    json_decref(shown);
     return completed;
 }
 
 static void test_a_row_for_many(void **state)
 {
     (void)state;
-    row("missed", "superseded", 36 * HOUR, 0, 4);
+    add_ledger_row("missed", "superseded", 36 * HOUR, 0, 4);
     assert_days("[{\"date\":\"2026-03-28\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0},"
                 "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
                 "2026-03-28");
     /* one of them runs after all: the row for many stays in the ledger */
-    row("fired", "backfill", 12 * HOUR, 0, 0);
+    add_ledger_row("fired", "backfill", 12 * HOUR, 0, 0);
     assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":1,\"waiting\":0},"
                 "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
                 "2026-03-28");
@@ -90,13 +92,13 @@ static void test_a_row_for_many(void **state)
 static void test_counted_anew(void **state)
 {
     (void)state;
-    row("fired", "due", 12 * HOUR, 0, 0);
-    row("waiting", "due", 24 * HOUR, 0, 0);
+    add_ledger_row("fired", "due", 12 * HOUR, 0, 0);
+    add_ledger_row("waiting", "due", 24 * HOUR, 0, 0);
     entry->read_ms = UINT64_MAX; /* those rows were there */
     entry->begin_ms = (uint64_t)(MIDNIGHT + 24 * HOUR) * 1000;
     calendar_clear_from(entry, entry->begin_ms);
-    row("missed", "window", 36 * HOUR, 0, 4); /* the earlier two have been counted */
-    row("fired", "due", 24 * HOUR, 0, 0);
+    add_ledger_row("missed", "window", 36 * HOUR, 0, 4); /* the earlier two have been counted */
+    add_ledger_row("fired", "due", 24 * HOUR, 0, 0);
     assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0},"
                 "{\"date\":\"2026-03-29\",\"fired\":1,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
                 "2026-03-28");
@@ -118,7 +120,7 @@ static void test_completed_runs_outlast_their_jobs(void **state)
         calendar_clear_from(entry, (uint64_t)MIDNIGHT * 1000);
         for (int run = 0; run < 2; run++) {
             job_state = readings[i][run];
-            row("fired", "due", 12 * HOUR + 1 - run, 0, 0);
+            add_ledger_row("fired", "due", 12 * HOUR + 1 - run, 0, 0);
         }
         assert_int_equal(assert_days(days, "2026-03-28"), i ? 2 : 1);
     }
@@ -131,7 +133,7 @@ static void test_over_a_restart(void **state)
     (void)state;
     assert_true(fd >= 0);
     (void)close(fd);
-    row("fired", "due", 12 * HOUR, 0, 0);
+    add_ledger_row("fired", "due", 12 * HOUR, 0, 0);
     entry->since_ms = 5;
     entry->read_ms = 7;
     calendar_save(&calendar, path);
@@ -142,7 +144,7 @@ static void test_over_a_restart(void **state)
     assert_int_equal(entry->read_ms, 7);
     assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0}]",
                 "2026-03-28");
-    /* a damaged one counts for nothing */
+    /* A damaged file is ignored. */
     FILE *file = fopen(path, "r+");
     assert_int_equal(fseek(file, 40, SEEK_SET), 0);
     assert_int_equal(fputc('x', file), 'x');

@@ -1,4 +1,4 @@
-/* test_queues.c: what a history tells of its queues, and what its file gives back. */
+/* test_queues.c: the figures that the history of queues returns, from memory and from its file. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -48,8 +48,8 @@ static int teardown(void **state)
     return 0;
 }
 
-static void add(struct queue_history *h, const char *queue, float ready, float completed,
-                float wait)
+static void add_queue(struct queue_history *h, const char *queue, float ready, float completed,
+                      float wait)
 {
     struct queue_history_cell cell;
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
@@ -60,11 +60,11 @@ static void add(struct queue_history *h, const char *queue, float ready, float c
     queue_history_add(h, slice_str(queue), &cell);
 }
 
-static void sample(struct queue_history *h, uint64_t unix_s, const char *queue, float ready,
-                   float completed, float wait)
+static void record_sample(struct queue_history *h, uint64_t unix_s, const char *queue, float ready,
+                          float completed, float wait)
 {
     queue_history_begin_sample(h, unix_s);
-    add(h, queue, ready, completed, wait);
+    add_queue(h, queue, ready, completed, wait);
     queue_history_end_sample(h);
 }
 
@@ -74,9 +74,9 @@ static uint32_t column_of(const struct queue_history *h, const char *queue)
     return column ? (uint32_t)(column - h->columns) : QUEUE_HISTORY_OTHERS;
 }
 
-/* The point that has this time. */
-static float at(const struct queue_history *h, const struct queue_history_view *view,
-                const char *queue, uint64_t unix_s, enum queue_history_figure figure)
+/* Returns the queue's figure at the point that covers this time. */
+static float value_at(const struct queue_history *h, const struct queue_history_view *view,
+                      const char *queue, uint64_t unix_s, enum queue_history_figure figure)
 {
     uint64_t point = (unix_s - view->begin_s) / view->span->step_s / view->merged;
     assert_true(unix_s >= view->begin_s && point < view->points);
@@ -91,69 +91,70 @@ static void test_spans(void **state)
     uint64_t end = BEGIN + 4 * HOUR;
     for (uint64_t t = BEGIN; t <= end; t += 10) {
         uint64_t minutes = (t - BEGIN) / 60;
-        sample(h, t, "mail", (float)minutes, 2, (float)(t % 600));
+        record_sample(h, t, "mail", (float)minutes, 2, (float)(t % 600));
     }
     struct queue_history_view hour = queue_history_view_of(h, fine, end, UINT32_MAX);
     assert_int_equal(hour.points, 360);
     assert_int_equal(hour.begin_s, end - HOUR + 10);
-    assert_float_equal(at(h, &hour, "mail", end, QUEUE_HISTORY_ready), 240, 0);
-    assert_float_equal(at(h, &hour, "mail", hour.begin_s, QUEUE_HISTORY_ready), 180, 0);
+    assert_float_equal(value_at(h, &hour, "mail", end, QUEUE_HISTORY_ready), 240, 0);
+    assert_float_equal(value_at(h, &hour, "mail", hour.begin_s, QUEUE_HISTORY_ready), 180, 0);
 
     struct queue_history_view days = queue_history_view_of(h, coarse, end, UINT32_MAX);
     assert_int_equal(days.points, 432);
     /* ten minutes: the most that was ready, the mean rate, the median, the longest */
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_ready), 69, 0);
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_completed), 2, 0.001);
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p50), 300, 0);
-    assert_float_equal(at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p95), 590, 0);
-    assert_true(isnan(at(h, &days, "mail", BEGIN - HOUR, QUEUE_HISTORY_ready)));
+    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_ready), 69, 0);
+    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_completed), 2, 0.001);
+    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p50), 300, 0);
+    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p95), 590, 0);
+    assert_true(isnan(value_at(h, &days, "mail", BEGIN - HOUR, QUEUE_HISTORY_ready)));
 
     /* fewer points: each begins at a round time, so they stay while time goes on */
     for (uint64_t t = end; t < end + 50; t += 10) {
         struct queue_history_view few = queue_history_view_of(h, fine, t, 60);
         assert_int_equal(few.points, 60);
         assert_int_equal(few.begin_s % 60, 0);
-        assert_float_equal(at(h, &few, "mail", end - 60, QUEUE_HISTORY_ready), 239, 0);
+        assert_float_equal(value_at(h, &few, "mail", end - 60, QUEUE_HISTORY_ready), 239, 0);
     }
 }
 
-/* Nobody was there to take samples, or the clock was set: what is not known is not told. */
+/* If no samples were taken, or the clock was set, the history has gaps and invents no values. */
 static void test_gaps(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
-    sample(h, BEGIN, "mail", 1, 0, 0);
-    sample(h, BEGIN + 30, "mail", 4, 0, 0);
+    record_sample(h, BEGIN, "mail", 1, 0, 0);
+    record_sample(h, BEGIN + 30, "mail", 4, 0, 0);
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 30, UINT32_MAX);
-    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 1, 0);
-    assert_true(isnan(at(h, &view, "mail", BEGIN + 10, QUEUE_HISTORY_ready)));
-    assert_float_equal(at(h, &view, "mail", BEGIN + 30, QUEUE_HISTORY_ready), 4, 0);
+    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 1, 0);
+    assert_true(isnan(value_at(h, &view, "mail", BEGIN + 10, QUEUE_HISTORY_ready)));
+    assert_float_equal(value_at(h, &view, "mail", BEGIN + 30, QUEUE_HISTORY_ready), 4, 0);
     /* the step that runs has no sample yet, and is no point */
     view = queue_history_view_of(h, fine, BEGIN + 41, UINT32_MAX);
     assert_int_equal(view.begin_s + HOUR, BEGIN + 40);
 
-    sample(h, BEGIN + 30 * DAY, "mail", 7, 0, 0);
-    sample(h, BEGIN + 60, "mail", 5, 0, 0);
+    record_sample(h, BEGIN + 30 * DAY, "mail", 7, 0, 0);
+    record_sample(h, BEGIN + 60, "mail", 5, 0, 0);
     view = queue_history_view_of(h, fine, BEGIN + 60, UINT32_MAX);
-    assert_float_equal(at(h, &view, "mail", BEGIN + 60, QUEUE_HISTORY_ready), 5, 0);
-    assert_true(isnan(at(h, &view, "mail", BEGIN + 50, QUEUE_HISTORY_ready)));
+    assert_float_equal(value_at(h, &view, "mail", BEGIN + 60, QUEUE_HISTORY_ready), 5, 0);
+    assert_true(isnan(value_at(h, &view, "mail", BEGIN + 50, QUEUE_HISTORY_ready)));
 }
 
-/* One queue of two brokers is one. */
+/* The figures of two brokers for the same queue are combined. */
 static void test_brokers(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
     queue_history_begin_sample(h, BEGIN);
-    add(h, "mail", 10, 3, 100);
-    add(h, "mail", 5, 1, 500);
+    add_queue(h, "mail", 10, 3, 100);
+    add_queue(h, "mail", 5, 1, 500);
     queue_history_end_sample(h);
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN, UINT32_MAX);
-    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
-    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4, 0);
-    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p50), 200, 0);
-    assert_float_equal(at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p95), 500, 0);
+    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
+    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4, 0);
+    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p50), 200, 0);
+    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p95), 500, 0);
 }
 
-/* Beyond the limit they are summed, until a queue that nobody used for three days makes room. */
+/* Queues beyond the limit are summed in one column, until a queue that was unused for three days
+ * makes room. */
 static void test_many(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
@@ -163,9 +164,9 @@ static void test_many(void **state)
         for (int i = 0; i < QUEUE_HISTORY_QUEUES + 100; i++) {
             bool old = i == 7 && t > BEGIN;
             (void)snprintf(name, sizeof name, "q%d", i);
-            add(h, name, old ? 0 : 2, 0, 0);
+            add_queue(h, name, old ? 0 : 2, 0, 0);
         }
-        add(h, "idle", 0, 0, 0); /* needs no room */
+        add_queue(h, "idle", 0, 0, 0); /* needs no room */
         queue_history_end_sample(h);
         struct queue_history_view view = queue_history_view_of(h, fine, t, UINT32_MAX);
         bool room = t > BEGIN + 3 * DAY;
@@ -176,16 +177,16 @@ static void test_many(void **state)
         assert_int_equal(column_of(h, "q7") == QUEUE_HISTORY_OTHERS, room);
         assert_int_equal(column_of(h, "q500") != QUEUE_HISTORY_OTHERS, room);
     }
-    /* it did not inherit */
+    /* The new queue has not inherited the figures of its column's last queue. */
     struct queue_history_view days =
         queue_history_view_of(h, coarse, BEGIN + 3 * DAY + HOUR, UINT32_MAX);
-    assert_true(isnan(at(h, &days, "q500", BEGIN + 2 * DAY, QUEUE_HISTORY_ready)));
-    assert_float_equal(at(h, &days, "q8", BEGIN + 2 * DAY, QUEUE_HISTORY_ready), 2, 0);
+    assert_true(isnan(value_at(h, &days, "q500", BEGIN + 2 * DAY, QUEUE_HISTORY_ready)));
+    assert_float_equal(value_at(h, &days, "q8", BEGIN + 2 * DAY, QUEUE_HISTORY_ready), 2, 0);
 }
 
 /* ---- in the file ---- */
 
-/* What a new process makes of it. */
+/* Loads the history from its file, as a new process would. */
 static void reload(struct fixture *f, struct queue_history_file *file)
 {
     queue_history_fini(&f->history);
@@ -199,13 +200,13 @@ static void write_some(struct fixture *f, struct queue_history_file *file)
 {
     reload(f, file);
     for (uint64_t t = BEGIN; t < BEGIN + 600; t += 10) {
-        sample(&f->history, t, t < BEGIN + 300 ? "mail" : "web", 3, 1, 20);
+        record_sample(&f->history, t, t < BEGIN + 300 ? "mail" : "web", 3, 1, 20);
         queue_history_file_write(file, &f->history);
     }
     queue_history_file_fini(file);
 }
 
-static size_t known(struct queue_history *h, const char *queue)
+static size_t count_known_points(struct queue_history *h, const char *queue)
 {
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 600, UINT32_MAX);
     size_t count = 0;
@@ -221,13 +222,13 @@ static void test_file(void **state)
     struct queue_history_file file, other;
     write_some(f, &file);
     reload(f, &file);
-    assert_int_equal(known(&f->history, "mail"), 30);
-    assert_int_equal(known(&f->history, "web"), 30);
+    assert_int_equal(count_known_points(&f->history, "mail"), 30);
+    assert_int_equal(count_known_points(&f->history, "web"), 30);
     struct queue_history_view days =
         queue_history_view_of(&f->history, coarse, BEGIN + 600, UINT32_MAX);
-    assert_float_equal(at(&f->history, &days, "mail", BEGIN, QUEUE_HISTORY_completed), 1, 0);
+    assert_float_equal(value_at(&f->history, &days, "mail", BEGIN, QUEUE_HISTORY_completed), 1, 0);
 
-    /* a second process waits for it */
+    /* A second process cannot open the file until the first has closed it. */
     struct queue_history second;
     assert_int_equal(queue_history_init(&second), 0);
     queue_history_file_init(&other, f->folder);
@@ -235,12 +236,12 @@ static void test_file(void **state)
     queue_history_file_fini(&file);
     assert_true(queue_history_file_open(&other, &second));
     assert_int_equal(queue_history_rebuild_index(&second), 0);
-    assert_int_equal(known(&second, "mail"), 30);
+    assert_int_equal(count_known_points(&second, "mail"), 30);
     queue_history_file_fini(&other);
     queue_history_fini(&second);
 }
 
-static void spoil(const struct fixture *f, const char *text, off_t at)
+static void overwrite_file(const struct fixture *f, const char *text, off_t at)
 {
     int fd = open(f->file, O_RDWR | O_CREAT, 0600);
     assert_true(fd >= 0);
@@ -248,24 +249,24 @@ static void spoil(const struct fixture *f, const char *text, off_t at)
     assert_int_equal(close(fd), 0);
 }
 
-/* Anything but a history is put aside, and a new one begins. */
+/* A file that is not a history is moved aside, and a new history begins. */
 static void test_foreign(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
-    spoil(f, "#!/bin/sh\necho somebody's script", 0);
+    overwrite_file(f, "#!/bin/sh\necho somebody's script", 0);
     write_some(f, &file);
     assert_int_equal(access(f->aside, F_OK), 0);
     reload(f, &file);
-    assert_int_equal(known(&f->history, "mail"), 30);
+    assert_int_equal(count_known_points(&f->history, "mail"), 30);
     queue_history_file_fini(&file);
-    spoil(f, "9", 16); /* the version */
+    overwrite_file(f, "9", 16); /* the version */
     reload(f, &file);
-    assert_int_equal(known(&f->history, "mail"), 0);
+    assert_int_equal(count_known_points(&f->history, "mail"), 0);
     queue_history_file_fini(&file);
 }
 
-/* Where the file has the row of this step. */
+/* Returns the offset in the file of this step's row. */
 static off_t find_row(const struct fixture *f, uint64_t step)
 {
     uint64_t found = 0;
@@ -279,30 +280,30 @@ static off_t find_row(const struct fixture *f, uint64_t step)
     return place - 4;
 }
 
-/* Bytes that changed cost their row, and no more. */
+/* Damaged bytes lose only the row that they are in. */
 static void test_damage(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
     write_some(f, &file);
-    spoil(f, "damaged", find_row(f, (BEGIN + 20) / 10) + 20);
+    overwrite_file(f, "damaged", find_row(f, (BEGIN + 20) / 10) + 20);
     reload(f, &file);
-    assert_int_equal(known(&f->history, "mail"), 29);
-    assert_int_equal(known(&f->history, "web"), 30);
+    assert_int_equal(count_known_points(&f->history, "mail"), 29);
+    assert_int_equal(count_known_points(&f->history, "web"), 30);
     queue_history_file_fini(&file);
 }
 
-/* Cut anywhere, or with any byte changed, it is read without a fault. */
+/* A file that is cut anywhere, with garbage at its end, is read without a crash. */
 static void test_torn(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
     write_some(f, &file);
     for (off_t size = 1 << 20; size > 0; size = size * 2 / 3) {
-        spoil(f, "\xff\xff\xff\xff\xff", size);
+        overwrite_file(f, "\xff\xff\xff\xff\xff", size);
         assert_int_equal(truncate(f->file, size + 3), 0);
         reload(f, &file);
-        assert_true(known(&f->history, "mail") <= 30);
+        assert_true(count_known_points(&f->history, "mail") <= 30);
         queue_history_file_fini(&file);
     }
 }
@@ -313,7 +314,7 @@ static void test_no_folder(void **state)
     struct queue_history_file file;
     queue_history_file_init(&file, "/dev/null/history");
     assert_true(queue_history_file_open(&file, &f->history));
-    sample(&f->history, BEGIN, "mail", 3, 1, 20);
+    record_sample(&f->history, BEGIN, "mail", 3, 1, 20);
     queue_history_file_write(&file, &f->history);
     queue_history_file_fini(&file);
     assert_int_equal(mkdir(f->file, 0700), 0);

@@ -25,13 +25,13 @@ static int teardown(void **state)
     return 0;
 }
 
-static void add(const char *session, uint32_t running)
+static void add_worker(const char *session, uint32_t running)
 {
     worker_history_add(&history, slice_str(session), slice_str("worker"), slice_str("host"), 4,
                        &(struct worker_history_jobs){.running = running});
 }
 
-static uint32_t running(const char *session, uint64_t step)
+static uint32_t running_at(const char *session, uint64_t step)
 {
     const struct worker_history_entry *w = strmap_get(&history.workers, slice_str(session));
     return w ? worker_history_running(&history, w, step) : WORKER_HISTORY_ABSENT;
@@ -41,18 +41,18 @@ static void test_steps(void **state)
 {
     (void)state;
     worker_history_begin_sample(&history, 100);
-    add("a", 1);
+    add_worker("a", 1);
     worker_history_begin_sample(&history, 101);
     worker_history_begin_sample(&history, 103); /* no sample at 102 */
-    add("a", 3);
-    add("b", 0);
+    add_worker("a", 3);
+    add_worker("b", 0);
     assert_int_equal(worker_history_oldest_step(&history), 100);
     const uint32_t expected[] = {1, WORKER_HISTORY_ABSENT, WORKER_HISTORY_ABSENT, 3,
                                  WORKER_HISTORY_ABSENT};
     for (uint64_t i = 0; i < 5; i++)
-        assert_int_equal(running("a", 100 + i), expected[i]);
-    assert_int_equal(running("b", 102), WORKER_HISTORY_ABSENT);
-    assert_int_equal(running("b", 103), 0);
+        assert_int_equal(running_at("a", 100 + i), expected[i]);
+    assert_int_equal(running_at("b", 102), WORKER_HISTORY_ABSENT);
+    assert_int_equal(running_at("b", 103), 0);
     /* half an hour later nothing of it is left */
     worker_history_begin_sample(&history, 103 + WORKER_HISTORY_STEPS);
     assert_int_equal(history.workers.count, 0);
@@ -63,17 +63,17 @@ static void test_a_clock_set_back(void **state)
 {
     (void)state;
     worker_history_begin_sample(&history, 500);
-    add("a", 1);
+    add_worker("a", 1);
     worker_history_begin_sample(&history, 400);
-    add("a", 2);
-    assert_int_equal(running("a", 400), 2);
-    assert_int_equal(running("a", 500), WORKER_HISTORY_ABSENT);
+    add_worker("a", 2);
+    assert_int_equal(running_at("a", 400), 2);
+    assert_int_equal(running_at("a", 500), WORKER_HISTORY_ABSENT);
     worker_history_begin_sample(&history, 401);
-    add("a", 3);
-    assert_int_equal(running("a", 400), 2);
+    add_worker("a", 3);
+    assert_int_equal(running_at("a", 400), 2);
 }
 
-/* Whoever is gone for longest makes room; those that are here do not. */
+/* The worker that has been gone longest is evicted. Workers that are present never are. */
 static void test_too_many(void **state)
 {
     char session[SESSION_ID_BYTES + 1];
@@ -82,20 +82,20 @@ static void test_too_many(void **state)
         worker_history_begin_sample(&history, step);
         for (unsigned i = 0; i < WORKER_HISTORY_WORKERS / 2 + 10; i++) {
             (void)snprintf(session, sizeof session, "%u-%u", step, i);
-            add(session, i);
+            add_worker(session, i);
         }
     }
     assert_int_equal(history.workers.count, WORKER_HISTORY_WORKERS);
-    assert_int_equal(running("2-1009", 2), 1009);
+    assert_int_equal(running_at("2-1009", 2), 1009);
     for (unsigned i = 0; i < WORKER_HISTORY_WORKERS; i++) {
         (void)snprintf(session, sizeof session, "x%u", i);
-        add(session, i);
+        add_worker(session, i);
     }
     assert_int_equal(history.workers.count, WORKER_HISTORY_WORKERS);
-    assert_int_equal(running("2-0", 2), 0);
+    assert_int_equal(running_at("2-0", 2), 0);
 }
 
-/* A job is long in all samples that have it, if they are two or more. */
+/* A job counts as long in every sample that has it, provided that at least two samples do. */
 static void test_long_jobs(void **state)
 {
     (void)state;
@@ -123,8 +123,8 @@ static void test_several_brokers(void **state)
         worker_history_add(&history, slice_str("a"), slice_str("a"), slice_str("h"), 6, &parts[i]);
     }
     const struct worker_history_entry *w = strmap_get(&history.workers, slice_str("a"));
-    assert_int_equal(running("a", 100), 3);
-    assert_int_equal(running("a", 101), 4);
+    assert_int_equal(running_at("a", 100), 3);
+    assert_int_equal(running_at("a", 101), 4);
     assert_int_equal(w->lasting[100], 2);
     assert_int_equal(w->lasting[101], 2);
 }

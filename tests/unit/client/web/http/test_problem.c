@@ -1,4 +1,4 @@
-/* Each error of err.def has a status that says whose fault it is. */
+/* test_problem.c: each error of err.def has an HTTP status that says whose fault it is. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Addresses of requests: what is decoded, and what cannot be. */
+/* test_query.c: how the address of a request is decoded, and which addresses are refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -22,7 +22,7 @@ static void test_parameters(void **state)
     struct request r;
     (void)state;
     assert_int_equal(read_line("/a%2Fb?x=1&y=a+b%26c&&z&=q&w=1=2", &r), 0);
-    assert_string_equal(r.path, "/a%2Fb"); /* its parts are decoded by who knows them */
+    assert_string_equal(r.path, "/a%2Fb"); /* the handlers decode a path's parts */
     assert_int_equal(r.param_count, 4);
     assert_string_equal(r.params[0].value, "1");
     assert_string_equal(r.params[1].value, "a b&c");

@@ -1,4 +1,4 @@
-/* Which values are hidden, and which are not. */
+/* test_redact.c: which values of a job are hidden in answers, and which are not. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 #include "client/web/request/redact.h"
 #include "proto/json/json.h"
 
-static void check(const char *keys, const char *given, const char *wanted)
+static void check_redacted(const char *keys, const char *given, const char *wanted)
 {
     struct buf packed, text;
     char why[200];
@@ -27,27 +27,28 @@ static void test_nothing_is_hidden(void **state)
 {
     static const char job[] = "{\"args\":{\"token\":\"abc\"}}";
     (void)state;
-    check(NULL, job, job);
-    check("", job, job);
-    check("toke,tokens,ken", job, job);
+    check_redacted(NULL, job, job);
+    check_redacted("", job, job);
+    check_redacted("toke,tokens,ken", job, job);
 }
 
 static void test_keys_of_users(void **state)
 {
     (void)state;
-    check("password,token",
-          "[{\"kind\":\"a\",\"args\":{\"to\":1,\"Token\":[1,2],\"in\":[{\"password\":null}]},"
-          "\"result\":{\"token\":{\"token\":1}},\"checkpoint\":{\"password\":true}}]",
-          "[{\"kind\":\"a\",\"args\":{\"to\":1,\"Token\":\"[hidden]\",\"in\":[{\"password\":"
-          "\"[hidden]\"}]},\"result\":{\"token\":\"[hidden]\"},\"checkpoint\":{\"password\":"
-          "\"[hidden]\"}}]");
+    check_redacted(
+        "password,token",
+        "[{\"kind\":\"a\",\"args\":{\"to\":1,\"Token\":[1,2],\"in\":[{\"password\":null}]},"
+        "\"result\":{\"token\":{\"token\":1}},\"checkpoint\":{\"password\":true}}]",
+        "[{\"kind\":\"a\",\"args\":{\"to\":1,\"Token\":\"[hidden]\",\"in\":[{\"password\":"
+        "\"[hidden]\"}]},\"result\":{\"token\":\"[hidden]\"},\"checkpoint\":{\"password\":"
+        "\"[hidden]\"}}]");
 }
 
-/* Whoever hides "id" can still find the job. */
+/* Only keys within the user's values are hidden, so hiding "id" leaves the job's own ID visible. */
 static void test_keys_of_muster(void **state)
 {
     (void)state;
-    check(
+    check_redacted(
         "id,args,error", "{\"id\":\"x\",\"args\":{\"id\":5,\"args\":6},\"error\":{\"id\":7}}",
         "{\"id\":\"x\",\"args\":{\"id\":\"[hidden]\",\"args\":\"[hidden]\"},\"error\":{\"id\":7}}");
 }
@@ -55,9 +56,10 @@ static void test_keys_of_muster(void **state)
 static void test_one_byte_each(void **state)
 {
     (void)state;
-    check("a", "{\"args\":[{\"a\":1},{\"a\":1},{\"a\":1},{\"a\":1},{\"a\":1},{\"a\":1}]}",
-          "{\"args\":[{\"a\":\"[hidden]\"},{\"a\":\"[hidden]\"},{\"a\":\"[hidden]\"},{\"a\":"
-          "\"[hidden]\"},{\"a\":\"[hidden]\"},{\"a\":\"[hidden]\"}]}");
+    check_redacted(
+        "a", "{\"args\":[{\"a\":1},{\"a\":1},{\"a\":1},{\"a\":1},{\"a\":1},{\"a\":1}]}",
+        "{\"args\":[{\"a\":\"[hidden]\"},{\"a\":\"[hidden]\"},{\"a\":\"[hidden]\"},{\"a\":"
+        "\"[hidden]\"},{\"a\":\"[hidden]\"},{\"a\":\"[hidden]\"}]}");
 }
 
 int main(void)

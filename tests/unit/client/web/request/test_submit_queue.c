@@ -1,4 +1,4 @@
-/* test_submit_queue.c: who tries when there may be room for jobs. */
+/* test_submit_queue.c: which of the waiting submits are tried again when there may be room. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ struct job {
     unsigned tries;
 };
 
-static bool again(struct queued_submit *r)
+static bool try_again(struct queued_submit *r)
 {
     struct job *j = CONTAINER_OF(r, struct job, queued);
     j->tries++;
@@ -31,7 +31,7 @@ static bool again(struct queued_submit *r)
 }
 
 /* The brokers are away: nobody listens in this new folder. */
-static void begin(struct web *w, size_t brokers, struct job jobs[COUNT])
+static void set_up_queue(struct web *w, size_t brokers, struct job jobs[COUNT])
 {
     char folder[] = "/tmp/test_room.XXXXXX", endpoints[2][64];
     const char *const texts[] = {endpoints[0], endpoints[1]};
@@ -45,19 +45,20 @@ static void begin(struct web *w, size_t brokers, struct job jobs[COUNT])
     assert_int_equal(rmdir(folder), 0);
     list_init(&w->queued);
     for (int i = 0; i < COUNT; i++) {
-        jobs[i] = (struct job){.queued.again = again, .fits = i > 0};
+        jobs[i] = (struct job){.queued.again = try_again, .fits = i > 0};
         list_init(&jobs[i].queued.link);
         submit_queue_wait(w, &jobs[i].queued);
     }
 }
 
-/* The first may belong to a broker that is away. */
+/* With several brokers, later submits are tried even if the first does not fit, since only its
+ * broker may be away. */
 static void test_several_brokers(void **state)
 {
     struct web w;
     struct job jobs[COUNT];
     (void)state;
-    begin(&w, 2, jobs);
+    set_up_queue(&w, 2, jobs);
     submit_queue_retry(&w);
     submit_queue_retry(&w);
     assert_int_equal(jobs[0].tries, 2);
@@ -72,7 +73,7 @@ static void test_one_broker(void **state)
     struct web w;
     struct job jobs[COUNT];
     (void)state;
-    begin(&w, 1, jobs);
+    set_up_queue(&w, 1, jobs);
     submit_queue_retry(&w);
     assert_int_equal(jobs[1].tries, 0);
     jobs[0].fits = true;

@@ -1,4 +1,4 @@
-/* test_signals.c: which SIGTERM only repeats the one before. */
+/* test_signals.c: when a SIGTERM counts as a mere repeat of the one before. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

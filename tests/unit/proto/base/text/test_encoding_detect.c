@@ -1,5 +1,5 @@
-/* test_encoding_detect.c: files as other programs save them: a mark is taken off, other encodings
- * are named. */
+/* test_encoding_detect.c: the start of files as other programs save them. A UTF-8 byte-order mark
+ * is removed, and other encodings are named in the error. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 
-static void what_is_read(void **state)
+static void readable_files_lose_only_their_bom(void **state)
 {
     (void)state;
     const struct {
@@ -26,7 +26,7 @@ static void what_is_read(void **state)
         {BYTES("f\xfcr"), BYTES("f\xfcr")},
         {BYTES("PKZ"), BYTES("PKZ")},
         {BYTES("BZh9"), BYTES("BZh9")},
-        /* only the first mark is one */
+        /* only the first byte-order mark is removed */
         {BYTES("\xef\xbb\xbf\xef\xbb\xbf"), BYTES("\xef\xbb\xbf")},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -36,7 +36,7 @@ static void what_is_read(void **state)
     }
 }
 
-static void what_is_named(void **state)
+static void other_encodings_are_named(void **state)
 {
     (void)state;
     const struct {
@@ -68,8 +68,8 @@ static void what_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_read),
-        cmocka_unit_test(what_is_named),
+        cmocka_unit_test(readable_files_lose_only_their_bom),
+        cmocka_unit_test(other_encodings_are_named),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,14 +11,14 @@
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 
-static bool in_text(const char *words, const char *text)
+static bool is_found_in_text(const char *words, const char *text)
 {
     struct text_search s;
     assert_true(text_search_begin(&s, slice_str(words)));
     return text_search_in_text(&s, slice_str(text));
 }
 
-static bool in_value(const char *words, struct slice value)
+static bool is_found_in_value(const char *words, struct slice value)
 {
     struct text_search s;
     assert_true(text_search_begin(&s, slice_str(words)));
@@ -28,19 +28,20 @@ static bool in_value(const char *words, struct slice value)
 static void test_texts(void **state)
 {
     (void)state;
-    assert_true(in_text("refused", "Connection REFUSED by peer"));
-    assert_true(in_text("  REFUSED\tconn ", "connection refused"));
-    assert_true(in_text("a", "a"));
-    assert_true(in_text("", ""));
-    assert_true(in_text("aab", "aaaaab"));
-    assert_true(in_text("\xc3\x84rger", "\xc3\x84RGER"));
-    assert_false(in_text("\xc3\x84rger", "\xc3\xa4rger")); /* letters of ASCII alone */
-    assert_false(in_text("refused often", "connection refused"));
-    assert_false(in_text(".*", "anything"));
-    assert_false(in_text("abc", "ab"));
+    assert_true(is_found_in_text("refused", "Connection REFUSED by peer"));
+    assert_true(is_found_in_text("  REFUSED\tconn ", "connection refused"));
+    assert_true(is_found_in_text("a", "a"));
+    assert_true(is_found_in_text("", ""));
+    assert_true(is_found_in_text("aab", "aaaaab"));
+    assert_true(is_found_in_text("\xc3\x84rger", "\xc3\x84RGER"));
+    assert_false(is_found_in_text("\xc3\x84rger", "\xc3\xa4rger")); /* letters of ASCII alone */
+    assert_false(is_found_in_text("refused often", "connection refused"));
+    assert_false(is_found_in_text(".*", "anything"));
+    assert_false(is_found_in_text("abc", "ab"));
 }
 
-/* What is found in one text stays found for the next, until there is another job. */
+/* A word that was found in one text stays found for the next text, until the search is reset for
+ * another job. */
 static void test_several_texts(void **state)
 {
     (void)state;
@@ -62,17 +63,19 @@ static void test_values(void **state)
     static const char *const there[] = {"ada", "to", "70000", "700", "-5", "12.5", "-70000 ok"};
     static const char *const not_there[] = {"toada", "adan", "7000000", "5.5", "true", "\x83"};
     for (size_t i = 0; i < sizeof there / sizeof *there; i++)
-        assert_true(in_value(there[i], value));
+        assert_true(is_found_in_value(there[i], value));
     for (size_t i = 0; i < sizeof not_there / sizeof *not_there; i++)
-        assert_false(in_value(not_there[i], value));
-    assert_true(in_value("18446744073709551615", BYTES("\xcf\xff\xff\xff\xff\xff\xff\xff\xff")));
-    assert_true(in_value("0.25", BYTES("\xca\x3e\x80\x00\x00")));
-    assert_true(in_value("-128", BYTES("\xd0\x80")));
-    assert_true(in_value("b", BYTES("\xd9\x01"
-                                    "b")));
-    assert_true(in_value("c", BYTES("\xc5\x00\x01"
-                                    "c")));
-    assert_false(in_value("x", BYTES("\xdb\xff\xff\xff\xff"))); /* cut off: nothing is read */
+        assert_false(is_found_in_value(not_there[i], value));
+    assert_true(
+        is_found_in_value("18446744073709551615", BYTES("\xcf\xff\xff\xff\xff\xff\xff\xff\xff")));
+    assert_true(is_found_in_value("0.25", BYTES("\xca\x3e\x80\x00\x00")));
+    assert_true(is_found_in_value("-128", BYTES("\xd0\x80")));
+    assert_true(is_found_in_value("b", BYTES("\xd9\x01"
+                                             "b")));
+    assert_true(is_found_in_value("c", BYTES("\xc5\x00\x01"
+                                             "c")));
+    assert_false(
+        is_found_in_value("x", BYTES("\xdb\xff\xff\xff\xff"))); /* cut off: nothing is read */
 }
 
 static void test_limits(void **state)
@@ -89,7 +92,7 @@ static void test_limits(void **state)
     assert_false(text_search_begin(&s, slice_str("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17")));
 }
 
-/* As a plain search finds it; and bytes that are no value do no harm. */
+/* The search agrees with strstr(), and does not crash on bytes that are not valid msgpack. */
 static void test_at_random(void **state)
 {
     (void)state;
@@ -101,10 +104,10 @@ static void test_at_random(void **state)
             text[at] = (char)('a' + rng_below(&rng, 3));
         for (size_t at = 0; at <= rng_below(&rng, 4); at++)
             word[at] = (char)('a' + rng_below(&rng, 3));
-        assert_int_equal(in_text(word, text), strstr(text, word) != NULL);
+        assert_int_equal(is_found_in_text(word, text), strstr(text, word) != NULL);
         for (size_t at = 0; at < sizeof bytes; at++)
             bytes[at] = (uint8_t)rng_below(&rng, 256);
-        (void)in_value("a 1 a:1", slice_of(bytes, sizeof bytes));
+        (void)is_found_in_value("a 1 a:1", slice_of(bytes, sizeof bytes));
     }
 }
 
@@ -125,9 +128,9 @@ static void test_fields(void **state)
                             "to:ada",    "none:tags", "n:7",     "tags:n",
                             "ok:false",  "userId:to", "true",    ":170"};
     for (size_t i = 0; i < sizeof found / sizeof found[0]; i++)
-        assert_true(in_value(found[i], value));
+        assert_true(is_found_in_value(found[i], value));
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        assert_false(in_value(others[i], value));
+        assert_false(is_found_in_value(others[i], value));
 }
 
 int main(void)

@@ -1,4 +1,4 @@
-/* A log that one thread writes and another reads meanwhile. */
+/* test_live_log.c: a job's log that one thread writes while another reads it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -55,7 +55,7 @@ static void parts_are_read_by_their_offsets(void **state)
     capture_add(&log, "i", 1);
     assert_int_equal(atomic_load(&news), 2);
     expect_read(&l, 1, 3, "defg");
-    expect_read(&l, 99, 3, "defg"); /* of a log that began anew */
+    expect_read(&l, 99, 3, "defg"); /* an offset beyond the end */
     assert_int_equal(live_log_end(&log), 9);
     expect_read(&l, 0, 0, "");
     live_log_begin(&l, &job, &log);
@@ -96,7 +96,7 @@ static void *write_lines(void *arg)
     return NULL;
 }
 
-/* Each byte is where its offset says, however much was missed. */
+/* Each byte that the reader gets must match its offset, however much the reader has missed. */
 static void a_reader_beside_the_writer(void **state)
 {
     struct live_log l;

@@ -1,4 +1,4 @@
-/* Questions for the logs of running jobs: when each is answered, and by what. */
+/* test_log_requests.c: when a request for the log of a running job is answered, and with what. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 
 #include "tests/unit/worker/lib/session/core_rig.h"
 
-static void ask(uint64_t number, uint64_t job, uint64_t offset, uint64_t hold_ms)
+static void request_log(uint64_t number, uint64_t job, uint64_t offset, uint64_t hold_ms)
 {
     struct msg m = {.type = MSG_LOG, .request = number};
 
@@ -18,8 +18,8 @@ static void ask(uint64_t number, uint64_t job, uint64_t offset, uint64_t hold_ms
     worker_core_message(&rig.core, &m, rig.now);
 }
 
-/* Serves, with job 1 running. */
-static void begin(void)
+/* Connects the worker, and starts job 1. */
+static void start_with_running_job(void)
 {
     rig_serve(&rig);
     rig_jobs(&rig, 1, 1);
@@ -28,24 +28,24 @@ static void begin(void)
     rig_forget_trace(&rig);
 }
 
-static void what_there_is_goes_at_once(void **state)
+static void existing_output_is_sent_at_once(void **state)
 {
     (void)state;
-    begin();
+    start_with_running_job();
     rig.log = "hello\n";
-    ask(7, 1, 0, 20000);
-    ask(8, 1, 3, 0);
+    request_log(7, 1, 0, 20000);
+    request_log(8, 1, 3, 0);
     rig_tick(&rig);
     rig_expect(&rig, "LOG_PART 7: 0=hello\n\nLOG_PART 8: 3=lo\n\n");
 }
 
-static void else_the_question_waits(void **state)
+static void a_request_waits_for_new_output(void **state)
 {
     (void)state;
-    begin();
+    start_with_running_job();
     rig.log = "hello\n";
-    ask(7, 1, 6, 900);
-    ask(8, 1, 6, 300);
+    request_log(7, 1, 6, 900);
+    request_log(8, 1, 6, 300);
     rig_tick(&rig);
     rig_expect(&rig, "");
     assert_int_equal(worker_core_deadline(&rig.core), rig.now + 300);
@@ -61,9 +61,9 @@ static void the_end_of_a_run_brings_the_rest(void **state)
     struct job_note *note;
 
     (void)state;
-    begin();
-    ask(7, 1, 10, 20000); /* of 14 bytes the last 6 are reported */
-    ask(8, 1, 0, 20000);
+    start_with_running_job();
+    request_log(7, 1, 10, 20000); /* of 14 bytes the last 6 are reported */
+    request_log(8, 1, 0, 20000);
     note = job_note(rig.jobs[0]);
     note->log = malloc(6);
     memcpy(note->log, "abcdef", 6);
@@ -76,16 +76,16 @@ static void the_end_of_a_run_brings_the_rest(void **state)
 static void a_job_that_is_not_here_is_answered_at_once(void **state)
 {
     (void)state;
-    begin();
-    ask(7, 2, 5, 20000);
+    start_with_running_job();
+    request_log(7, 2, 5, 20000);
     rig_expect(&rig, "LOG_PART 7: 5\n");
 }
 
-static void a_new_connection_forgets_them(void **state)
+static void a_new_connection_drops_old_requests(void **state)
 {
     (void)state;
-    begin();
-    ask(7, 1, 0, 20000);
+    start_with_running_job();
+    request_log(7, 1, 0, 20000);
     rig_send(&rig, MSG_UNKNOWN);
     rig_welcome(&rig, 7, 0);
     rig_forget_trace(&rig);
@@ -98,9 +98,9 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(what_there_is_goes_at_once),       TEST(else_the_question_waits),
-        TEST(the_end_of_a_run_brings_the_rest), TEST(a_job_that_is_not_here_is_answered_at_once),
-        TEST(a_new_connection_forgets_them),
+        TEST(existing_output_is_sent_at_once),     TEST(a_request_waits_for_new_output),
+        TEST(the_end_of_a_run_brings_the_rest),    TEST(a_job_that_is_not_here_is_answered_at_once),
+        TEST(a_new_connection_drops_old_requests),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
-/* What a session tells of jobs while they run, and in which order, as the broker sees it. */
+/* test_report_sender.c: the progress and checkpoints that a session sends for running jobs, and
+ * their order. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -7,7 +8,7 @@
 
 #include "tests/unit/worker/lib/session/core_rig.h"
 
-/* The I/O thread hears of it at once. */
+/* In these tests, a handler's report reaches the I/O thread at once. */
 void __wrap_pool_reported(struct report *r);
 void __wrap_pool_reported(struct report *r)
 {
@@ -22,7 +23,7 @@ static int setup(void **state)
     return error;
 }
 
-static struct job *job(uint64_t number)
+static struct job *find_job(uint64_t number)
 {
     for (size_t i = 0; i < rig.job_count; i++)
         if (rig.jobs[i]->id == ID(number))
@@ -31,18 +32,18 @@ static struct job *job(uint64_t number)
     return NULL;
 }
 
-static void progress(uint64_t number, uint64_t done, const char *text)
+static void set_progress(uint64_t number, uint64_t done, const char *text)
 {
     struct progress p = {.done = done, .total = 100, .text_len = (uint32_t)strlen(text)};
 
     memcpy(p.text, text, p.text_len);
-    assert_int_equal(report_progress(job(number), &p), 0);
+    assert_int_equal(report_progress(find_job(number), &p), 0);
 }
 
 /* A checkpoint of one byte. */
-static void checkpoint(uint64_t number, uint8_t value)
+static void set_checkpoint(uint64_t number, uint8_t value)
 {
-    assert_int_equal(report_checkpoint(job(number), slice_of(&value, 1)), 0);
+    assert_int_equal(report_checkpoint(find_job(number), slice_of(&value, 1)), 0);
 }
 
 static void acknowledge(uint64_t id_number, uint32_t run, uint32_t number)
@@ -56,8 +57,8 @@ static void acknowledge(uint64_t id_number, uint32_t run, uint32_t number)
     worker_core_message(&rig.core, &m, rig.now);
 }
 
-/* Serves, with jobs 1 and 2 running. */
-static void begin(void)
+/* Connects the worker, and starts jobs 1 and 2. */
+static void start_with_running_jobs(void)
 {
     rig_serve(&rig);
     rig_jobs(&rig, 1, 2);
@@ -66,59 +67,61 @@ static void begin(void)
     rig_forget_trace(&rig);
 }
 
-/* The broker says something, so that the worker does not think it dead. */
-static void second(void)
+/* The broker sends a heartbeat first, so that the worker does not take it for dead. */
+static void advance_one_second(void)
 {
     rig_send(&rig, MSG_HEARTBEAT);
     rig_wait(&rig, 1000);
 }
 
-static void the_first_word_at_once_then_all_once_a_second(void **state)
+static void progress_is_sent_at_once_and_then_once_a_second(void **state)
 {
     (void)state;
-    begin();
-    progress(1, 1, "one");
+    start_with_running_jobs();
+    set_progress(1, 1, "one");
     rig_tick(&rig);
     rig_expect(&rig, "PROGRESS 1:1:1/100=one\n");
     for (uint64_t i = 2; i < 50; i++)
-        progress(1, i, "");
-    progress(2, 7, "");
+        set_progress(1, i, "");
+    set_progress(2, 7, "");
     rig_wait(&rig, 1);
     rig_expect(&rig, "PROGRESS 2:1:7/100\n");
-    progress(2, 8, "two");
+    set_progress(2, 8, "two");
     rig_wait(&rig, 1);
     rig_expect(&rig, "");
-    second();
+    advance_one_second();
     rig_expect(&rig, "PROGRESS 1:1:49/100 2:1:8/100=two\nHEARTBEAT\n");
-    second();
+    advance_one_second();
     rig_expect(&rig, "HEARTBEAT\n"); /* nothing new */
     assert_true(worker_core_deadline(&rig.core) <= rig.now + 1000);
 }
 
-/* Who talks all the time has something new whenever a message has gone out. */
-static void no_message_for_each_word(void **state)
+/* A handler that reports constantly has news right after each message, which must still wait for
+ * its second. */
+static void not_every_report_gets_a_message(void **state)
 {
     struct msg m;
 
     (void)state;
-    begin();
-    progress(1, 1, "one");
+    start_with_running_jobs();
+    set_progress(1, 1, "one");
     rig_tick(&rig);
-    progress(1, 2, "");
+    set_progress(1, 2, "");
     assert_true(report_sender_next(&rig.core.reports, rig.now + 1000, &m));
-    progress(1, 3, "");
+    set_progress(1, 3, "");
     assert_false(report_sender_next(&rig.core.reports, rig.now + 1000, &m));
     assert_true(report_sender_next(&rig.core.reports, rig.now + 2000, &m));
 }
 
-/* The broker answers heartbeats, and no progress: without them it would seem to be dead. */
+/* The broker answers heartbeats but not progress, so without heartbeats it would seem dead to the
+ * worker. */
 static void progress_is_no_heartbeat(void **state)
 {
     (void)state;
-    begin();
+    start_with_running_jobs();
     for (uint64_t i = 1; i <= 3; i++) {
-        progress(1, i, "");
-        second();
+        set_progress(1, i, "");
+        advance_one_second();
         assert_non_null(strstr(rig.trace, "HEARTBEAT\n"));
         rig_forget_trace(&rig);
     }
@@ -127,34 +130,35 @@ static void progress_is_no_heartbeat(void **state)
 static void a_newer_checkpoint_waits_for_the_acknowledgement(void **state)
 {
     (void)state;
-    begin();
-    checkpoint(1, 10);
+    start_with_running_jobs();
+    set_checkpoint(1, 10);
     rig_tick(&rig);
     rig_expect(&rig, "CHECKPOINT 1:1:1=10\n");
-    checkpoint(1, 11);
-    checkpoint(1, 12);
-    second();
+    set_checkpoint(1, 11);
+    set_checkpoint(1, 12);
+    advance_one_second();
     rig_expect(&rig, "HEARTBEAT\n");
     acknowledge(1, 1, 1);
-    second();
+    advance_one_second();
     rig_expect(&rig, "CHECKPOINT 1:1:3=12\nHEARTBEAT\n");
 }
 
-/* The step before it may have taken long, and would be done again. */
+/* The work before such a checkpoint may have taken long, and would be done again if the checkpoint
+ * were lost. */
 static void a_checkpoint_after_a_pause_does_not_wait(void **state)
 {
     (void)state;
-    begin();
-    checkpoint(1, 10);
+    start_with_running_jobs();
+    set_checkpoint(1, 10);
     rig_tick(&rig);
     acknowledge(1, 1, 1);
-    second();
+    advance_one_second();
     rig_forget_trace(&rig);
-    checkpoint(1, 11);
+    set_checkpoint(1, 11);
     rig_wait(&rig, 100);
     rig_expect(&rig, "CHECKPOINT 1:1:2=11\n");
     acknowledge(1, 1, 2);
-    checkpoint(1, 12);
+    set_checkpoint(1, 12);
     rig_wait(&rig, 700);
     rig_expect(&rig, "");
     rig_wait(&rig, 200);
@@ -164,14 +168,14 @@ static void a_checkpoint_after_a_pause_does_not_wait(void **state)
 static void a_run_ends_after_its_newest_checkpoint(void **state)
 {
     (void)state;
-    begin();
-    checkpoint(1, 10);
+    start_with_running_jobs();
+    set_checkpoint(1, 10);
     rig_tick(&rig);
-    checkpoint(1, 11);
-    checkpoint(2, 20);
+    set_checkpoint(1, 11);
+    set_checkpoint(2, 20);
     rig_forget_trace(&rig);
     rig_end(&rig, 1, OUTCOME_FAILED, 5000);
-    rig_end(&rig, 2, OUTCOME_COMPLETED, 5000); /* there is nowhere to go on */
+    rig_end(&rig, 2, OUTCOME_COMPLETED, 5000); /* so its checkpoint is not sent */
     rig_tick(&rig);
     rig_expect(&rig, "CHECKPOINT 1:1:2=11\nRESULTS 1 hello=1 1:failed 2:completed\nCREDIT 10\n");
 }
@@ -179,11 +183,11 @@ static void a_run_ends_after_its_newest_checkpoint(void **state)
 static void the_last_progress_comes_before_the_result(void **state)
 {
     (void)state;
-    begin();
-    progress(1, 1, "");
-    progress(2, 1, "");
+    start_with_running_jobs();
+    set_progress(1, 1, "");
+    set_progress(2, 1, "");
     rig_tick(&rig);
-    progress(1, 100, "all");
+    set_progress(1, 100, "all");
     rig_forget_trace(&rig);
     rig_end(&rig, 1, OUTCOME_COMPLETED, 5000);
     rig_end(&rig, 2, OUTCOME_COMPLETED, 5000);
@@ -196,9 +200,9 @@ static void the_last_progress_comes_before_the_result(void **state)
 static void what_is_not_acknowledged_comes_again_before_the_results(void **state)
 {
     (void)state;
-    begin();
-    checkpoint(1, 10);
-    progress(2, 5, "");
+    start_with_running_jobs();
+    set_checkpoint(1, 10);
+    set_progress(2, 5, "");
     rig_end(&rig, 1, OUTCOME_RELEASED, 5000);
     rig_tick(&rig);
     worker_core_lost(&rig.core, "gone", rig.now);
@@ -218,14 +222,14 @@ static void what_is_not_acknowledged_comes_again_before_the_results(void **state
 static void a_drain_ends_when_checkpoints_are_acknowledged(void **state)
 {
     (void)state;
-    begin();
-    checkpoint(1, 10);
-    progress(2, 5, "");
+    start_with_running_jobs();
+    set_checkpoint(1, 10);
+    set_progress(2, 5, "");
     rig_tick(&rig);
     rig_forget_trace(&rig);
     worker_core_drain(&rig.core);
     rig_expect(&rig, "stop 1: resumable\n"); /* 2 has nothing to go on from */
-    checkpoint(2, 20);
+    set_checkpoint(2, 20);
     rig_tick(&rig);
     assert_non_null(strstr(rig.trace, "stop 2: resumable\n"));
     rig_end(&rig, 1, OUTCOME_RELEASED, 5000);
@@ -245,10 +249,10 @@ static void a_broker_that_takes_no_reports_gets_none(void **state)
 {
     (void)state;
     rig.capabilities = 0;
-    begin();
-    checkpoint(1, 10);
-    progress(2, 5, "");
-    second();
+    start_with_running_jobs();
+    set_checkpoint(1, 10);
+    set_progress(2, 5, "");
+    advance_one_second();
     rig_expect(&rig, "HEARTBEAT\n");
     worker_core_drain(&rig.core); /* the work would be lost: it has the drain's time */
     rig_end(&rig, 1, OUTCOME_FAILED, 5000);
@@ -263,10 +267,10 @@ static void a_broker_that_takes_no_reports_gets_none(void **state)
 static void a_broker_that_takes_no_counts_gets_none(void **state)
 {
     (void)state;
-    begin();
+    start_with_running_jobs();
     assert_int_equal(
-        report_progress(job(1), &(struct progress){.done = 7, .total = PROGRESS_COUNT}), 0);
-    progress(2, 5, "");
+        report_progress(find_job(1), &(struct progress){.done = 7, .total = PROGRESS_COUNT}), 0);
+    set_progress(2, 5, "");
     rig_tick(&rig);
     rig_expect(&rig, "PROGRESS 2:1:5/100\n");
 }
@@ -274,30 +278,30 @@ static void a_broker_that_takes_no_counts_gets_none(void **state)
 static void an_abandoned_run_says_nothing_more(void **state)
 {
     (void)state;
-    begin();
-    checkpoint(1, 10);
+    start_with_running_jobs();
+    set_checkpoint(1, 10);
     rig_tick(&rig);
     rig_name(&rig, MSG_ABANDON, 1, 1);
     rig_name(&rig, MSG_ABANDON, 2, 1);
     rig_forget_trace(&rig);
-    checkpoint(1, 11);
-    checkpoint(2, 20);
-    second();
+    set_checkpoint(1, 11);
+    set_checkpoint(2, 20);
+    advance_one_second();
     rig_expect(&rig, "CREDIT 0\nHEARTBEAT\n"); /* both slots are still taken */
     rig_end(&rig, 1, OUTCOME_FAILED, 5000);
     rig_end(&rig, 2, OUTCOME_FAILED, 5000);
     assert_int_equal(rig.core.reports.over, 0);
 }
 
-/* Frames stay small however much is to be said. */
+/* Frames stay small, however many checkpoints are waiting. */
 static void large_checkpoints_go_one_by_one(void **state)
 {
     static uint8_t large[CHECKPOINT_MAX_BYTES] = {0xc6, 0, 0, 0xff, 0xfb};
 
     (void)state;
-    begin();
-    assert_int_equal(report_checkpoint(job(1), slice_of(large, sizeof large)), 0);
-    assert_int_equal(report_checkpoint(job(2), slice_of(large, sizeof large)), 0);
+    start_with_running_jobs();
+    assert_int_equal(report_checkpoint(find_job(1), slice_of(large, sizeof large)), 0);
+    assert_int_equal(report_checkpoint(find_job(2), slice_of(large, sizeof large)), 0);
     rig_tick(&rig);
     rig_expect(&rig, "CHECKPOINT 1:1:1\nCHECKPOINT 2:1:1\n");
 }
@@ -305,9 +309,9 @@ static void large_checkpoints_go_one_by_one(void **state)
 static void acknowledgements_of_nothing_change_nothing(void **state)
 {
     (void)state;
-    begin();
+    start_with_running_jobs();
     acknowledge(1, 1, 1);
-    checkpoint(1, 10);
+    set_checkpoint(1, 10);
     acknowledge(1, 1, 1); /* it has not been sent */
     acknowledge(1, 2, 1);
     rig_tick(&rig);
@@ -318,8 +322,8 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(the_first_word_at_once_then_all_once_a_second),
-        TEST(no_message_for_each_word),
+        TEST(progress_is_sent_at_once_and_then_once_a_second),
+        TEST(not_every_report_gets_a_message),
         TEST(progress_is_no_heartbeat),
         TEST(a_newer_checkpoint_waits_for_the_acknowledgement),
         TEST(a_checkpoint_after_a_pause_does_not_wait),

@@ -1,5 +1,5 @@
-/* The worker's session machine in virtual time: how it connects, greets, and notices that a broker
- * is gone. Letters and numbers name the case of the design notes that a test plays. */
+/* test_worker_connect.c: the worker's session machine in virtual time: how it connects, greets the
+ * broker, and notices that the broker is gone. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 
 #include "tests/unit/worker/lib/session/core_rig.h"
 
-static void greets_and_tells_its_credit(void **state)
+static void greets_and_sends_its_credit(void **state)
 {
     (void)state;
     rig_tick(&rig);
@@ -38,7 +38,7 @@ static void welcome_of_another_hello_is_dropped(void **state)
     rig_expect(&rig, "");
 }
 
-/* M5: three heartbeats of silence end the connection; with a job held, attempts are at most 2 s
+/* Three heartbeats of silence end the connection; with a job held, attempts are at most 2 s
  * apart. */
 static void silence_reconnects_soon_while_holding(void **state)
 {
@@ -67,7 +67,7 @@ static void silence_reconnects_soon_while_holding(void **state)
 }
 
 /* A connection that fails in many ways in turn does not fill a log. */
-static void troubles_are_told_once_until_a_session(void **state)
+static void each_trouble_is_logged_once_until_a_session_begins(void **state)
 {
     char why[16];
 
@@ -92,7 +92,8 @@ static void troubles_are_told_once_until_a_session(void **state)
     rig_expect(&rig, "trouble: trouble 1\nclose\n");
 }
 
-/* However long it has been away: what is asked next is a name server. */
+/* There is no backoff after a failed lookup, however long that lasts, since the next attempt only
+ * asks a name server. */
 static void a_name_that_is_not_known_is_asked_for_soon(void **state)
 {
     (void)state;
@@ -105,7 +106,7 @@ static void a_name_that_is_not_known_is_asked_for_soon(void **state)
     }
 }
 
-/* With nothing held the attempts go up to 8 s apart. */
+/* While the worker holds no job, its attempts to connect are up to 8 s apart. */
 static void idle_backs_off(void **state)
 {
     uint64_t longest = 0, last;
@@ -123,8 +124,8 @@ static void idle_backs_off(void **state)
     assert_in_range(longest, 6000, 8010);
 }
 
-/* After SIGSTOP or a pause of the machine the broker's messages are still unread: that is no
- * silence of the broker. */
+/* After SIGSTOP or a pause of the machine the broker's messages are still unread: the worker must
+ * not count that time as silence. */
 static void a_suspended_process_is_no_silence(void **state)
 {
     (void)state;
@@ -224,10 +225,10 @@ static void jobs_without_a_lease_are_released_with_a_heartbeat(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(greets_and_tells_its_credit),
+        TEST(greets_and_sends_its_credit),
         TEST(welcome_of_another_hello_is_dropped),
         TEST(silence_reconnects_soon_while_holding),
-        TEST(troubles_are_told_once_until_a_session),
+        TEST(each_trouble_is_logged_once_until_a_session_begins),
         TEST(a_name_that_is_not_known_is_asked_for_soon),
         TEST(idle_backs_off),
         TEST(a_suspended_process_is_no_silence),
