@@ -1,4 +1,5 @@
-"""A process for each job: muster-worker --exec, and xargs, which does nothing but start them."""
+"""Benchmarks with a process for each job: muster-worker --exec, and for comparison xargs, which
+does nothing but start processes."""
 import contextlib
 import json
 import os
@@ -14,7 +15,7 @@ ANYWHERE = "tcp://127.0.0.1:*"
 
 @contextlib.contextmanager
 def started(command, folder, env):
-    """Gives its PID and the line that says it is ready, and ends the program."""
+    """Starts a program, yields its PID and its "ready" line, and stops it afterwards."""
     log = folder / f"{os.path.basename(command[0])}.log"
     with open(log, "wb") as out:
         process = servers.start([str(word) for word in command], out, env)
@@ -31,7 +32,7 @@ def started(command, folder, env):
 
 @contextlib.contextmanager
 def broker(programs, folder):
-    """Gives the environment for its clients and workers."""
+    """Runs a broker, and yields the environment for its clients and workers."""
     command = [programs / "musterd", f"--data={folder}/data", f"--frontend={ANYWHERE}",
                f"--backend={ANYWHERE}", f"--feed={ANYWHERE}"]
     with started(command, folder, None) as (pid, ready):
@@ -59,7 +60,8 @@ def muster(programs, folder, command, jobs, seconds):
 
 
 def xargs(words, jobs, seconds):
-    """The same number of processes, as many at once as a worker has slots."""
+    """Returns the processes a second that xargs runs, with as many at once as a worker has
+    slots."""
     at_once = len(os.sched_getaffinity(0))
     begin = time.monotonic()
     try:

@@ -24,13 +24,13 @@ class Broker:
     """A private broker, with its clients and workers."""
 
     def __init__(self, bench, programs, folder, payload):
-        self.programs = programs  # of the broker
+        self.programs = programs  # the folder of the broker's programs
         self.bench, self.folder, self.payload = bench, folder, payload
         self.stack = contextlib.ExitStack()
-        self.round = self.block = self.records = 0  # of the write-ahead log
+        self.round = self.block = self.records = 0  # where log_records() has stopped
 
     def start(self):
-        """Ends all that runs, and gives the seconds until the broker is ready."""
+        """Stops all programs, starts the broker, and returns the seconds until it is ready."""
         self.stack.close()
         begun = time.monotonic()
         self.env = self.stack.enter_context(commands.broker(self.programs, self.folder))
@@ -54,7 +54,8 @@ class Broker:
         self.load("submit", jobs, self.payload, *options)
 
     def start_worker(self, count=1):
-        """That of muster bench, whose handler does nothing. It has a slot for each core."""
+        """Starts workers of muster bench, whose handler does nothing. Each has a slot for each
+        core."""
         for _ in range(count):
             worker = servers.start([str(self.bench.programs / "muster"), "bench-worker",
                                     self.env["MUSTER_BACKEND"], f"1:1:1:1:1:0:0:{KIND}"], None)
@@ -62,8 +63,8 @@ class Broker:
         wait(lambda: len(self.muster("workers")) == count, "a worker does not join")
 
     def start_gated_worker(self, kind):
-        """Each run waits for a file named after its ID. Gives a function that waits for so many
-        starts, and gives the ID and the group of each."""
+        """Starts a worker whose runs each wait for a file named after the job's ID. Returns a
+        function that waits for a number of starts, and returns the ID and the group of each."""
         log = self.folder / "started"
         log.touch()
         handler = ('echo "$MUSTER_JOB_ID $MUSTER_GROUP" >>"$FOLDER/started"; until '
@@ -79,15 +80,16 @@ class Broker:
         return started
 
     def commits(self):
-        """A count that each commit raises, read from the files, since a question would add some.
-        It is exact if the log does not start over between two calls."""
+        """Returns a count that each commit raises. It is read from the files, since a request would
+        add commits. It is exact unless the log starts over between two calls."""
         return self.lmdb_commits() + self.log_records()
 
     def log_records(self):
-        """Reads on where the last call has stopped; see broker/store/wal/wal_file.c."""
+        """Counts the records written to the log so far, reading on from where the last call
+        stopped; see broker/store/wal/wal_file.c."""
         with open(self.folder / "data" / "data.wal", "rb", buffering=0) as file:
             def head(block):
-                """The length and the round of its record."""
+                """Returns the length and the round of the record in this block."""
                 found = os.pread(file.fileno(), LOG_HEAD.size, block * LOG_BLOCK)
                 written = found.strip(LOG_FILLER)
                 return LOG_HEAD.unpack(found) if written else (0, None)
@@ -119,8 +121,8 @@ def wait(reached, trouble, pause_s=0.01):
 
 
 def throughput(broker, jobs, limit=(), key="", keys=0, option="", backlog=False):
-    """Jobs a second, from the first submit to the last end. `keys` 0: each job has its own. With
-    `backlog`, the worker comes after the last submit."""
+    """Returns jobs a second, from the first submit to the last end. With `keys` 0, each job has a
+    key of its own. With `backlog`, the worker starts after the last submit."""
     if limit:
         broker.limit(*limit)
     if not backlog:
@@ -147,7 +149,7 @@ def waiting(broker, jobs, groups):
     filled = broker.megabytes()
     start_s = broker.start()
     broker.start_worker()
-    time.sleep(1)  # what the start has caused is over
+    time.sleep(1)  # lets the commits of the start finish
     commits = broker.commits()
     time.sleep(3)
     return filled, (f"starts in {start_s * 1000:.0f} ms, with {broker.megabytes():.0f} MB; "
@@ -155,7 +157,8 @@ def waiting(broker, jobs, groups):
 
 
 def newcomer(broker, jobs):
-    """Which free slot one job gets, beside the backlog of another group."""
+    """Returns how many slots must become free before a single job starts beside the backlog of
+    another group."""
     broker.submit(max(jobs, 100), "group_key=1")
     started = broker.start_gated_worker(KIND)
     started(SLOTS)
@@ -168,7 +171,7 @@ def newcomer(broker, jobs):
 
 
 def rate(broker, jobs, per_s):
-    """The percentage of a rate that is used. More than all of it is a failure."""
+    """Returns the percentage of a rate limit that is used, and fails if it is above 100."""
     burst = max(1, per_s // 10)
     jobs += burst
     broker.limit(f"--rate={per_s}/s", "--concurrency=0")

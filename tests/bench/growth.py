@@ -32,7 +32,7 @@ HOUR_MS = 3600000
 
 
 def processor_s(pids: Iterable[int]) -> float:
-    """Of all their threads, so far."""
+    """Returns the processor time that all threads of these processes have used so far."""
     return sum(int(path.read_text().split()[0]) for pid in pids
                for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
 
@@ -63,7 +63,7 @@ def intake_s(statement: str) -> float:
         return processor_s(server.family()) - begun
 
 
-def fail(cluster: Cluster, count: int, outcome: int) -> None:
+def fail_jobs(cluster: Cluster, count: int, outcome: int) -> None:
     """Submits jobs and ends their first attempts. A retry would follow in an hour."""
     client = cluster.client()
     worker = cluster.raw_worker(kinds=["fails"], slots=MESSAGE_JOBS)
@@ -104,7 +104,7 @@ def print_alert(cluster: Cluster, trigger: str, outcome: int, **rule: int) -> No
     alerts = Alerts(cluster, rule={"on": trigger, **rule})
     alerts.start()
     begun = time.time()
-    fail(cluster, 1, outcome)
+    fail_jobs(cluster, 1, outcome)
     delay_s = alerts.wait("rule")["arrived"] - begun
     print(f"  {trigger}: the first failure is alerted after {delay_s:.1f} s")
 
@@ -112,7 +112,7 @@ def print_alert(cluster: Cluster, trigger: str, outcome: int, **rule: int) -> No
 def beside_scheduled(jobs: int) -> None:
     print(f"beside {jobs:,} scheduled jobs:")
     with broker_and_web() as (cluster, url):
-        fail(cluster, 3, wire.FAILED)
+        fail_jobs(cluster, 3, wire.FAILED)
         client = cluster.client()
         for _ in range(jobs // MESSAGE_JOBS):
             client.submit("waits", [b"\x80"] * MESSAGE_JOBS, delay_ms=HOUR_MS)
@@ -124,10 +124,10 @@ def beside_scheduled(jobs: int) -> None:
 def beside_parked(jobs: int) -> None:
     print(f"beside {jobs:,} parked jobs:")
     with broker_and_web() as (cluster, url):
-        fail(cluster, jobs, wire.PARKED)
+        fail_jobs(cluster, jobs, wire.PARKED)
         after = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(milliseconds=1)
         since = after.strftime("%FT%T.%f")[:-3]
-        fail(cluster, 3, wire.PARKED)
+        fail_jobs(cluster, 3, wire.PARKED)
         print_request(cluster, url, f"/v1/errors?since={since}Z")
         print_alert(cluster, "job.parked", wire.PARKED)
 

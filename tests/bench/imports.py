@@ -17,7 +17,8 @@ def write_rows(path: pathlib.Path, rows: int) -> None:
 
 
 def convert(broker: flow.Broker, rows: int, words: tuple[str, ...] = ()) -> tuple[float, str]:
-    """Rows a second of `muster import` with these words, or without any, of Miller."""
+    """Returns the rows a second of `muster import` with these arguments, or of Miller if there are
+    none."""
     path, bench = broker.folder / "rows.csv", broker.bench
     command = ([bench.programs / "muster", "import", *words] if words else
                [bench.packages.program("mlr", "miller"), "--icsv", "--ojsonl", "-S", "cat"])

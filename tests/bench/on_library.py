@@ -52,7 +52,7 @@ class Load:
 
 
 def make_order(size: int) -> dict[str, Any]:
-    """Args as applications have them. They are the same in each run."""
+    """Returns realistic args: a shop's order of about `size` bytes, the same in each run."""
     seeded = random.Random(1)
 
     def word(letters: int) -> str:
@@ -76,7 +76,8 @@ def sdk_around(programs: pathlib.Path) -> pathlib.Path | None:
 
 @functools.cache
 def build_typescript(sdk: pathlib.Path, folder: pathlib.Path) -> str:
-    """Returns the folder of its ES modules. An older library, too, gets today's compiler."""
+    """Builds the TypeScript library, and returns the folder of its ES modules. An older checkout is
+    built with this checkout's compiler, too."""
     modules = SDK / "typescript/node_modules"
     if not (modules / "typescript").exists():
         raise packages.Unavailable("npm ci --prefix client/sdk/typescript has not been done")
@@ -121,7 +122,8 @@ class Stage(contextlib.ExitStack):
                 for name, pids in self.pids.items()}
 
     def worker_megabytes(self) -> float:
-        """The sum of the peaks of all the worker's processes. What they share counts for each."""
+        """Returns the sum of the peak memory of the worker's processes. Memory that they share
+        counts once for each."""
         status = "".join(pathlib.Path(f"/proc/{pid}/status").read_text()
                          for pid, _ in marked(f"WORKS_IN={self.folder}"))
         return sum(map(int, re.findall(r"^VmHWM:\s*(\d+)", status, re.M))) * 1024 / 1e6
@@ -168,7 +170,8 @@ def python_versions(_bench: Any) -> dict[str, str]:
 
 
 def ruby_path(sdk: pathlib.Path = SDK) -> str:
-    """Sidekiq 7 and Rails 7.2 if frameworks.sh has got them; otherwise those that are installed."""
+    """Returns Ruby's load path: with Sidekiq 7 and Rails 7.2 if frameworks.sh has fetched them, and
+    otherwise with the installed gems."""
     return ":".join(map(str, [sdk / "ruby/lib", *NEWER_GEMS.glob("*/lib")]))
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import muster
 
-RUNS: list[list[float]] = []  # of the current job
+RUNS: list[list[float]] = []  # the step times of each run of the current job
 
 
 def time_each(count: int, action: Callable[[int], Any]) -> list[float]:

@@ -18,13 +18,13 @@ ON_THE_WAY = 5     # messages of a worker that are not answered yet
 
 
 def processor_s(program):
-    """Of all its threads, so far."""
+    """Returns the processor time that all threads of the program have used so far."""
     fields = pathlib.Path(f"/proc/{program.pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def start_jobs(cluster, jobs, workers):
-    """Workers, each with its part of the jobs running: [(worker, {id: run})]"""
+    """Starts workers that each run their share of the jobs. Returns [(worker, {id: run})]."""
     part = jobs // workers
     client = cluster.client()
     for _ in range(workers):
@@ -36,15 +36,15 @@ def start_jobs(cluster, jobs, workers):
     return crowd
 
 
-def listen(crowd):
-    """Takes what the broker says, and keeps the sessions alive."""
+def drain_messages(crowd):
+    """Reads and discards the broker's messages, which keeps the sessions alive."""
     for worker, _ in crowd:
         while worker.receive(0):
             pass
 
 
 def measure_progress(cluster, crowd, seconds):
-    """The broker's share of a core while each job tells its progress once a second."""
+    """The broker's share of a core while each job reports its progress once a second."""
     used = processor_s(cluster.broker)
     begun = time.monotonic()
     for second in range(seconds):
@@ -54,7 +54,7 @@ def measure_progress(cluster, crowd, seconds):
                 worker.receive(left)
             worker.send("PROGRESS", ids=list(runs), runs=list(runs.values()),
                         done=[second + 1] * len(runs), totals=[seconds] * len(runs))
-        listen(crowd)
+        drain_messages(crowd)
     return (processor_s(cluster.broker) - used) / (time.monotonic() - begun)
 
 

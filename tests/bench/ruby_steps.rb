@@ -17,7 +17,7 @@ Muster.register("submits") do |args|
   time_each(args["count"]) { Muster.submit("idle", { n: _1 }, queue: "idle") }
 end
 
-runs = [] # of the current job
+runs = [] # the step times of each run of the current job
 Muster.register("steps") do |args, run|
   began = now
   runs << time_each(args["count"]) { |number| run.steps.run("step-#{number}") { { n: number } } }

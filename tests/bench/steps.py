@@ -28,7 +28,7 @@ Figures = dict[str, float]
 class Figure:
     experiment: Callable[[Any, str, pathlib.Path, int, int], Figures]
     subject: str  # a language, or how jobs wait
-    name: str  # in what the experiment returns
+    name: str  # the figure's key in what the experiment returns
 
 
 class Web:
@@ -71,12 +71,13 @@ class Web:
 
 
 def time_library(web: Web, steps: int) -> Figures:
-    """Medians in microseconds. A job's last step is its wait."""
+    """Returns the median times of a library's submits and steps, in microseconds. A job's last step
+    is its wait."""
     count, submits, jobs = max(1, min(steps, STEPS_MAX) - 1), [], []
     for _ in range(1 + REPEATS):
         submits.append(web.result(web.submit("submits", count)))
         jobs.append(web.run_steps(count))
-    del submits[0], jobs[0]  # code was loaded and compiled then
+    del submits[0], jobs[0]  # the first round loads and compiles code
     edge = max(1, count // 20)
     seconds = {"submit": [one for times in submits for one in times],
                "step": [one for job in jobs for one in job["steps"]],
@@ -122,7 +123,8 @@ def beside_waiting(bench: Any, how: str, folder: pathlib.Path, jobs: int, payloa
 
 
 def measure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
-    """The first run that needs an experiment in a round makes it, and the others use that."""
+    """Returns one figure of an experiment. The first run of a round that needs the experiment
+    performs it, and later runs use its other figures."""
     figure = run.steps
     unused = bench.unused_figures[figure.subject]
     if figure.name not in unused:

@@ -77,8 +77,8 @@ class Peers:
                 "bullmq-everysec": lambda: self.bullmq("everysec")}
 
 
-def load(port, args, script):
-    """Answers a second."""
+def run_wrk(port, args, script):
+    """Sends submits to the port with wrk, and returns the answers a second."""
     text = servers.call(["wrk", "-t1", f"-c{args.connections}", f"-d{args.seconds}s", "-s", script,
                          f"http://127.0.0.1:{port}/v1/jobs"], args.seconds + 60)
     if "Non-2xx" in text or "Socket errors" in text:
@@ -101,7 +101,7 @@ def main():
             script.write_text(REQUEST)
             for name, serve in Peers(args.build, folder).all().items():
                 with serve() as port:
-                    rates.setdefault(name, []).append(load(port, args, script))
+                    rates.setdefault(name, []).append(run_wrk(port, args, script))
     for name, found in rates.items():
         print(f"{name:16} {statistics.median(found):9,.0f} submits/s "
               f"({min(found):,.0f} to {max(found):,.0f}), {len(found)} rounds")

@@ -45,7 +45,7 @@ class Share:
 
 
 def run(*command: object, **environment: str) -> bool:
-    """Shows the end of its output if it fails."""
+    """Runs the command, and returns whether it succeeded. If not, prints the end of its output."""
     done = subprocess.run([str(word) for word in command], cwd=TOP, text=True, errors="replace",
                           env={**os.environ, **environment}, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT)
@@ -72,20 +72,21 @@ def targets_of(tests: str) -> set[str]:
     return targets
 
 
-def forget_counts() -> None:
+def delete_counts() -> None:
     for path in BUILD.rglob("*.gcda"):
         path.unlink()
     shutil.rmtree(UNSAVED, ignore_errors=True)
 
 
 def run_tests(tests: str, jobs: int) -> bool:
-    """Without the store's unit tests on PostgreSQL, which each start a server and add little."""
+    """Runs the matching tests, except the store's unit tests on PostgreSQL, which each start a
+    server and add little coverage."""
     UNSAVED.mkdir(exist_ok=True)
     return run("ctest", "--test-dir", BUILD, "-R", tests, "-j", jobs, "--output-on-failure",
                MUSTER_UNSAVED=str(UNSAVED), MUSTER_SKIP="*(postgresql)")
 
 
-def measure(summary: pathlib.Path) -> bool:
+def run_gcovr(summary: pathlib.Path) -> bool:
     PAGE.parent.mkdir(exist_ok=True)
     return run("gcovr", "--root", TOP, *(f"--filter={part}/" for part in PARTS),
                "--html-details", PAGE, "--json-summary", summary, BUILD)
@@ -138,10 +139,10 @@ def main() -> int:
     if not run("ninja", "-C", BUILD, *sorted(targets)):
         return 1
     if not args.add:
-        forget_counts()
+        delete_counts()
     print("running the tests", flush=True)
     passed = run_tests(tests, jobs)
-    if not measure(summary):
+    if not run_gcovr(summary):
         return 1
     enough = report(json.loads(summary.read_text())["files"])
     return 0 if passed and enough else 1

@@ -34,8 +34,8 @@ class Result:
     failed: bool
     log: Path
 
-    def last(self, pattern: str) -> str:
-        """What the pattern finds last in the log."""
+    def last_match(self, pattern: str) -> str:
+        """Returns the last match of the pattern in the fuzzer's log, or ""."""
         found = re.findall(pattern, self.log.read_text(errors="replace"))
         return str(found[-1]) if found else ""
 
@@ -72,15 +72,15 @@ def run(name: str, seconds: int) -> Result:
 
 
 def report(result: Result) -> None:
-    executions = int(result.last(r"number_of_executed_units: (\d+)") or 0)
-    edges = int(result.last(r" cov: (\d+)") or 0)
+    executions = int(result.last_match(r"number_of_executed_units: (\d+)") or 0)
+    edges = int(result.last_match(r" cov: (\d+)") or 0)
     print(ROW.format(result.name, round(result.seconds), f"{executions:,}", f"{edges:,}",
                      int(result.failed)), flush=True)
     if not result.failed:
         return
-    print("  " + (result.last(r"SUMMARY: (.*)") or "it ended without a summary"))
+    print("  " + (result.last_match(r"SUMMARY: (.*)") or "it ended without a summary"))
     print(f"  log:    {os.path.relpath(result.log)}")
-    if kept := result.last(r"Test unit written to (.*)"):
+    if kept := result.last_match(r"Test unit written to (.*)"):
         print(f"  replay: {os.path.relpath(program(result.name))} {os.path.relpath(kept)}")
         print(f"  When it is mended, add the input to tests/fuzz/corpus/{result.name}/.")
 

@@ -1,4 +1,5 @@
-"""The order of the folders, and what the linker says about it: calls, circles, sizes."""
+"""Lint checks of the layers: the order of the folders, and, from the object files, calls against
+that order and circles of calls. It also limits the size of folders."""
 import collections
 import functools
 import os
@@ -29,15 +30,15 @@ client/scheduler, client/web/auth < client/cli
 broker, worker, client/web, client/alerts, client/cli < tests
 docs/examples
 """
-# folder: what it may use besides.
+# For a folder, the layers that it may use in addition to those that ORDER allows.
 ALSO = {
     "worker/exec": {"worker/serve"},
     "worker/serve": {"worker/exec"},
     "client/cli/bench": {"worker/lib", "worker/lib/handler"},
 }
-# Their own headers hold the state that their subfolders work on.
+# Folders whose headers their subfolders may include: those headers hold the shared state.
 SHARE_HEADERS = ("broker/core",)
-# Declares the only calls that go upward.
+# This header declares the only calls that go upward.
 HOOKS = "broker/core/hooks.h"
 # The tables of commands and routes: they call down into the subfolders, which use their parent.
 TABLES = ("client/cli/commands.c", "client/web/routes.c")
@@ -45,7 +46,7 @@ FOLDER_SOURCES = 20
 
 
 def read_order():
-    """layer -> all layers to its left."""
+    """Returns, for each layer, all layers to its left in ORDER."""
     left = collections.defaultdict(set)
     for line in ORDER.strip().splitlines():
         below = set()
@@ -124,7 +125,7 @@ def calls(tree):
 
 
 def crossings(edges):
-    """Those of the (caller, called) that leave their folder and are part of a circle."""
+    """Returns the (caller, called) edges that leave their folder and are part of a circle."""
     graph = collections.defaultdict(list)
     for source, target in edges:
         graph[source].append(target)

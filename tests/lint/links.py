@@ -7,22 +7,22 @@ from sources import Finding
 
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 FENCE = re.compile(r"^```.*?^```$", re.M | re.S)
-# By client/package/debian.cmake.
+# The files that client/package/debian.cmake installs.
 INSTALLED = re.compile(r"(README|CHANGELOG)\.md$|LICENSE$|docs/|compose/|proto/(PROTOCOL|vectors)")
 
 
 def prose(text):
-    """Without code; lines keep their numbers."""
+    """Returns the text without its code blocks and spans. Lines keep their numbers."""
     return re.sub(r"`[^`\n]*`", "", FENCE.sub(lambda code: "\n" * code[0].count("\n"), text))
 
 
 def anchors(text):
-    """Of the headings, as web pages of repositories make them."""
+    """Returns the anchors of the text's headings, as sites such as GitHub make them."""
     headings = re.findall(r"^#+ +(.*)", FENCE.sub("", text), re.M)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-def fault(tree, page, target, folders):
+def link_problem(tree, page, target, folders):
     """What is wrong with a link, or None."""
     path, _, anchor = target.partition("#")
     path = posixpath.normpath(posixpath.join(posixpath.dirname(page), path)) if path else page
@@ -40,6 +40,6 @@ def links(tree):
     for page in tree.named(".md"):
         for number, line in enumerate(prose(tree.text(page)).splitlines(), 1):
             for target in LINK.findall(line):
-                wrong = ":" not in target and fault(tree, page, target, folders)
+                wrong = ":" not in target and link_problem(tree, page, target, folders)
                 if wrong:
                     yield Finding(page, number, wrong)

@@ -8,7 +8,8 @@ FOLDER = "client/sdk/ruby"
 
 
 def need(*names):
-    """Debian has some of Ruby's programs only with the version in their name."""
+    """Returns the first of these programs that is installed, or skips the check. Debian has some of
+    Ruby's programs only with the version in their name."""
     for name in filter(shutil.which, names):
         return name
     raise Skip(f"{names[0]} is not installed")

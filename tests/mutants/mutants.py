@@ -44,6 +44,7 @@ def run(*command: object, cwd: pathlib.Path = ROOT) -> subprocess.CompletedProce
 
 
 def must(problem: str, *command: object, cwd: pathlib.Path = ROOT) -> str:
+    """Returns the command's output, or raises Error with `problem` if the command fails."""
     done = run(*command, cwd=cwd)
     if done.returncode:
         raise Error(f"{problem}:\n{done.stdout[-2000:].rstrip()}")
@@ -57,7 +58,8 @@ def apply(name: str, *flags: str, cwd: pathlib.Path = COPY) -> None:
 
 
 def copy_source() -> None:
-    """Leaves files alone that are the same, so that they are not compiled again."""
+    """Copies the source to COPY. Unchanged files are left alone, so that they are not compiled
+    again."""
     listed = must("git cannot list the source", "git", "ls-files", "-z", "--cached", "--others",
                   "--exclude-standard")
     wanted = {COPY / name: ROOT / name for name in listed.split("\0") if (ROOT / name).is_file()}
@@ -108,14 +110,14 @@ def is_sync(name: str) -> bool:
     return name.startswith("sync-")
 
 
-def hunt(sync: bool, seeds: int) -> Catch | None:
+def run_judges(sync: bool, seeds: int) -> Catch | None:
     return cut_power() if sync else simulate(seeds)
 
 
 def try_mutant(name: str, seeds: int) -> Catch | None:
     apply(name)
     try:
-        return hunt(is_sync(name), seeds)
+        return run_judges(is_sync(name), seeds)
     finally:
         apply(name, "--reverse")
 
@@ -138,7 +140,7 @@ def try_all(names: list[str], seeds: int) -> Iterator[str]:
 def run_mutants(names: list[str], seeds: int) -> bool:
     copy_source()
     for sync in sorted({is_sync(name) for name in names}):
-        if catch := hunt(sync, seeds):
+        if catch := run_judges(sync, seeds):
             raise Error(f"the source fails without a mutant, at seed {catch.seed}: {catch.rule}")
     counts = collections.Counter(try_all(names, seeds))
     survived, errors = counts.pop("survived", 0), counts.pop("error", 0)
@@ -148,7 +150,7 @@ def run_mutants(names: list[str], seeds: int) -> bool:
     return counts.total() == len(names)
 
 
-def parse() -> argparse.Namespace:
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="of a patch (default: all)")
     parser.add_argument("--seeds", default=str(SEEDS), metavar="COUNT",
@@ -163,7 +165,7 @@ def parse() -> argparse.Namespace:
 
 
 def main() -> int:
-    options = parse()
+    options = parse_arguments()
     names = options.names or list(PATCHES)
     if not shutil.which("git"):
         print("git is needed to apply the patches; install it")

@@ -13,7 +13,7 @@ from lib import wire
 from lib.programs import PATIENCE, bin_folder
 from promises import Broken, Promises, State
 
-DATA = "var/lib/muster"  # a first start has to make all three
+DATA = "var/lib/muster"  # a first start has to create all three folders
 DIE_WITH_US = ("setpriv", "--pdeathsig=KILL")  # much cheaper than a fork of Python
 SETTINGS = ("--disk-reserve=1MiB", "--lease=1h", "--log-level=warn")
 
@@ -30,10 +30,10 @@ BY_STATUS = {2: Refused, 3: Refused, -signal.SIGKILL: Killed}
 
 
 class Job(NamedTuple):
-    """Its args are its number in the test, and some bytes."""
+    """What a broker shows of a job. A job's args are its number in the test, and `payload`."""
     state: str  # "open" until it has ended or is parked
     payload: bytes
-    checkpoint: Any = None  # until it has ended
+    checkpoint: Any = None  # None once the job has ended
     result: Any = None
 
 
@@ -64,7 +64,7 @@ class Host:
         return BY_STATUS.get(status, Broken)(f"{what} ends with status {status}: {text[:2000]}")
 
     def run(self, flag: str, data: str = DATA) -> None:
-        """One of the commands that work on files, such as --verify."""
+        """Runs musterd with a flag that only works on files, such as --verify."""
         with self.start(bin_folder() / "musterd", flag, f"--data={self.disk / data}") as process:
             try:
                 output, _ = process.communicate(timeout=PATIENCE)
@@ -76,7 +76,7 @@ class Host:
     @contextlib.contextmanager
     def serving(self, *flags: str, data: str = DATA, program: pathlib.Path | None = None
                 ) -> Iterator["subprocess.Popen[bytes]"]:
-        """A broker that is ready, and is killed afterwards if it still runs."""
+        """Starts a broker, yields it when it is ready, and kills it afterwards if it still runs."""
         settings = dict(flag.split("=") for flag in (*SETTINGS, *flags))
         words = [f"--data={self.disk / data}", f"--frontend={self.frontend}",
                  f"--backend={self.backend}", f"--feed={self.feed}",

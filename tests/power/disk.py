@@ -22,7 +22,7 @@ class File:
     blocks: dict[int, bytes] = dataclasses.field(default_factory=dict)
 
     def put(self, offset: int, data: bytes) -> None:
-        """Leaves the size as it is."""
+        """Writes the data into the blocks, without changing the file's size."""
         for number in range(offset // BLOCK, -(-(offset + len(data)) // BLOCK)):
             start = number * BLOCK - offset
             block = data[max(start, 0):start + BLOCK]
@@ -99,9 +99,9 @@ class Relink(Change):
 class Node:
     """A file or directory, as the list of its changes."""
     is_directory: bool
-    path: str  # the latest one
+    path: str  # its latest path
     changes: list = dataclasses.field(default_factory=list)
-    synced: bool = False  # at any time
+    synced: bool = False  # it has been synced at least once
     mapped: bool = False  # written through memory, which no recording sees
 
 
@@ -143,7 +143,7 @@ def rebuild(node: Node, moment: int, fate: Fate, rng: random.Random) -> File | E
 def cut(root: Node, moment: int, rng: random.Random | None) -> dict[str, tuple[Node, File | None]]:
     """What is left if the power fails just before `moment`. Without `rng`, nothing is lost."""
     file_fate = random_fate(rng) if rng else nothing_lost
-    # Often all names stay: a lost directory hides whatever has happened to its files.
+    # Half of the cuts lose no name, since a lost directory hides what has happened to its files.
     directory_fate = file_fate if rng and rng.random() < 0.5 else nothing_lost
     states: dict[Node, File | Entries] = {}  # all names of a file have the same contents
 
@@ -160,7 +160,7 @@ def cut(root: Node, moment: int, rng: random.Random | None) -> dict[str, tuple[N
 
 
 def write_image(image: Image, folder: pathlib.Path) -> None:
-    """The files are sparse."""
+    """Writes the image into the folder as sparse files."""
     for path, file in image.items():
         if file is None:
             (folder / path).mkdir()

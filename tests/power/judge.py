@@ -13,7 +13,7 @@ from session import Past
 
 
 class Cut:
-    """The same past, seed and number give the same files."""
+    """One power cut in a recording. The same past, seed and number give the same files."""
 
     def __init__(self, past: Past, seed: int, number: int) -> None:
         self.past, self.number = past, number
@@ -26,12 +26,14 @@ class Cut:
         return {path: file for path, (_, file) in self.left.items()}
 
     def digest(self) -> int:
-        """Files that are never synced, such as locks, do not make an image a new one."""
+        """Returns a hash that tells cuts apart. It ignores files that are never synced, such as
+        locks."""
         return hash(tuple((path, file and file.digest()) for path, (node, file) in self.left.items()
                           if node.synced or node.is_directory))
 
-    def demands(self) -> int:
-        """The same files can be right at one moment, and lack something at a later one."""
+    def promise_count(self) -> int:
+        """Counts the promises made before the cut. The same files can be right at one moment, and
+        lack something that was promised by a later one."""
         return sum(moment < self.moment for moment in self.past.promises.moments())
 
 
@@ -41,7 +43,7 @@ class Judge(Host):
         self.good_backups: set[tuple[int, bool]] = set()
 
     def check(self, cut: Cut) -> None:
-        """Raises Broken."""
+        """Raises Broken unless the files that the cut has left keep all promises."""
         self.load(cut.image())
         restore = cut.past.promises.restore
         if restore and restore.acknowledged >= cut.moment:
@@ -78,7 +80,8 @@ class Judge(Host):
             self.run("--verify")
 
     def check_unfinished_restore(self, cut: Cut) -> None:
-        """It is refused, has left nothing, or is whole."""
+        """Checks that a restore which the cut interrupted is refused, has left nothing, or is
+        complete."""
         try:
             with self.client() as client:
                 state = read_state(client, cut.past.promises)
@@ -91,7 +94,8 @@ class Judge(Host):
         self.run("--verify")
 
     def check_backup(self, cut: Cut, path: str, promise: Promise) -> None:
-        """It may be refused until it is reported as done. If it is accepted, it is whole."""
+        """Restoring a backup may be refused only if the backup was not yet reported as done. If it
+        is accepted, it must be complete."""
         try:
             self.run(f"--restore={self.disk / path}", data=f"{path}.restored")
         except Refused:
@@ -104,7 +108,7 @@ class Judge(Host):
 
 
 def check_new_job(client: wire.Client, state: State) -> None:
-    """The store can still be written, and no ID comes again."""
+    """Checks that the store can still be written, and that no job ID is issued again."""
     ids = client.submit("new", timeout=PATIENCE)
     if not isinstance(ids, list):
         raise Broken(f"a new job is answered with {ids}")

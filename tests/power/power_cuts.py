@@ -49,19 +49,20 @@ def first_failure(past: Past, seed: int, count: int, images: set[int]) -> tuple[
                 break
             cut = Cut(past, seed, number)
             digest = cut.digest()
-            if checked.get(digest, -1) >= cut.demands():
+            if checked.get(digest, -1) >= cut.promise_count():
                 continue
             try:
                 judge.check(cut)
             except FAILURES as error:
                 return cut, str(error)
-            checked[digest] = cut.demands()
+            checked[digest] = cut.promise_count()
             images.add(digest)
     return None
 
 
-def keep(cut: Cut) -> pathlib.Path:
-    """Two recordings of one seed differ in their timing, so a replay needs this one."""
+def save_cut(cut: Cut) -> pathlib.Path:
+    """Saves a failed cut for --replay, and returns its folder. The seed is not enough, since two
+    recordings of one seed differ in their timing."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="muster-power-cut-"))
     (folder / "cut.pickle").write_bytes(pickle.dumps(cut))
     disk.write_image(cut.image(), folder / "disk")
@@ -78,7 +79,7 @@ def run_round(scenario: str, seed: int, count: int, build: pathlib.Path) -> set[
                      f"  again: {sys.argv[0]} {build} --seed {seed} {scenario}") from error
     if failure := first_failure(past, seed, count, images):
         cut, why = failure
-        folder = keep(cut)
+        folder = save_cut(cut)
         raise Broken(f"scenario {scenario}, seed {seed}, cut {cut.number}: {why}\n"
                      f"  the files as the cut left them: {folder / 'disk'}\n"
                      f"  replay: {sys.argv[0]} {build} --replay {folder}")
@@ -129,8 +130,8 @@ def drop_syncs(options: argparse.Namespace) -> None:
         if not sorts:
             raise Broken(f"scenario {scenario}, seed {options.seed}: no sync was recorded")
         for sort in sorted(sorts):
-            past.recording.settle([sync for sync in syncs
-                                   if sync.sort != sort or sync.moment < past.begin])
+            past.recording.mark_safe_changes([sync for sync in syncs
+                                              if sync.sort != sort or sync.moment < past.begin])
             failure = first_failure(past, options.seed, options.cuts, set())
             if not failure:
                 raise Broken(f"scenario {scenario}, seed {options.seed}: no cut fails without "

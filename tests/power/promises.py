@@ -1,4 +1,5 @@
-"""What peers have asked for and been told, and so what a broker may show after a power cut."""
+"""What peers have requested and what the broker has acknowledged, which decides what a broker may
+show after a power cut."""
 import dataclasses
 import math
 import reprlib
@@ -16,7 +17,8 @@ class Broken(Exception):
 
 @dataclasses.dataclass
 class Promise:
-    """Between the two moments it may have been carried out, and afterwards it must have been."""
+    """A request to the broker. Between `asked` and `acknowledged` it may have been carried out, and
+    afterwards it must have been."""
     asked: int
     values: State = dataclasses.field(default_factory=dict)  # None: deleted
     acknowledged: float = math.inf
@@ -30,17 +32,18 @@ class Promises:
     restore: Promise | None = None
 
     def moments(self) -> list[int]:
-        """Those at which something was acknowledged."""
+        """Returns the moments at which something was acknowledged."""
         every = [*self.changes, *self.backups.values(), *filter(None, [self.restore])]
         return [int(one.acknowledged) for one in every if one.acknowledged < math.inf] + [
             moment for moment, _ in self.epochs]
 
     def epoch(self, moment: int) -> int:
-        """The highest that a peer has heard of; 0 if no broker has served yet."""
+        """Returns the highest epoch that a peer has seen before the moment; 0 if no broker has
+        served yet."""
         return max((epoch for told, epoch in self.epochs if told < moment), default=0)
 
     def job_numbers(self) -> dict[str, int]:
-        """By ID."""
+        """Returns each job's number in the test, by its ID."""
         return {value: number for change in self.changes
                 for (what, number), value in change.values.items()
                 if what == "ID of job" and isinstance(value, str)}
@@ -65,7 +68,8 @@ class Promises:
                              + " or ".join(f"({show(value)})" for value in values))
 
     def after_cut(self, moment: int) -> "Promises":
-        """What still holds in a recording that begins with the files of this cut."""
+        """Returns the promises that still hold in a new recording that begins with the files of a
+        cut at this moment."""
         return Promises(
             [Promise(BEFORE, one.values, BEFORE if one.acknowledged < moment else math.inf)
              for one in self.changes if one.asked < moment], [(BEFORE, self.epoch(moment))])

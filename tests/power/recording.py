@@ -35,7 +35,7 @@ class Sync:
 
 
 class Recording:
-    """What happens below a folder. What it holds at first counts as synced."""
+    """The changes to the files below a folder. The folder's initial contents count as synced."""
 
     def __init__(self, folder: pathlib.Path) -> None:
         self.nodes: dict[int, Node] = {}  # by inode
@@ -85,7 +85,7 @@ class Recording:
         for sync in self.syncs:
             sync.node.synced = True
         self.end = len(log)
-        self.settle(self.syncs)
+        self.mark_safe_changes(self.syncs)
 
     def change_file(self, moment: int, kind: int, file: Node, a: int, b: int, data: bytes) -> None:
         if kind in (Kind.TRUNCATE, Kind.EXTEND):
@@ -114,7 +114,7 @@ class Recording:
                 node = self.add(a, name, kind == Kind.MKDIR)  # inode numbers are reused
             self.link(moment, directory, name, node)
 
-    def settle(self, syncs: list[Sync]) -> None:
+    def mark_safe_changes(self, syncs: list[Sync]) -> None:
         """Works out from when each change is safe, if only these syncs took place."""
         for sync in self.syncs:
             for change in sync.covered:

@@ -25,7 +25,7 @@ def work(session: Session, steps: int) -> None:
 def recover(session: Session) -> None:
     with session.serving():
         workload = Workload(session)
-        workload.look()
+        workload.promise_shown_state()
         workload.steps(2)
 
 
@@ -41,7 +41,8 @@ def steady(session: Session) -> None:
 
 
 def growth(session: Session) -> None:
-    """Space is taken in steps of 16 MiB, and this reserve leaves little of the first."""
+    """The files grow. They do so in steps of 16 MiB, and this disk reserve leaves little of the
+    first step."""
     def size() -> int:
         return sum(path.stat().st_size for path in (session.disk / DATA).iterdir())
 

@@ -26,8 +26,8 @@ class Past:
 
     @functools.cached_property
     def moments(self) -> list[int]:
-        """Just before a sync ends, the most can be lost; just after an acknowledgement, the loss
-        is the newest. Any other moment allows no other files and demands no more."""
+        """Returns the moments worth cutting at, shuffled. The most can be lost just before a sync
+        ends, and the most is promised just after an acknowledgement. Other moments add no cases."""
         moments = {self.recording.end, *(sync.moment for sync in self.recording.syncs),
                    *(moment + 1 for moment in self.promises.moments())}
         shuffled = sorted(moment for moment in moments if moment >= self.begin)
@@ -59,7 +59,7 @@ class Session(Host):
         return self.log.stat().st_size
 
     def cut_from_here(self) -> None:
-        """What came before only prepares the files."""
+        """Allows cuts only from now on. The earlier work merely prepares the files."""
         self.begin = self.now()
 
     def finish(self) -> Past:
@@ -71,7 +71,7 @@ class Session(Host):
 
     @contextlib.contextmanager
     def serving(self, *flags: str, **more: Any) -> Iterator["subprocess.Popen[bytes]"]:
-        """Stops the broker in order afterwards."""
+        """Like Host.serving(), but stops the broker cleanly afterwards."""
         with super().serving(*flags, **more) as process:
             yield process
             while self.peers:
@@ -90,21 +90,22 @@ class Session(Host):
     def connect(self, role: type, **hello: Any) -> Any:
         promise = Promise(self.now())
         peer = super().connect(role, **hello)
-        self.promises.epochs.append((self.sent(promise, "WELCOME"), peer.welcome.epoch))
+        self.promises.epochs.append((self.moment_sent(promise, "WELCOME"), peer.welcome.epoch))
         return peer
 
     def promise(self, values: State) -> Promise:
-        """Call it before sending the request."""
+        """Notes a request that will set these values. Call it before sending the request."""
         self.promises.changes.append(Promise(self.now(), values))
         return self.promises.changes[-1]
 
     def acknowledge(self, promise: Promise, peer: wire.Peer, symbol: str) -> wire.Message:
         """Waits for the answer that makes the promise."""
         answer = peer.expect(symbol, timeout=PATIENCE)
-        promise.acknowledged = self.sent(promise, symbol, request=answer.request, **answer.fields)
+        promise.acknowledged = self.moment_sent(promise, symbol, request=answer.request,
+                                                **answer.fields)
         return answer
 
-    def sent(self, promise: Promise, symbol: str, **fields: Any) -> int:
+    def moment_sent(self, promise: Promise, symbol: str, **fields: Any) -> int:
         """The moment at which the broker sent the answer that has just been received."""
         for moment, kind, *_, frame in records(self.log.read_bytes()):
             if kind == Kind.SENT and moment >= promise.asked:

@@ -18,7 +18,7 @@ RETRY, DELETE = 1, 2  # actions of PARKED
 
 
 class Workload:
-    """Uses only what the store format `level` can hold."""
+    """Random requests that use only what the store format `level` can hold."""
 
     def __init__(self, session: Session, level: int = TOP_LEVEL) -> None:
         self.session, self.rng, self.level = session, session.rng, level
@@ -32,7 +32,7 @@ class Workload:
         self.paused = False
 
     def steps(self, count: int) -> None:
-        """Each sort of step comes once before any comes again."""
+        """Does `count` random actions. Each sort comes once before any comes again."""
         steps: list[Callable[[], None]] = [
             self.submit_few, self.submit_few, self.submit_many, self.submit_large, self.complete,
             self.complete, self.park, self.cancel, self.pause, self.put_schedule]
@@ -48,8 +48,9 @@ class Workload:
         {2: self.put_schedule, 3: self.set_defaults, 4: self.checkpoint,
          5: self.submit_flow}[self.level]()
 
-    def look(self) -> None:
-        """What the broker shows is a promise, too."""
+    def promise_shown_state(self) -> None:
+        """Reads the broker's state, and records it as a promise: what was shown must not be
+        lost."""
         promise, promises = self.session.promise({}), self.session.promises
         state = read_state(self.client, promises)
         promise.values = {**dict.fromkeys(promises.allowed(promise.asked, promise.asked)), **state}
@@ -77,7 +78,7 @@ class Workload:
         return self.await_jobs(self.send_jobs(sizes, **options))
 
     def submit_few(self) -> None:
-        """Several messages at once, so that commits overlap with what comes next."""
+        """Sends several submits at once, so that their commits overlap with later messages."""
         sent = [self.send_jobs([self.rng.randrange(100)], queue="idle")
                 for _ in range(self.rng.randint(1, 4))]
         for promise in sent:
@@ -103,7 +104,7 @@ class Workload:
 
     # ---- running ----
 
-    def change(self, ids: list[int], **fields: Any) -> State:
+    def update_jobs(self, ids: list[int], **fields: Any) -> State:
         if self.level < TOP_LEVEL and fields.get("state") in ("completed", "cancelled"):
             fields["payload"] = None  # not kept by the releases
         for job_id in ids:
@@ -127,17 +128,17 @@ class Workload:
         result = self.rng.randbytes(self.rng.choice((5, 5000)))
         packed = msgpack.packb(result)
         self.end(runs, wire.COMPLETED,
-                 self.change(list(runs), state="completed", result=result, checkpoint=None),
+                 self.update_jobs(list(runs), state="completed", result=result, checkpoint=None),
                  result_lengths=[len(packed)] * len(runs), results=packed * len(runs))
 
     def park(self) -> None:
         runs = self.start_jobs(3)
         retried, deleted, _ = runs
-        self.end(runs, wire.FAILED, self.change(list(runs), state="parked"))
+        self.end(runs, wire.FAILED, self.update_jobs(list(runs), state="parked"))
         number = self.jobs[deleted][0]
         self.order("PARKED", {("job", number): None, ("ID of job", number): None},
                    action=DELETE, ids=[deleted])
-        self.order("PARKED", self.change([retried], state="open"), action=RETRY, ids=[retried])
+        self.order("PARKED", self.update_jobs([retried], state="open"), action=RETRY, ids=[retried])
         self.running.update(self.worker.jobs(1, PATIENCE))
 
     def checkpoint(self) -> None:
@@ -145,7 +146,7 @@ class Workload:
         job_id, run = self.rng.choice(list(self.running.items()))
         value = self.rng.randbytes(self.rng.choice((5, 5000)))
         packed = msgpack.packb(value)
-        promise = self.session.promise(self.change([job_id], checkpoint=value))
+        promise = self.session.promise(self.update_jobs([job_id], checkpoint=value))
         self.worker.send("CHECKPOINT", ids=[job_id], runs=[run], numbers=[next(self.checkpoints)],
                          lengths=[len(packed)], values=packed)
         self.session.acknowledge(promise, self.worker, "CHECKPOINT_ACK")
@@ -155,11 +156,12 @@ class Workload:
     def order(self, symbol: str, values: State, **fields: Any) -> None:
         promise = self.session.promise(values)
         ask(self.client, symbol, **fields)
-        promise.acknowledged = self.session.sent(promise, "REPLY", request=self.client.request)
+        promise.acknowledged = self.session.moment_sent(promise, "REPLY",
+                                                        request=self.client.request)
 
     def cancel(self) -> None:
         ids = self.submit([20, 20], queue="idle")[:1]
-        self.order("CANCEL", self.change(ids, state="cancelled"), ids=ids)
+        self.order("CANCEL", self.update_jobs(ids, state="cancelled"), ids=ids)
 
     def pause(self) -> None:
         self.submit([0], queue="idle")  # only a queue that exists can be paused
@@ -182,7 +184,8 @@ class Workload:
         self.order("LIMIT_SET", {("limit of", "idle"): limit}, queue="idle", concurrency=limit)
 
     def back_up(self, path: str, meanwhile: Callable[[], None]) -> None:
-        """A second client asks, so that the work goes on."""
+        """Requests a backup through a second client, so that `meanwhile` can go on working with the
+        first."""
         client = self.session.connect(wire.Client)
         promise = self.session.promises.backups[path] = Promise(self.session.now())
         request = self.rng.getrandbits(31)  # no other reply has this number
