@@ -31,7 +31,7 @@ enum job_flag {
     JOB_AWAITED_FAILED = 1 << 18, /* to be cancelled: one of them can no longer complete */
     JOB_NOT_NEEDED = 1 << 19,     /* to be cancelled: it waits for a failure, and all completed */
     JOB_STEPS = 1 << 20,          /* it has steps, and so a row by ID; only the store knows this */
-    JOB_ASLEEP = 1 << 21,         /* scheduled, and waiting for a step; the same */
+    JOB_ASLEEP = 1 << 21,         /* scheduled, and waiting for a step; set by the store */
 };
 #define JOB_UNWANTED (JOB_AWAITED_FAILED | JOB_NOT_NEEDED)
 /* The store sets these, and the core follows it. */

@@ -39,7 +39,8 @@ struct step_request {
     uint8_t type, state; /* the step's new type and state; a signal may also close other types */
     uint64_t timeout_ms; /* or STEP_NO_TIMEOUT */
     uint64_t took_ms;
-    uint32_t max_bytes; /* limit for the values of all the job's steps together */
+    struct slice origin; /* of the only step that a signal may close; empty: any with the name */
+    uint32_t max_bytes;  /* limit for the values of all the job's steps together */
 };
 
 /* Whether the job can sleep until this step closes. */

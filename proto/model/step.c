@@ -1,6 +1,9 @@
 /* step.c: names of steps, and of their types and states. */
 #include "proto/model/step.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "proto/base/text/text.h"
 
 const char *const step_type_names[STEP_TYPE_COUNT] = {
@@ -10,6 +13,11 @@ const char *const step_state_names[STEP_STATE_COUNT] = {[STEP_OPEN] = "open",
                                                         [STEP_DONE] = "done",
                                                         [STEP_FAILED] = "failed",
                                                         [STEP_TIMEOUT] = "timeout"};
+
+void step_origin_format(uint32_t run, uint32_t number, char out[STEP_ORIGIN_BYTES])
+{
+    (void)snprintf(out, STEP_ORIGIN_BYTES, "%" PRIu32 ".%" PRIu32, run, number);
+}
 
 bool step_name_valid(struct slice name)
 {

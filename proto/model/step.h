@@ -6,6 +6,7 @@
 
 #define STEP_NAME_MAX_BYTES 128
 #define STEP_NAME_RULE      "1 to 128 bytes without control characters"
+#define STEP_ORIGIN_BYTES   sizeof "4294967295.4294967295"
 #define STEPS_MAX           1000       /* the most steps of one job */
 #define STEPS_MAX_BYTES     (4u << 20) /* for all steps of a job, unless max-payload is more */
 
@@ -19,6 +20,8 @@ enum step_state { STEP_OPEN, STEP_DONE, STEP_FAILED, STEP_TIMEOUT, STEP_STATE_CO
 extern const char *const step_type_names[STEP_TYPE_COUNT];
 extern const char *const step_state_names[STEP_STATE_COUNT];
 
+/* Writes "RUN.NUMBER", which no other step of the job has, even after a retry from the start. */
+void step_origin_format(uint32_t run, uint32_t number, char out[STEP_ORIGIN_BYTES]);
 /* Whether UTF-8 text obeys STEP_NAME_RULE. */
 bool step_name_valid(struct slice name);
 

@@ -74,6 +74,7 @@ int translate_signal(struct translation *r)
                                                                      : slice_of(&msgpack_true, 1),
                                       .code = m->code,
                                       .message = m->message,
+                                      .origin = m->origin,
                                       .type = STEP_WAIT,
                                       .state = fails ? STEP_FAILED : STEP_DONE,
                                       .timeout_ms = STEP_NO_TIMEOUT};

@@ -1,14 +1,11 @@
 /* reply_steps.c: writes the steps of a job as people see them. */
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "broker/run/out/pairs.h"
 #include "broker/run/out/reply.h"
 
 void reply_step(struct buf *out, const struct step *step)
 {
-    char origin[sizeof "4294967295.4294967295"];
-    (void)snprintf(origin, sizeof origin, "%" PRIu32 ".%" PRIu32, step->first_run, step->number);
+    char origin[STEP_ORIGIN_BYTES];
+    step_origin_format(step->first_run, step->number, origin);
     struct map_writer map = wire_map_begin(out);
     put_text(&map, "name", step->name);
     put_cstr(&map, "type", step_type_names[step->type]);

@@ -254,7 +254,7 @@ static int write_for_run(struct step_edit *x)
                       "the job has a step of another type with this name, or has got a signal "
                       "with it; rename the step");
     if (step->state != STEP_OPEN)
-        return update_job(x); /* a signal may have made the step, which ends no expiry */
+        return update_job(x); /* if only signals came before, the job still has its expiry */
     if (step->type == STEP_RUN && step->last_run != x->request->run)
         step->tries++;
     step->last_run = x->request->run;
@@ -321,6 +321,14 @@ static bool is_array(struct slice value)
     return wire_read(&reader, &token) == 0 && token.kind == WIRE_ARRAY;
 }
 
+/* After a retry from the start, the results of an earlier call must not close the new one. */
+static bool origin_fits(const struct step_edit *x)
+{
+    char origin[STEP_ORIGIN_BYTES];
+    step_origin_format(x->step->first_run, x->step->number, origin);
+    return x->request->origin.len == 0 || slice_is(x->request->origin, origin);
+}
+
 static int write_for_signal(struct step_edit *x)
 {
     uint64_t hash = 0;
@@ -331,6 +339,8 @@ static int write_for_signal(struct step_edit *x)
         return signal_ended_job(x, hash);
     if (!error)
         error = load_step(x);
+    if (!error && !origin_fits(x))
+        return refuse(x, MUSTER_ECONFLICT, "the job has no step of this name with that origin");
     if (!error && has_timed_out(x)) {
         close_by_time(x);
         error = save_step(x);

@@ -215,11 +215,15 @@ static bool parse_signal(struct body *b, struct msg *m)
 {
     *m = (struct msg){.type = MSG_SIGNAL, .signal.id = b->id};
     struct msg_signal *s = &m->signal;
-    if (!parse_object(b, "name,value,error") || !check_name(b) ||
+    if (!parse_object(b, "name,value,error,origin") || !check_name(b) ||
         !parse_error(b, &s->code, &s->message))
         return false;
     if (s->code.len && body_field(b, "value").kind != WIRE_NIL)
         return refuse_body(b, "a signal has either a value or an error, not both");
+    s->origin = field_text(buf_slice(&b->packed), "origin");
+    if (body_field(b, "origin").kind != WIRE_NIL &&
+        (!s->origin.len || s->origin.len >= STEP_ORIGIN_BYTES || !utf8_is_text(s->origin)))
+        return refuse_body(b, "origin must be that of the step, such as \"1.2\"");
     s->name = b->name;
     s->value = s->code.len ? SLICE_EMPTY : field_value(buf_slice(&b->packed), "value");
     audit_signal_name(b);

@@ -181,7 +181,8 @@ class Real(RealCase):
         for subject, client in self.languages():
             for check in (self.check_parallel_steps, self.check_wait_beside_step,
                           self.check_woken_for_nothing, self.check_cancel, self.check_hidden,
-                          self.check_parked_child, self.check_from_start, self.check_drain):
+                          self.check_parked_child, self.check_from_start,
+                          self.check_outdated_collector, self.check_drain):
                 self.gate.unlink(missing_ok=True)
                 with self.subTest(check.__name__):
                     check(client)
@@ -268,6 +269,21 @@ class Real(RealCase):
             self.assertEqual((len(self.begun(job)), len(self.children(job))), (count, count))
         self.assertFits(self.job(job), completed("work", 1, None))
 
+    def check_outdated_collector(self, client: peers.Client) -> None:
+        """The children of a call from before a retry from the start do not close the new call."""
+        slow = call("child", "echo", 1, delay="1h")
+        job = self.start(client, first(1, slow, first(3, PARK, slow)))  # the second run parks
+        self.wait_asleep(job, "call")
+        self.muster("run-now", job)
+        self.assertFits(self.ended(client, job), {"state": "parked"})
+        old, = self.children(job)
+        outdated, = self.collectors(job)
+        self.muster("retry", "--from-start", job)
+        wait_for(lambda: len(self.collectors(job)) == 2, "the new call")
+        self.muster("run-now", old["id"])
+        self.assertFits(self.ended(client, outdated["id"]), {"state": "completed"})
+        self.assertFits(self.job(job), {"steps": [{"name": "child", "state": "open"}]})
+
     def check_drain(self, client: peers.Client) -> None:
         """The running step is finished and stored, and the next one is left to another worker."""
         job = self.drained = self.start(client, run("slow", hold(self.gate)), run("next"))
@@ -294,13 +310,14 @@ class Real(RealCase):
             self.assertEqual(self.worker.stop(), 0)
 
     def test_a_collector_outlasts_the_limits_of_its_queue(self) -> None:
-        self.muster("defaults", "set", "--queue=default", "--expires-in=1h", "--total-timeout=1h")
+        self.muster("defaults", "set", "--queue=default", "--expires-in=1h", "--total-timeout=1h",
+                    "--max-attempts=1")
         for _, client in self.languages():
             job = self.start(client, call("child", "echo", 1, queue="unserved"))
             self.wait_asleep(job, "call")
             collector, = self.collectors(job)
             self.assertGreater(collector["expires_at"][:4], collector["created_at"][:4])
-            self.assertEqual(collector["total_timeout"], "3650d")
+            self.assertFits(collector, {"total_timeout": "3650d", "max_attempts": 1000})
 
     # ---- trouble at each write ----
 

@@ -14,7 +14,7 @@ from ._run import COLLECTOR_KIND, Run, current
 from ._values import to_json
 
 # The defaults of its queue must not end a collector, or its caller would wait forever.
-_NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d"}
+_NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d", "max_attempts": 1000}
 _AWAY = "unreachable", "no_broker", "shard_away", "shutting_down", "busy", "timeout"
 _NO_RESULTS = "batch_failed", "hidden_result", "invalid", "invalid_result", "too_big"
 _NO_LONGER_WAITING = "not_found", "gone", "wrong_state", "too_late", "key_conflict"
@@ -108,8 +108,9 @@ def _results(batch: str, ids: list[str]) -> list[Any]:
 
 
 def _signal(id: str, name: str, **outcome: object) -> None:
+    origin = current().after[0].removeprefix(f"{id}/")
     try:
-        post_signal(id, {"name": name, **outcome})
+        post_signal(id, {"name": name, "origin": origin, **outcome})
     except MusterError as error:
         if error.code not in _NO_LONGER_WAITING:
             raise

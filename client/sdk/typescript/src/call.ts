@@ -22,7 +22,7 @@ interface Collection {
 
 const HIDDEN = "[hidden]";
 /** The defaults of its queue must not end a collector, or its caller would wait forever. */
-const NO_LIMITS = { expiresIn: "3650d", totalTimeout: "3650d" };
+const NO_LIMITS = { expiresIn: "3650d", totalTimeout: "3650d", maxAttempts: 1000 };
 /** The results cannot reach the caller, whose step then fails. */
 const UNDELIVERABLE_CODES = ["batch_failed", "too_big", "hidden_result", "invalid_result"];
 /** The caller has ended, or its step has. */
@@ -101,15 +101,20 @@ async function readResults(batch: string, ids: readonly string[]): Promise<strin
   return encode(inOrder, "results", FOR_LINE);
 }
 
+/** A broker whose disk was nearly full has dropped the results, so a retry cannot help. */
+function failIfDropped(error: MusterError): never {
+  throw error.code === "disk_reserve" ? new MusterError("batch_failed", error.message) : error;
+}
+
 async function collect({ id, name, ids }: Collection, { after: [batch = ""] }: Run): Promise<void> {
   const signal = (outcome: StepOutcome) =>
     backend()
-      .signal(id, name, outcome)
+      .signal(id, name, { ...outcome, origin: batch.slice(id.length + 1) })
       .catch((error: MusterError) => {
         if (!UNWANTED_CODES.includes(error.code)) throw error;
       });
   try {
-    await signal({ result: await readResults(batch, ids) });
+    await signal({ result: await readResults(batch, ids).catch(failIfDropped) });
   } catch (error) {
     const { code, message } = error as MusterError;
     if (!UNDELIVERABLE_CODES.includes(code)) throw error;

@@ -7,7 +7,7 @@ import { encode, FOR_LINE, type Reader, tryToRead } from "./json.js";
 import { checkName } from "./options.js";
 import { resultError } from "./result.js";
 import { state } from "./state.js";
-import { checkStepName, type StepChange, type StepOutcome, type StepRow } from "./steps.js";
+import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps.js";
 import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
 
 /** Where the jobs are: in muster, or in the fake. */
@@ -21,7 +21,7 @@ export interface Backend {
   replay(run: SteppingRun): Promise<StepRow[]>;
   /** Returns the row as it is stored. */
   writeStep(run: SteppingRun, change: StepChange): Promise<StepRow>;
-  signal(id: string, name: string, outcome: StepOutcome): Promise<{ duplicate: boolean }>;
+  signal(id: string, name: string, signal: StepSignal): Promise<{ duplicate: boolean }>;
 }
 
 /** A run that reads and writes its steps. */
@@ -131,8 +131,8 @@ const overHttp: Backend = {
     const body = bodyWith({ token: run.token, ...change }, "result", result);
     return request(readRow, "POST", `${pathOf(run.id)}/steps`, { body, run });
   },
-  signal(id, name, { result, error }) {
-    const body = bodyWith({ name, error }, "value", result);
+  signal(id, name, { result, error, origin }) {
+    const body = bodyWith({ name, error, origin }, "value", result);
     return request(readSignal, "POST", `${pathOf(id)}/signals`, { body });
   },
 };

@@ -32,7 +32,9 @@ const never = () => new Promise<never>(() => {});
 
 /** The time until a deadline is negative when a run computes it again after the wait. */
 function parseTimeLeft(time: Duration, what: string): number {
-  return /^-\d+(d|h|m|s|ms)$/.test(time) ? 0 : parseDuration(time, what);
+  if (!/^-\d/.test(time)) return parseDuration(time, what);
+  parseDuration(time.slice(1), what);
+  return 0;
 }
 
 function misuse(name: string, why: string): Park {

@@ -57,6 +57,11 @@ export interface StepOutcome {
   error?: { code: string; message: string } | undefined;
 }
 
+/** With `origin`, it closes only that step, and not one that a retry from the start has made. */
+export interface StepSignal extends StepOutcome {
+  origin?: string;
+}
+
 /** What a run writes, with the keys of the HTTP API. */
 export interface StepChange extends StepOutcome, Pick<StepRow, "name" | "type"> {
   state: "open" | "done" | "failed";

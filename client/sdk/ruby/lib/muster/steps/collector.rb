@@ -8,7 +8,8 @@ module Muster
       KIND = "muster.collect"
       HIDDEN = "[hidden]"
       # The defaults of its queue must not end it, or the caller would wait forever.
-      OPTIONS = { run_if: :ended, expires_in: "3650d", total_timeout: "3650d" }.freeze
+      OPTIONS = { run_if: :ended, expires_in: "3650d", total_timeout: "3650d",
+                  max_attempts: 1000 }.freeze
       # The call has no results to return.
       FAILURES = %w[batch_failed hidden_result invalid_result too_big].freeze
       # The caller no longer waits.
@@ -23,11 +24,13 @@ module Muster
 
         def perform(run)
           id, name, ids = run.args.values_at("id", "name", "ids")
-          signal(id, name:, value: results(run.after.first, ids))
+          batch = run.after.first
+          origin = batch.delete_prefix("#{id}/")
+          signal(id, name:, origin:, value: results(batch, ids))
         rescue Error => e
           raise unless FAILURES.include?(e.code)
 
-          signal(id, name:, error: { code: e.code, message: e.message })
+          signal(id, name:, origin:, error: { code: e.code, message: e.message })
         end
 
         private
@@ -36,6 +39,9 @@ module Muster
           check_batch(Muster.batch(batch))
           kept = Muster.batch_results(batch).to_h { [_1.id, _1] }
           ids.map { |id| kept[id]&.result.tap { check_visible(_1, id) } }
+        rescue Error => e
+          # A broker whose disk was nearly full has dropped the results, so a retry cannot help.
+          e.code == "disk_reserve" ? raise(Error.new(e.message, code: "batch_failed")) : raise
         end
 
         def check_batch(batch)
