@@ -321,9 +321,10 @@ void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
     o->step_frames++;
     if (error && q->offer && q->offer->chances && !q->outdated)
         q->offer->chances--;
-    if (q->type != MSG_SIGNAL && error)
+    bool by_run = !q->offer || !q->offer->by_signal;
+    if (by_run && error)
         run_refused(o, q, error);
-    else if (q->type != MSG_SIGNAL)
+    else if (by_run)
         run_accepted(o, q, m->reply.body);
     else if (error)
         signal_refused(o, q, error);
