@@ -64,9 +64,15 @@ static void raise_edge(struct core *core, const struct job_head *h)
     }
 }
 
+static bool needs_fill(const struct core *core)
+{
+    return !core->due_complete && !core->due_loading &&
+           resident(core) <= core->options.due_resident / 2;
+}
+
 static void fill(struct core *core)
 {
-    if (core->due_complete || core->due_loading || resident(core) > core->options.due_resident / 2)
+    if (!needs_fill(core))
         return;
     struct op *op = core_op(core, OP_DUE);
     op->due.after_ms = core->due_edge_ms;
@@ -185,6 +191,8 @@ void core_on_slept(struct core *core, const struct event *event)
 
 uint64_t due_deadline(const struct core *core)
 {
+    if (needs_fill(core)) /* jobs have left before their time */
+        return core->now_ms;
     uint64_t delay = wait_of(top_of(&core->due), core_smooth_ms(core));
     uint64_t at = wait_of(top_of(&core->due_at), core->wall_ms);
     if (at != UINT64_MAX && at > CLOCK_MS)
