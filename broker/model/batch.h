@@ -67,7 +67,7 @@ struct job_search {
     struct slice key; /* only the job of each queue that has this idempotency key; empty: any */
     struct slice unique_key; /* only the job of the queue and kind that holds it; empty: any */
     struct slice group;      /* only jobs of this group; empty: any */
-    struct slice batch;      /* as for job_batch_selects() */
+    struct slice batch;      /* as for job_batch_filter_matches() */
 };
 
 /* Everything about one job, for people. */
@@ -207,7 +207,7 @@ struct op {
             struct limit_view view;     /* out; borrows the names from `change` */
         } group_limit;
         struct {
-            struct slice name; /* as for job_batch_selects() */
+            struct slice name; /* as for job_batch_filter_matches() */
             uint64_t after;    /* for a pattern: only batches with higher numbers */
             uint64_t last;     /* out: the last number examined, if there are more */
         } batch_cancel;

@@ -43,8 +43,9 @@ struct group_verdict {
 };
 
 /* Returns what keeps the job `id` from becoming ready if it is the first in its group's line. */
-static inline struct group_verdict group_judge(const struct group_state *g, const struct limit *l,
-                                               uint64_t id, bool ordered, uint64_t now_ms)
+static inline struct group_verdict group_find_obstacle(const struct group_state *g,
+                                                       const struct limit *l, uint64_t id,
+                                                       bool ordered, uint64_t now_ms)
 {
     if (g->owner && g->owner != id)
         return (struct group_verdict){GROUP_OWNED, UINT64_MAX};
@@ -74,7 +75,7 @@ struct group_view {
 };
 
 /* Whether a filter for the group `wanted` (empty: any, or none) includes the jobs of `group`. */
-static inline bool group_selects(struct slice wanted, struct slice group)
+static inline bool group_filter_matches(struct slice wanted, struct slice group)
 {
     return wanted.len == 0 || slice_eq(wanted, group);
 }

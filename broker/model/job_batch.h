@@ -75,13 +75,13 @@ static inline enum job_batch_state job_batch_state(const struct job_batch *b)
 }
 
 /* A filter for batches is a name, the beginning of names with a * after it, or empty for any. */
-static inline bool job_batch_is_exact(struct slice wanted)
+static inline bool job_batch_filter_is_exact(struct slice wanted)
 {
     return wanted.len && wanted.data[wanted.len - 1] != '*';
 }
 
 /* Whether the filter includes the members of `batch`, which is empty for other jobs. */
-static inline bool job_batch_selects(struct slice wanted, struct slice batch)
+static inline bool job_batch_filter_matches(struct slice wanted, struct slice batch)
 {
     const struct access pattern = {.patterns = &wanted, .count = 1};
     return !wanted.len || (batch.len && access_covers(&pattern, batch));
@@ -100,7 +100,7 @@ static inline bool job_batch_is_idle(const struct job_batch *b)
 }
 
 /* Returns how many batches a job is in or waits for. */
-static inline uint8_t job_batches_named(const struct job_spec *spec)
+static inline uint8_t job_count_batches(const struct job_spec *spec)
 {
     uint8_t awaited = (uint8_t)job_batch_names_count(spec->after);
     return spec->batch.len ? (uint8_t)(awaited + 1) : awaited;
@@ -116,7 +116,8 @@ enum waiter_verdict {
     WAITER_BATCH_FAILED,
 };
 
-static inline enum waiter_verdict job_batch_judge(const struct job_batch *b, enum run_if run_if)
+static inline enum waiter_verdict job_batch_waiter_verdict(const struct job_batch *b,
+                                                           enum run_if run_if)
 {
     enum job_batch_state state = job_batch_state(b);
     if (run_if == RUN_IF_ENDED)

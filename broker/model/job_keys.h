@@ -10,7 +10,7 @@ struct job_keys {
     struct slice unique_lengths, unique_keys; /* COL32 and bytes; empty: no unique keys */
 };
 
-static inline bool job_keys_any(const struct job_keys *keys)
+static inline bool job_keys_exist(const struct job_keys *keys)
 {
     return keys->group_lengths.len || keys->unique_lengths.len;
 }

@@ -44,9 +44,9 @@ static inline struct job_request job_request_empty(void)
 }
 
 /* Returns JOB_OPTION_BIT() of each option whose value is not the built-in default. */
-static inline uint32_t job_request_unusual(const struct job_request *a)
+static inline uint32_t job_request_non_default_bits(const struct job_request *a)
 {
-    uint32_t options = 0, kept = job_spec_unusual(&a->spec);
+    uint32_t options = 0, kept = job_spec_non_default_bits(&a->spec);
 #define UNUSUAL_KEPT(KIND, member, unsaid) (kept >> SPEC_BIT_##member & 1)
 #define UNUSUAL_ALONE                      UNUSUAL_KEPT
 #define UNUSUAL_BOTH(KIND, member, unsaid) UNUSUAL_##KIND(member, unsaid)

@@ -37,7 +37,7 @@ enum {
 };
 
 /* Returns the bits of the members that differ from job_spec_default. */
-static inline uint32_t job_spec_unusual(const struct job_spec *spec)
+static inline uint32_t job_spec_non_default_bits(const struct job_spec *spec)
 {
     const struct job_spec *all = &job_spec_default;
     uint32_t bits = 0;

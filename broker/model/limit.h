@@ -56,7 +56,7 @@ struct limit_change {
     struct limit_row to;
 };
 
-static inline bool limit_any(const struct limit *l)
+static inline bool limit_is_set(const struct limit *l)
 {
     return l->capped || l->rate_count > 0 || l->max_waiting > 0;
 }

@@ -72,7 +72,7 @@ static void add_batch_changes(struct need *n, uint64_t count)
 /* A waiter is in the line of each of its batches, and its own batch notes their names. */
 static void add_batches(struct need *n, uint64_t rows, const struct job_spec *spec)
 {
-    uint64_t batches = job_batches_named(spec);
+    uint64_t batches = job_count_batches(spec);
     add_batch_changes(n, batches);
     n->bytes += spec->after.len ? rows * batches * KEY_BYTES + 2 * AFTER_MAX_BYTES : 0;
 }
@@ -90,7 +90,7 @@ static void add_submit(struct need *n, const struct op *op, struct store *s)
         n->bytes += 2 * op->submit.keys.len + rows * (KEY_BYTES + 2 * queue);
         n->places += rows;
     }
-    if (job_keys_any(&op->submit.job_keys))
+    if (job_keys_exist(&op->submit.job_keys))
         add_groups(n, rows, queue, &op->submit.job_keys);
     if (op->submit.spec)
         add_batches(n, rows, op->submit.spec);
@@ -189,7 +189,8 @@ static void add_op(struct need *n, const struct op *op, struct store *s)
     else if (op->type == OP_GROUP_LIMIT)
         add_group_changes(n, 1, GROUP_KEY_MAX);
     else if (op->type == OP_BATCH_CANCEL)
-        add_batch_changes(n, job_batch_is_exact(op->batch_cancel.name) ? 1 : JOB_BATCH_CANCEL_MAX);
+        add_batch_changes(
+            n, job_batch_filter_is_exact(op->batch_cancel.name) ? 1 : JOB_BATCH_CANCEL_MAX);
     else if (op->type == OP_CHECKPOINT)
         add_checkpoints(n, op);
     else if (op->type == OP_STEP)

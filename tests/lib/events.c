@@ -86,7 +86,7 @@ struct event event_submit(route_t route, const struct submit_text *t)
     e.submit.in_order = t->in_order;
     e.submit.asked.spec = t->spec;
     e.submit.terms = t->terms;
-    e.submit.asked.said = job_request_unusual(&e.submit.asked);
+    e.submit.asked.said = job_request_non_default_bits(&e.submit.asked);
     e.submit.count = t->count;
     for (uint32_t i = 0; i < t->count; i++)
         buf_u32(&c.bytes, (uint32_t)strlen(t->jobs[i].args));

@@ -49,6 +49,6 @@ bool schedule_text_read(struct slice bytes, struct schedule_def *ret)
                                  .window_ms = t.window_ms,
                                  .jitter_ms = t.jitter_ms,
                                  .paused = t.paused};
-    ret->asked.said = job_request_unusual(&ret->asked);
+    ret->asked.said = job_request_non_default_bits(&ret->asked);
     return ret->name.len > 0;
 }

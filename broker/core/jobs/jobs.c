@@ -197,7 +197,7 @@ void job_stopped(struct core *core, struct job *job, const struct run_end *end)
 
 struct job_spec *spec_take(struct core *core, const struct job_spec *like)
 {
-    if (!job_spec_unusual(like)) {
+    if (!job_spec_non_default_bits(like)) {
         core->default_spec->refs++;
         return core->default_spec;
     }

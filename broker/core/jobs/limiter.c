@@ -179,9 +179,9 @@ static void limiter_drop(struct core *core, struct limiter *l)
 
 static void set_limit_and_hold(struct core *core, struct limiter *l, const struct limit_row *to)
 {
-    if (limit_any(&l->row.limit))
+    if (limit_is_set(&l->row.limit))
         core->limiters.with_limits--;
-    if (limit_any(&to->limit))
+    if (limit_is_set(&to->limit))
         core->limiters.with_limits++;
     l->row.limit = to->limit;
     l->row.hold = to->hold;
@@ -189,7 +189,7 @@ static void set_limit_and_hold(struct core *core, struct limiter *l, const struc
         l->paid_ns = rate_spent_ns(&to->limit, core_smooth_ms(core));
     refresh_limiter(core, l);
     core->dispatch_wanted = true; /* even an open limiter may now have more room */
-    if (!limit_any(&to->limit) && !to->hold.until_ms)
+    if (!limit_is_set(&to->limit) && !to->hold.until_ms)
         limiter_drop(core, l);
 }
 
@@ -207,16 +207,16 @@ enum ignore_reason limiter_change(struct core *core, const struct limit_change *
     struct limit_row to = {.scope = change->to.scope, .name = change->to.name};
     if (l)
         to = l->row;
-    bool had_limit = limit_any(&to.limit);
+    bool had_limit = limit_is_set(&to.limit);
     if (!limit_apply(change, &to.limit, &to.hold))
         return WHY_BURST_ALONE;
-    if (!had_limit && limit_any(&to.limit) && core->limiters.with_limits >= LIMITS_MAX)
+    if (!had_limit && limit_is_set(&to.limit) && core->limiters.with_limits >= LIMITS_MAX)
         return WHY_LIMITS_FULL;
     /* A hold that a handler requests is never refused, since the number of lanes limits such
      * holds. */
     if (!l && to.hold.until_ms && !to.hold.by && count_limiters(&core->limiters) >= LIMITS_MAX)
         return WHY_LIMITS_FULL;
-    if (!l && (limit_any(&to.limit) || to.hold.until_ms))
+    if (!l && (limit_is_set(&to.limit) || to.hold.until_ms))
         l = limiter_new(core, to.scope, to.name);
     if (l) {
         to.name = core_keep(core, to.name);

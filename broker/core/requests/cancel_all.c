@@ -51,8 +51,8 @@ static void cancel_running(struct core *core, const struct event *e, struct canc
             struct job *job = CONTAINER_OF(ji, struct job, link);
             const struct lane *lane = lane_at(core, job->head.lane);
             if (job->place != PLACE_OUT || job->head.id > x->upto ||
-                !group_selects(e->cancel_all.group, job->spec->group_key) ||
-                !job_batch_selects(e->cancel_all.batch, job->spec->batch) ||
+                !group_filter_matches(e->cancel_all.group, job->spec->group_key) ||
+                !job_batch_filter_matches(e->cancel_all.batch, job->spec->batch) ||
                 !access_selects(e->access, e->cancel_all.queue, e->cancel_all.kind,
                                 lane->queue->name, lane->kind))
                 continue;
@@ -82,7 +82,7 @@ static void cancel_batches(struct core *core, const struct event *e, struct canc
     op->batch_cancel.after = e->cancel_all.from.seq;
     op->access = access;
     op->owner = x;
-    core_add_read_cost(core, job_batch_is_exact(name) ? 1 : SLICE_PLAIN);
+    core_add_read_cost(core, job_batch_filter_is_exact(name) ? 1 : SLICE_PLAIN);
 }
 
 void on_stored_batch_cancel(struct core *core, struct op *op)

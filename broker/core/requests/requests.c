@@ -180,8 +180,8 @@ static void list_running(struct core *core, const struct event *e)
             const struct lane *lane = lane_at(core, job->head.lane);
             if (job->place != PLACE_OUT || !is_between(job->head.id, e) ||
                 job->head.failures < e->list.search.failing ||
-                !group_selects(e->list.search.group, job->spec->group_key) ||
-                !job_batch_selects(e->list.search.batch, job->spec->batch) ||
+                !group_filter_matches(e->list.search.group, job->spec->group_key) ||
+                !job_batch_filter_matches(e->list.search.batch, job->spec->batch) ||
                 !access_selects(e->access, e->list.queue, e->list.kind, lane->queue->name,
                                 lane->kind) ||
                 !access_covers(e->list.search.within, lane->queue->name))

@@ -572,13 +572,13 @@ static void on_missed(struct core *core, struct fire_note *note)
         s->unstored--;
         forget_run(core, s, note);
     }
-    ledger_row_miss(&note->op.row);
+    ledger_row_set_missed(&note->op.row);
     on_verdict(core, note, 0);
 }
 
 void fire_submitted(struct core *core, const struct op *op)
 {
-    if (op->result == MUSTER_EQUEUE_FULL && verdict_may_miss(op->submit.verdict))
+    if (op->result == MUSTER_EQUEUE_FULL && verdict_misses_if_queue_full(op->submit.verdict))
         on_missed(core, op->submit.verdict->owner);
     else
         on_verdict(core, op->submit.verdict->owner, op->result);

@@ -11,7 +11,7 @@ static void put_group(struct buf *out, struct slice queue, const struct group_vi
     put_number(&map, "active", g->state.active);
     put_number(&map, "blocked", g->state.blocked);
     put_id(put_key(&map, "owner"), g->state.owner);
-    put_bool(&map, "own_limits", limit_any(&g->state.own));
+    put_bool(&map, "own_limits", limit_is_set(&g->state.own));
     put_limit_and_hold(&map, &g->limit, &g->state.hold);
     wire_map_end(&map);
 }

@@ -118,7 +118,7 @@ int translate_job_batches(struct translation *r)
         narrow_access(r, &m->queues);
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;
     bool searches =
-        job_batch_is_exact(m->name) || m->state.len || !access_is_whole(r->event->access);
+        job_batch_filter_is_exact(m->name) || m->state.len || !access_is_whole(r->event->access);
     struct op *read =
         set_answer_fn_and_op(r, reply_with_job_batches, OP_BATCHES, searches ? LOOK_MAX : limit);
     read->batches.name = m->name;

@@ -59,7 +59,7 @@ static int check_conflicts(struct translation *r, const struct msg_submit *m, st
     if (!shared)
         return 0;
     shared |= GIVEN(delay, m->delay_ms) | GIVEN(at, m->at_ms);
-    for (uint32_t i = 0; i < (job_keys_any(&r->event->submit.job_keys) ? m->count : 1); i++) {
+    for (uint32_t i = 0; i < (job_keys_exist(&r->event->submit.job_keys) ? m->count : 1); i++) {
         struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);
         struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
         given.options = shared | GIVEN(group_key, group.len) | GIVEN(unique_key, unique.len);

@@ -190,7 +190,7 @@ static void put_set_by(struct map_writer *map, const struct job_view *view)
     asked.expires_in_ms = spec->expires_ms;
     asked.spec = *spec;
     uint32_t options =
-        job_request_unusual(&asked) | spec->of_kind | spec->of_queue | spec->of_submit;
+        job_request_non_default_bits(&asked) | spec->of_kind | spec->of_queue | spec->of_submit;
     struct buf *out = put_key(map, "set_by");
     struct map_writer inner = wire_map_begin(out);
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {

@@ -25,7 +25,7 @@ static int check_blocked_waiter(struct verify *v, struct slice key, const struct
                 row_get(v->reader, TABLE_LINE, key_waiter(&k, job_batch.number, job->head.id), &d);
         if (error)
             return verify_demand(v, TABLE_JOB, key, error, false, "it is not in its batch's line");
-        enum waiter_verdict one = job_batch_judge(&job_batch, job->spec.run_if);
+        enum waiter_verdict one = job_batch_waiter_verdict(&job_batch, job->spec.run_if);
         all = one > all ? one : all;
         swept = swept || (job_batch.sweep_from && job_batch.sweep_from <= job->head.id);
     }

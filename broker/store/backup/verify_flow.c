@@ -71,8 +71,8 @@ static int check_index_row(struct verify *v, struct slice key, struct slice queu
                              "its turn is not that of its first job");
     if (!g->index_key_len) {
         error = error ? error : group_effective_limit(v->reader, queue, &g->state, &limit);
-        if (error ||
-            group_judge(&g->state, &limit, first.id, first.ordered, 0).until_ms == UINT64_MAX)
+        if (error || group_find_obstacle(&g->state, &limit, first.id, first.ordered, 0).until_ms ==
+                         UINT64_MAX)
             return verify_demand(v, TABLE_GROUP, key, error, true, "");
     }
     /* After the limit for each group has changed, one row stands for all groups that are not yet

@@ -32,7 +32,7 @@ struct group_verdict group_verdict(const struct store *s, const struct group_edi
                                    bool ordered)
 {
     struct limit limit = group_limit(&g->record.state, &g->each_group);
-    return group_judge(&g->record.state, &limit, id, ordered, s->smooth_ms);
+    return group_find_obstacle(&g->record.state, &limit, id, ordered, s->smooth_ms);
 }
 
 /* Clears a hold that is over, and forgets starts that no longer count under the current rate. */
@@ -68,7 +68,7 @@ static int write_group(struct store *s, const struct group_edit *g)
     struct enc e;
     const struct group_state *state = &g->record.state;
     if (!state->active && !state->blocked && !state->owner && !g->record.index_key_len &&
-        !limit_any(&state->own))
+        !limit_is_set(&state->own))
         return g->stored ? row_drop(s, TABLE_GROUP, g->key) : 0;
     int error = format_need(s, STORE_FORMAT_FLOW);
     if (!error)

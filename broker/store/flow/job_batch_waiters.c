@@ -19,7 +19,7 @@ int job_batch_waiter_check(struct store *s, const struct job_spec *spec, struct 
         int error = read_next_job_batch(s, &names, &job_batch);
         if (error)
             return error;
-        enum waiter_verdict one = job_batch_judge(&job_batch, spec->run_if);
+        enum waiter_verdict one = job_batch_waiter_verdict(&job_batch, spec->run_if);
         all = one > all ? one : all;
     }
     head->flags &= ~(uint32_t)JOB_BLOCKED;

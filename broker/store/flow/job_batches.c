@@ -184,7 +184,7 @@ static unsigned decided_conditions(const struct job_batch *job_batch)
 {
     unsigned bits = 0;
     for (enum run_if run_if = 0; job_batch->waiters && run_if <= RUN_IF_FAILED; run_if++)
-        if (job_batch_judge(job_batch, run_if) != WAITER_WAITS)
+        if (job_batch_waiter_verdict(job_batch, run_if) != WAITER_WAITS)
             bits |= 1u << run_if;
     return bits;
 }
@@ -268,7 +268,7 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
     struct dec d;
     uint64_t last = op->batch_cancel.after;
     op->batch_cancel.last = 0;
-    if (job_batch_is_exact(op->batch_cancel.name))
+    if (job_batch_filter_is_exact(op->batch_cancel.name))
         return cancel_by_name(s, op->batch_cancel.name, op->access);
     int error = job_batches_flush(s);
     for (int n = 0; n < LOOK_MAX && s->flow.batches.count < JOB_BATCH_CANCEL_MAX && !error; n++) {
@@ -281,8 +281,9 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
         if (k.len != sizeof last || !name.len)
             return store_damaged(s, TABLE_UNFINISHED, key_slice(&k));
         last = key_u64_at(key_slice(&k), 0);
-        error = job_batch_selects(op->batch_cancel.name, name) ? cancel_by_name(s, name, op->access)
-                                                               : 0;
+        error = job_batch_filter_matches(op->batch_cancel.name, name)
+                    ? cancel_by_name(s, name, op->access)
+                    : 0;
     }
     op->batch_cancel.last = last;
     return error;

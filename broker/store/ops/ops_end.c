@@ -36,7 +36,7 @@ static struct history_job history_of(const struct end_row *r, struct lane *lane)
 
 static int keep_spec(struct store *s, struct ending *x, const struct job_spec *spec)
 {
-    if (!job_spec_unusual(spec))
+    if (!job_spec_non_default_bits(spec))
         return 0;
     memcpy(x->notify, spec->notify, sizeof(x->notify));
     uint8_t *place = buf_reserve(&s->gather, spec_bound(spec));

@@ -30,7 +30,8 @@ static int view_first_job(struct store *s, const struct group_record *g, const s
         if (!first.ordered && !job->spec.ordered && first.lane != job->head.lane)
             first = (struct line_record){.id = job->id, .lane = job->head.lane};
         view->first = (struct job_head){.id = first.id, .lane = first.lane};
-        view->verdict = group_judge(&g->state, &view->limit, first.id, first.ordered, s->smooth_ms);
+        view->verdict =
+            group_find_obstacle(&g->state, &view->limit, first.id, first.ordered, s->smooth_ms);
         view->verdict.until_ms = to_wall_time(s, view->verdict.until_ms);
     } else if (error == MUSTER_ENOTFOUND && g->state.owner) {
         const struct job_head stopping = {.id = g->state.owner, .state = JOB_CANCELLED};
@@ -64,7 +65,7 @@ int view_add_group(struct store *s, struct page *page, struct job_view *job)
  * is not listed. */
 static bool is_wanted(const struct store *s, const struct op *op, const struct group_state *g)
 {
-    bool limited = limit_any(&g->own) || g->hold.until_ms > s->smooth_ms;
+    bool limited = limit_is_set(&g->own) || g->hold.until_ms > s->smooth_ms;
     return limited || (!op->groups.limited && (g->active || g->blocked || g->owner));
 }
 

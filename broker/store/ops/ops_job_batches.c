@@ -22,7 +22,8 @@ int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
         int error = job_batch_read(s, name, &batch);
         if (error)
             return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
-        bool waits = job_batch_judge(&batch, (enum run_if)job->spec.run_if) == WAITER_WAITS;
+        bool waits =
+            job_batch_waiter_verdict(&batch, (enum run_if)job->spec.run_if) == WAITER_WAITS;
         if (waits && (!chosen_name.len || batch.parked)) {
             chosen = batch;
             chosen_name = name;
@@ -41,7 +42,7 @@ int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
 int job_batch_narrow_id_range(struct store *s, struct slice wanted, uint64_t *after)
 {
     struct job_batch batch;
-    if (!job_batch_is_exact(wanted))
+    if (!job_batch_filter_is_exact(wanted))
         return 0;
     int error = job_batch_read(s, wanted, &batch);
     if (error)
@@ -175,7 +176,7 @@ static int list_job_batches(struct store *s, struct op *op, struct page *page)
         key_copy(&from, prefix);
     for (uint32_t rows_read = 0;; rows_read++) {
         int error = job_batch_first(s, key_slice(&from), 0, &name, &batch);
-        if (error || !job_batch_selects(op->batches.name, key_slice(&name)))
+        if (error || !job_batch_filter_matches(op->batches.name, key_slice(&name)))
             return error == MUSTER_ENOTFOUND ? 0 : error;
         if (rows_read == LOOK_MAX || op->batches.count == op->batches.limit) {
             op->batches.last = page_copy(page, slice_of(from.bytes, from.len - 1));
@@ -200,8 +201,8 @@ int op_batches(struct store *s, struct batch *b, struct op *op)
     op->batches.last = SLICE_EMPTY;
     int error = flow_flush(s);
     if (!error)
-        error = job_batch_is_exact(op->batches.name) ? show_job_batch(s, op, page)
-                                                     : list_job_batches(s, op, page);
+        error = job_batch_filter_is_exact(op->batches.name) ? show_job_batch(s, op, page)
+                                                            : list_job_batches(s, op, page);
     if (!error && !access_is_whole(op->access))
         error = hide_other_queues(s, op, page);
     return page_answer(page, op, error);

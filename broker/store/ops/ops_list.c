@@ -153,7 +153,7 @@ static bool names_fit(const struct op *op, struct slice queue, struct slice kind
 {
     return access_selects(op->access, op->list.queue, op->list.kind, queue, kind) &&
            access_covers(op->list.search.within, queue) &&
-           group_selects(op->list.search.group, group);
+           group_filter_matches(op->list.search.group, group);
 }
 
 /* ---- words ---- */
@@ -389,7 +389,7 @@ static int list_history(struct listing *l, const struct stream *x)
         l->words.count) {
         int error = history_peek(l->s, &x->entry, &job);
         if (error || !state_fits(op, job.state) || !names_fit(op, job.queue, job.kind, job.group) ||
-            !job_batch_selects(search->batch, job.batch) || !end_fits(op, job.finished_ms) ||
+            !job_batch_filter_matches(search->batch, job.batch) || !end_fits(op, job.finished_ms) ||
             !history_has_words(l, &job))
             return error;
     }
@@ -411,7 +411,7 @@ static int list_record(struct listing *l, const struct record *r)
     if (error || !head_fits(l->op, &r->head) ||
         (l->op->list.state == JOB_READY && running(l->op, r->head.id)) ||
         !names_fit(l->op, lane->queue_name, lane->kind, r->spec.group_key) ||
-        !job_batch_selects(l->op->list.search.batch, r->spec.batch))
+        !job_batch_filter_matches(l->op->list.search.batch, r->spec.batch))
         return error;
     error = failure_fits(l, &r->head, &wanted);
     if (!error && wanted)

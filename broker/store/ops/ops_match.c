@@ -32,7 +32,7 @@ static bool fits(const struct matching *m, const struct lane *lane)
 static int add(struct matching *m, const struct record *r)
 {
     struct op *op = m->op;
-    if (!job_batch_selects(op->match.batch, r->spec.batch))
+    if (!job_batch_filter_matches(op->match.batch, r->spec.batch))
         return 0;
     if (!op->match.records)
         op->match.records = page_alloc(m->page, op->match.limit * sizeof(*r));
@@ -114,7 +114,7 @@ static int match_row(struct matching *m)
         return store_damaged(m->s, TABLE_JOB, key);
     int error = lane_of_record(m->s, r.head.lane, TABLE_JOB, key, &lane);
     bool wanted = (r.head.state == JOB_SCHEDULED || r.head.state == JOB_READY) &&
-                  group_selects(m->op->match.group, r.spec.group_key);
+                  group_filter_matches(m->op->match.group, r.spec.group_key);
     return error || !wanted || !fits(m, lane) ? error : add(m, &r);
 }
 

@@ -275,7 +275,7 @@ static int submit_rows(struct store *s, struct batch *b, struct op *op, struct l
         if (!op->submit.outcomes || !op->submit.ids)
             return store_nomem(s);
     }
-    if (job_keys_any(&col->job_keys) || op->submit.spec->after.len) {
+    if (job_keys_exist(&col->job_keys) || op->submit.spec->after.len) {
         op->submit.stored_flags = batch_alloc(b, count * sizeof(uint32_t));
         if (!op->submit.stored_flags)
             return store_nomem(s);
@@ -356,7 +356,7 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
     bool batched = job_has_batches(op->submit.spec);
     int error = batched ? job_batches_check_submit(s, op, &col.admission) : 0;
     bool plain = op->submit.state == JOB_READY && !col.key_lengths.len &&
-                 !job_keys_any(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE) &&
+                 !job_keys_exist(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE) &&
                  !op->submit.spec->after.len && admits_all(op, &col);
     if (!error)
         error = queue_touch(s, lane->queue);
@@ -433,7 +433,7 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
                                      : verdict_queue_full(s, op->submit.verdict, &op->result);
     if (error || op->result)
         return error;
-    bool grouped = job_keys_any(&op->submit.job_keys);
+    bool grouped = job_keys_exist(&op->submit.job_keys);
     error = grouped ? format_need(s, STORE_FORMAT_FLOW) : 0;
     if (!error)
         error = format_need(s, spec_format(op->submit.spec));

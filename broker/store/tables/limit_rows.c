@@ -67,7 +67,7 @@ int limit_row_put(struct store *s, const struct limit_row *row)
     struct enc e;
     struct key k;
     struct slice key = key_limit(&k, row->scope, row->name);
-    if (!limit_any(&row->limit) && !row->hold.until_ms)
+    if (!limit_is_set(&row->limit) && !row->hold.until_ms)
         return row_drop(s, TABLE_LIMIT, key);
     /* Older programs would ignore the limit, so they must refuse the file. */
     int error =

@@ -35,7 +35,7 @@ size_t spec_bound(const struct job_spec *spec)
 /* Depends on the bits in job_spec.def. */
 uint64_t spec_format(const struct job_spec *spec)
 {
-    uint64_t bits = job_spec_unusual(spec);
+    uint64_t bits = job_spec_non_default_bits(spec);
     return bits >> 26   ? STORE_FORMAT_FAILURES
            : bits >> 14 ? STORE_FORMAT_FLOW
            : bits >> 11 ? STORE_FORMAT_LONG_WORK
@@ -75,7 +75,7 @@ static void decode_session(struct dec *d, uint8_t ret[SESSION_ID_BYTES])
 
 void spec_encode(struct enc *e, const struct job_spec *spec)
 {
-    uint32_t unusual = job_spec_unusual(spec);
+    uint32_t unusual = job_spec_non_default_bits(spec);
     enc_var(e, unusual);
 #define SPEC_NUMBER(bit, type, member, usual) IF_SET(bit, enc_var(e, spec->member))
 #define SPEC_BACKOFF                          SPEC_NOTHING
@@ -120,7 +120,7 @@ void job_encode(struct enc *e, const struct job_head *h, const struct job_spec *
 #define FIELD(bit, member, usual, greatest) mask |= (h->member != (usual)) ? 1u << (bit) : 0;
     HEAD_FIELDS(FIELD)
 #undef FIELD
-    enc_u8(e, job_spec_unusual(spec) ? ROW_JOB_SPEC : ROW_JOB);
+    enc_u8(e, job_spec_non_default_bits(spec) ? ROW_JOB_SPEC : ROW_JOB);
     enc_u64(e, h->id);
     enc_var(e, h->lane);
     enc_u8(e, (unsigned)h->state << 4 | h->priority);

@@ -444,7 +444,7 @@ static void cmd_defaults(struct trace *t, const struct command *c)
     set->asked.expires_in_ms = command_duration(t, c, "expires", 0);
     set->asked.spec.max_attempts =
         (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
-    set->asked.said = job_request_unusual(&set->asked);
+    set->asked.said = job_request_non_default_bits(&set->asked);
     e.defaults.unset = command_has(c, "unset") ? UINT32_MAX : 0;
     send_event(t, &e);
 }

@@ -359,7 +359,7 @@ void model_flow_check_at_rest(const struct model *m, struct engine *e)
     struct counts all[NAMES][GROUP_NAMES] = {0};
     uint32_t limited = 0;
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
-        limited += limit_any(&m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].stored);
+        limited += limit_is_set(&m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].stored);
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
         uint32_t rows = read_rows(m, e, tables[i], all), expected = i == 0 ? limited : 0;
         if (tables[i] == TABLE_TURN) /* when each batch is to be deleted */

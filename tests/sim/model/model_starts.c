@@ -173,7 +173,7 @@ static bool scope_must_allow_start(const struct model *m, const struct known_sco
                                    uint64_t used)
 {
     const struct core *core = m->core;
-    bool limited = limit_any(&s->limit) || s->held_ms;
+    bool limited = limit_is_set(&s->limit) || s->held_ms;
     bool doubt = core->grace_until || core->doubt_count > 0;
     return !(s->limit.capped && doubt) && !(limited && m->clock_set) &&
            known_scope_allows(s, used, m->now_ms);
@@ -218,7 +218,7 @@ static void check_line(const struct model *m, const struct line *line)
                    core_knows_runs(m->core);
     uint64_t running = stored->active - line->unstarted;
     if (owned || (line->ordered && (line->no_slot || stored->active > 0)) ||
-        (line->unstarted && limit_any(&group->limit) && !settled) ||
+        (line->unstarted && limit_is_set(&group->limit) && !settled) ||
         !scope_must_allow_start(m, group, running))
         return;
     model_fail("a slot is free, and job %s of %s is blocked, with %llu running", j->args,

@@ -44,7 +44,8 @@ static void test_beside_a_kind_with_a_rate_a_concurrency_or_a_hold(void **state)
     const struct limit limits[] = {per_second(1), at_most(1), {0}};
     for (size_t i = 0; i < 3; i++) {
         connect_worker(NULL, 8);
-        set_limit_and_hold(LIMIT_OF_KIND, "call", limits[i], limit_any(&limits[i]) ? 0 : HOUR_MS);
+        set_limit_and_hold(LIMIT_OF_KIND, "call", limits[i],
+                           limit_is_set(&limits[i]) ? 0 : HOUR_MS);
         assert_mails_run_at_once();
         stop(state);
         start(state);

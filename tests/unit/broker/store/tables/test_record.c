@@ -304,9 +304,9 @@ static void each_option_is_kept(void **state)
 #define ALONE(bit, member, value)                                                                  \
     struct job_spec member = job_spec_default;                                                     \
     value;                                                                                         \
-    assert_int_equal(job_spec_unusual(&member), 1u << (bit));                                      \
+    assert_int_equal(job_spec_non_default_bits(&member), 1u << (bit));                             \
     keep_spec(&b, &member, &back);                                                                 \
-    assert_int_equal(job_spec_unusual(&back), 1u << (bit));
+    assert_int_equal(job_spec_non_default_bits(&back), 1u << (bit));
 #define SPEC_NUMBER(bit, type, member, usual)                                                      \
     ALONE(bit, member, member.member = (type) ~(type)0)                                            \
     assert_true(back.member == member.member);
