@@ -27,7 +27,8 @@ def main(browser=False):
     if browser:
         enter_own_network()
     if len(sys.argv) > 1 and os.path.isdir(sys.argv[1]):
-        os.environ["MUSTER_BIN"] = sys.argv.pop(1)
+        # The path must be absolute, because handlers read it in other working directories.
+        os.environ["MUSTER_BIN"] = os.path.abspath(sys.argv.pop(1))
     if "MUSTER_BIN" not in os.environ:
         sys.exit("usage: test_x.py BIN_FOLDER: where musterd, muster-worker and muster are")
     sys.dont_write_bytecode = True
