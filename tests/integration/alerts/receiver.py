@@ -1,5 +1,6 @@
-"""receiver.py HOST PORT: a receiver of webhooks that can be killed. It prints a line for each
-message before it answers, and refuses them while the file `refuse` exists."""
+"""receiver.py HOST PORT: a webhook receiver in a process of its own, so that tests can kill it. It
+prints a line for each message before it answers, and refuses messages while the file `refuse`
+exists."""
 import http.server
 import os
 import sys

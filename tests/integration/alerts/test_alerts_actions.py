@@ -1,4 +1,5 @@
-"""The file of rules, the four actions, the examples of docs/alerts.md, and `muster up`."""
+"""Tests of muster-alerts: its file of rules, its four actions, the examples of docs/alerts.md, and
+running under `muster up`."""
 import base64
 import email.utils
 import hmac
@@ -20,12 +21,12 @@ from lib.up import ANY_PORT, APP, COMMAND, UpCase
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 KEY = bytes(range(32))
 SECRET = "whsec_" + base64.b64encode(KEY).decode()
-TOKEN = "T0K3N"  # in every URL
+TOKEN = "T0K3N"  # a secret in every webhook URL, which must never be printed
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    """The path says how to answer: with a status, `never`, or `endlessly`. The server's `answer`
-    may give another status, headers and body, or None to hang up."""
+    """Answers a webhook as its path says: with a status, `never`, or `endlessly`. The server's
+    `answer` may return another status, headers and body, or None to hang up."""
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -62,10 +63,11 @@ class Actions(UpCase):
         threading.Thread(target=self.server.serve_forever, args=[0.01], daemon=True).start()
         self.addCleanup(self.server.server_close)
         self.addCleanup(self.server.shutdown)
-        self.cluster.environment.update(no_proxy="*", SECRET=SECRET, SLACK_URL=self.hook("200"))
+        self.cluster.environment.update(no_proxy="*", SECRET=SECRET,
+                                        SLACK_URL=self.webhook_url("200"))
         self.broker = f"ipc://{self.folder}/no-broker"
 
-    def hook(self, how: str) -> str:
+    def webhook_url(self, how: str) -> str:
         return f"http://127.0.0.1:{self.server.server_port}/{how}/{TOKEN}"
 
     def alerts(self, *words: str, status: int = 0) -> str:
@@ -73,12 +75,12 @@ class Actions(UpCase):
         self.assertNotRegex(answer.out + answer.err, f"{TOKEN}|{SECRET[6:30]}")
         return answer.out + answer.err
 
-    def trial(self, status: int = 0, **keys: Any) -> str:
+    def run_test_command(self, status: int = 0, **keys: Any) -> str:
         self.save("a.yaml", json.dumps({"alerts": {"r": {"on": "job.parked", **keys}}}))
         return self.alerts("test", "a.yaml", "r", "--page=http://page/", status=status)
 
     def test_mistakes_are_named_with_their_place(self) -> None:
-        url = self.hook("200")
+        url = self.webhook_url("200")
         mistakes = {
             "on: job.parkd, command: x": '11: unknown event "job.parkd"; did you mean "job.parked"',
             "on: job.parked": "3: the rule has no action",
@@ -106,32 +108,34 @@ class Actions(UpCase):
             self.assertIn(f"a.yaml:{line}:{text}", said)
 
     def test_webhook(self) -> None:
-        self.save("url", f"\ufeff{self.hook('204')}\r\n")
-        self.trial(webhook={"file": "url"}, secret={"env": "SECRET"})
+        self.save("url", f"\ufeff{self.webhook_url('204')}\r\n")
+        self.run_test_command(webhook={"file": "url"}, secret={"env": "SECRET"})
         _, headers, body = self.got.pop()
         signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
         self.assertEqual(headers["webhook-signature"],
                          "v1," + base64.b64encode(hmac.digest(KEY, signed, "sha256")).decode())
         data = json.loads(body)["data"]
         self.assertEqual((data["id"], data["url"]), (headers["webhook-id"], "http://page/errors"))
-        self.trial(webhook=self.hook("endlessly"))
+        self.run_test_command(webhook=self.webhook_url("endlessly"))
         self.assertNotIn("webhook-signature", self.got.pop()[1])
         for how, said in (("503", "answered 503"), ("302", "redirects are not followed")):
-            self.assertIn(said, self.trial(1, webhook=self.hook(how)))
+            self.assertIn(said, self.run_test_command(1, webhook=self.webhook_url(how)))
         self.assertEqual(len(self.got), 2)
-        self.assertIn("within 100ms", self.trial(1, webhook=self.hook("never"), timeout="100ms"))
+        self.assertIn("within 100ms",
+                      self.run_test_command(1, webhook=self.webhook_url("never"), timeout="100ms"))
         closed = f"http://127.0.0.1:{free_ports(1)[0]}/{TOKEN}"
-        self.assertIn("connect", self.trial(1, webhook=closed))
+        self.assertIn("connect", self.run_test_command(1, webhook=closed))
 
     def test_the_reason_in_an_answer_is_shown_unless_it_may_be_a_secret(self) -> None:
         for text, shown in (("channel_is_archived\n", " channel_is_archived"), ("", ""),
                             (f"Cannot POST /410/{TOKEN}", ""), ("letters", ""), ("é" * 9999, "")):
             self.server.answer = lambda *_, text=text: (None, {}, text)
-            said = self.trial(1, slack=self.hook("410") + "/letters")
+            said = self.run_test_command(1, slack=self.webhook_url("410") + "/letters")
             self.assertTrue(said.endswith(f"answered 410{shown}\n"), said)
 
-    def watch(self, **rules: dict[str, Any]) -> Alerts:
-        """Rules on job.parked, which are stopped until they are started again."""
+    def prepare_alerts(self, **rules: dict[str, Any]) -> Alerts:
+        """Starts a broker, and runs muster-alerts once with these rules on job.parked. Returns it
+        stopped, for the test to start again."""
         self.cluster.start_broker()
         alerts = Alerts(self.cluster, **{name: {"on": "job.parked", **keys}
                                          for name, keys in rules.items()})
@@ -144,7 +148,7 @@ class Actions(UpCase):
                  "past": (email.utils.formatdate(86400, usegmt=True), "1"), "minus": ("-5", "1")}
         self.server.answer = lambda path, _: (
             429, {"Retry-After": waits[path.split("/")[1]][0]}, "")
-        alerts = self.watch(**{name: {"slack": self.hook(name)} for name in waits})
+        alerts = self.prepare_alerts(**{name: {"slack": self.webhook_url(name)} for name in waits})
         park(self.cluster)
         program = alerts.start()
         for name, (_, seconds) in waits.items():
@@ -165,9 +169,10 @@ class Actions(UpCase):
             got[name].append(json.loads(body))
             return 200, {}, ""
         self.server.answer = answer
-        alerts = self.watch(**{name: {"slack" if name == "slack" else "webhook": self.hook(name)}
-                               for name in refusals},
-                            command={"command": 'read -r line; [ ${#line} -lt 20000 ]'})
+        alerts = self.prepare_alerts(
+            **{name: {"slack" if name == "slack" else "webhook": self.webhook_url(name)}
+               for name in refusals},
+            command={"command": 'read -r line; [ ${#line} -lt 20000 ]'})
         for number in range(20):
             park(self.cluster, kind=f"report.{number}", error="DROP TABLE failed. " * 52)
         program = alerts.start()
@@ -184,7 +189,7 @@ class Actions(UpCase):
 
     def test_a_job_is_shortened_to_the_brokers_limit(self) -> None:
         self.cluster.settings["max-payload"] = 2000
-        alerts = self.watch(mail={"job": "mailer"})
+        alerts = self.prepare_alerts(mail={"job": "mailer"})
         for number in range(20):
             park(self.cluster, kind=f"report.{number}", error="it failed. " * 50)
         self.says(alerts.start(), "was delivered, count=20")
@@ -192,10 +197,12 @@ class Actions(UpCase):
         self.assertTrue(job["args"]["data"]["shortened"] and job["args"]["data"]["groups"])
 
     def test_command(self) -> None:
-        self.trial(command='read -r line && echo "$line" >got')
+        self.run_test_command(command='read -r line && echo "$line" >got')
         self.assertTrue(json.loads((self.folder / "got").read_text())["data"]["test"])
-        self.assertIn("status 3: no pager", self.trial(1, command="echo no pager >&2; exit 3"))
-        self.assertIn("within 100ms", self.trial(1, command="yes >&2 & sleep 99", timeout="100ms"))
+        self.assertIn("status 3: no pager",
+                      self.run_test_command(1, command="echo no pager >&2; exit 3"))
+        self.assertIn("within 100ms",
+                      self.run_test_command(1, command="yes >&2 & sleep 99", timeout="100ms"))
         wait_for(self.nothing_runs, "the end of the command's children")
 
     def test_a_job_without_a_broker(self) -> None:
@@ -218,7 +225,7 @@ class Actions(UpCase):
         self.assertIn("signed webhook", self.alerts("check", "alerts.yaml"))
 
         shown = json.loads(re.search(r"```json\n(.*?)```", page, re.S)[1])
-        self.trial(webhook=self.hook("200"))
+        self.run_test_command(webhook=self.webhook_url("200"))
         sent = json.loads(self.got.pop()[2])
         for part in (lambda m: m, lambda m: m["data"], lambda m: m["data"]["groups"][0]):
             self.assertEqual(list(part(shown)), list(part(sent)))
@@ -227,17 +234,17 @@ class Actions(UpCase):
                          re.findall(r'^TRIGGER\(\w+, "(.*?)"', rows, re.M))
 
     def test_the_files_that_are_shipped(self) -> None:
-        self.cluster.environment["MUSTER_WEBHOOK"] = self.hook("200")
+        self.cluster.environment["MUSTER_WEBHOOK"] = self.webhook_url("200")
         self.alerts("check", str(ROOT / "compose/alerts.yaml"))
         text = (ROOT / "client/alerts/package/etc/muster/alerts.yaml").read_text()
-        self.save("slack.url", self.hook("200"))
+        self.save("slack.url", self.webhook_url("200"))
         self.save("a.yaml", re.sub(r"(?m)^#(?=  +[\w-]+:)|/etc/muster/", "", text))
         self.assertIn("broker-down", self.alerts("check", "a.yaml"))
 
     def test_up_tells_each_rule_beside_those_that_hang(self) -> None:
-        actions = {"slow": {"webhook": self.hook("never"), "timeout": "10m"},
+        actions = {"slow": {"webhook": self.webhook_url("never"), "timeout": "10m"},
                    "loud": {"command": "yes >&2", "timeout": "10m"},
-                   "hook": {"webhook": self.hook("200"), "args": True},
+                   "hook": {"webhook": self.webhook_url("200"), "args": True},
                    "mail": {"job": "alert.mail", "job-queue": "ops"}}
         self.save("app.py", APP % 1)
         self.save("muster.yaml", json.dumps(
@@ -260,7 +267,7 @@ class Actions(UpCase):
         def reload(text: str) -> None:
             self.save("muster.yaml", text)
             up.signal(signal.SIGHUP)
-        rule = "alerts: {%s: {on: job.parked, webhook: '" + self.hook("200") + "'}}"
+        rule = "alerts: {%s: {on: job.parked, webhook: '" + self.webhook_url("200") + "'}}"
         self.save("app.py", APP % 1)
         self.save("muster.yaml", rule % "old")
         up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
@@ -281,8 +288,8 @@ class Actions(UpCase):
             reloaded.wait() and (None, {"Retry-After": "3600"}, ""))
         self.cluster.start_broker()
         rule = {"on": "job.parked", "timeout": "10m"}
-        alerts = Alerts(self.cluster, busy={**rule, "webhook": self.hook("429")},
-                        small={**rule, "webhook": self.hook("413")})
+        alerts = Alerts(self.cluster, busy={**rule, "webhook": self.webhook_url("429")},
+                        small={**rule, "webhook": self.webhook_url("413")})
         alerts.start()
         park(self.cluster)
         wait_for(lambda: len(self.got) == 2, "both requests")

@@ -1,4 +1,5 @@
-"""Which certificates muster-alerts trusts, on systems that are simulated by another /etc."""
+"""Tests which certificates muster-alerts trusts. Other systems are simulated by mounting another
+/etc."""
 import http.server
 import pathlib
 import shutil
@@ -33,7 +34,7 @@ class Certificates(Case):
         self.etc = self.folder / "etc"
         self.etc.mkdir()
         if not shutil.which("openssl") or not shutil.which("unshare") or subprocess.run(
-                self.inside("true"), capture_output=True, check=False).returncode:
+                self.with_fake_etc("true"), capture_output=True, check=False).returncode:
             self.skipTest("needs openssl, and a mount namespace")
         for name in ("receiver", "other"):
             self.openssl("req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", f"{name}.key",
@@ -53,18 +54,19 @@ class Certificates(Case):
     def openssl(self, *words: str) -> None:
         subprocess.run(["openssl", *words], cwd=self.folder, capture_output=True, check=True)
 
-    def inside(self, *words: str | pathlib.Path) -> list[str | pathlib.Path]:
+    def with_fake_etc(self, *words: str | pathlib.Path) -> list[str | pathlib.Path]:
         return ["unshare", "-Urm", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', self.etc,
                 *words]
 
-    def install(self, name: str, path: str) -> None:
+    def install_certificate(self, name: str, path: str) -> None:
         (self.etc / path).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(self.folder / f"{name}.pem", self.etc / path)
 
     def start(self, *words: str, chosen: str = "") -> Any:
         return self.cluster.start(
             f"alerts-{self.cluster.started}",
-            self.inside(bin_folder() / "muster-alerts", *words, f"--broker=ipc://{self.folder}/no"),
+            self.with_fake_etc(bin_folder() / "muster-alerts", *words,
+                               f"--broker=ipc://{self.folder}/no"),
             {"no_proxy": "*", "SSL_CERT_FILE": chosen})
 
     def alerts(self, task: str, status: int = 0, chosen: str = "") -> str:
@@ -75,9 +77,9 @@ class Certificates(Case):
     def test_each_system(self) -> None:
         for path in (DEBIAN, "pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
                      "pki/tls/certs/ca-bundle.crt", "ssl/ca-bundle.pem", "ssl/cert.pem"):
-            self.install("other", path)
+            self.install_certificate("other", path)
             self.assertIn("certificate", self.alerts("test", 1))
-            self.install("receiver", path)
+            self.install_certificate("receiver", path)
             self.alerts("check")
             self.alerts("test")
             (self.etc / path).write_text("")
@@ -88,7 +90,7 @@ class Certificates(Case):
         program = self.start("a.yaml", "--timeout=100ms")
         wait_for(lambda: "not delivered" in program.log(), program.log)
         self.assertRegex(program.log(), "error +this system has no .*ca-certificates")
-        self.install("receiver", DEBIAN)
+        self.install_certificate("receiver", DEBIAN)
         wait_for(lambda: "was delivered" in program.log(), program.log)
         (self.etc / DEBIAN).unlink()
         self.rules.write_text(self.rules.read_text().replace("https", "http"))
@@ -96,9 +98,9 @@ class Certificates(Case):
 
     def test_ssl_cert_file_replaces_the_systems(self) -> None:
         self.alerts("test", chosen="receiver.pem")
-        self.install("receiver", "ssl/certs/receiver.pem")
+        self.install_certificate("receiver", "ssl/certs/receiver.pem")
         self.openssl("rehash", "etc/ssl/certs")
-        self.install("receiver", DEBIAN)
+        self.install_certificate("receiver", DEBIAN)
         self.assertIn("certificate", self.alerts("test", 1, chosen="other.pem"))
         for wrong in ("missing.pem", "receiver.key", "etc"):
             for task in ("check", "test"):

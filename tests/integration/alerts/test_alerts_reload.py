@@ -1,4 +1,4 @@
-"""SIGHUP changes the rules of muster-alerts, SIGTERM stops it; neither repeats a message."""
+"""SIGHUP reloads the rules of muster-alerts, and SIGTERM stops it. Neither repeats a message."""
 import json
 import signal
 from typing import Any
@@ -12,7 +12,7 @@ PARKED = {"on": "job.parked"}
 GATED = "cat >> got; until [ -e open ]; do sleep 0.02; done"
 
 
-def kinds(messages: list[dict[str, Any]]) -> list[str]:
+def kinds_in(messages: list[dict[str, Any]]) -> list[str]:
     return [group["kind"] for message in messages for group in message["groups"]]
 
 
@@ -30,14 +30,14 @@ class Reload(Case):
         self.assertIn('delivered_total{rule="slow"} 1', metrics.read_text())
         self.assertNotIn("gone", metrics.read_text())
         park(self.cluster, kind="two")
-        self.assertEqual(kinds([alerts.wait("new"), alerts.wait("other")]), ["two", "two"])
+        self.assertEqual(kinds_in([alerts.wait("new"), alerts.wait("other")]), ["two", "two"])
         self.assertEqual(len(alerts.messages("slow")), 1)
         alerts.write(changed={**PARKED, "kind": "three"}, slow=PARKED)
         alerts.reload()
-        self.assertEqual(kinds([alerts.wait("slow", 2)]), ["two"])
+        self.assertEqual(kinds_in([alerts.wait("slow", 2)]), ["two"])
         park(self.cluster, kind="three")
-        self.assertEqual(kinds([alerts.wait("changed", 2)]), ["three"])
-        self.assertEqual(kinds(alerts.messages("gone")), ["one"])
+        self.assertEqual(kinds_in([alerts.wait("changed", 2)]), ["three"])
+        self.assertEqual(kinds_in(alerts.messages("gone")), ["one"])
 
     def test_a_wrong_file_keeps_the_old_rules(self) -> None:
         alerts = Alerts(self.cluster, parked=PARKED)
@@ -52,7 +52,8 @@ class Reload(Case):
         alerts.wait("parked")
 
     def test_messages_on_their_way(self) -> None:
-        """One is being delivered, one waits for its retry, and one loses its rule."""
+        """At the reload, one message is being delivered, one waits for its retry, and one loses its
+        rule."""
         got = self.cluster.folder / "got"
         got.touch()
         gated = {**PARKED, "command": GATED, "timeout": "10m"}
@@ -62,17 +63,18 @@ class Reload(Case):
         park(self.cluster, kind="first")
         wait_for(lambda: got.read_text() and (self.cluster.folder / "began").exists()
                  and "not delivered" in program.log(), program.log)
-        self.muster("parked", "delete", "--all")  # only the messages know of it now
+        self.muster("parked", "delete", "--all")  # Now only the pending messages know of the job.
         alerts.write(wrong=PARKED, gated=gated)
         alerts.reload()
         self.assertIn("rule gone is gone, and so is its message", program.log())
         wait_for(lambda: not any("sleep 987" in words for _, words in marked(self.cluster.marker)),
                  "the end of its command")
-        self.assertEqual(kinds([alerts.wait("wrong")]), ["first"])
+        self.assertEqual(kinds_in([alerts.wait("wrong")]), ["first"])
         (self.cluster.folder / "open").touch()
         park(self.cluster, kind="second")
         wait_for(lambda: "second" in got.read_text(), program.log)
-        self.assertEqual(kinds([json.loads(line)["data"] for line in got.read_text().splitlines()]),
+        self.assertEqual(kinds_in([json.loads(line)["data"]
+                                   for line in got.read_text().splitlines()]),
                          ["first", "second"])
 
     def test_reloads_in_a_storm(self) -> None:
@@ -82,16 +84,17 @@ class Reload(Case):
         alerts.start()
         self.submit("absent")
         count = 0
-        while count < 2000 or not alerts.messages("none"):  # a reload does not restart `for`
+        # A reload must not restart a rule's `for` time.
+        while count < 2000 or not alerts.messages("none"):
             park(self.cluster, 20)
             count += 20
             alerts.write(**{f"extra{count}": {**PARKED, "command": "true"}} if count % 60 else {},
                          **rules)
             alerts.reload()
         park(self.cluster, kind="last")
-        wait_for(lambda: "last" in kinds(alerts.messages("parked")), alerts.program.log)
+        wait_for(lambda: "last" in kinds_in(alerts.messages("parked")), alerts.program.log)
         self.assertEqual(sum(one["count"] for one in alerts.messages("parked")), count + 1)
-        self.assertEqual(kinds(alerts.messages("none")), ["absent"])
+        self.assertEqual(kinds_in(alerts.messages("none")), ["absent"])
 
 
 class Stop(Case):
@@ -114,7 +117,7 @@ class Stop(Case):
         self.assertNotIn("second", got.read_text())
         alerts.start()
         wait_for(lambda: "second" in got.read_text(), alerts.program.log)
-        return sorted(kinds([json.loads(line)["data"] for line in got.read_text().splitlines()]))
+        return sorted(kinds_in([json.loads(line)["data"] for line in got.read_text().splitlines()]))
 
     def test_a_delivery_finishes(self) -> None:
         alerts = self.stop_during_a_delivery()

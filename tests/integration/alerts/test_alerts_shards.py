@@ -1,4 +1,4 @@
-"""A rule with `job:` while one of three brokers is away."""
+"""Tests an alert rule with the action `job:` while one of three brokers is down."""
 import signal
 
 from lib.alerts import Alerts, park
@@ -13,17 +13,17 @@ class ShardAway(ShardsCase):
         self.program = alerts.start(broker=self.listed())
 
     def deliver(self) -> None:
-        """Parks a job at shard 0, and waits for its message."""
+        """Parks a job in shard 0, and waits until its alert is delivered."""
         before = self.program.log().count("was delivered")
         park(self.cluster)
         wait_for(lambda: self.program.log().count("was delivered") > before, self.program.log)
 
-    def ids(self, *shards: int) -> list[str]:
+    def alert_ids(self, *shards: int) -> list[str]:
         return [args["data"]["id"] for shard in shards for args in self.stored(shard)
                 if "data" in args]
 
     def deliver_until_moved(self) -> int:
-        """Returns the number of messages."""
+        """Delivers alerts until one is sent to another broker, and returns how many that took."""
         count = 0
         while "goes to another broker" not in self.program.log():
             self.deliver()
@@ -32,14 +32,14 @@ class ShardAway(ShardsCase):
 
     def test_messages_go_to_the_others_once(self) -> None:
         self.start_alerts()
-        while not self.ids(2):
+        while not self.alert_ids(2):
             self.deliver()
         self.brokers[2].kill()
-        before = len(self.ids(0, 1))
+        before = len(self.alert_ids(0, 1))
         count = self.deliver_until_moved()
         self.assertRegex(self.program.log(), r"goes to another broker; shard 2 at tcp")
-        self.assertEqual(len(set(self.ids(0, 1))), before + count)
-        self.assertEqual(len(self.ids(0, 1)), before + count)
+        self.assertEqual(len(set(self.alert_ids(0, 1))), before + count)
+        self.assertEqual(len(self.alert_ids(0, 1)), before + count)
 
     def test_a_broker_that_never_answered(self) -> None:
         self.brokers[2].kill()
@@ -47,19 +47,19 @@ class ShardAway(ShardsCase):
         count = self.deliver_until_moved()
         self.assertIn(f"the broker at {self.listed(2)} is missing", self.program.log())
         self.start_shard(2)
-        while not self.ids(2):
+        while not self.alert_ids(2):
             self.deliver()
             count += 1
-        self.assertEqual(len(self.ids(0, 1, 2)), count)
+        self.assertEqual(len(self.alert_ids(0, 1, 2)), count)
 
     def test_a_broker_that_hangs(self) -> None:
         self.start_alerts()
-        while not self.ids(2):
+        while not self.alert_ids(2):
             self.deliver()
         self.brokers[2].signal(signal.SIGSTOP)
-        before = len(self.ids(0, 1))
+        before = len(self.alert_ids(0, 1))
         count = self.deliver_until_moved()
-        self.assertEqual(len(self.ids(0, 1)), before + count)
+        self.assertEqual(len(self.alert_ids(0, 1)), before + count)
 
 
 if __name__ == "__main__":

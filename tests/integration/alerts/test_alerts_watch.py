@@ -1,5 +1,5 @@
-"""What muster-alerts finds, and that it neither storms nor keeps silent. MUSTER_STORM sets the
-number of failures in the storm."""
+"""Tests what muster-alerts detects, and that it neither floods the receiver nor misses an event.
+MUSTER_STORM sets the number of failures in the test of a flood."""
 import os
 import statistics
 import time
@@ -17,7 +17,7 @@ STORM = int(os.environ.get("MUSTER_STORM") or 2000)
 AT_ONCE = {"for": "0s"}
 
 
-def groups(message: dict[str, Any], *keys: str) -> list[tuple[Any, ...]]:
+def group_fields(message: dict[str, Any], *keys: str) -> list[tuple[Any, ...]]:
     return [tuple(group[key] for key in keys) for group in message["groups"]]
 
 
@@ -25,7 +25,7 @@ class Events(Case):
     settings = {"lease": "1s"}
 
     def make_events(self) -> None:
-        """One of each, and others that no rule is about."""
+        """Causes one event of each type, and some that match no rule."""
         client = self.cluster.client()
         tick = wire.nested("SCHEDULE", name="often", every_s=1, queue="default", kind="tick")
         client.ask("SCHEDULE_PUT", source="test", count=1, lengths=[len(tick)], schedules=tick)
@@ -74,7 +74,7 @@ class Events(Case):
         def told(rule: str, start: int) -> dict[tuple[str, str], int]:
             counts: dict[tuple[str, str], int] = {}
             for message in alerts.messages(rule)[start:]:
-                for kind, name, count in groups(message, "kind", "name", "count"):
+                for kind, name, count in group_fields(message, "kind", "name", "count"):
                     counts[kind, name] = counts.get((kind, name), 0) + count
             return counts
 
@@ -103,7 +103,7 @@ class Events(Case):
         worker.send("GOODBYE")
         park(self.cluster, kind="mailer", error="an invoice", batch="invoices")
         for rule, number in (("parked", 2), ("batch", 1)):
-            self.assertEqual(groups(alerts.wait(rule, number), "count", "error"),
+            self.assertEqual(group_fields(alerts.wait(rule, number), "count", "error"),
                              [(1, "an invoice")])
 
     def test_a_batch_is_told_once_whichever_member_fails_first(self) -> None:
@@ -118,7 +118,7 @@ class Events(Case):
         def check(*batches: str) -> None:
             def told(rule: str) -> list[tuple[Any, ...]]:
                 return sorted(group for message in alerts.messages(rule)
-                              for group in groups(message, "name", "kind", "count"))
+                              for group in group_fields(message, "name", "kind", "count"))
             expected = sorted((batch, "card.charge", 1) for batch in batches)
             wait_for(lambda: told("kind") == told("queue") == expected,
                      lambda: f"{told('kind')}, {told('queue')}")
@@ -143,7 +143,7 @@ class Events(Case):
         self.assertEqual(alerts.program.stop(), 0)
         for batch in batches:
             charge(batch)
-        park(self.cluster, 510, kind="mail", batch="large")  # more than a page
+        park(self.cluster, 510, kind="mail", batch="large")  # more jobs than one page of a listing
         charge("large", 510)
         alerts.start()
         check(*batches, "large")
@@ -153,16 +153,17 @@ class Events(Case):
                         each={"on": "job.parked"})
         alerts.start()
         park(self.cluster, error="the first")
-        self.assertEqual(groups(alerts.wait("storm"), "count", "error"), [(1, "the first")])
+        self.assertEqual(group_fields(alerts.wait("storm"), "count", "error"), [(1, "the first")])
         for n in range(STORM // 500):
             park(self.cluster, 500, error=f"no user {n + 1000}" if n else "a rare one")
         wait_for(lambda: sum(one["count"] for one in alerts.messages("each")) > STORM, "all")
         self.assertEqual(len(alerts.messages("storm")), 1)
-        alerts.program.kill()  # a restart does not end the five minutes; a shorter `every` does
+        # A restart does not end the five minutes between messages; a shorter `every` does.
+        alerts.program.kill()
         rules = self.cluster.folder / "alerts.yaml"
         rules.write_text(rules.read_text().replace("5m", "100ms"))
         alerts.start()
-        self.assertEqual(groups(alerts.wait("storm", 2), "count", "error"),
+        self.assertEqual(group_fields(alerts.wait("storm", 2), "count", "error"),
                          [(STORM - 500, f"no user {STORM // 500 + 999}"), (500, "a rare one")])
 
     def test_a_parked_job_is_told_within_a_second(self) -> None:
@@ -206,12 +207,12 @@ class Conditions(Case):
         client.submit("absent")
         alerts.start()
         for rule in ("waiting", "none"):
-            self.assertEqual(groups(alerts.wait(rule), "count", "queue", "kind"),
+            self.assertEqual(group_fields(alerts.wait(rule), "count", "queue", "kind"),
                              [(1, "default", "absent")])
         wait_for(lambda: alerts.program.log().count("was delivered") == 3, alerts.program.log)
         self.assertEqual(len(client.all_jobs(kind="mailer")), 1)
         self.assertEqual(alerts.program.stop(), 0)
-        alerts.start()  # it remembers what it has told
+        alerts.start()  # muster-alerts remembers what it has already reported.
         self.cluster.start_worker(kinds={"absent": "true"})
         self.assertTrue(alerts.wait("waiting", 2)["over"] and alerts.wait("none", 2)["over"])
         wait_for(lambda: len(client.all_jobs(kind="mailer")) == 2, "its end as a job")
@@ -225,16 +226,16 @@ class Conditions(Case):
         wait_for(lambda: len(self.json("health")["warnings"]) == 2, "two warnings")
         alerts = Alerts(self.cluster, warned={"on": "broker.warning", **AT_ONCE})
         alerts.start()
-        self.assertCountEqual(groups(alerts.wait("warned"), "code"),
+        self.assertCountEqual(group_fields(alerts.wait("warned"), "code"),
                               [("parked_full",), ("queue_full",)])
         wait_for(lambda: "was delivered" in alerts.program.log(), alerts.program.log)
         self.assertEqual(alerts.program.stop(), 0)
-        alerts.start()  # it remembers both
+        alerts.start()  # muster-alerts remembers both alerts.
         self.muster("cancel", waiting)
         first = alerts.wait("warned", 2)
         self.muster("parked", "delete", "--all")
         second = alerts.wait("warned", 3)
-        self.assertEqual([(one["over"], groups(one, "code")) for one in (first, second)],
+        self.assertEqual([(one["over"], group_fields(one, "code")) for one in (first, second)],
                          [(True, [("queue_full",)]), (True, [("parked_full",)])])
         self.assertNotEqual(first["id"], second["id"])
 
@@ -248,7 +249,7 @@ class Conditions(Case):
         alerts = Alerts(self.cluster, late={"on": "schedule.late", "for": "1s",
                                             "kind": ["often", "paused", "rare"]})
         alerts.start()
-        self.assertEqual(groups(alerts.wait("late"), "name", "kind"), [("often", "often")])
+        self.assertEqual(group_fields(alerts.wait("late"), "name", "kind"), [("often", "often")])
         ledger.start_scheduler(self.cluster, "scheduler")
         self.assertTrue(alerts.wait("late", 2)["over"])
 
@@ -262,16 +263,16 @@ class Conditions(Case):
         alerts = Alerts(self.cluster, down={"on": "broker.down", **AT_ONCE},
                         sick={"on": "broker.unhealthy", **AT_ONCE}, parked={"on": "job.parked"})
         alerts.start(f"--broker={other.endpoints['frontend']}", "--timeout=1s")
-        self.assertEqual(groups(alerts.wait("down"), "name"),
+        self.assertEqual(group_fields(alerts.wait("down"), "name"),
                          [(self.cluster.endpoints["frontend"],)])
         clock.set(time.time() - 3600)
         park(other, kind="there")
-        self.assertEqual(groups(alerts.wait("parked"), "kind"), [("there",)])
-        self.assertEqual(groups(alerts.wait("sick"), "code"), [("clock_jumped",)])
+        self.assertEqual(group_fields(alerts.wait("parked"), "kind"), [("there",)])
+        self.assertEqual(group_fields(alerts.wait("sick"), "code"), [("clock_jumped",)])
         self.cluster.start_broker()
         park(self.cluster, kind="here")
         other.restart_broker(shard=1)
-        self.assertEqual(groups(alerts.wait("parked", 2), "kind"), [("here",)])
+        self.assertEqual(group_fields(alerts.wait("parked", 2), "kind"), [("here",)])
         for rule in ("down", "sick"):
             wait_for(lambda rule=rule: alerts.messages(rule)[-1]["over"], f"the end of {rule}")
 
@@ -295,7 +296,8 @@ class Killed(Kills, Case):
         self.assertGreaterEqual(len(times), 1000)
 
         def untold() -> set[int]:
-            """A message is about `count` jobs in a row, from its timestamp on."""
+            """Returns the jobs that no message covers. A message covers `count` consecutive jobs,
+            from its timestamp on."""
             left = set(range(len(times)))
             for message in alerts.messages("parked"):
                 first = times.index(message["timestamp"])

@@ -1,5 +1,6 @@
-"""Broker, workers and submitters are killed while batches run. What the handlers recorded shows
-that each callback went once, none early, and that none is left. MUSTER_BATCHES sets how many."""
+"""Kills the broker, workers and submitters while batches run. The handlers' log must show that each
+callback ran once, none too early, and that none is left over. MUSTER_BATCHES sets the number of
+batches."""
 import collections
 import itertools
 import json
@@ -14,8 +15,8 @@ from lib.kills import KILLS, UNFINISHED, Kills
 from lib.main import main
 from lib.programs import bin_folder, wait_for
 
-ORDERS = int(os.environ.get("MUSTER_BATCHES") or 2 * KILLS) // 2  # each has two batches
-DELETE = 2  # PARKED's action
+ORDERS = int(os.environ.get("MUSTER_BATCHES") or 2 * KILLS) // 2  # Each order has two batches.
+DELETE = 2  # the action of a PARKED message that deletes jobs
 MEMBERS = (["one"], ["one", "doomed"], ["one", "grow"], ["one", "two", "flaky"], ["grow", "flaky"])
 
 
@@ -23,8 +24,9 @@ def members_of(order: int) -> list[str]:
     return [f"{order}/pay/{name}" for name in MEMBERS[order % len(MEMBERS)]]
 
 
-def lines_of(order: int) -> Iterator[str]:
-    """Two steps, one after the other, and a callback of each kind."""
+def job_lines_of(order: int) -> Iterator[str]:
+    """Yields the job lines of one order: a batch that pays, then one that ships, and a callback of
+    each kind."""
     pay, ship = f"{order}/pay", f"{order}/ship"
     jobs = {name: {"batch": pay, "max_attempts": 1 if name.endswith("doomed") else 25}
             for name in members_of(order)}
@@ -37,7 +39,8 @@ def lines_of(order: int) -> Iterator[str]:
 
 
 class Log:
-    """By the name of a job: its runs' IDs, and the lines of its first start and its first end."""
+    """The handlers' log by job name: the job ID of each run, and the line numbers of the first
+    start and the first end."""
 
     def __init__(self, lines: list[list[str]]) -> None:
         self.ids: dict[str, list[str]] = collections.defaultdict(list)
@@ -64,13 +67,14 @@ class BatchKills(Kills):
         return sum(queue[state] for queue in self.client.ask("QUEUES")[0]
                    for state in (*UNFINISHED, "completed", "cancelled"))
 
-    def kill_all_the_time(self) -> None:
-        """Each kill comes in the middle of a file. A killed submitter begins again at line 1."""
+    def kill_repeatedly(self) -> None:
+        """Kills a process in the middle of each file of jobs. A killed submitter starts again at
+        line 1."""
         workers = [self.start_worker() for _ in range(2)]
         victims = itertools.cycle(["submitter", 0, "broker", "submitter", 1, "broker"])
         for turn, victim in zip(range(KILLS), victims):
             orders = range(ORDERS * turn // KILLS, ORDERS * (turn + 1) // KILLS)
-            lines = [line for order in orders for line in lines_of(order)]
+            lines = [line for order in orders for line in job_lines_of(order)]
             cut = self.chance.randint(1, len(lines))
             enough = self.submitted() + self.chance.randint(1, cut)
             submitter = self.cluster.start_muster("submitter", *self.SUBMIT, stdin=subprocess.PIPE)
@@ -91,7 +95,8 @@ class BatchKills(Kills):
             self.assertEqual(submitter.wait(60), 0, submitter.tail())
 
     def all_ended(self) -> bool:
-        """Deletes the doomed jobs. Others are parked by their third loss, and are retried."""
+        """Returns whether all jobs have ended. Parked jobs that were meant to fail are deleted; the
+        others were parked by their third loss, and are retried."""
         for job in self.client.all_jobs(state="parked"):
             if job["args"].endswith("doomed"):
                 self.client.ask("PARKED", action=DELETE, ids=[wire.id_number(job["id"])])
@@ -101,11 +106,11 @@ class BatchKills(Kills):
         return not any(queue[state] for queue in self.client.ask("QUEUES")[0]
                        for state in UNFINISHED)
 
-    def judge_order(self, order: int, log: Log) -> None:
+    def check_order(self, order: int, log: Log) -> None:
         members = members_of(order)
         members += [name + "n" for name in members if name.endswith("grow")]
         doomed = [name for name in members if name.endswith("doomed")]
-        # What each callback waits for; None: it must not run.
+        # The jobs that each callback waits for. None means that the callback must not run.
         waits = {"ship": None if doomed else members, "clean": members, "alarm": doomed or None,
                  "report": None if doomed else [f"{order}/ship"]}
         if order in self.unlucky:
@@ -115,12 +120,14 @@ class BatchKills(Kills):
             self.assertEqual(name in log.end, before is not None, f"whether {name} has run")
             self.assertEqual(name in log.start, before is not None, f"whether {name} has started")
             for other in before or []:
-                if other not in doomed or other in log.end:  # its run may have been killed
+                # A doomed job has no end if its run was killed.
+                if other not in doomed or other in log.end:
                     self.assertLess(log.end.get(other, math.inf), log.start[name],
                                     f"{name} went before the end of {other}")
 
-    def judge_repeats(self, log: Log) -> None:
-        """A name is one job, which runs again only after a failure or a loss."""
+    def check_repeats(self, log: Log) -> None:
+        """Checks that each name belongs to one job, which ran again only after a failure or a
+        loss."""
         for name, ids in log.ids.items():
             self.assertEqual(len(set(ids)), 1, f"{name} was several jobs")
             if len(ids) > 1 and not name.endswith("doomed"):
@@ -130,15 +137,15 @@ class BatchKills(Kills):
 
     def test_kills(self) -> None:
         self.unlucky: set[int] = set()
-        self.kill_all_the_time()
+        self.kill_repeatedly()
         self.verify("blocked")
         wait_for(self.all_ended, lambda: f"all jobs ended: {self.json('queues')}", 120 + ORDERS)
         log = Log(self.cluster.handled())
         print(f"{2 * ORDERS} batches, {len(log.ids)} jobs in {sum(map(len, log.ids.values()))}"
               f" runs, {len(self.unlucky)} orders with a job parked by losses")
         for order in range(ORDERS):
-            self.judge_order(order, log)
-        self.judge_repeats(log)
+            self.check_order(order, log)
+        self.check_repeats(log)
         failed = 2 * sum("doomed" in MEMBERS[order % len(MEMBERS)] for order in range(ORDERS))
         totals = self.client.ask("BATCHES", totals=1)[0]
         self.assertEqual((totals["completed"], totals["failed"]), (2 * ORDERS - failed, failed))

@@ -1,5 +1,5 @@
-"""What operators do to the data directory: another shard, files that root has left, folders that
-nobody may read."""
+"""Tests how the broker copes with what operators do to its data directory: another shard number,
+files left by root, and folders that it may not read."""
 import os
 import pwd
 import re
@@ -15,8 +15,8 @@ from lib.programs import bin_folder, wait_for
 NOBODY = pwd.getpwnam("nobody")
 
 
-def mounts():
-    """Flags with which unshare lets us mount; None: it does not."""
+def unshare_flags_for_mounting():
+    """Returns the flags with which unshare allows mounting here, or None if there are none."""
     for flags in (["-m"], ["-Urm"]):
         if subprocess.run(["unshare", *flags, "mount", "-t", "tmpfs", "none", "/mnt"],
                           capture_output=True, check=False).returncode == 0:
@@ -24,7 +24,7 @@ def mounts():
     return None
 
 
-MOUNTS = mounts()
+MOUNTS = unshare_flags_for_mounting()
 
 
 class DataDirectory(Case):
@@ -34,14 +34,15 @@ class DataDirectory(Case):
         return bin_folder() / "musterd"
 
     def musterd(self, *flags, user=None):
-        """Runs it to its end: (status, stdout, stderr)."""
+        """Runs musterd to its end, and returns (status, stdout, stderr)."""
         done = subprocess.run([self.program(), *map(str, flags)], capture_output=True,
                               text=True, timeout=60, check=False, user=user,
                               env={**os.environ, "ASAN_OPTIONS": "exitcode=99"})
         return done.returncode, done.stdout, done.stderr
 
-    def refused(self, *words, user=None, **settings):
-        """It does not start, in a way that no supervisor starts it again."""
+    def assert_start_refused(self, *words, user=None, **settings):
+        """Asserts that the broker refuses to start, and names all `words`. Status 2 keeps a
+        supervisor from restarting it."""
         status, out, err = self.musterd(*self.cluster.broker_command(**settings)[1:], user=user)
         self.assertEqual((status, out), (2, ""), err)
         for word in words:
@@ -49,18 +50,18 @@ class DataDirectory(Case):
 
 
 class Shard(DataDirectory):
-    def serve(self, shard):
-        """A broker of this shard takes a job, and stops."""
+    def run_broker_once(self, shard):
+        """Starts a broker with this shard number, submits a job, and stops the broker."""
         self.cluster.endpoints = dict(ANYWHERE)
         self.cluster.start_broker(shard=shard)
         self.submit("work")
         self.assertEqual(self.cluster.broker.stop(), 0)
 
     def test_another_is_refused(self):
-        self.serve(5)
+        self.run_broker_once(5)
         for shard in (0, 4, 6, None):
-            self.refused("--shard 5", "shard: 5", str(self.cluster.data), shard=shard)
-        self.serve(5)
+            self.assert_start_refused("--shard 5", "shard: 5", str(self.cluster.data), shard=shard)
+        self.run_broker_once(5)
         self.assertIn(", shard 5\n", self.musterd("--verify", "--data", self.cluster.data)[1])
 
     def test_a_restore_keeps_it(self):
@@ -72,8 +73,8 @@ class Shard(DataDirectory):
         status, out, err = self.musterd("--restore", backup, "--data", self.cluster.data)
         self.assertEqual(status, 0, err)
         self.assertIn("shard 7", out)
-        self.refused("--shard 7", shard=None)
-        self.serve(7)
+        self.assert_start_refused("--shard 7", shard=None)
+        self.run_broker_once(7)
 
     def test_without_jobs_it_may_change(self):
         for shard in (9, 3, 200):
@@ -82,13 +83,13 @@ class Shard(DataDirectory):
             self.cluster.client().ask("QUEUES")
             self.muster("pause", "none", status=3)
             self.assertEqual(self.cluster.broker.stop(), 0)
-        self.serve(1)
-        self.refused("--shard 1", shard=200)
+        self.run_broker_once(1)
+        self.assert_start_refused("--shard 1", shard=200)
 
 
 @unittest.skipIf(os.geteuid(), "only root makes files that others cannot use")
 class Owners(DataDirectory):
-    """The broker is a service of its own user, and root looks after it."""
+    """The broker runs as a service user, and root does the maintenance."""
 
     def setUp(self):
         super().setUp()
@@ -97,15 +98,15 @@ class Owners(DataDirectory):
         os.chown(self.cluster.data, NOBODY.pw_uid, NOBODY.pw_gid)
 
     def program(self):
-        """A copy, since the other user may be unable to enter the clone."""
+        """Returns a copy of musterd, because the service user may be unable to enter the clone."""
         copy = self.cluster.folder / "musterd"
         return copy if copy.exists() else shutil.copy(super().program(), copy)
 
-    def owners(self):
+    def file_owners(self):
         return {path.name: path.stat().st_uid for path in self.cluster.data.iterdir()}
 
     def serve_as_nobody(self):
-        """A broker of the directory's owner starts."""
+        """Checks that a broker starts as the user `nobody`, who owns the directory."""
         place = self.cluster.data
         run = subprocess.Popen([self.program(), *self.cluster.broker_command()[1:]], text=True,
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, user="nobody",
@@ -115,11 +116,11 @@ class Owners(DataDirectory):
             run.terminate()
             self.assertIn("ready", line, run.stderr.read())
             self.assertEqual(run.wait(20), 0)
-        self.assertEqual(set(self.owners().values()), {NOBODY.pw_uid}, place)
+        self.assertEqual(set(self.file_owners().values()), {NOBODY.pw_uid}, place)
 
     def test_files_of_root(self):
-        """Whatever root runs here, the service can start after it."""
-        self.cluster.start_broker()  # by mistake
+        """Whatever root runs on the data directory, the service can still start afterwards."""
+        self.cluster.start_broker()  # Root starts a broker by mistake.
         self.submit("work")
         backup = self.cluster.folder / "backup"
         self.muster("backup", backup)
@@ -136,14 +137,17 @@ class Owners(DataDirectory):
         self.serve_as_nobody()
 
     def test_what_nobody_may_use(self):
-        """The user that it runs as cannot read or write there: a person has to look."""
+        """The broker refuses to start if its user cannot read or write a file, and says how to mend
+        that."""
         self.serve_as_nobody()
         for name in ("lock", "lock.mdb", "data.mdb", "."):
             os.chown(self.cluster.data / name, 0, 0)
-            self.refused(str(self.cluster.data), "user 0", f"chown -R {NOBODY.pw_uid} ",
-                         user="nobody")
+            self.assert_start_refused(str(self.cluster.data), "user 0",
+                                      f"chown -R {NOBODY.pw_uid} ",
+                                      user="nobody")
             os.chown(self.cluster.data / name, NOBODY.pw_uid, NOBODY.pw_gid)
-        self.refused("/root/", "Permission denied", user="nobody", data="/root/muster/data")
+        self.assert_start_refused("/root/", "Permission denied", user="nobody",
+                                  data="/root/muster/data")
         os.chown(self.cluster.data, 0, 0)
         self.assertIn("Permission denied",
                       self.musterd("--verify", "--data", self.cluster.data, user="nobody")[2])
@@ -151,7 +155,7 @@ class Owners(DataDirectory):
         self.serve_as_nobody()
 
     def test_nothing_can_be_written(self):
-        """A data directory on a filesystem that is read-only: not served, but verified."""
+        """A data directory on a read-only filesystem cannot be served, but can be verified."""
         self.cluster.start_broker()
         self.submit("work")
         self.assertEqual(self.cluster.broker.stop(), 0)
@@ -168,10 +172,11 @@ class Owners(DataDirectory):
 
 
 class Places(DataDirectory):
-    """Backups in folders that do not last. The broker has mounts of its own, as a service has."""
+    """Tests backups into folders that do not last. The broker has private mounts, as a systemd
+    service has."""
 
-    def start_inside(self, mount, **environment):
-        """A broker that sees such a mount."""
+    def start_with_mount(self, mount, **environment):
+        """Starts a broker in a mount namespace in which the shell command `mount` has run."""
         plain = self.cluster.broker_command
         self.cluster.broker_command = lambda **settings: [
             "unshare", *MOUNTS, "sh", "-c", f'{mount} && exec "$@"', self.cluster.folder,
@@ -180,7 +185,7 @@ class Places(DataDirectory):
         self.cluster.start_broker()
         self.submit("work")
 
-    def refused_backup(self, place):
+    def assert_backup_refused(self, place):
         answer = self.muster("--json", "backup", place, status=5)
         self.assertEqual(answer.error()["code"], "invalid")
         self.assertIn("private to the broker's service", answer.error()["error"])
@@ -189,27 +194,29 @@ class Places(DataDirectory):
     def test_private_tmp(self):
         private = self.cluster.folder / "systemd-private-1-musterd.service-2"
         private.mkdir()
-        self.start_inside(f'mount --bind "$0/{private.name}" /var/tmp')
-        self.refused_backup("/var/tmp/backup")
+        self.start_with_mount(f'mount --bind "$0/{private.name}" /var/tmp')
+        self.assert_backup_refused("/var/tmp/backup")
         self.assertEqual(list(private.iterdir()), [])
         self.muster("backup", self.cluster.folder / "backup")
 
     @unittest.skipUnless(MOUNTS, "nothing may be mounted here")
     def test_private_memory(self):
-        """A tmpfs of the service alone, whose other mounts follow the host's."""
+        """A backup is refused on a tmpfs that only the service sees, while its other mounts follow
+        the host's."""
         place = self.cluster.folder / "memory"
         place.mkdir()
-        self.start_inside('mount --make-shared / && mount --rbind / /mnt && '
-                          'mount --make-slave / && mount -t tmpfs none "$0/memory"')
-        self.refused_backup(place / "backup")
+        self.start_with_mount('mount --make-shared / && mount --rbind / /mnt && '
+                              'mount --make-slave / && mount -t tmpfs none "$0/memory"')
+        self.assert_backup_refused(place / "backup")
         self.muster("backup", self.cluster.folder / "backup")
 
     @unittest.skipUnless(MOUNTS, "nothing may be mounted here")
     def test_in_memory(self):
-        """It is there as long as the machine runs, which may be what is wanted: it is said."""
+        """A backup on a tmpfs lasts until a reboot. That may be intended, so it only gets a
+        warning."""
         place = self.cluster.folder / "memory"
         place.mkdir()
-        self.start_inside('mount -t tmpfs none "$0/memory"')
+        self.start_with_mount('mount -t tmpfs none "$0/memory"')
         self.assertIn("in memory", self.muster("backup", place / "one").err)
         self.assertTrue(self.json("backup", place / "two")["in_memory"])
         self.assertFalse(self.json("backup", self.cluster.folder / "three")["in_memory"])
@@ -219,7 +226,7 @@ class Places(DataDirectory):
         place.mkdir()
         self.cluster.environment["RUNTIME_DIRECTORY"] = str(place)
         self.cluster.start_broker()
-        self.refused_backup(place / "backup")
+        self.assert_backup_refused(place / "backup")
         self.assertEqual(list(place.iterdir()), [])
         self.muster("backup", self.cluster.folder / "runs")
 
@@ -233,7 +240,7 @@ class Compact(DataDirectory):
         kept = self.submit("work")
         file = self.cluster.data / "data.mdb"
         self.muster("cancel", "--kind", "gone")
-        self.assertEqual(self.compact(), 3)  # in use
+        self.assertEqual(self.compact(), 3)  # The directory is in use.
         self.assertEqual(self.cluster.broker.stop(), 0)
         before = file.stat().st_size
         (self.cluster.data / "data.mdb.unfinished").write_text("of one that was killed")
@@ -257,8 +264,8 @@ class Compact(DataDirectory):
         self.assertEqual(self.musterd("--compact", "--verify", "--data", self.cluster.data)[0], 2)
         file = self.cluster.data / "data.mdb"
         text = bytearray(file.read_bytes())
-        for row in list(re.finditer(b"format", text)):  # free pages have old ones
-            text[row.start() + 8] ^= 1  # in its checksum
+        for row in list(re.finditer(b"format", text)):  # Free pages hold old copies of the row.
+            text[row.start() + 8] ^= 1  # This damages the row's checksum.
         file.write_bytes(text)
         self.assertEqual(self.compact(), 3)
         self.assertEqual(file.read_bytes(), text)
@@ -268,7 +275,7 @@ class Compact(DataDirectory):
 
 
 class Crashed(DataDirectory):
-    """The last jobs are only in the log."""
+    """The broker has crashed, and its last jobs are only in the write-ahead log."""
 
     def setUp(self):
         super().setUp()
@@ -276,7 +283,7 @@ class Crashed(DataDirectory):
         self.jobs = [self.submit("work") for _ in range(3)]
         self.cluster.broker.kill()
 
-    def files(self):
+    def read_data_files(self):
         return [(self.cluster.data / name).read_bytes() for name in ("data.mdb", "data.wal")]
 
     def expect_jobs(self):
@@ -284,10 +291,10 @@ class Crashed(DataDirectory):
         self.assertEqual([job["id"] for job in self.json("list")], self.jobs)
 
     def test_verify_and_compact(self):
-        before = self.files()
+        before = self.read_data_files()
         status, out, _ = self.musterd("--verify", "--data", self.cluster.data)
         self.assertEqual((status, "3 ready" in out), (0, True), out)
-        self.assertTrue(self.files() == before)
+        self.assertTrue(self.read_data_files() == before)
         self.assertEqual(self.musterd("--compact", "--data", self.cluster.data)[0], 0)
         self.assertFalse((self.cluster.data / "data.wal").exists())
         self.expect_jobs()
@@ -319,12 +326,12 @@ class Crashed(DataDirectory):
         self.expect_jobs()
 
     def expect_refusal(self, problem):
-        before = self.files()
+        before = self.read_data_files()
         for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
             status, out, err = self.musterd("--data", self.cluster.data, *flags)
             self.assertEqual(status, 3, err)
             self.assertIn(problem, out + err)
-        self.assertTrue(self.files() == before)
+        self.assertTrue(self.read_data_files() == before)
 
     def test_an_empty_data_file_is_refused(self):
         file, away = self.cluster.data / "data.mdb", self.cluster.folder / "away"
@@ -338,7 +345,7 @@ class Crashed(DataDirectory):
         self.expect_jobs()
 
     def test_an_empty_data_file_without_a_log(self):
-        """The first two releases leave it if their first start is cut."""
+        """The first two releases leave an empty data file if their first start is interrupted."""
         (self.cluster.data / "data.wal").unlink()
         os.truncate(self.cluster.data / "data.mdb", 0)
         (self.cluster.data / "data.mdb.moved").touch()
@@ -355,13 +362,15 @@ class Crashed(DataDirectory):
 
     def test_a_torn_write_is_reported(self):
         self.assertNotIn("data.wal", self.cluster.start_broker().log())
-        self.jobs.append(self.submit("work"))  # the first commit goes to the data file
+        # The first commit goes to the data file, not the log.
+        self.jobs.append(self.submit("work"))
         self.submit("work", f'"{"x" * 2000}"')
         self.cluster.broker.kill()
         log = self.cluster.data / "data.wal"
         content = bytearray(log.read_bytes())
         sector = content.index(b"x" * 2000) // 512 * 512 + 512
-        content[sector:] = content[-1:] * (len(content) - sector)  # as it was before the write
+        # Imitate a torn write: the last sectors keep their old content.
+        content[sector:] = content[-1:] * (len(content) - sector)
         log.write_bytes(content)
         copy = shutil.copytree(self.cluster.data, self.cluster.folder / "copy")
         for flag in "--verify", "--compact":
@@ -372,9 +381,9 @@ class Crashed(DataDirectory):
 
 
 class WithoutLog(DataDirectory):
-    """The broker says why it has none, and loses nothing."""
+    """A broker that cannot have a write-ahead log says why, and loses nothing."""
 
-    def expect_to_go_on(self, reason, jobs):
+    def expect_to_run_without_log(self, reason, jobs):
         wait_for(lambda: re.search(f"warn .*no write-ahead log.*{reason}",
                                    self.cluster.broker.log()), "the warning")
         jobs.append(self.submit("work"))
@@ -386,7 +395,7 @@ class WithoutLog(DataDirectory):
         self.cluster.start_broker().stop()
         (self.cluster.data / "data.wal").mkdir()
         self.cluster.start_broker()
-        self.expect_to_go_on("data.wal: File exists", [])
+        self.expect_to_run_without_log("data.wal: File exists", [])
 
     def test_it_is_lost_while_in_use(self):
         log, other, jobs = self.cluster.data / "data.wal", self.cluster.folder / "other", []
@@ -395,7 +404,7 @@ class WithoutLog(DataDirectory):
         for lose in (log.unlink, lambda: os.truncate(log, 0), lambda: other.replace(log)):
             jobs += [self.submit("work") for _ in range(2)]
             lose()
-            self.expect_to_go_on("was deleted", jobs)
+            self.expect_to_run_without_log("was deleted", jobs)
 
 
 READER = """
@@ -411,28 +420,28 @@ signal.pause()
 
 
 class Readers(DataDirectory):
-    """Another program reads the data, as mdb_copy does: no page that it may see is used again."""
+    """While another program reads the data, as mdb_copy does, no page that it may see is reused."""
 
     settings = {"retain-jobs": 100}
 
-    def turn_over(self):
-        """Jobs come and go; what the data file has grown to."""
+    def churn_jobs(self):
+        """Submits and cancels 500 jobs, and returns how many bytes the data then uses on disk."""
         self.cluster.client().submit("work", [b"\xc5\x03\xe8" + b"x" * 1000] * 500)
         self.muster("cancel", "--all")
         return self.json("stats")["disk_used_bytes"]
 
     def test_one_that_was_killed(self):
         self.cluster.start_broker()
-        usual = max(self.turn_over() for _ in range(4))
+        usual = max(self.churn_jobs() for _ in range(4))
         reader = self.cluster.start("reader", [sys.executable, "-c", READER, self.cluster.data])
         wait_for(lambda: "reads" in reader.out(), "the reader")
-        held = max(self.turn_over() for _ in range(4))
+        held = max(self.churn_jobs() for _ in range(4))
         self.assertGreater(held, usual)
         reader.kill()
         sizes = [held]
 
         def steady():
-            sizes.append(self.turn_over())
+            sizes.append(self.churn_jobs())
             return len(sizes) > 8 and sizes[-1] == sizes[-6]
         wait_for(steady, "a file that grows no more")
 

@@ -1,5 +1,5 @@
-"""Broker and workers are killed while limits bind. What the handlers recorded shows that no limit
-was exceeded and no order broken, and that every job ran."""
+"""Kills the broker and workers while limits hold jobs back. The handlers' log must show that no
+limit was exceeded, that ordered jobs kept their order, and that every job ran."""
 import collections
 import dataclasses
 import itertools
@@ -11,17 +11,18 @@ from lib.kills import KILLS, UNFINISHED, Kills
 from lib.main import main
 from lib.programs import wait_for
 
-BACKLOG = 8  # jobs of each queue that have not completed, at a kill
+BACKLOG = 8  # how many unfinished jobs each queue has at a kill
 BURST = 2
-TICK_S = 0.01  # of the handlers' clock
+TICK_S = 0.01  # the resolution of the handlers' clock
 
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    """A queue with one kind of the same name. With groups, the limits are those of each."""
+    """The limits of one queue, which has one kind of the same name. With groups, the limits apply
+    to each group."""
     concurrency: int
     rate: int = 0
-    scope: tuple = ()  # flags of `muster limit set`; empty: the options are the limit
+    scope: tuple = ()  # flags for `muster limit set`; empty if the jobs' options set the limit
     groups: int = 0
     options: tuple = ()
 
@@ -42,10 +43,10 @@ class Run:
     group: str
     number: int
     seconds: float
-    start: int  # lines of the log
-    end: int | None = None  # None: it was killed
+    start: int  # the number of the log line at which the run started
+    end: int | None = None  # None if the run was killed
     completed: bool = False
-    lost: bool = False  # it was killed, or its result did not count: the job ran again
+    lost: bool = False  # The run was killed or its result did not count, so the job ran again.
 
 
 def read_runs(lines):
@@ -62,14 +63,16 @@ def read_runs(lines):
     return list(runs.values())
 
 
-def most_at_once(runs):
-    """Limits count only runs whose lease holds."""
+def peak_concurrency(runs):
+    """Returns the peak number of concurrent runs. Lost runs are left out, because limits count only
+    runs whose lease holds."""
     steps = [step for run in runs if not run.lost for step in ((run.start, 1), (run.end, -1))]
     return max(itertools.accumulate(change for _, change in sorted(steps)))
 
 
-def most_beyond_rate(runs, rate):
-    """The largest number of starts in any time t, less rate * t."""
+def peak_excess_over_rate(runs, rate):
+    """Returns how far the starts exceeded the rate: the maximum, over all intervals t, of the
+    number of starts minus rate * t."""
     behind, most = math.inf, 0
     for count, seconds in enumerate(sorted(run.seconds for run in runs)):
         behind = min(behind, count - rate * seconds)
@@ -83,8 +86,9 @@ class LimitKills(Kills):
         return self.cluster.start_worker(kinds=kinds, queues=LOADS, slots=8,
                                          name=f"w{self.cluster.started}")
 
-    def fill_up(self):
-        """Notes the number of each job under its queue and group."""
+    def refill_queues(self):
+        """Submits jobs until each queue has its backlog, and records their numbers by queue and
+        group."""
         done = {(run.queue, run.number) for run in read_runs(self.cluster.handled())
                 if run.completed}
         for queue, load in LOADS.items():
@@ -101,16 +105,17 @@ class LimitKills(Kills):
                             *load.options, "--file=-", stdin="\n".join(lines))
 
     def all_completed(self):
-        """The third loss parks a job, and an ordered one then holds up its group."""
+        """Returns whether all jobs have completed. Retries those that their third loss has parked,
+        because an ordered one would hold up its group."""
         queues = self.client.ask("QUEUES")[0]
         if any(queue["parked"] for queue in queues):
             self.muster("parked", "retry", "--all")
         return not any(queue[state] for queue in queues for state in UNFINISHED)
 
-    def kill_all_the_time(self):
+    def kill_repeatedly(self):
         workers = [self.start_worker() for _ in range(2)]
         for victim in itertools.islice(itertools.cycle([0, None, 1, None]), KILLS):
-            self.fill_up()
+            self.refill_queues()
             lines = len(self.cluster.handled()) + self.chance.randrange(1, 20)
             wait_for(lambda lines=lines: len(self.cluster.handled()) >= lines
                      or self.all_completed(), "handlers go on", 60)
@@ -120,11 +125,12 @@ class LimitKills(Kills):
                 workers[victim].kill()
                 workers[victim] = self.start_worker()
 
-    def judge(self, load, runs, submitted):
-        """The runs under one limit."""
-        self.assertLessEqual(most_at_once(runs), load.concurrency)
-        if load.rate:  # those that are handed out may be slow to note their start
-            self.assertLessEqual(most_beyond_rate(runs, load.rate), BURST + load.concurrency)
+    def check_runs(self, load, runs, submitted):
+        """Checks the runs that fall under one limit."""
+        self.assertLessEqual(peak_concurrency(runs), load.concurrency)
+        # Runs that were handed out may log their start late, so the bound allows for them.
+        if load.rate:
+            self.assertLessEqual(peak_excess_over_rate(runs, load.rate), BURST + load.concurrency)
         completed = [run.number for run in runs if run.completed and not run.lost]
         if runs[0].queue == "index":
             self.assertEqual(completed[-1], submitted[-1], "the last change was missed")
@@ -141,16 +147,16 @@ class LimitKills(Kills):
             rate = [f"--rate={load.rate}/s", f"--burst={BURST}"] if load.rate else []
             if load.scope:
                 self.muster("limit", "set", *load.scope, f"--concurrency={load.concurrency}", *rate)
-        self.kill_all_the_time()
+        self.kill_repeatedly()
         self.verify("blocked")
         wait_for(self.all_completed, lambda: f"all jobs completed: {self.json('queues')}", 120)
         runs = read_runs(self.cluster.handled())
         for (queue, group), submitted in sorted(self.submitted.items()):
             own = [run for run in runs if (run.queue, run.group) == (queue, group)]
             print(f"{queue} {group}: {len(submitted)} submits, {len(own)} runs,"
-                  f" {sum(run.lost for run in own)} lost, at most {most_at_once(own)} at once")
+                  f" {sum(run.lost for run in own)} lost, at most {peak_concurrency(own)} at once")
             with self.subTest(queue=queue, group=group):
-                self.judge(LOADS[queue], own, submitted)
+                self.check_runs(LOADS[queue], own, submitted)
         for queue in LOADS:
             self.assertEqual([group for group in self.json("groups", queue)
                               if group["active"] or group["blocked"]], [])

@@ -9,7 +9,7 @@ from lib.lmdb_file import PAGE, newer_meta
 from lib.main import main
 from lib.programs import bin_folder
 from lib.salvage import (BEFORE, BLOCK, FILES, Salvaging, build_store, flipped, jobs_with,
-                         spoil_args, zeroed)
+                         corrupt_args, zeroed)
 
 
 def setUpModule():
@@ -21,7 +21,7 @@ class Rows(Salvaging):
         victims = [jobs_with(**fields)[40] for fields in (
             {"kind": "mail.send", "state": "ready"}, {"kind": "remind"}, {"kind": "crm.call"},
             {"kind": "mail.send", "state": "parked"}, {"kind": "sync.pull", "blocked": True})]
-        self.salvage(mdb=spoil_args(*victims))
+        self.salvage(mdb=corrupt_args(*victims))
         self.assertEqual(self.lost, {job["id"] for job in victims})
         self.assertEqual(self.report.named, self.lost)
         self.assertEqual(self.after.batches, BEFORE.batches)
@@ -40,7 +40,7 @@ class Rows(Salvaging):
 
     def test_only_the_key_of_a_lost_job_is_free(self):
         lost, kept = jobs_with(kind="crm.call")[10:12]
-        self.salvage(mdb=spoil_args(lost))
+        self.salvage(mdb=corrupt_args(lost))
         for job, is_new in ((lost, True), (kept, False)):
             again = self.submit("crm.call", json.dumps(job["args"]),
                                 "--idempotency-key", f"call-{job['args']['number']}")
@@ -58,7 +58,7 @@ class Rows(Salvaging):
         self.assertNotEqual(again, victim["id"])
 
     def test_a_batch_that_lost_a_member_fails_and_its_callback_waits_for_a_person(self):
-        self.salvage(mdb=spoil_args(jobs_with(batch="import-5")[7]))
+        self.salvage(mdb=corrupt_args(jobs_with(batch="import-5")[7]))
         self.assertIn("batch import-5 lacks 1 of its 399 members", self.said)
         callbacks = {name: jobs_with(after=[name])[0]["id"] for name in ("import-5", "import-6")}
         worker = self.cluster.raw_worker(queues=["import"], slots=200, credit=200)
@@ -149,14 +149,14 @@ class Use(Salvaging):
         advice = "--salvage"
         for changed in ({"wal": None}, {"wal": flipped(FILES["data.wal"], BLOCK + 30)},
                         {"mdb": b""}, {"mdb": None}, {"mdb": data[:len(data) // 2]},
-                        {"mdb": zeroed(data, root, PAGE)}, {"mdb": spoil_args(ready)}):
+                        {"mdb": zeroed(data, root, PAGE)}, {"mdb": corrupt_args(ready)}):
             self.put_files(**changed)
             for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
                 self.assertIn(advice, self.musterd(*flags, status=3))
 
     def test_so_does_a_broker_that_meets_the_damage_later(self):
         victim = jobs_with(kind="remind")[500]
-        self.put_files(mdb=spoil_args(jobs_with(kind="mail.send", state="parked")[0], victim))
+        self.put_files(mdb=corrupt_args(jobs_with(kind="mail.send", state="parked")[0], victim))
         broker = self.cluster.start("musterd", self.cluster.broker_command())
         self.assertEqual(broker.wait(), 1)
         self.paste(re.search(r"run: ([^\"]+)", broker.log())[1])
@@ -183,7 +183,7 @@ class Use(Salvaging):
         self.assertIn("is in use", self.musterd("--salvage", status=3))
 
     def test_it_can_be_killed_at_any_step_and_run_again(self):
-        self.put_files(mdb=spoil_args(jobs_with(kind="remind")[0]))
+        self.put_files(mdb=corrupt_args(jobs_with(kind="remind")[0]))
         data = self.cluster.data
         for sign in ("salvaging/remains.mdb", "salvaging/data.mdb", "damaged-1"):
             run = self.cluster.start("salvage", [bin_folder() / "musterd", "--salvage",
@@ -201,8 +201,9 @@ class Use(Salvaging):
 
 
 class LiveCopy(Salvaging):
-    def work(self, client, worker, number):
-        """One message of jobs comes, too large for the log, and most of them complete."""
+    def submit_and_complete(self, client, worker, number):
+        """Submits jobs in one message that is too large for the log, and completes most of them.
+        Returns their args by ID."""
         args = [{"round": number, "job": job, "text": "x" * 300} for job in range(400)]
         ids = client.submit("live", args, queue="live")
         worker.credit(300)
@@ -222,7 +223,7 @@ class LiveCopy(Salvaging):
             while part := file.read(256 * PAGE):
                 parts.append(part)
                 if len(parts) <= 10:
-                    args.update(self.work(client, worker, len(parts)))
+                    args.update(self.submit_and_complete(client, worker, len(parts)))
         log = (self.cluster.data / "data.wal").read_bytes()
         self.cluster.broker.kill()
         self.put_files(mdb=b"".join(parts), wal=log)

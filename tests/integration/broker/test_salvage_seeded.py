@@ -1,5 +1,5 @@
-"""musterd --salvage after damage at seeded places. MUSTER_DAMAGES sets their number, and
-MUSTER_SEED the first seed; the run prints what they cost."""
+"""Tests musterd --salvage after damage at random places. MUSTER_DAMAGES sets the number of damages,
+and MUSTER_SEED the first seed. The test prints what the damages have cost."""
 import collections
 import os
 import random
@@ -19,7 +19,7 @@ def setUpModule():
 
 class Seeded(Salvaging):
     def damage(self, chance):
-        """Returns the name of the damage, and the file that has it."""
+        """Damages a file at random. Returns a description, and {file: its damaged content}."""
         sort = chance.choice(("bit", "page", "cut"))
         name = "wal" if chance.random() < 0.1 else "mdb"
         data = FILES[f"data.{name}"]

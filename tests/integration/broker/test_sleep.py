@@ -1,4 +1,4 @@
-"""Programs on a machine that is suspended: what was due meanwhile comes as soon as it wakes."""
+"""After the machine was suspended, whatever became due meanwhile happens as soon as it wakes."""
 import os
 
 from lib.cluster import Case, Cluster
@@ -6,11 +6,13 @@ from lib.main import main
 from lib.programs import bin_folder, preloaded, wait_for
 
 HOUR = 3600
-SOON = 15  # seconds, on a busy machine; what is late by its sleep comes after half an hour
+# Seconds, enough for a busy machine. A timer that ignores the suspension fires half an hour late.
+SOON = 15
 
 
 class Machine(Cluster):
-    """All its programs have clocks that go on, or stand still, for as long as the test says."""
+    """A cluster on a machine whose suspension the test simulates, by faking the programs'
+    clocks."""
 
     def __init__(self):
         super().__init__()
@@ -43,7 +45,7 @@ class Sleep(Case):
         self.assertEqual(self.json("stats")["lapses"], 0)
 
     def test_schedules(self):
-        """The scheduler fires the time that has passed, too."""
+        """After the suspension, the scheduler fires the run whose time has passed."""
         self.muster("schedule", "put", "hourly", "--every", "1h", "--kind", "nobody")
         self.cluster.start_muster("scheduler", "scheduler").wait_ready("ready")
         self.assertEqual(self.json("list"), [])

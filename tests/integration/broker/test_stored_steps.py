@@ -1,4 +1,4 @@
-"""Steps and signals outlast their broker: a kill, a backup, a compaction and a salvage."""
+"""Steps and signals survive a kill of the broker, a backup, a compaction and a salvage."""
 from typing import Any
 
 import msgpack
@@ -7,13 +7,13 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 
-DONE, WAIT = 1, 2  # a state and a type of steps
+DONE, WAIT = 1, 2  # the step state "done" and the step type "wait"
 DAY_MS = 86_400_000
 LARGE = "large " * 2000  # more than a page of the data file
 
 
 class WithSteps(Case):
-    """Jobs with steps that are asleep, running, parked and completed."""
+    """Sets up four jobs with steps: one asleep, one running, one parked and one completed."""
 
     broker_first = False
     settings = {"lease": "10m", "disk-reserve": "1MiB"}
@@ -24,7 +24,8 @@ class WithSteps(Case):
         return body
 
     def start_job(self, client: wire.Client, queue: str, outcome: int | None) -> int:
-        """Its steps are `charge`, `large`, a signal `early`, and an open wait `approved`."""
+        """Starts a job with the steps `charge` and `large`, the signal `early`, and the open wait
+        `approved`."""
         [job] = client.submit("order", queue=queue)
         worker = self.cluster.raw_worker(queues=[queue], slots=1, credit=1)
         run = {"id": job, "run": worker.jobs(1)[job]}
@@ -53,14 +54,15 @@ class WithSteps(Case):
         return {queue: found[job].get("steps") for queue, job in self.jobs.items()}
 
     def replay(self, queue: str) -> dict[str, Any]:
-        """The values that the next run of the queue's job reads, by name."""
+        """Returns the step results, by name, that the next run of this queue's job reads."""
         job = self.jobs[queue]
         run = self.cluster.raw_worker(queues=[queue], slots=1, credit=1).jobs(1)[job]
         return {step["name"]: step["result"]
                 for step in self.ask(self.cluster.client(), "STEPS", id=job, run=run)}
 
     def assert_kept(self) -> None:
-        """Signals are still recognized, and one wakes the job that is asleep."""
+        """Asserts that the steps are unchanged, that signals are still recognized as duplicates,
+        and that a signal wakes the sleeping job."""
         self.assertEqual(self.steps(), self.before)
         client = self.cluster.client()
         for job in self.jobs.values():
@@ -70,7 +72,7 @@ class WithSteps(Case):
                                                  "early": True, "approved": True})
 
     def run_musterd(self, *flags: str, status: int = 0, **settings: Any) -> str:
-        """Runs it to its end, and returns all that it has printed."""
+        """Runs musterd to its end, and returns all that it has printed."""
         name = f"musterd-{self.cluster.started}"
         command = self.cluster.placed("musterd", self.cluster.broker_command(**settings))
         program = self.cluster.start(name, [*command, *flags])
@@ -131,7 +133,7 @@ class Kept(WithSteps):
         self.cluster.broker.stop()
         self.cluster.start_broker()
         client = self.cluster.client()
-        client.submit("plain")  # the first commits go to data.mdb
+        client.submit("plain")  # The first commits go to data.mdb, not to the log.
         self.ask(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
         self.cluster.broker.kill()
         (self.cluster.data / "data.wal").unlink()

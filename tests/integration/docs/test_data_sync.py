@@ -1,7 +1,5 @@
-"""The example data-sync: through kills, faults and changes its table becomes what the API has, no
-checkpoint runs backwards, and hardly a page is fetched twice.
-
-test_data_sync.py BIN_FOLDER"""
+"""Tests the example data-sync. Despite kills, faults and changes, its table ends up equal to the
+API's data, no checkpoint goes backwards, and few pages are fetched twice."""
 import contextlib
 import json
 import os
@@ -30,16 +28,16 @@ KILLS = 10
 FIELDS = ("id", "name", "price")
 
 
-def have(*programs):
+def skip_without(*programs):
     return unittest.skipUnless(all(map(shutil.which, programs)), f"needs {', '.join(programs)}")
 
 
-def rows(path):
+def table_rows(path):
     with contextlib.closing(sqlite3.connect(path)) as db:
         return {row[0]: row for row in db.execute("SELECT id, name, price FROM item")}
 
 
-def items(api):
+def api_rows(api):
     return {key: tuple(item[field] for field in FIELDS) for key, item in api.items.items()}
 
 
@@ -47,7 +45,7 @@ Answer.log_message = lambda *_: None
 
 
 class Sync:
-    """What holds for the program in each language."""
+    """The tests that the example must pass in each language."""
 
     program = None
 
@@ -65,7 +63,7 @@ class Sync:
         return api
 
     def start(self, name="worker-1", folder="."):
-        """Tables are files of the folder."""
+        """Starts a worker that runs the example in `folder`, where its tables are files."""
         (self.cluster.folder / folder).mkdir(exist_ok=True)
         command = f'cd {folder} && echo start $$ >>"$HANDLER_LOG" && exec {self.program}'
         return self.cluster.start_worker(name=name, kinds={"data.sync": command})
@@ -74,24 +72,26 @@ class Sync:
         args = json.dumps({"url": api.url, "table": "items.db"})
         return self.submit("data.sync", args, "--backoff", backoff)
 
-    def record(self, job):
+    def wait_for_result(self, job):
         return self.wait_state(job, "completed", timeout=60)["result"]
 
     @staticmethod
     def at_page(api, number, do):
-        """Calls do() when so many more pages are asked for; it returns the answer's fault."""
+        """Calls do() when the API is asked for the `number`th page from now. do() may return a
+        fault for that answer."""
         last = len(api.pages) + number - 1
         api.next_fault = lambda: do() or "" if len(api.pages) == last else ""
 
-    def some_pages(self, api, number):
-        """A job that has failed when it had written so many, and waits."""
+    def fail_after_pages(self, api, number):
+        """Returns a job that has written `number` pages, has failed, and waits for its retry."""
         self.at_page(api, number + 1, lambda: "status 500")
         job = self.submit_sync(api, "fixed:1h")
         self.assertEqual(self.wait_state(job, "scheduled")["checkpoint"]["done"], number * PAGE)
         return job
 
     def test_handlers_are_killed(self):
-        """At any moment; each time a page at most is fetched again."""
+        """Handlers are killed at random moments. After each kill, at most one page is fetched
+        again."""
         api, chance, killed, nights = self.start_api(items=1500), random.Random(15), set(), 0
 
         def strike():
@@ -109,40 +109,40 @@ class Sync:
         while len(killed) < KILLS:
             nights += 1
             before = len(api.pages)
-            record = self.record(self.submit_sync(api))
-            self.assertEqual(rows(self.table), items(api))
-            # It counts right, though pages were written twice.
+            record = self.wait_for_result(self.submit_sync(api))
+            self.assertEqual(table_rows(self.table), api_rows(api))
+            # The counts are right, although some pages were written twice.
             self.assertEqual([record[name] for name in ("items", "new", "changed", "gone")],
                              [1500, 1500 if nights == 1 else 0, 0, 0])
             self.assertEqual(api.pages[before:], sorted(api.pages[before:]))
         self.assertLessEqual(len(api.pages), nights * 1500 / PAGE + len(killed))
 
     def test_a_worker_is_killed(self):
-        """The next one goes on at the stored checkpoint."""
+        """The next worker resumes at the stored checkpoint."""
         api = self.start_api(items=5000, delay=0.05)
         worker, job = self.start(), self.submit_sync(api)
         stored = wait_for(lambda: self.show(job)["checkpoint"], "a checkpoint")
         worker.kill()
         asked = len(api.pages)
         self.start("worker-2")
-        self.assertEqual(self.record(job)["items"], 5000)
+        self.assertEqual(self.wait_for_result(job)["items"], 5000)
         self.assertGreaterEqual(api.pages[asked], stored["next"])
-        self.assertEqual(rows(self.table), items(api))
+        self.assertEqual(table_rows(self.table), api_rows(api))
 
     def test_faults_and_changes(self):
-        """Nothing in the program itself tries again."""
+        """The job's retries handle all faults; the example has no retry code of its own."""
         api = self.start_api(items=1000, faults=0.2, changes=50, seed=2)
         self.start()
-        first = self.record(self.submit_sync(api))
+        first = self.wait_for_result(self.submit_sync(api))
         self.assertGreater(first["errors"], 0)
         self.assertEqual(first["attempts"], first["errors"] + 1)
         self.assertTrue(first["last_error"])
         self.assertEqual(api.changes, 0)
-        for _ in range(50):  # the day after
+        for _ in range(50):  # These are the changes before the next night's sync.
             api.change()
-        before, after = rows(self.table), items(api)
-        second = self.record(self.submit_sync(api))
-        self.assertEqual(rows(self.table), after)
+        before, after = table_rows(self.table), api_rows(api)
+        second = self.wait_for_result(self.submit_sync(api))
+        self.assertEqual(table_rows(self.table), after)
         self.assertEqual(
             [second[name] for name in ("items", "new", "changed", "gone")],
             [len(after), len(after.keys() - before.keys()),
@@ -150,58 +150,59 @@ class Sync:
              len(before.keys() - after.keys())])
 
     def test_a_worker_is_stopped(self):
-        """The page is finished, what was written is in the checkpoint, and another goes on."""
+        """A stopped worker finishes its page and saves the checkpoint, and another worker
+        resumes."""
         api = self.start_api(items=800)
         worker = self.start()
 
         def stop():
-            api.delay = 1  # time for SIGTERM to arrive
+            api.delay = 1  # This gives SIGTERM time to arrive.
             worker.signal(signal.SIGTERM)
         self.at_page(api, 3, stop)
         job = self.submit_sync(api)
         self.assertEqual(worker.wait(), 0)
         done = self.show(job)["checkpoint"]["done"]
-        self.assertEqual(done, len(rows(self.table)))
+        self.assertEqual(done, len(table_rows(self.table)))
         self.assertLess(done, 800)
         api.delay = 0
         self.start("worker-2")
-        record = self.record(job)
+        record = self.wait_for_result(job)
         self.assertEqual((record["items"], record["attempts"], record["errors"]), (800, 2, 0))
         self.assertEqual(len(api.pages), 8)
 
     def test_what_failed(self):
-        """Is the attempt's message."""
+        """The API's error becomes the message of the failed attempt."""
         api = self.start_api(items=200)
         self.start()
-        job = self.show(self.some_pages(api, 1))
+        job = self.show(self.fail_after_pages(api, 1))
         self.assertIn("HTTP Error 500", job["error"]["message"])
 
     def test_a_checkpoint_of_another_table(self):
-        """The job goes on at another machine, which has a table of its own."""
+        """The job resumes on another machine, whose table does not match the checkpoint."""
         api = self.start_api(items=1000)
         there = self.start("worker-1", "there")
-        self.record(self.submit_sync(api))
+        self.wait_for_result(self.submit_sync(api))
         there.stop()
         here = self.start("worker-2")
-        job = self.some_pages(api, 5)
+        job = self.fail_after_pages(api, 5)
         here.stop()
         self.start("worker-3", "there")
         self.muster("retry", job)
-        self.assertEqual(self.record(job)["gone"], 0)
-        self.assertEqual(rows(self.cluster.folder / "there/items.db"), items(api))
+        self.assertEqual(self.wait_for_result(job)["gone"], 0)
+        self.assertEqual(table_rows(self.cluster.folder / "there/items.db"), api_rows(api))
 
     def test_two_at_a_time(self):
-        """None deletes what the other has seen since it began: not the older one, which ends last,
-        nor the newer one what has come behind its back."""
+        """Two syncs overlap, and neither deletes rows that the other has seen since it began: not
+        the older sync, which ends last, and not the newer one, for rows added behind its cursor."""
         api = self.start_api(items=1000)
         self.start()
-        older, newer = self.some_pages(api, 2), self.some_pages(api, 7)
+        older, newer = self.fail_after_pages(api, 2), self.fail_after_pages(api, 7)
         behind, ahead = (self.show(job)["checkpoint"]["next"] for job in (older, newer))
         api.put(next(key for key in range(behind + 1, ahead) if key not in api.items))
         for job in (older, newer):
             self.muster("retry", job)
-            self.record(job)
-            self.assertEqual(rows(self.table), items(api))
+            self.wait_for_result(job)
+            self.assertEqual(table_rows(self.table), api_rows(api))
 
     def test_args_that_can_never_work(self):
         self.start()
@@ -214,7 +215,7 @@ class Python(Sync, Case):
     program = f"/usr/bin/python3 -B {shlex.quote(str(EXAMPLE))}/sync.py"
 
 
-@have("node", "sqlite3", "setsid")
+@skip_without("node", "sqlite3", "setsid")
 class Node(Sync, Case):
     program = f"node {shlex.quote(str(EXAMPLE))}/sync.js"
 
@@ -226,12 +227,12 @@ class Demo(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"The table matches the API: \d+ items\.\n$")
         pages = int(re.search(r"(\d+) pages were requested in total", done.stdout)[1])
-        self.assertLess(pages, 50 + 25)  # not from the beginning
+        self.assertLess(pages, 50 + 25)  # The sync has resumed, and not started over.
 
     def test_python(self):
         self.run_demo("sync.py")
 
-    @have("node", "sqlite3", "setsid")
+    @skip_without("node", "sqlite3", "setsid")
     def test_node(self):
         self.run_demo("sync.js")
 

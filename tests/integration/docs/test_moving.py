@@ -1,4 +1,4 @@
-"""docs/moving: muster's side of each page works as it stands there."""
+"""Runs the muster code of each guide in docs/moving exactly as the page shows it."""
 import http.server
 import json
 import pathlib
@@ -14,67 +14,68 @@ TOP = pathlib.Path(__file__).resolve().parents[3]
 
 
 class Moving(unittest.TestCase):
-    def open(self, page):
+    def open_guide(self, page):
         self.blocks = FENCED.findall((TOP / f"docs/moving/{page}.md").read_text())
         self.reader = Reader()
         self.addCleanup(lambda: self.assertFalse(self.reader.close()))
 
-    def block(self, language, part):
+    def code_block(self, language, part):
         return next(text for one, text in self.blocks if one == language and part in text)
 
-    def done(self, job):
+    def wait_for_job(self, job):
         self.reader.obey(f"muster wait {job} --timeout 60s")
         return json.loads(self.reader.run(f"muster --json show {job}"))
 
     def test_bullmq(self):
-        self.open("bullmq")
-        self.reader.save("jobs.ts", self.block("ts", "job(") +
+        self.open_guide("bullmq")
+        self.reader.save("jobs.ts", self.code_block("ts", "job(") +
                          "const sendWelcome = async (user: number) => `welcome ${user}`;"
                          'export const dailyReport = job("report.daily");')
-        self.reader.save("submit.mts", self.block("ts", ".submit(") +
-                         self.block("ts", "syncSchedules("))
-        self.reader.start_with_library(self.block("sh", "npx"))
+        self.reader.save("submit.mts", self.code_block("ts", ".submit(") +
+                         self.code_block("ts", "syncSchedules("))
+        self.reader.start_with_library(self.code_block("sh", "npx"))
         self.reader.obey("node --import tsx submit.mts")
         [job] = json.loads(self.reader.run("muster --json list --kind user.welcome"))
-        job = self.done(job["id"])
+        job = self.wait_for_job(job["id"])
         self.assertEqual((job["result"], job["queue"], job["max_attempts"]),
                          ("welcome 42", "mail", 5))
         self.assertEqual(job["progress"]["percent"], 50)
         self.assertIn("Asia/Tokyo", self.reader.run("muster schedule list"))
 
     def test_celery(self):
-        """Its part for Django is in sdk/test_django.py."""
-        self.open("celery")
-        self.reader.save("jobs.py", self.block("python", "# jobs.py") +
+        """The guide's part about Django is tested in sdk/test_django.py."""
+        self.open_guide("celery")
+        self.reader.save("jobs.py", self.code_block("python", "# jobs.py") +
                          "resize_image = lambda *args: args")
         self.reader.save("submit.py",
-                         "from jobs import resize\n" + self.block("python", "# or submit()"))
+                         "from jobs import resize\n" + self.code_block("python", "# or submit()"))
         self.reader.save("command.py", "import muster.cli; muster.cli.main()")
         python = shlex.join(["env", f"PYTHONPATH={TOP}/client/sdk/python", sys.executable, "-B"])
-        command = self.block("sh", "muster dev").strip().replace("muster", f"{python} command.py")
+        command = self.code_block("sh", "muster dev").strip().replace("muster",
+                                                                      f"{python} command.py")
         self.reader.start(f"{command} --data data", "")
         url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
         self.reader.obey(f"MUSTER_URL={url} {python} submit.py")
         [job] = json.loads(self.reader.run("muster --json list"))
-        job = self.done(job["id"])
+        job = self.wait_for_job(job["id"])
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
 
     def trigger(self, name):
-        """The job of a run of the page's schedule, started now."""
-        return self.done(self.reader.run(f"muster schedule trigger {name}").strip())
+        """Triggers the page's schedule now, and returns its job when that has ended."""
+        return self.wait_for_job(self.reader.run(f"muster schedule trigger {name}").strip())
 
     def test_cron(self):
-        self.open("cron")
+        self.open_guide("cron")
         shop = self.reader.folder / "opt/shop"
         shop.mkdir(parents=True)
         self.reader.save("opt/shop/cleanup", '#!/bin/sh\necho "$@"\n')
         self.reader.save("muster.yaml",
-                         self.block("yaml", "shop.cleanup").replace("/opt/shop", str(shop)))
-        self.reader.start(self.block("sh", "muster up").strip() + " --data data", "")
+                         self.code_block("yaml", "shop.cleanup").replace("/opt/shop", str(shop)))
+        self.reader.start(self.code_block("sh", "muster up").strip() + " --data data", "")
         self.assertEqual(self.trigger("cleanup")["result"], "--days 14")
 
     def test_vercel(self):
-        """The route is one of an application here."""
+        """A local HTTP server stands in for the application's route."""
         asked = []
         statuses = [503, 204, 307]
 
@@ -97,12 +98,13 @@ class Moving(unittest.TestCase):
         self.addCleanup(server.server_close)
         self.addCleanup(thread.join)
         self.addCleanup(server.shutdown)
-        self.open("vercel")
+        self.open_guide("vercel")
         self.reader.environment |= {"APP_URL": f"http://127.0.0.1:{server.server_port}",
                                     "CRON_SECRET": "s3cret"}
-        self.reader.save("jobs.ts", self.block("ts", "job("))
-        self.reader.save("muster.yaml", self.block("yaml", "digest") + "    backoff: fixed:10ms\n")
-        self.reader.start_with_library(self.block("sh", "npx"))
+        self.reader.save("jobs.ts", self.code_block("ts", "job("))
+        self.reader.save("muster.yaml",
+                         self.code_block("yaml", "digest") + "    backoff: fixed:10ms\n")
+        self.reader.start_with_library(self.code_block("sh", "npx"))
         job = self.trigger("digest")
         self.assertEqual(job["result"], 204)
         self.assertEqual(asked, 2 * [("/api/cron/digest", "Bearer s3cret", job["id"])])

@@ -1,7 +1,5 @@
-"""The example table-walk: however often it is killed, there is one job for each slice, and no row
-is left out.
-
-test_table_walk.py BIN_FOLDER"""
+"""Tests the example table-walk. However often it is killed, each slice of the table gets exactly
+one job, and no row is left out."""
 import contextlib
 import json
 import os
@@ -29,18 +27,18 @@ WHERE n NOT BETWEEN 40001 AND 90000
 
 class Walk(Case):
     def make_table(self, last, step=1):
-        """One with a gap of 50 slices; a row each `step` keys."""
+        """Creates a table with a row for every `step` keys, and a gap of 50 slices."""
         self.table = self.cluster.folder / "shop.db"
         with contextlib.closing(sqlite3.connect(self.table)) as db, db:
             db.execute("CREATE TABLE customer (id INTEGER PRIMARY KEY, email TEXT)")
             db.execute(ROWS, {"last": last, "step": step})
 
-    def change(self, statement):
+    def execute_sql(self, statement):
         with contextlib.closing(sqlite3.connect(self.table, timeout=30)) as db, db:
             db.execute(statement)
 
-    def children(self):
-        """What each table.slice is for, sorted."""
+    def slice_ranges(self):
+        """Returns the key ranges of all table.slice jobs, sorted."""
         found, after = [], ()
         while page := self.json("list", "--kind", "table.slice", "--limit", "1000", *after):
             found += [(job["args"]["from"], job["args"]["to"]) for job in page]
@@ -48,7 +46,7 @@ class Walk(Case):
         return sorted(found)
 
     def start_worker(self, *programs):
-        """Each start is noted with its process id."""
+        """Starts a worker for these programs, which logs the process ID of each start."""
         folder = shlex.quote(str(EXAMPLE))
         self.cluster.start_worker(
             kinds={f"table.{name}": f'echo start $$ >>"$HANDLER_LOG"; '
@@ -61,22 +59,23 @@ class Walk(Case):
         return self.submit("table.walk", json.dumps({"table": str(self.table)}),
                            "--backoff", "fixed:20ms")
 
-    def ended(self, job):
+    def is_completed(self, job):
         return self.show(job)["state"] == "completed"
 
     def test_through_kills(self):
-        """At any moment, while rows go."""
+        """The walk is killed at random moments, while rows are deleted."""
         self.make_table(1_000_000, step=99)
         self.start_worker("walk")
         job, chance, before = self.submit_walk(), random.Random(15), 0
         for kill in range(KILLS):
-            started = wait_for(lambda kill=kill: self.cluster.handled()[kill:] or self.ended(job),
+            started = wait_for(lambda kill=kill: self.cluster.handled()[kill:]
+                               or self.is_completed(job),
                                "the next attempt, or the end")
             if started is True:
                 break
             strike = time.monotonic() + chance.uniform(0, 0.15)
             wait_for(lambda strike=strike: time.monotonic() >= strike, "time")
-            with contextlib.suppress(ProcessLookupError):  # it was quicker
+            with contextlib.suppress(ProcessLookupError):  # The handler may have ended already.
                 os.killpg(int(started[0][1]), signal.SIGKILL)
             told = self.show(job)
             if told["state"] == "completed":
@@ -84,13 +83,14 @@ class Walk(Case):
             after = (told["checkpoint"] or {"after": 0})["after"]
             self.assertGreaterEqual(after, before)
             if after > before:
-                self.change(f"DELETE FROM customer WHERE id = "
-                            f"(SELECT min(id) FROM customer WHERE id > {after})")
+                self.execute_sql(f"DELETE FROM customer WHERE id = "
+                                 f"(SELECT min(id) FROM customer WHERE id > {after})")
             before = after
         self.assertGreater(kill, 0)
         self.assertEqual(self.wait_state(job, "completed", timeout=60)["result"], {"slices": 950})
-        self.assertEqual(self.children(), [(first, first + 999) for first in range(1, 10**6, 1000)
-                                           if not 40000 < first <= 90000])
+        self.assertEqual(self.slice_ranges(),
+                         [(first, first + 999) for first in range(1, 10**6, 1000)
+                          if not 40000 < first <= 90000])
 
     def test_every_row(self):
         self.make_table(3500)

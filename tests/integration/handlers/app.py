@@ -1,5 +1,5 @@
 """An application for --app, with a thread for each job. It reads hello.json when it starts, and
-notes what happens in $HANDLER_LOG. The args say what a job does."""
+logs what happens to $HANDLER_LOG. A job's args say what the job does."""
 import json
 import os
 import signal
@@ -15,7 +15,7 @@ STOPS = {}
 KEPT = []
 
 
-def note(*words):
+def log_event(*words):
     os.write(LOG, (" ".join(map(str, words)) + "\n").encode())
 
 
@@ -60,16 +60,16 @@ def run(job, args):
     send(token=token, **args.get("answer", {"ok": result}))
 
 
-def take(line):
+def on_line(line):
     if "stop" in line:
-        note("stop", line["token"].split(".")[0], line["stop"])
+        log_event("stop", line["token"].split(".")[0], line["stop"])
         STOPS[line["token"]].set()
     elif "draining" in line:
-        note("draining", os.getpid())
+        log_event("draining", os.getpid())
     elif "refused" in line:
-        note("refused", line["refused"])
+        log_event("refused", line["refused"])
     else:
-        note("job", line["id"], os.getpid())
+        log_event("job", line["id"], os.getpid())
         STOPS[line["token"]] = threading.Event()
         args = line["args"] or {}
         while "block" in args and not is_open(args["block"]):
@@ -77,13 +77,13 @@ def take(line):
         threading.Thread(target=run, args=(line, args), daemon=True).start()
 
 
-note("start", os.getpid())
+log_event("start", os.getpid())
 with open("hello.json", encoding="utf-8") as file:
     HELLO = json.load(file)
 if PLACE.startswith("tcp://"):
     CHANNEL = socket.create_connection(PLACE[6:].rsplit(":", 1))
     HELLO["token"] = os.environ["MUSTER_CHANNEL_TOKEN"]
-elif LOG == int(PLACE):  # the descriptor was free
+elif LOG == int(PLACE):  # The channel's descriptor was not open, so the log file got its number.
     CHANNEL = socket.socket(socket.AF_UNIX)
     CHANNEL.connect("\0" + os.environ["MUSTER_CHANNEL_SOCKET"])
 else:
@@ -94,9 +94,9 @@ signal.signal(signal.SIGTERM, lambda *_: CHANNEL.sendall(b'{"draining":true}\n')
 print("a banner", flush=True)
 send(**HELLO)
 for text in CHANNEL.makefile("rb"):
-    take(json.loads(text))
+    on_line(json.loads(text))
 if "stop_hook" in HELLO:
-    note("stopping", os.getpid())
+    log_event("stopping", os.getpid())
     while not is_open(HELLO["stop_hook"]):
         time.sleep(0.02)
-note("end", os.getpid())
+log_event("end", os.getpid())

@@ -1,5 +1,5 @@
-"""count.py: does one small step after the other until the gate is open. Each is noted, and then
-told as the checkpoint; the next attempt goes on behind it."""
+"""A handler that counts until the gate is open. It logs each number and then reports it as the
+checkpoint, so the next attempt continues after it."""
 import os
 import pathlib
 import sys

@@ -1,5 +1,5 @@
 #!/bin/sh
-# exit.sh STATUS [FROM]: fails with STATUS, from attempt FROM on it completes.
+# exit.sh STATUS [FROM]: a handler that exits with STATUS, and succeeds from attempt FROM on.
 status=$1
 [ "$MUSTER_ATTEMPT" -lt "${2:-1000000}" ] || status=0
 echo "start $MUSTER_JOB_ID $MUSTER_TOKEN $MUSTER_ATTEMPT $WORKER $$" >>"$HANDLER_LOG"

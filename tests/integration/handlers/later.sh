@@ -1,5 +1,5 @@
 #!/bin/sh
-# later.sh: puts itself off once (exit 75), then completes.
+# later.sh: a handler that postpones its job once (exit 75), and then completes it.
 mark=$GATES/later.$MUSTER_JOB_ID
 status=75
 [ ! -e "$mark" ] || status=0

@@ -1,5 +1,6 @@
 #!/bin/sh
-# once.sh: works for a moment, leaves a daemon behind, and notes when the same run is there already.
+# once.sh: a handler that works for a moment and leaves a daemon behind. It logs "beside" if another
+# process is executing the same run.
 exec 9>"$GATES/run-$MUSTER_TOKEN"
 flock -n 9 || echo "beside $MUSTER_JOB_ID $MUSTER_TOKEN" >>"$HANDLER_LOG"
 echo "start $MUSTER_JOB_ID $MUSTER_TOKEN $MUSTER_ATTEMPT $WORKER" >>"$HANDLER_LOG"

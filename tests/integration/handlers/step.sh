@@ -1,6 +1,6 @@
 #!/bin/sh
-# step.sh: notes its start and its end. Its args are a name, whose last word may ask for more:
-# `grow` adds a member to its batch, `flaky` fails once, and `doomed` always.
+# step.sh: a handler that logs its start and its end. Its args are a name, whose last word may ask
+# for more: `grow` adds a member to its batch, `flaky` fails once, and `doomed` always fails.
 read -r name
 name=${name#\"}
 name=${name%\"}

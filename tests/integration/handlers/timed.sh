@@ -1,6 +1,6 @@
 #!/bin/sh
-# timed.sh: notes its start, with the time in seconds, and its end. Its args are a number; the first
-# attempt of every seventh fails.
+# timed.sh: a handler that logs its start, with the time in seconds, and its end. Its args are a
+# number; for every seventh number, the first attempt fails.
 read -r number
 read -r now _ </proc/uptime
 echo "start $MUSTER_TOKEN $MUSTER_JOB_ID $MUSTER_QUEUE ${MUSTER_GROUP:--} $number $now" \

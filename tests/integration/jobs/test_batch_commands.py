@@ -1,4 +1,4 @@
-"""Batches from the command line with real workers, and what the broker shows of them."""
+"""Tests batches from the command line, with real workers, and what the broker shows of them."""
 import json
 import subprocess
 
@@ -17,7 +17,7 @@ USERS = "".join(json.dumps({"args": number}) + "\n" for number in (1, 2, 3))
 
 
 class Commands(Case):
-    def counts(self, name, *keys):
+    def batch_fields(self, name, *keys):
         batch = self.json("batch", "show", name)
         return [batch[key] for key in keys]
 
@@ -73,9 +73,10 @@ class Commands(Case):
         other = self.submit("k", "--batch=order-170/pay")
         self.submit("k", "--batch=order-17/pay")
         self.submit("k", "--batch=order-17/ship", "--after=order-17/pay")
-        self.assertEqual(self.counts("order-17/ship", "state", "after"), ["open", ["order-17/pay"]])
+        self.assertEqual(self.batch_fields("order-17/ship", "state", "after"),
+                         ["open", ["order-17/pay"]])
         self.muster("cancel", "--batch=order-17/pay", "--kind=none")
-        self.assertEqual(self.counts("order-17/pay", "pending", "cancelled"), [1, False])
+        self.assertEqual(self.batch_fields("order-17/pay", "pending", "cancelled"), [1, False])
         self.muster("cancel", "--batch=order-17/*")
         self.assertIn("was cancelled", self.muster("wait", "--batch=order-17/ship", status=1).err)
         self.assertEqual([job["id"] for job in self.json("list", "--state=ready")], [other])
@@ -103,15 +104,16 @@ class Questions(KeyCase):
     settings = {"heartbeat": "5s", "lease": "60s"}
     people = {"one": ("client", "mine"), "anywhere": "worker"}
 
-    def pages(self, client, symbol, cursor, **fields):
+    def read_all_pages(self, client, symbol, cursor, **fields):
         rows, reply = client.ask(symbol, **fields)
         while reply.more:
             more, reply = client.ask(symbol, **fields, after=getattr(reply, cursor))
             rows += more
         return rows
 
-    def names(self, client, **fields):
-        return [batch["name"] for batch in self.pages(client, "BATCHES", "after_name", **fields)]
+    def batch_names(self, client, **fields):
+        return [batch["name"]
+                for batch in self.read_all_pages(client, "BATCHES", "after_name", **fields)]
 
     def test_pages_filters_and_keys(self):
         admin, limited = self.admin, self.cluster.client(key=self.one)
@@ -122,10 +124,10 @@ class Questions(KeyCase):
         for _ in range(2):
             admin.submit("idle", [{}] * 500, queue="other", batch="b/2")
         [waiter] = admin.submit("idle", queue="mine", after="b/2", in_order=1)
-        self.assertEqual(self.names(admin, limit=1), ["a", "b", "b/1", "b/2", "c"])
-        self.assertEqual(self.names(admin, name="b/*", limit=1), ["b/1", "b/2"])
-        self.assertEqual(self.names(admin, state="running", limit=1), ["b/2"])
-        self.assertEqual(self.names(limited), ["b/1"])
+        self.assertEqual(self.batch_names(admin, limit=1), ["a", "b", "b/1", "b/2", "c"])
+        self.assertEqual(self.batch_names(admin, name="b/*", limit=1), ["b/1", "b/2"])
+        self.assertEqual(self.batch_names(admin, state="running", limit=1), ["b/2"])
+        self.assertEqual(self.batch_names(limited), ["b/1"])
         self.assertLessEqual({"open": 4, "running": 1}.items(),
                              admin.ask("BATCHES", totals=1)[0].items())
         for symbol in "BATCHES", "BATCH_RESULTS":
@@ -150,7 +152,7 @@ class Questions(KeyCase):
         worker.results(1, runs)
         wait_for(lambda: len(admin.all_jobs(state="completed", batch="b/1")) == 12, "the results")
         for client, count in (admin, 12), (limited, 6):
-            rows = self.pages(client, "BATCH_RESULTS", "after", name="b/1", limit=5)
+            rows = self.read_all_pages(client, "BATCH_RESULTS", "after", name="b/1", limit=5)
             self.assertEqual([wire.id_number(row["id"]) for row in rows], members[:count])
 
 

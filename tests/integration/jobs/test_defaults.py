@@ -1,5 +1,5 @@
-"""Defaults of jobs' options, by kind and by queue: which wins, which jobs get them, who may set
-them, and what each broker has."""
+"""Tests the defaults for job options, by kind and by queue: which default wins, which jobs get it,
+who may set it, and what each broker stores."""
 from lib import wire
 from lib.cluster import ANYWHERE, READY, Case
 from lib.keys import KeyCase
@@ -15,11 +15,11 @@ class Defaults(Case):
         super().setUp()
         self.client = self.cluster.client()
 
-    def set(self, *words, **more):
+    def set_defaults(self, *words, **more):
         return self.json("defaults", "set", *words, **more)
 
-    def raw(self, kind="k", **fields):
-        """A job as a peer asks for it: what it has, and whose defaults."""
+    def submit_raw(self, kind="k", **fields):
+        """Submits a job as a raw SUBMIT message, and returns what `muster show` says of it."""
         return self.show(wire.id_text(self.client.submit(kind, **fields)[0]))
 
     def assert_has(self, job, set_by, **values):
@@ -27,16 +27,18 @@ class Defaults(Case):
         self.assertEqual(job["set_by"], set_by)
 
     def test_precedence(self):
-        """Submit, kind, queue, muster's own."""
-        self.set("--kind=k", "--max-attempts=5", "--backoff", "fixed:2s")
-        told = self.set("--queue=q", "--max-attempts=7", "--run-timeout=5m", "--priority=2")
+        """The submit wins over the kind's default, that over the queue's, and that over the
+        built-in one."""
+        self.set_defaults("--kind=k", "--max-attempts=5", "--backoff", "fixed:2s")
+        told = self.set_defaults("--queue=q", "--max-attempts=7", "--run-timeout=5m",
+                                 "--priority=2")
         self.assertEqual(told, [{"queue": "q", "max_attempts": 7, "run_timeout": "5m",
                                  "priority": 2}])
-        self.assert_has(self.raw("other"), {}, **NONE)
-        self.assert_has(self.raw("other", queue="q"),
+        self.assert_has(self.submit_raw("other"), {}, **NONE)
+        self.assert_has(self.submit_raw("other", queue="q"),
                         {"max_attempts": "queue", "run_timeout": "queue", "priority": "queue"},
                         max_attempts=7, run_timeout="5m", priority=2)
-        self.assert_has(self.raw(queue="q", run_timeout_ms=1000),
+        self.assert_has(self.submit_raw(queue="q", run_timeout_ms=1000),
                         {"max_attempts": "kind", "backoff": "kind", "priority": "queue",
                          "run_timeout": "submit"},
                         max_attempts=5, backoff="fixed:2s", run_timeout="1s", priority=2)
@@ -44,7 +46,8 @@ class Defaults(Case):
         self.assertRegex(text, r"(?m)^set_by +submit: priority\n +kind: max_attempts, backoff$")
 
     def test_each_option(self):
-        """Every row that SCHEDULE has, but the queue: set, shown, taken by a job, and unset."""
+        """Each option of a SCHEDULE, except the queue, can be set as a default, shown, applied to a
+        job, and unset."""
         path = self.cluster.folder / "defaults.yaml"
         for key, flag, kind, _, place in wire.JOB_OPTIONS:
             if place in ("SUBMIT", "ALONE") or kind == "NAME":
@@ -53,59 +56,65 @@ class Defaults(Case):
             with self.subTest(option=key):
                 value = SAMPLES[kind][0]
                 path.write_text(f"queues: {{default: {{{key}: '{value}'}}}}\n")
-                told = self.set(f"--kind=k{key}", *words_of(flag, kind))
-                self.assertEqual(self.set("--file", path),
+                told = self.set_defaults(f"--kind=k{key}", *words_of(flag, kind))
+                self.assertEqual(self.set_defaults("--file", path),
                                  [{"queue": "default", key: told[0][key]}])
                 for name, who in (f"k{key}", "kind"), ("other", "queue"):
-                    job = self.raw(name)
+                    job = self.submit_raw(name)
                     self.assertEqual(job["set_by"], {key: who})
                     self.assertEqual(job.get(key, told[0][key]), told[0][key])
                 self.assertEqual(self.json("defaults", "unset", "--queue=default", f"--{flag}"),
                                  [{"queue": "default"}])
 
     def test_what_says_no(self):
-        """Released clients send priority 5 always: it counts when its bit is set."""
-        self.set("--kind=k", "--max-attempts=5", "--priority=2", "--backoff=fixed:2s", "--delay=1h")
+        """Released clients always send priority 5, so that value overrides a default only if its
+        bit in no_default is set."""
+        self.set_defaults("--kind=k", "--max-attempts=5", "--priority=2", "--backoff=fixed:2s",
+                          "--delay=1h")
         bit = {name: 1 << key for name, (key, _) in wire.TABLE["SUBMIT"][1].items() if key < 64}
-        self.assertEqual(self.raw(priority=5)["priority"], 2)
+        self.assertEqual(self.submit_raw(priority=5)["priority"], 2)
         all_four = {"priority": "kind", "max_attempts": "kind", "backoff": "kind", "delay": "kind"}
-        job = self.raw(priority=5, no_default=bit["priority"] | bit["max_attempts"])
+        job = self.submit_raw(priority=5, no_default=bit["priority"] | bit["max_attempts"])
         self.assert_has(job, {**all_four, "priority": "submit", "max_attempts": "submit"},
                         priority=5, max_attempts=25)
-        job = self.raw(no_default=bit["backoff_kind"] | bit["delay_ms"])
+        job = self.submit_raw(no_default=bit["backoff_kind"] | bit["delay_ms"])
         self.assert_has(job, {**all_four, "backoff": "submit", "delay": "submit"}, state="ready",
                         backoff=NONE["backoff"])
-        job = self.raw(backoff_base_ms=3000, at_ms=1)  # the rest of a backoff is as usual
+        # The other parts of the backoff keep their built-in values.
+        job = self.submit_raw(backoff_base_ms=3000, at_ms=1)
         self.assert_has(job, {**all_four, "backoff": "submit", "delay": "submit"}, state="ready",
                         backoff="exponential:3s:6h")
-        job = self.raw(max_attempts=25, delay_ms=0)  # said, though it is muster's own
+        # An explicit value counts even if it equals the built-in default.
+        job = self.submit_raw(max_attempts=25, delay_ms=0)
         self.assert_has(job, {**all_four, "max_attempts": "submit"}, state="scheduled",
                         max_attempts=25)
 
     def test_jobs_keep_what_they_got(self):
-        """Over changes and a restart; a resend is the same submit, whatever has changed."""
-        self.set("--kind=k", "--max-attempts=5")
-        job = self.raw(keys=["once"])
-        self.set("--kind=k", "--max-attempts=6", "--meta=x")
+        """A job keeps its options when defaults change or the broker restarts, and a resent submit
+        is still a duplicate."""
+        self.set_defaults("--kind=k", "--max-attempts=5")
+        job = self.submit_raw(keys=["once"])
+        self.set_defaults("--kind=k", "--max-attempts=6", "--meta=x")
         self.cluster.restart_broker()
         self.assertEqual(self.show(job["id"]), job)
         self.client.connect()
         self.client.hello()
         self.client.confirmed = 0
-        for number in 1, None:  # the same SUBMIT, and another one with its key
+        # First resend the same SUBMIT, then send a new one with the same key.
+        for number in 1, None:
             again = self.client.submit("k", keys=["once"], number=number)
             self.assertEqual(again, [wire.id_number(job["id"])])
-        self.assert_has(self.raw(), {"max_attempts": "kind", "meta": "kind"}, max_attempts=6,
+        self.assert_has(self.submit_raw(), {"max_attempts": "kind", "meta": "kind"}, max_attempts=6,
                         meta="x")
         self.assertEqual(self.json("defaults", "unset", "--kind=k", "--meta"),
                          [{"kind": "k", "max_attempts": 6}])
         self.assertEqual(self.json("defaults", "unset", "--kind=k"), [{"kind": "k"}])
         self.assertEqual(self.json("defaults", "list"), [])
-        self.assert_has(self.raw(), {}, **NONE)
+        self.assert_has(self.submit_raw(), {}, **NONE)
 
     def test_schedules(self):
         self.json("schedule", "put", "s", "--every=1h", "--kind=k", "--run-timeout=1m")
-        self.set("--kind=k", "--max-attempts=5", "--run-timeout=2m", "--priority=1")
+        self.set_defaults("--kind=k", "--max-attempts=5", "--run-timeout=2m", "--priority=1")
         job = self.show(self.json("schedule", "trigger", "s")[0]["job"])
         self.assert_has(job, {"max_attempts": "kind", "priority": "kind", "run_timeout": "submit"},
                         max_attempts=5, run_timeout="1m", priority=1)
@@ -116,9 +125,9 @@ class Defaults(Case):
         path = self.cluster.folder / "defaults.yaml"
         path.write_text("kinds:\n  b: {max_attempts: 5, backoff: exponential:2s:1h}\n"
                         "  a: {meta: x}\nqueues:\n  mail: {run_timeout: 5m}\n")
-        self.set("--kind=a", "--priority=1")
-        self.set("--file", path)
-        self.set("--file", "-", stdin=path.read_text())
+        self.set_defaults("--kind=a", "--priority=1")
+        self.set_defaults("--file", path)
+        self.set_defaults("--file", "-", stdin=path.read_text())
         self.assertEqual(self.json("defaults", "list"), [
             {"kind": "a", "priority": 1, "meta": "x"},
             {"kind": "b", "max_attempts": 5, "backoff": "exponential:2s:1h"},
@@ -158,7 +167,8 @@ class Defaults(Case):
             self.assertIn(text, self.client.expect("ERROR").text)
 
     def test_limit(self):
-        """1,000 kinds and queues, and those that there are can still be changed."""
+        """At most 1,000 kinds and queues have defaults. At that limit, the existing ones can still
+        be changed."""
         for number in range(1000):
             self.client.send("DEFAULTS_SET", kind=f"k{number}", priority=1)
         _, reply = self.client.ask("DEFAULTS_SET", queue="q", priority=1)

@@ -1,5 +1,5 @@
-"""A submit whose idempotency key was used before: people and programs are told by which job, and
-what that does now."""
+"""When a submit repeats an idempotency key, the answer names the job that has the key, and that
+job's state."""
 import json
 
 from lib.cluster import Case
@@ -10,7 +10,8 @@ KEY = ("--idempotency-key", "key")
 
 class Duplicates(Case):
     def submit_again(self, job, said, *words, **told):
-        """For people, the id alone on standard output; for programs, more keys."""
+        """Repeats the submit, and checks both forms of the answer: the text, with only the ID on
+        stdout, and the JSON, which also has the fields in `told`."""
         answer = self.muster("submit", "work", *KEY, *words)
         self.assertEqual((answer.out, answer.err), (f"{job}\n", f"{job} duplicate: {said}\n"))
         self.assertEqual(self.json("submit", "work", *KEY, *words),
@@ -25,9 +26,9 @@ class Duplicates(Case):
         self.submit_again(job, "ready", "--queue=a", state="ready", stopping=False)
         self.cluster.start_worker(kinds={"work": 'trap "" TERM; exec sh "$HANDLERS/gate.sh" gate'},
                                   queues=["a"])
-        self.wait_handled("start", job)  # it no longer listens
+        self.wait_handled("start", job)  # From here on, the handler ignores a cancel.
         self.submit_again(job, "running", "--queue=a", state="running", stopping=False)
-        self.json("cancel", job)  # its handler does not listen: the run goes on
+        self.json("cancel", job)  # The handler ignores the cancel, so the run goes on.
         self.submit_again(job, "stopping", "--queue=a", state="cancelled", stopping=True)
 
     def test_a_job_is_shown_by_its_key(self):
@@ -63,7 +64,7 @@ class Duplicates(Case):
         self.submit_again(job, "finished, and no longer kept", state=None, stopping=False)
 
     def test_conflict(self):
-        """The same key with another body: which job has it."""
+        """The same key with other args is refused, and the error names the job that has the key."""
         job = self.submit("work", *KEY)
         answer = self.muster("submit", "work", '"other"', *KEY, status=5)
         self.assertEqual(answer.out, "")

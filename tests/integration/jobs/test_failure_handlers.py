@@ -1,4 +1,5 @@
-"""on_failure and discard_failed: every way to fail for good gets one handler, and nothing else."""
+"""Tests on_failure and discard_failed. Each way to fail for good submits exactly one handler job,
+and no other end submits any."""
 import json
 import shutil
 
@@ -11,21 +12,23 @@ ARGS = {"video": "é" * 40_000}
 HANDLED = "--on-failure=broken", "--max-attempts=2", "--backoff=fixed:1ms"
 KINDS = {"error": 'echo "try $MUSTER_ATTEMPT of $MUSTER_MAX_ATTEMPTS" >&2; exit 1',
          "park": "exit 65", "crash": "kill -SEGV $$", "slow": "sleep 600", "good": "true"}
-# The kind, more options, and the code of the failure.
+# The ways to fail: the job's kind, more options, and the expected error code.
 WAYS = (("error", (), "exit_1"), ("park", (), "exit_65"), ("crash", (), "signal_SIGSEGV"),
         ("slow", ("--run-timeout=10ms",), "timeout"),
         ("error", ("--backoff=fixed:1h", "--total-timeout=100ms"), "total_timeout"))
 
 
 class Handlers(Case):
-    def handlers(self, job):
-        """No worker runs them, so they stay as they were submitted."""
+    def failure_handlers_of(self, job):
+        """Returns the failure handlers of this job. No worker runs them, so they stay as they were
+        submitted."""
         return [one for one in self.json("list", "--kind=broken")
                 if json.loads(one["meta"])["id"] == job]
 
     def assert_handled(self, job, state, code):
         failed = self.wait_state(job, "parked", "cancelled")
-        [handler] = self.handlers(job)  # without waiting: it is the same commit
+        # No waiting is needed: the failure and its handler are one commit.
+        [handler] = self.failure_handlers_of(job)
         self.assertEqual((failed["state"], failed["error"]["code"]), (state, code))
         self.assertEqual(json.loads(handler["meta"]), {
             "id": job, "code": code, "message": failed["error"]["message"] or ""})
@@ -72,7 +75,7 @@ class Handlers(Case):
         self.assert_handled(job, "parked", "exit_65")
         self.muster("retry", job)
         self.wait_state(job, "parked")
-        self.assertEqual(len(self.handlers(job)), 2)
+        self.assertEqual(len(self.failure_handlers_of(job)), 2)
 
     def test_a_handler_that_fails_has_none(self):
         self.muster("defaults", "set", "--queue=default", "--on-failure=park")
@@ -91,7 +94,7 @@ class Handlers(Case):
             worker.results(number, worker.jobs(1), outcome=wire.PARKED, details=detail,
                            detail_lengths=[len(detail)])
             self.wait_state(job, "parked")
-            [handler] = self.handlers(job)
+            [handler] = self.failure_handlers_of(job)
             failure = json.loads(handler["meta"])
             self.assertEqual(failure["code"], text[:32])
             self.assertTrue(failure["message"] and text.startswith(failure["message"]))

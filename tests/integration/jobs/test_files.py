@@ -1,4 +1,5 @@
-"""submit --file with files as people have them, and what a file's jobs came to: ids and ends."""
+"""Tests `submit --file` with the untidy files that people have, and how it reports the jobs' IDs
+and outcomes."""
 import json
 import os
 import shlex
@@ -11,7 +12,7 @@ MARK = b"\xef\xbb\xbf"
 ROWS = [{"kind": "work", "args": {"name": "J\u00f6rg"}}, {"kind": "work", "args": {"name": "Ann"}}]
 
 
-def lines(rows, end="\n"):
+def to_ndjson(rows, end="\n"):
     return "".join(json.dumps(row, ensure_ascii=False) + end for row in rows)
 
 
@@ -21,47 +22,49 @@ class Files(Case):
         path.write_bytes(content if isinstance(content, bytes) else content.encode())
         return path
 
-    def typed(self, words):
-        """The command as the cluster runs it."""
+    def command_line(self, words):
+        """Returns the command line as the cluster runs it, with its --broker."""
         return f"muster --broker={self.cluster.endpoints['frontend']} {words}"
 
-    def args(self):
+    def submitted_args(self):
         return [job["args"] for job in self.cluster.client().all_jobs()]
 
 
 class Encodings(Files):
     def test_taken(self):
-        """With a byte-order mark, also within a file that was put together; with CR LF."""
-        text = lines(ROWS, "\r\n").encode()
+        """CR LF is accepted, and so is a byte-order mark, even in the middle of concatenated
+        files."""
+        text = to_ndjson(ROWS, "\r\n").encode()
         path = self.write(MARK + text + MARK + text + b"\r\n")
         self.assertEqual(self.json("submit", "--file", path),
                          {"submitted": 4, "duplicates": 0, "refused": 0})
         self.write(MARK + b'{"name": "J\xc3\xb6rg"}', "args.json")
         self.json("submit", "work", "@args.json")
-        self.assertEqual(self.args(), [row["args"] for row in ROWS * 2] + [{"name": "J\u00f6rg"}])
+        self.assertEqual(self.submitted_args(),
+                         [row["args"] for row in ROWS * 2] + [{"name": "J\u00f6rg"}])
 
     def test_named_once(self):
-        """Nothing of it is submitted, whatever its lines look like."""
-        for content, words in ((lines(ROWS).encode("utf-16"), "UTF-16"),
-                               (lines(ROWS).encode("utf-16-le"), "UTF-16"),
+        """A file in a wrong encoding gets one error, and none of its lines is submitted."""
+        for content, words in ((to_ndjson(ROWS).encode("utf-16"), "UTF-16"),
+                               (to_ndjson(ROWS).encode("utf-16-le"), "UTF-16"),
                                (b"\x1f\x8b\x08\x00" + b"x\n" * 50, "gunzip")):
             with self.subTest(words):
                 told = self.muster("submit", "--file", self.write(content), status=1)
                 self.assertEqual((told.err.count("\n"), told.out), (1, ""))
                 self.assertIn(words, told.err)
                 self.assertIn(words, self.muster("submit", "work", "@jobs.json", status=2).err)
-        self.assertEqual(self.args(), [])
+        self.assertEqual(self.submitted_args(), [])
 
     def test_a_code_page(self):
-        path = self.write(lines(ROWS).encode("latin-1"))
+        path = self.write(to_ndjson(ROWS).encode("latin-1"))
         told = self.muster("submit", "--file", path, status=1)
         self.assertRegex(told.err, r"^line 1: column 37: byte 0xf6 is not UTF-8; .*iconv")
-        self.assertEqual(self.args(), [{"name": "Ann"}])
+        self.assertEqual(self.submitted_args(), [{"name": "Ann"}])
 
 
 class Forms(Files):
     def test_arrays(self):
-        """Refused once, with the command that reads it."""
+        """A JSON array gets one error, which names a command that can read it."""
         for indent in (None, 2):
             path = self.write(json.dumps(ROWS * 500, indent=indent))
             told = self.muster("submit", "--file", path, status=1)
@@ -73,27 +76,28 @@ class Forms(Files):
         told = self.muster("--json", "submit", "--file", path, status=1)
         self.assertEqual(told.json(), {"submitted": 0, "duplicates": 0, "refused": 0})
         self.assertEqual(told.error()["code"], "invalid")
-        self.assertEqual(self.args(), [])
+        self.assertEqual(self.submitted_args(), [])
 
     def test_tables_and_commas(self):
-        """What is told to type submits the rows."""
+        """For CSV and similar files, the command that the error suggests does submit the rows."""
         rows = [{"to": "ann", "name": "J\u00f6rg, A"}, {"to": "bob", "name": "B"}]
         for text in ('to,name\nann,"J\u00f6rg, A"\nbob,B\n',
                      "\ufeffto;name\r\nann;J\u00f6rg, A\r\nbob;B",
-                     "to\tname\nann\tJ\u00f6rg, A\nbob\tB\n", lines(rows, ",\n"),
-                     lines(rows, ",\r\n") + "\n"):
+                     "to\tname\nann\tJ\u00f6rg, A\nbob\tB\n", to_ndjson(rows, ",\n"),
+                     to_ndjson(rows, ",\r\n") + "\n"):
             with self.subTest(text):
-                before = len(self.args())
+                before = len(self.submitted_args())
                 told = self.muster("submit", "--file", self.write(text, "my rows"), status=1)
                 self.assertEqual((told.err.count("\n"), told.out), (1, ""))
                 hint = told.err.partition("options to: muster ")[2].replace("KIND", "work")
-                self.paste(self.typed(hint.strip() + " --again"))
-                self.assertEqual(self.args()[before:], rows)
+                self.paste(self.command_line(hint.strip() + " --again"))
+                self.assertEqual(self.submitted_args()[before:], rows)
 
     def test_a_file_for_a_kind(self):
-        """It is a kind all the same; handlers have the names of kinds, too."""
-        self.write(lines(ROWS), "rows.ndjson")
-        meant = f"did you mean: {self.typed('submit --file rows.ndjson')}\n"
+        """A file name given as the kind gets a hint, but is still submitted as a kind, because
+        kinds may be named after their handlers' files."""
+        self.write(to_ndjson(ROWS), "rows.ndjson")
+        meant = f"did you mean: {self.command_line('submit --file rows.ndjson')}\n"
         told = self.muster("submit", "rows.ndjson")
         self.assertEqual(told.out.strip(), self.json("list")[0]["id"])
         self.assertIn(meant, told.err)
@@ -108,8 +112,8 @@ class Forms(Files):
         self.assertEqual(self.muster("submit", "rows.ndjson").err, "")
 
     def test_errors_are_capped(self):
-        """People see the first ones, programs more; all are counted."""
-        path = self.write(lines([{"to": n} for n in range(11000)]))
+        """The text shows the first errors, and the JSON shows more. Both count all of them."""
+        path = self.write(to_ndjson([{"to": n} for n in range(11000)]))
         told = self.muster("submit", "work", "--file", path, status=1)
         self.assertEqual(told.out, "0 submitted, 0 duplicates, 11000 refused\n")
         self.assertIn('line 1: unknown key "to"; use muster import, or put the job\'s data '
@@ -122,7 +126,8 @@ class Forms(Files):
 
 
 class LineKeys(Files):
-    """A line is refused, and taken out instead of mended."""
+    """Tests the lines' idempotency keys when a refused line is removed from the file instead of
+    corrected."""
 
     def submit_twice(self, *words):
         rows = [json.dumps({"kind": "work", "args": n}) + "\n" for n in range(6)]
@@ -144,15 +149,15 @@ class LineKeys(Files):
         first, second = self.submit_twice("--key-by", "content")
         self.assertNotIn("mend", first.err)
         self.assertEqual((second.status, second.out), (0, "0 submitted, 6 duplicates, 0 refused\n"))
-        # Equal lines are jobs of their own, in any order.
-        same = lines([ROWS[0], ROWS[1], ROWS[0]])
+        # Identical lines are separate jobs, in whatever order they come.
+        same = to_ndjson([ROWS[0], ROWS[1], ROWS[0]])
         words = ["submit", "--file", "-", "--idempotency-key", "s", "--key-by", "content"]
         self.assertEqual(self.json(*words, stdin=same)["submitted"], 3)
-        again = self.json(*words, stdin=lines([ROWS[1], ROWS[0], ROWS[0], ROWS[0]]))
+        again = self.json(*words, stdin=to_ndjson([ROWS[1], ROWS[0], ROWS[0], ROWS[0]]))
         self.assertEqual((again["submitted"], again["duplicates"]), (1, 3))
 
     def test_options(self):
-        path = self.write(lines(ROWS))
+        path = self.write(to_ndjson(ROWS))
         for words in (["--file", path, "--key-by", "content"], ["work", "--ids"],
                       ["--file", path, "--idempotency-key", "k", "--key-by", "hash"],
                       ["--file", path, "--idempotency-key", "k" * 219, "--key-by", "content"]):
@@ -162,20 +167,21 @@ class LineKeys(Files):
 
 class Followed(Files):
     def test_ids(self):
-        """In the order of the lines, which is not that of the answers; none for a refused line."""
+        """IDs are printed in the order of the lines, although the answers come in another order. A
+        refused line gets no ID."""
         rows = [{"kind": f"k{n % 7}", "args": n, "priority": n % 10} for n in range(3000)]
         rows[5] = {"kind": "no kind"}
-        told = self.muster("submit", "--file", self.write(lines(rows)), "--ids", status=1)
+        told = self.muster("submit", "--file", self.write(to_ndjson(rows)), "--ids", status=1)
         self.assertIn("2999 submitted, 0 duplicates, 1 refused\n", told.err)
         by_id = {job["id"]: job["args"] for job in self.cluster.client().all_jobs()}
         self.assertEqual([by_id.get(one) for one in told.out.splitlines()],
                          [row.get("args") for row in rows])
-        told = self.json("submit", "--file", "-", "--ids", stdin=lines(rows[4:7]), status=1)
+        told = self.json("submit", "--file", "-", "--ids", stdin=to_ndjson(rows[4:7]), status=1)
         self.assertEqual(list(told), ["ids", "submitted", "duplicates", "refused"])
         self.assertEqual([one is None for one in told["ids"]], [False, True, False])
 
     def test_ids_of_a_stream(self):
-        """An id is there before the next line comes."""
+        """When reading a pipe, a line's ID is printed before the next line arrives."""
         reader, writer = os.pipe()
         program = self.cluster.start_muster("stream", "submit", "--file", "-", "--ids",
                                             stdin=reader)
@@ -187,16 +193,17 @@ class Followed(Files):
         self.assertEqual(program.wait(), 0, program.log())
 
     def test_wait(self):
-        """The exit status is as for muster wait; jobs that did not complete are named."""
+        """The exit status is the same as for `muster wait`, and jobs that did not complete are
+        named."""
         self.cluster.start_worker(kinds={"work": "cat", "bad": "exit 65"})
-        good = self.write(lines(ROWS))
+        good = self.write(to_ndjson(ROWS))
         told = self.muster("submit", "--file", good, "--wait", "--idempotency-key", "k")
         self.assertEqual(told.out, "2 submitted, 0 duplicates, 0 refused, 2 completed\n")
-        # Of jobs that were there already, and of two that expire unseen.
+        # --wait also covers jobs that existed already, and two that expire without a run.
         self.muster("defaults", "set", "--kind", "late", "--expires-in", "100ms")
         rows = ROWS + [{"kind": "bad"}, {"kind": "nobody", "expires_in": "100ms"}, {"kind": "late"}]
         told = self.muster("--json", "submit", "--file", "-", "--wait", "--ids",
-                           "--idempotency-key", "k", stdin=lines(rows), status=1)
+                           "--idempotency-key", "k", stdin=to_ndjson(rows), status=1)
         sums = told.json()
         self.assertEqual(len(sums.pop("ids")), 5)
         self.assertEqual(sums, {"submitted": 3, "duplicates": 2, "refused": 0, "completed": 2,

@@ -1,13 +1,13 @@
-"""The flags of musterd, muster-worker, muster-web and muster-alerts. No call gets as far as a
-start: each ends with a mistake, the help or the version."""
+"""Tests the flags of musterd, muster-worker, muster-web and muster-alerts. No call starts a server:
+each ends with an error, the help or the version."""
 import subprocess
 import unittest
 
 from lib.main import main
 from lib.programs import bin_folder
 
-# Released flags, which no new flag may make ambiguous. What follows | may be left out, a letter
-# before the comma is the short form, and = says that it needs a value.
+# The released flags, whose abbreviations no new flag may make ambiguous. What follows | may be left
+# out, a letter before the comma is the short form, and = means that the flag needs a value.
 RELEASED = {
     "musterd": """
         con|fig= ch|eck-config= veri|fy comp|act sa|lvage resto|re= mi|grate pr|obe vers|ion
@@ -28,7 +28,7 @@ RELEASED = {
         v|ersion""",
 }
 
-# words, exit status, and what is printed
+# Cases for all programs: the arguments, the exit status, and a part of the output.
 OF_ALL = (
     ("--help", 0, "print this help"), ("--hel", 0, "print this help"), ("-h", 0, "print this help"),
     ("-?", 0, "print this help"), ("--usage", 0, "[--key=FILE]"), ("--u", 0, "[--key=FILE]"),
@@ -82,7 +82,8 @@ class Flags(unittest.TestCase):
         return done.stdout
 
     def check_released(self, program: str, flag: str) -> None:
-        """The mistake in each call makes the program say which flag it has understood."""
+        """Misuses each form of the flag on purpose, because the error names the flag that the
+        program has recognized."""
         letter, _, rest = flag.rstrip("=").rpartition(",")
         name, short = rest.replace("|", ""), rest.partition("|")[0]
         if flag.endswith("="):

@@ -17,7 +17,7 @@ EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "docs/examples/csv-impor
 IMPORT = ("import", "--kind", "work")
 
 
-def table(count: int) -> str:
+def make_csv(count: int) -> str:
     return "n,name\n" + "".join(f"{n},user {n}\n" for n in range(count))
 
 
@@ -29,7 +29,7 @@ class Import(Case):
         (self.cluster.folder / name).write_bytes(data)
         return name
 
-    def jobs(self, kind: str = "work") -> list[dict]:
+    def jobs_of_kind(self, kind: str = "work") -> list[dict]:
         return [job for job in self.cluster.client().all_jobs() if job["kind"] == kind]
 
     def rejected(self, name: str, delimiter: str = ",") -> list[list[str]]:
@@ -37,8 +37,9 @@ class Import(Case):
             return list(csv.reader(file, delimiter=delimiter))[1:]
 
     def test_what_follows_gzip_data(self) -> None:
-        first, second = gzip.compress(table(2).encode()), gzip.compress(b"2,third\n")
-        far = first + bytes((128 << 10) - 1 - len(first))  # a read ends within the next magic
+        first, second = gzip.compress(make_csv(2).encode()), gzip.compress(b"2,third\n")
+        # With this padding, a read ends inside the next gzip magic number.
+        far = first + bytes((128 << 10) - 1 - len(first))
         for content in (first + second, first + second + bytes(512), far + second):
             words = (*IMPORT, self.write(content), "--dry-run")
             self.assertIn("3 rows in 1 job", self.muster(*words).err)
@@ -47,17 +48,17 @@ class Import(Case):
                           self.muster(*IMPORT, self.write(content), status=1).err)
         self.assertIn("cut or damaged",
                       self.muster(*IMPORT, self.write(first + second[:-1]), status=1).err)
-        self.assertEqual(self.jobs(), [])
+        self.assertEqual(self.jobs_of_kind(), [])
 
     def test_a_clean_run_leaves_no_rejected_rows(self) -> None:
         words = (*IMPORT, "a.csv", "--max-rejected=1")
         file = self.cluster.folder / "a.csv.rejected.csv"
-        self.write(table(3) + "short\n")
+        self.write(make_csv(3) + "short\n")
         self.muster(*words)
-        self.write(table(3) + '"never closed\n')
+        self.write(make_csv(3) + '"never closed\n')
         self.muster(*words, status=1)
         self.assertEqual(len(self.rejected(file.name)), 1)
-        self.write(table(4))
+        self.write(make_csv(4))
         self.muster(*words)
         self.assertFalse(file.exists())
         self.muster(*words, "--rejected", self.write("notes", "other.txt"))
@@ -65,16 +66,16 @@ class Import(Case):
 
     def test_only_a_real_import_changes_the_rejected_rows(self) -> None:
         words = (*IMPORT, "a.csv", "--max-rejected=1")
-        self.write(table(3) + "first\n")
+        self.write(make_csv(3) + "first\n")
         self.muster(*words, "--dry-run")
         self.assertEqual(self.rejected("a.csv.rejected.csv")[0][2], "first")
-        self.write(table(3) + "real\n")
+        self.write(make_csv(3) + "real\n")
         self.muster(*words)
-        self.write(table(3) + "other\n")
+        self.write(make_csv(3) + "other\n")
         said = self.muster(*words, "--dry-run").err
         self.assertIn("line 5: 1 field instead of 2", said)
         self.assertIn("1 rejected row; a.csv.rejected.csv is from an earlier run", said)
-        self.write(table(3))
+        self.write(make_csv(3))
         self.muster(*words, "--dry-run")
         self.assertIn("submitted before", self.muster(*words).err)
         self.assertEqual([row[2] for row in self.rejected("a.csv.rejected.csv")], ["real"])
@@ -92,7 +93,7 @@ class Import(Case):
 
     def test_results_that_cannot_be_read(self) -> None:
         self.cluster.start_worker(kinds={"work": f"cat {self.cluster.folder}/result"})
-        words = (*IMPORT, self.write(table(2)), "--rows=1", "--wait", "--again")
+        words = (*IMPORT, self.write(make_csv(2)), "--rows=1", "--wait", "--again")
         entry = '{"line": 2, "error": "wrong"}'
         for result, why in (('{"rejected": [%s]}' % ",".join([entry] * 999), "it was cut"),
                             ("x" * 5000, "it was cut"),
@@ -111,7 +112,7 @@ class Import(Case):
 
     def test_results_of_each_row(self) -> None:
         self.cluster.start_worker(kinds={"work": "echo 1"})
-        words = (*IMPORT, self.write(table(2)), "--each")
+        words = (*IMPORT, self.write(make_csv(2)), "--each")
         self.muster(*words, "--then=report", "--batch=reported")
         self.assertEqual(self.json("wait", "--batch=reported")["results"], 2)
         self.muster(*words)
@@ -119,7 +120,7 @@ class Import(Case):
 
     def test_a_file_without_rows_gets_its_report(self) -> None:
         self.cluster.start_worker(kinds={"report": f"touch {self.cluster.folder}/reported"})
-        words = (*IMPORT, self.write(table(0)), "--then=report")
+        words = (*IMPORT, self.write(make_csv(0)), "--then=report")
         self.assertIsNone(self.json(*words[:-1])["batch"])
         self.assertIn('"kind":"report"', self.muster(*words, "--dry-run").out)
         self.assertNotIn("before", self.muster(*words, "--wait").err)
@@ -128,14 +129,14 @@ class Import(Case):
         self.assertEqual(self.muster("batch", "results", self.json(*words)["batch"]).out, "")
 
     def test_slices_and_repeats(self) -> None:
-        name = self.write(gzip.compress(table(250).encode("utf-16")), "J\u00f6rg's list.csv.gz")
+        name = self.write(gzip.compress(make_csv(250).encode("utf-16")), "J\u00f6rg's list.csv.gz")
         words = (*IMPORT, name, "--priority=2", "--then=report")
         first = self.json(*words)
         batch = first["batch"]
         self.assertRegex(batch, r"^work/J__rg_s_list.csv.gz/[0-9a-f]{12}$")
         self.assertEqual(first, {"rows": 250, "jobs": 3, "duplicates": 0, "rejected": 0,
                                  "batch": batch})
-        jobs = self.jobs()  # 1,000 rows would exceed half of max-payload
+        jobs = self.jobs_of_kind()  # 1,000 rows in one job would exceed half of max-payload.
         self.assertEqual([row for job in jobs for row in job["args"]["rows"]],
                          [{"n": str(n), "name": f"user {n}"} for n in range(250)])
         for job in jobs:
@@ -146,20 +147,21 @@ class Import(Case):
         for other in (["--rows=7"], ["--queue=other"], ["--each"]):
             self.assertEqual(self.muster("--json", *words, *other, status=5).error()["code"],
                              "batch_conflict")
-        self.muster(*IMPORT, "-", "--batch", batch, stdin=table(251), status=5)
-        self.assertEqual((len(self.jobs()), len(self.jobs("report"))), (3, 1))
+        self.muster(*IMPORT, "-", "--batch", batch, stdin=make_csv(251), status=5)
+        self.assertEqual((len(self.jobs_of_kind()), len(self.jobs_of_kind("report"))), (3, 1))
         self.assertEqual(self.json(*words, "--again"), {**first, "batch": batch + "/2"})
-        self.assertEqual([job["after"] for job in self.jobs("report")], [[batch], [batch + "/2"]])
+        self.assertEqual([job["after"] for job in self.jobs_of_kind("report")],
+                         [[batch], [batch + "/2"]])
 
     def test_bad_rows(self) -> None:
-        name = self.write(table(300) + '=1+1\n1,"2","3"\n2,' + "x" * 5000 + "\n")
+        name = self.write(make_csv(300) + '=1+1\n1,"2","3"\n2,' + "x" * 5000 + "\n")
         self.assertIn("a.csv: line 302: 1 field instead of 2",
                       self.muster(*IMPORT, name, status=1).err)
         self.assertIn("line 304", self.muster(*IMPORT, name, "--max-rejected=2", status=1).err)
         self.muster(*IMPORT, name, "--max-rejected=3", "--rejected", name, status=2)
         self.muster(*IMPORT, "-", "--max-rejected=1", "--rejected=/dev/full", stdin="a,b\n1,2\n3\n",
                     status=5)
-        self.assertEqual(self.jobs(), [])
+        self.assertEqual(self.jobs_of_kind(), [])
         told = self.json(*IMPORT, name, "--max-rejected=3")
         self.assertEqual((told["rows"], told["rejected"]), (300, 3))
         self.assertEqual(self.rejected("a.csv.rejected.csv")[:2],
@@ -172,11 +174,11 @@ class Import(Case):
                             "--batch=b", "--broker", f"ipc://{self.cluster.folder}/none",
                             stdin='[{"a": 1}, {"a": [2]}]').out
         self.assertEqual(self.json("submit", "--file", "-", stdin=lines)["submitted"], 3)
-        self.assertEqual([(job["args"], job["state"], job["batch"]) for job in self.jobs()],
+        self.assertEqual([(job["args"], job["state"], job["batch"]) for job in self.jobs_of_kind()],
                          [({"a": 1}, "scheduled", "b"), ({"a": [2]}, "scheduled", "b")])
 
     def kill_after(self, count: int, words: tuple[str, ...]) -> None:
-        """Passes this many bytes of an import on to the broker, and then kills it."""
+        """Forwards `count` bytes from `muster import` to the broker, and then kills the import."""
         host, port = self.cluster.endpoints["frontend"].removeprefix("tcp://").split(":")
         with socket.create_server((host, 0)) as listener:
             listener.settimeout(30)
@@ -193,19 +195,23 @@ class Import(Case):
                 program.kill()
 
     def test_through_kills(self) -> None:
-        """At any byte, with answers on their way; sometimes the broker is killed, too."""
+        """The import is killed at a random byte, with answers in flight. Sometimes the broker is
+        killed too."""
         seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        chance, rows = random.Random(seed), 2000 * (KILLS + 2)  # 60,000 bytes for each kill
-        words = (*IMPORT, self.write(table(rows)), "--rows=2", "--batch=b", "--then=report")
+        # The file has about 60,000 bytes for each kill.
+        chance, rows = random.Random(seed), 2000 * (KILLS + 2)
+        words = (*IMPORT, self.write(make_csv(rows)), "--rows=2", "--batch=b", "--then=report")
         for _ in range(KILLS):
-            self.kill_after(chance.randrange(35_000, 60_000), words)  # at least one message
+            # This is enough for at least one whole message.
+            self.kill_after(chance.randrange(35_000, 60_000), words)
             if chance.random() < 0.2:
                 self.cluster.restart_broker()
-        self.assertEqual(self.jobs("report"), [])
+        self.assertEqual(self.jobs_of_kind("report"), [])
         self.assertIn(self.json(*words)["duplicates"], range(1, rows // 2), f"seed {seed}")
-        self.assertEqual([int(row["n"]) for job in self.jobs() for row in job["args"]["rows"]],
+        self.assertEqual([int(row["n"]) for job in self.jobs_of_kind()
+                          for row in job["args"]["rows"]],
                          list(range(rows)), f"seed {seed}")
-        self.assertEqual(len(self.jobs("report")), 1)
+        self.assertEqual(len(self.jobs_of_kind("report")), 1)
 
     def test_the_example(self) -> None:
         folder = self.cluster.folder

@@ -1,5 +1,5 @@
-"""Each row of job_options.def, asked for alone in every way that there is, and shown by the job: a
-way that lacks a row, or a place that forgets it on the way, fails here."""
+"""Sets each option of job_options.def through every interface, and checks that the job shows it.
+This fails if an interface lacks an option or drops it on the way."""
 import json
 import re
 import subprocess
@@ -10,7 +10,7 @@ from lib.main import main
 from lib.programs import bin_folder
 from lib.web import WebCase
 
-# KIND: as text, and as members of a message.
+# A sample value for each type of option: as text, and as the fields of a message.
 SAMPLES = {
     "NAME": ("other", lambda member: {member: "other"}),
     "HANDLER": ("other", lambda member: {member: "other"}),
@@ -23,18 +23,20 @@ SAMPLES = {
     "META": ("a note", lambda member: {member: b"a note"}),
     "TRACE": (wire.TRACEPARENT, lambda member: {member: wire.TRACEPARENT}),
 }
-# Options of groups, unique jobs and batches, most of which need another one: class Flow
+# The options of groups, unique jobs and batches. Most need a second option, so class Flow tests
+# them.
 FLOW = ("group_key", "ordered", "skip_parked", "unique_key", "unique_until", "debounce",
         "debounce_max", "batch", "after", "run_if", "expect", "keep_result")
-OF_SUBMIT = ("SUBMIT", "ALONE")  # of what no schedule has, and no default
-# What is shown as a time, and so differs a little from job to job.
+# These mark options that neither a schedule nor a default can have.
+OF_SUBMIT = ("SUBMIT", "ALONE")
+# The options that a job shows as a point in time, which differs a little from job to job.
 TIMES = {"delay": "run_at", "at": "run_at", "expires_in": "expires_at"}
 OF_EACH_JOB = {"id", "created_at", "run_at", "state", "waits", "schedule", "nominal_time",
                "set_by"}
 
 
 def words_of(flag, kind):
-    """The option with its sample, on a command line."""
+    """Returns the command-line arguments that set the option to its sample value."""
     return [f"--{flag}"] if kind == "FLAG" else [f"--{flag}", SAMPLES[kind][0]]
 
 
@@ -44,7 +46,7 @@ class JobOptions(Case):
         self.client = self.cluster.client()
         self.plain = self.show(self.submit("k"))
 
-    # ---- the ways: the job's id ----
+    # ---- the ways to submit; each returns the job's ID ----
 
     def by_flag(self, option, _):
         return self.submit("k", *option["words"])
@@ -54,7 +56,7 @@ class JobOptions(Case):
         return self.muster("submit", "--file=-", "--ids", stdin=line).out.split()[0]
 
     def by_name(self, option, text):
-        """In C: muster_job_set()."""
+        """Submits through muster_job_set() of the C library."""
         program = bin_folder().parent / "tests/by_name"
         command = [program, self.cluster.endpoints["frontend"], "k", option["key"], text]
         done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
@@ -67,7 +69,7 @@ class JobOptions(Case):
 
     def by_schedule(self, option, _):
         self.muster("schedule", "put", "flag", "--every=1h", "--kind=k", *option["words"])
-        return self.triggered("flag")
+        return self.trigger_schedule("flag")
 
     def by_schedules_file(self, option, text):
         path = self.cluster.folder / "jobs.yaml"
@@ -75,23 +77,24 @@ class JobOptions(Case):
         path.write_text(json.dumps({"schedules": {"file": entry}}))
         scheduler = self.cluster.start_muster("scheduler", "scheduler", path)
         scheduler.wait_ready(r"ready entries=")
-        job = self.triggered("file")
+        job = self.trigger_schedule("file")
         scheduler.stop()
         return job
 
-    def triggered(self, name):
+    def trigger_schedule(self, name):
         return self.json("schedule", "trigger", name)[0]["job"]
 
-    # ---- what is shown ----
+    # ---- what the job shows ----
 
     def differences(self, job):
-        """What the job has otherwise than one without options."""
+        """Returns the fields in which the job differs from one without options, and the whole
+        job."""
         shown = self.show(job)
         return {key: value for key, value in shown.items()
                 if value != self.plain[key] and key not in OF_EACH_JOB}, shown
 
     def test_fields_of_both_messages_are_options(self):
-        """Else a row has been forgotten."""
+        """A field that both SUBMIT and SCHEDULE have must have a row in job_options.def."""
         both = wire.TABLE["SUBMIT"][1].keys() & wire.TABLE["SCHEDULE"][1].keys()
         members = tuple(member for *_, member, place in wire.JOB_OPTIONS if place not in OF_SUBMIT)
         self.assertEqual({field for field in both if not field.startswith(members)},
@@ -111,7 +114,7 @@ class JobOptions(Case):
         self.assertEqual(len(wire.JOB_OPTIONS), len(re.findall("^JOB_OPTION", text, re.M)))
         for key, flag, kind, member, place in wire.JOB_OPTIONS:
             if kind == "KEY" or key in FLOW:
-                continue  # shown by no job: test_duplicates.py
+                continue  # No job shows a key; see test_duplicates.py. Class Flow tests the others.
             option = {"key": key, "words": words_of(flag, kind), "kind": kind, "member": member}
             ways = [self.by_flag, self.by_line, self.by_name, self.by_message]
             if place not in OF_SUBMIT:
@@ -133,12 +136,13 @@ class JobOptions(Case):
 
 
 class Flow(WebCase):
-    """The options of groups, unique jobs and batches, by flags, in a file, over HTTP and in C."""
+    """Tests the options of groups, unique jobs and batches: as flags, in a file, over HTTP and in
+    C."""
 
     kinds = {"other": 'echo "$MUSTER_BATCH+$MUSTER_AFTER"'}
     FLAGS = {key: f"--{flag}" for key, flag, *_ in wire.JOB_OPTIONS}
 
-    # ---- the ways: the job's ID, or the error ----
+    # ---- the ways to submit; each returns the job's ID or the error ----
 
     def by_flags(self, options):
         flags = (self.FLAGS[key] + ("" if value is True else f"={value}")
@@ -233,7 +237,8 @@ class Flow(WebCase):
     def test_each_way_has_batches(self):
         for way in self.ways():
             name = way.__name__
-            after = [f"{n}".ljust(128, "x") for n in range(31)] + [name]  # as long as it gets
+            # This is the longest list that is allowed.
+            after = [f"{n}".ljust(128, "x") for n in range(31)] + [name]
             with self.subTest(name):
                 member = self.show(way({"batch": name, "keep_result": True}))
                 self.assertEqual((member["batch"], member["keep_result"]), (name, True))
@@ -246,7 +251,8 @@ class Flow(WebCase):
         self.assertIn(f"ended at {ended}", self.by_flags({"batch": after[0]}))
 
     def test_no_line_overtakes_its_members(self):
-        """Each waiter expects all earlier lines, which their kinds part into many messages."""
+        """Each waiter expects all earlier lines as members, although their different kinds split
+        them into many messages."""
         for name in "file", "bulk":
             lines = "".join(json.dumps({"kind": f"k{n % 3}", "batch": name}) + "\n" + (
                 json.dumps({"kind": "k", "after": [name], "expect": n + 1}) + "\n") * (n % 5 == 4)
@@ -271,7 +277,8 @@ class Flow(WebCase):
         self.assertIn("--then needs", self.muster("submit", "k", "--then=k", status=2).err)
 
     def test_ordered_lines_get_their_ids_in_order(self):
-        """Although their kinds and priorities part them into many messages."""
+        """IDs follow the order of the lines, although kinds and priorities split the lines into
+        many messages."""
         lines = "".join(json.dumps({"kind": f"k{n % 7 // 3}", "priority": n % 11 // 5,
                                     "group_key": n % 5, "ordered": True}) + "\n"
                         for n in range(300))

@@ -1,5 +1,5 @@
-"""The same idempotency key with args that are written differently: a duplicate if their value is
-the same, and otherwise a conflict."""
+"""Repeats an idempotency key with args that are written differently. The submit is a duplicate if
+the args have the same value, and otherwise a conflict."""
 import itertools
 import json
 import struct
@@ -47,7 +47,8 @@ OTHER_JSON = [
 
 
 def raw_map(pairs):
-    """Can repeat keys, and has a longer header than necessary."""
+    """Encodes a MessagePack map by hand, so that it can repeat keys and have a longer header than
+    necessary."""
     return struct.pack(">BI", 0xdf, len(pairs)) + b"".join(
         msgpack.packb(part) for pair in pairs for part in pair)
 
@@ -81,11 +82,11 @@ def cases(same, other):
         yield (f"key-{number}", *row)
 
 
-def line(key, args):
+def job_line(key, args):
     return f'{{"kind": "k", "idempotency_key": "{key}", "args": {args}}}\n'
 
 
-def by_message(client, key, args, kind="k"):
+def submit_by_message(client, key, args, kind="k"):
     client.send_raw(client.submit_message(kind, [args], keys=[key]))
     answer = client.expect("SUBMIT_ACK")
     return answer.outcomes[0] if answer.outcomes else NEW
@@ -100,25 +101,26 @@ class Ways(WebCase):
         return DUPLICATE if answer.json().get("duplicate") else NEW
 
     def by_file(self, key, args):
-        answer = self.cluster.muster("--json", "submit", "--file=-", stdin=line(key, args))
+        answer = self.cluster.muster("--json", "submit", "--file=-", stdin=job_line(key, args))
         if answer.status:
             self.assertIn("key_conflict", answer.err)
             return CONFLICT
         return DUPLICATE if answer.json()["duplicates"] else NEW
 
     def by_post(self, key, args):
-        status = self.ask("POST", "/v1/jobs", line(key, args).encode()).status
+        status = self.ask("POST", "/v1/jobs", job_line(key, args).encode()).status
         return {201: NEW, 200: DUPLICATE, 422: CONFLICT}[status]
 
     def by_bulk(self, key, args):
-        told = json.loads(self.ask("POST", "/v1/jobs/bulk", line(key, args).encode()).body)
+        told = json.loads(self.ask("POST", "/v1/jobs/bulk", job_line(key, args).encode()).body)
         if "error" in told:
             self.assertEqual(told["error"]["code"], "key_conflict")
             return CONFLICT
         return DUPLICATE if told["duplicate"] else NEW
 
     def test_json(self):
-        """The ways take turns. Only a flag can carry the deepest args."""
+        """The pairs of submits rotate through the interfaces. Only a flag can carry the most deeply
+        nested args."""
         ways = itertools.cycle(itertools.product(
             (self.by_flag, self.by_file, self.by_post, self.by_bulk), repeat=2))
         for key, first, second, outcome in cases(SAME_JSON, OTHER_JSON):
@@ -130,9 +132,10 @@ class Ways(WebCase):
         client = self.cluster.client()
         for key, first, second, outcome in cases(SAME_PACKED, OTHER_PACKED):
             with self.subTest(first=first[:40], second=second[:40]):
-                self.assertEqual([by_message(client, key, args) for args in (first, second, first)],
+                self.assertEqual([submit_by_message(client, key, args)
+                                  for args in (first, second, first)],
                                  [NEW, outcome, DUPLICATE])
-                self.assertEqual(by_message(client, key, second, kind="other"), CONFLICT)
+                self.assertEqual(submit_by_message(client, key, second, kind="other"), CONFLICT)
 
 
 class Releases(Case):
@@ -142,11 +145,12 @@ class Releases(Case):
         return Mixed()
 
     def outcomes(self, commit, *submits):
-        """`commit` is None for today's broker."""
+        """Sends the submits to a broker of the release `commit`, or the current one for None, and
+        returns their outcomes."""
         self.cluster.commit, self.cluster.old = commit, ["musterd"] if commit else []
         broker = self.cluster.start_broker()
         client = self.cluster.client()
-        found = [by_message(client, key, args) for key, args in submits]
+        found = [submit_by_message(client, key, args) for key, args in submits]
         broker.stop()
         return found
 

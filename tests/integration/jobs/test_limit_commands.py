@@ -22,22 +22,22 @@ for job in map(json.loads, sys.stdin):
 
 
 def settings(limits):
-    """{(queue or kind, each_group): (concurrency, rate, burst)}"""
+    """Returns the limits as {(queue or kind, each_group): (concurrency, rate, burst)}."""
     return {(one["queue"] or one["kind"], one["each_group"]):
             (one["concurrency"], one["rate"], one["burst"]) for one in limits}
 
 
 class Commands(Case):
-    def limit(self, words):
+    def run_limit_command(self, words):
         [one] = self.json("limit", *words.split())
         return one
 
-    def waits(self, job):
+    def wait_reason(self, job):
         return (self.show(job)["waits"] or {}).get("reason")
 
     def test_a_limit_binds_explains_itself_and_goes(self):
-        self.limit("set --queue mail --concurrency 1 --rate 6000/1m")
-        self.assertEqual(settings([self.limit("set --queue mail --burst 7")]),
+        self.run_limit_command("set --queue mail --concurrency 1 --rate 6000/1m")
+        self.assertEqual(settings([self.run_limit_command("set --queue mail --burst 7")]),
                          {("mail", False): (1, "6000/1m", 7)})
         first, second = (self.submit("k", "--queue=mail") for _ in range(2))
         self.cluster.start_worker(kinds=GATED, queues=["mail"])
@@ -46,13 +46,13 @@ class Commands(Case):
         self.assertRegex(self.muster("show", second).out, r"\nwaits +limit\n +.*1 of 1")
         self.assertRegex(self.muster("list").out, rf"{second} +k +mail +ready +limit ")
 
-        self.assertTrue(self.limit("set --kind k --hold 1h")["held_until"])
-        self.assertEqual(settings([self.limit("set --queue mail --rate none")]),
+        self.assertTrue(self.run_limit_command("set --kind k --hold 1h")["held_until"])
+        self.assertEqual(settings([self.run_limit_command("set --queue mail --rate none")]),
                          {("mail", False): (1, None, None)})
-        self.limit("unset --queue mail")
-        self.assertEqual(self.waits(second), "hold")
+        self.run_limit_command("unset --queue mail")
+        self.assertEqual(self.wait_reason(second), "hold")
         self.assertRegex(self.muster("limit", "list").out, r"HOLD\n- +k .* (59m|1h)\S+\n$")
-        self.limit("set --kind k --hold 0s")
+        self.run_limit_command("set --kind k --hold 0s")
         self.wait_handled("start", second)
         self.assertEqual(self.json("limit", "list"), [])
         self.assertIn("there is no queue mial yet (did you mean mail?)",
@@ -63,8 +63,8 @@ class Commands(Case):
         long = "é" * 128
         jobs = {group: [self.submit("k", "--group", group, "--ordered") for _ in range(2)]
                 for group in ("a b", long)}
-        self.limit("set --queue default --each-group --rate 30/1m")
-        self.limit("set --queue default --group z --concurrency 0")
+        self.run_limit_command("set --queue default --each-group --rate 30/1m")
+        self.run_limit_command("set --queue default --group z --concurrency 0")
         self.assertEqual([(one["group_key"], one["active"], one["blocked"], one["owner"])
                           for one in self.json("groups", "default")],
                          [("a b", 1, 1, jobs["a b"][0]), ("z", 0, 0, None),
@@ -110,7 +110,7 @@ class Commands(Case):
             "set --queue q --file f": "only with --replace",
         }.items():
             self.assertIn(told, self.muster("limit", *words.split(), status=2).err)
-        for scope in ([], ["--group=g"]):  # only the broker knows that there is no rate
+        for scope in ([], ["--group=g"]):  # Only the broker knows that no rate is set.
             self.assertRegex(self.muster("limit", "set", "--queue=q", *scope, "--concurrency=1",
                                          "--burst=5", status=5).err, "burst.*rate")
         text = self.muster("limit", "set", "--file=-", status=2, stdin=(
@@ -124,7 +124,8 @@ class Commands(Case):
         self.assertEqual(self.json("limit", "list") + self.json("groups", "q"), [])
 
     def test_handlers_see_their_group_and_hold(self):
-        """Each case has a queue and a kind of its own, since a hold stops the next one."""
+        """Each case has a queue and a kind of its own, because its hold would block the next
+        case."""
         (self.cluster.folder / "hello.json").write_text('{"hello": 1, "slots": 9, "kinds": ["*"]}')
         (self.cluster.folder / "serve.py").write_text(SERVE)
         group = "é \"$x'"
@@ -176,7 +177,7 @@ class File(UpCase):
         frontend = self.cluster.endpoints["frontend"] = f"ipc://{self.folder}/frontend"
         self.cluster.environment["MUSTERD_FRONTEND"] = frontend
 
-    def in_force(self):
+    def current_limits(self):
         return settings(self.json("limit", "list"))
 
     def test_up_replaces_limits_before_its_worker_starts(self):
@@ -193,13 +194,14 @@ class File(UpCase):
                                  "  queues: {q: {concurrency: 3, each_group: {rate: 5/s}}}\n")
         up = self.start("up", *ANY_PORT, *COMMAND)
         self.assertEqual(self.http(f"jobs/{job}")["waits"]["reason"], "limit")
-        self.assertEqual(self.in_force(), {("work", False): (0, None, None),
-                                           ("q", False): (3, None, None),
-                                           ("q", True): (None, "5/1s", None)})
+        self.assertEqual(self.current_limits(), {("work", False): (0, None, None),
+                                                 ("q", False): (3, None, None),
+                                                 ("q", True): (None, "5/1s", None)})
         self.save("muster.yaml", "limits: {queues: {q: {rate: 1/1h}}}\n")
         up.signal(signal.SIGHUP)
         self.reaches(job, "completed")
-        wait_for(lambda: self.in_force() == {("q", False): (None, "1/1h", None)}, self.in_force)
+        wait_for(lambda: self.current_limits() == {("q", False): (None, "1/1h", None)},
+                 self.current_limits)
         self.says(up, "removed the limit of kind work, which is not in the file")
 
     def test_dev_waits_for_a_correction_and_follows_the_file(self):
@@ -208,11 +210,11 @@ class File(UpCase):
         self.says(dev, "muster.yaml:1:24: burst needs a rate")
         self.save("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
         self.ready(dev)
-        self.assertEqual(self.in_force(), {("work", False): (5, None, None)})
+        self.assertEqual(self.current_limits(), {("work", False): (5, None, None)})
         self.save("muster.yaml", "")
         self.says(dev, "the limits still apply; to remove them, write `limits: {}`")
         self.save("muster.yaml", "limits: {}\n")
-        wait_for(lambda: not self.in_force(), self.in_force)
+        wait_for(lambda: not self.current_limits(), self.current_limits)
 
 
 if __name__ == "__main__":

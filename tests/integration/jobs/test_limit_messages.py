@@ -1,4 +1,5 @@
-"""LIMIT_SET, LIMITS and holds as peers send them: answers, refusals, rights and the audit log."""
+"""Tests LIMIT_SET, LIMITS and holds as raw messages: answers, refusals, rights and the audit
+log."""
 from lib import wire
 from lib.keys import KeyCase
 from lib.main import main
@@ -15,19 +16,20 @@ class Limits(KeyCase):
     people = {"one": ("client", "mine"), "some": ("admin", "mine"), "anywhere": "worker",
               "tenant": ("worker", "mine")}
 
-    def set(self, **fields):
+    def set_limit(self, **fields):
         body, reply = self.admin.ask("LIMIT_SET", **fields)
         self.assertIsNone(reply.code, reply)
         return {key: value for key, value in body.items() if value != NOTHING[key]}
 
     def test_setting_and_listing(self):
-        self.assertEqual(self.set(queue="mine", concurrency=0), {"queue": "mine", "concurrency": 0})
-        self.assertEqual(self.set(queue="mine", burst=5, unset=1 << 5, **RATE),
+        self.assertEqual(self.set_limit(queue="mine", concurrency=0),
+                         {"queue": "mine", "concurrency": 0})
+        self.assertEqual(self.set_limit(queue="mine", burst=5, unset=1 << 5, **RATE),
                          {"queue": "mine", "rate": "600/1m", "burst": 5})
         self.assertEqual(self.keys.audit()[-1], "order admin set limit queue=mine")
-        self.set(queue="mine", each_group=1, concurrency=2)
-        self.set(queue="other", hold_ms=3600000)
-        self.set(kind="z", **RATE)
+        self.set_limit(queue="mine", each_group=1, concurrency=2)
+        self.set_limit(queue="other", hold_ms=3600000)
+        self.set_limit(kind="z", **RATE)
         limits = self.admin.ask("LIMITS")[0]
         self.assertEqual([(one["kind"] or one["queue"], one["each_group"]) for one in limits],
                          [("z", False), ("mine", False), ("mine", True), ("other", False)])
@@ -35,7 +37,7 @@ class Limits(KeyCase):
         self.cluster.restart_broker()
         self.admin = self.cluster.client()
         self.assertEqual(self.admin.ask("LIMITS")[0][:3], limits[:3])
-        self.assertEqual(self.set(queue="mine", unset=1 << 6), {"queue": "mine"})
+        self.assertEqual(self.set_limit(queue="mine", unset=1 << 6), {"queue": "mine"})
 
     def test_refusals(self):
         for fields, text in (
@@ -71,7 +73,7 @@ class Limits(KeyCase):
         reply = self.admin.ask("LIMIT_SET", queue="q", concurrency=1)[1]
         self.assertEqual(reply.code, "full")
         self.assertIn("muster limit unset", reply.text)
-        self.set(kind="k7", concurrency=2)
+        self.set_limit(kind="k7", concurrency=2)
         self.assertEqual(self.admin.ask("LIMIT_SET", queue="q", hold_ms=60000)[1].code, "full")
 
     def test_what_a_worker_holds(self):
@@ -89,18 +91,18 @@ class Limits(KeyCase):
                 [limit] = self.admin.ask("LIMITS")[0]
                 self.assertEqual(limit, {**NOTHING, **held, "held_by": wire.id_text(job),
                                          "held_until": limit["held_until"]})
-                self.assertEqual(self.set(hold_ms=0, **held), held)
+                self.assertEqual(self.set_limit(hold_ms=0, **held), held)
 
     def test_one_group(self):
         group = {"queue": "mine", "group_key": "Zoë\n"}
         name = group["group_key"].encode()
-        self.assertEqual(self.set(concurrency=0, **group), {**group, "concurrency": 0})
-        self.set(queue="mine", each_group=1, concurrency=1)
+        self.assertEqual(self.set_limit(concurrency=0, **group), {**group, "concurrency": 0})
+        self.set_limit(queue="mine", each_group=1, concurrency=1)
         jobs = self.admin.submit("a", [{}] * 4, queue="mine", group_lengths=[len(name)] * 4,
                                  group_keys=name * 4)
         worker = self.cluster.raw_worker(key=self.tenant, queues=["mine"], credit=1)
         self.assertEqual(self.admin.ask("QUEUES")[0][0]["oldest_waiting_s"], 0)
-        self.set(unset=1 << 5, **group)
+        self.set_limit(unset=1 << 5, **group)
         first = worker.jobs(1)
         self.assertEqual(list(first), jobs[:1])
         self.assertEqual(self.admin.ask("QUEUES")[0][0]["oldest_waiting_s"], 0)
@@ -108,11 +110,11 @@ class Limits(KeyCase):
         detail = wire.nested("DETAIL", delay_ms=600000, hold=HOLD_GROUP)
         worker.results(1, first, wire.SNOOZED, detail_lengths=[len(detail)], details=detail)
         worker.expect("RESULTS_ACK")
-        self.assertEqual(self.set(concurrency=2, **group)["held_by"], wire.id_text(jobs[0]))
+        self.assertEqual(self.set_limit(concurrency=2, **group)["held_by"], wire.id_text(jobs[0]))
         [queue] = self.admin.ask("QUEUES")[0]
         self.assertEqual((queue["ready"], queue["running"], queue["holds"]), (0, 0, 1))
         self.assertEqual(len(self.admin.ask("LIMITS")[0]), 1)
-        self.set(hold_ms=0, **group)
+        self.set_limit(hold_ms=0, **group)
         self.assertEqual(list(worker.jobs(1)), jobs[1:2])
 
 

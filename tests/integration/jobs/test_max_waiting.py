@@ -1,4 +1,5 @@
-"""A queue's max_waiting: what it refuses, what it still answers, and what it never drops."""
+"""Tests a queue's max_waiting: which submits it refuses, which it still answers, and which jobs it
+never drops."""
 import json
 
 from lib import wire
@@ -12,35 +13,35 @@ class MaxWaiting(Case):
         super().setUp()
         self.muster("limit", "set", "--queue=default", "--max-waiting=3")
 
-    def refused(self, *words, **more):
+    def assert_queue_full(self, *words, **more):
         error = self.muster("--json", "submit", *words, status=5, **more).error()
         self.assertEqual(error["code"], "queue_full")
         self.assertIn("queue default is full", error["error"])
 
-    def warnings(self):
+    def health_warnings(self):
         return {one["code"]: one["text"] for one in self.json("health").get("warnings", [])}
 
-    def queue(self):
+    def default_queue(self):
         return next(one for one in self.json("queues") if one["queue"] == "default")
 
     def test_refusals_and_answers(self):
         keyed = self.submit("k", "--idempotency-key=a", "--delay=1h")
         unique = self.submit("k", "1", "--unique=u", "--debounce=1h")
-        self.assertEqual(self.warnings(), {})
+        self.assertEqual(self.health_warnings(), {})
         answer = self.muster("submit", "k", "--file=-", stdin="{}\n" * 4, status=1)
         self.assertIn("1 submitted, 0 duplicates, 3 refused", answer.out + answer.err)
         self.assertEqual(answer.err.count("is full"), 1)
         self.cluster.restart_broker()
         for options in [], ["--idempotency-key=b"], ["--group=g"], ["--unique=v"], ["--batch=b"]:
-            self.refused("k", *options)
+            self.assert_queue_full("k", *options)
         self.assertEqual(self.json("batch", "list"), [])
         self.assertEqual(self.submit("k", "--idempotency-key=a"), keyed)
         self.assertEqual(self.submit("k", "2", "--unique=u", "--debounce=1h"), unique)
         self.assertEqual(self.show(unique)["args"], 2)
         self.submit("k", "--queue=other")
-        self.assertRegex(self.warnings()["queue_full"], "^queue default refuses new jobs")
+        self.assertRegex(self.health_warnings()["queue_full"], "^queue default refuses new jobs")
         self.muster("cancel", keyed)
-        self.assertEqual(self.warnings(), {})
+        self.assertEqual(self.health_warnings(), {})
         self.assertFalse(self.json("submit", "k", "--idempotency-key=b")["duplicate"])
         self.muster("limit", "unset", "--queue=default")
         self.submit("k")
@@ -53,7 +54,7 @@ class MaxWaiting(Case):
         runs = worker.jobs(1)
         self.submit("idle")
         self.submit("idle")
-        self.refused("idle")
+        self.assert_queue_full("idle")
         worker.results(1, runs, outcome=wire.FAILED)
         worker.results(2, worker.jobs(1))
         self.wait_state(member, "completed")
@@ -68,7 +69,7 @@ class MaxWaiting(Case):
         self.assertEqual((busy.reason, busy.retry_ms), ("queue_full", None))
         self.assertIn("queue default is full", busy.text)
         self.assertEqual(client.submit("k", [1], keys=["a"]), ids[:1])
-        self.assertEqual(self.queue()["ready"], 4)
+        self.assertEqual(self.default_queue()["ready"], 4)
 
     def test_an_import_continues(self):
         rows = self.cluster.folder / "rows.ndjson"

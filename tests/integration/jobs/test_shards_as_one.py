@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Three brokers look like one system to people, and lists that split it are reported."""
+"""The commands show three brokers as one system, and report lists of brokers that would split
+it."""
 import json
 import os
 import re
@@ -13,7 +14,7 @@ from lib.shards import ShardsCase
 FILE = "schedules:\n  nightly: {cron: '0 3 * * *', kind: k}\n"
 
 
-def table(text):
+def parse_table(text):
     titles, *rows = (re.split(" +", line) for line in text.split("\n\n")[0].splitlines())
     return [dict(zip(titles, row)) for row in rows]
 
@@ -26,7 +27,7 @@ class AddedUp(ShardsCase):
         self.submit("k", "--queue=a", "--delay=1h", *self.at(2))
         self.muster(*self.at(1), "pause", "default")
         self.assertEqual(sorted((row["QUEUE"], row["PAUSED"], row["READY"], row["SCHEDULED"])
-                                for row in table(self.whole("queues").out)),
+                                for row in parse_table(self.whole("queues").out)),
                          [("a", "no", "0", "1"), ("default", "partly", "6", "0")])
         self.assertEqual([row["ready"] for row in self.whole("--json", "queues").json()
                           if row["queue"] == "default"], [1, 2, 3])
@@ -34,7 +35,7 @@ class AddedUp(ShardsCase):
         self.assertRegex(self.whole("queues").out, r"default +yes +6 ")
 
     def test_workers(self):
-        """Two with the same name stay two."""
+        """Two workers with the same name are shown as two."""
         for _ in range(2):
             worker = self.cluster.worker_command(f"--broker={self.listed(1, 2, socket='backend')}",
                                                  name="w", slots=6,
@@ -45,12 +46,13 @@ class AddedUp(ShardsCase):
         for job in jobs:
             wait_for(lambda: self.json(*self.at(), "show", job)["state"] == "running", "it runs")
         shown = self.whole("workers").out
-        self.assertEqual([(row["WORKER"], row["SLOTS"], row["KINDS"]) for row in table(shown)],
+        self.assertEqual([(row["WORKER"], row["SLOTS"], row["KINDS"])
+                          for row in parse_table(shown)],
                          [("w", "6", "k")] * 2)
-        self.assertEqual(sum(int(row["BUSY"]) for row in table(shown)), 3)
+        self.assertEqual(sum(int(row["BUSY"]) for row in parse_table(shown)), 3)
         self.assertEqual(sorted(re.findall("|".join(jobs), shown)), sorted(jobs))
         self.muster(*self.at(1), "workers", "drain", "w")
-        wait_for(lambda: [row["STATE"] for row in table(self.whole("workers").out)]
+        wait_for(lambda: [row["STATE"] for row in parse_table(self.whole("workers").out)]
                  == ["draining"] * 2, "the worst state")
         drained = self.whole("workers", "drain", "w").out
         self.assertEqual(len(drained.splitlines()), 2)
@@ -58,10 +60,10 @@ class AddedUp(ShardsCase):
 
     def test_limits(self):
         told = self.muster(*self.at(), "limit", "set", "--kind=k", "--concurrency=5")
-        self.assertNotIn("BROKERS", told.out)  # one answer stands for all
+        self.assertNotIn("BROKERS", told.out)  # All brokers agree, so one row stands for them all.
         self.muster(*self.at(1), "limit", "set", "--kind=k", "--concurrency=7")
         self.assertEqual([(row["CONCURRENCY"], row["BROKERS"])
-                          for row in table(self.whole("limit", "list").out)],
+                          for row in parse_table(self.whole("limit", "list").out)],
                          [("5", "2"), ("7", "1")])
         self.assertEqual(len(self.whole("--json", "limit", "list").json()), 3)
         self.assertNotIn("BROKERS", self.muster("limit", "list").out)
@@ -102,14 +104,16 @@ class AddedUp(ShardsCase):
         self.assertFalse(told["healthy"])
 
     def test_a_broker_that_answers_too_late_is_missing(self):
-        """It is back before the command ends, but was not asked."""
+        """A broker that is back before the command ends is still reported missing, because it was
+        not asked."""
         lines = (json.dumps({"kind": "k", "args": n}) + "\n" for n in range(900))
         self.json("submit", "--file=-", stdin="".join(lines))
         self.brokers[1].signal(signal.SIGSTOP)
         with subprocess.Popen(self.cluster.muster_command(*self.at(0, 1), "--json", "list",
                                                           "--limit=1000"),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
-            os.read(command.stdout.fileno(), 1)  # the rest does not fit into the pipe
+            # The command blocks here, because the rest of its output does not fit into the pipe.
+            os.read(command.stdout.fileno(), 1)
             self.brokers[1].signal(signal.SIGCONT)
             wait_for(lambda: self.json(*self.at(1), "stats")["clients"] >= 2, "it has connected")
             self.assertIn(f"{self.listed(1)} is missing", command.communicate()[1].decode())

@@ -12,37 +12,38 @@ RUN_NOW = 3
 TIME = r"\d{4}-\S+Z"
 
 
-def keys(column, names):
+def key_fields(column, names):
     return {f"{column}_lengths": [len(name.encode()) for name in names],
             f"{column}_keys": "".join(names).encode()}
 
 
 class Asking:
-    """Each queue is a case of its own, with a worker of its own."""
+    """Shared helpers. Each test case uses a queue and a worker of its own."""
 
     settings = {"heartbeat": "5s", "lease": "60s"}
 
-    def put(self, queue, *groups, kind="k", **more):
-        return self.admin.submit(kind, [{}] * len(groups), queue=queue, **keys("group", groups),
+    def submit_to_groups(self, queue, *groups, kind="k", **more):
+        return self.admin.submit(kind, [{}] * len(groups), queue=queue,
+                                 **key_fields("group", groups),
                                  **more)
 
-    def limit(self, **fields):
+    def set_limit(self, **fields):
         self.assertIsNone(self.admin.ask("LIMIT_SET", **fields)[1].code)
 
-    def worker(self, queue, credit, **more):
+    def connect_worker(self, queue, credit, **more):
         return self.cluster.raw_worker(queues=[queue], slots=credit, credit=credit, **more)
 
-    def job(self, job, client=None):
+    def read_job(self, job, client=None):
         return (client or self.admin).jobs([job])[job]
 
     def assertWaits(self, job, reason, text, behind=None, client=None):
-        wait_for(lambda: (self.job(job, client)["waits"] or {}).get("reason") == reason,
-                 lambda: f"{reason}: {self.job(job, client)['waits']}", timeout=10)
-        waits = self.job(job, client)["waits"]
+        wait_for(lambda: (self.read_job(job, client)["waits"] or {}).get("reason") == reason,
+                 lambda: f"{reason}: {self.read_job(job, client)['waits']}", timeout=10)
+        waits = self.read_job(job, client)["waits"]
         self.assertRegex(waits["text"], text.replace("ID", wire.id_text(behind or 0)))
         self.assertEqual(waits["job"], behind and wire.id_text(behind))
 
-    def listed(self, **filters):
+    def list_ids(self, **filters):
         return [wire.id_number(job["id"]) for job in self.admin.all_jobs(**filters)]
 
 
@@ -52,10 +53,11 @@ class Shown(Asking, Case):
         self.admin = self.cluster.client()
 
     def test_behind_an_ordered_job(self):
-        first, second = self.put("q", "order:17", "order:17", ordered=1, max_attempts=3)
+        first, second = self.submit_to_groups("q", "order:17", "order:17", ordered=1,
+                                              max_attempts=3)
         self.assertWaits(second, "group", "^job ID of group order:17 goes first, and is of kind k: "
                          "no worker that serves this queue handles this kind$", first)
-        worker = self.worker("q", 1)
+        worker = self.connect_worker("q", 1)
         run = worker.jobs(1)
         self.assertWaits(second, "group", "ID of group order:17 is ready or running", first)
         worker.results(1, run, wire.FAILED)
@@ -70,41 +72,43 @@ class Shown(Asking, Case):
         self.assertWaits(second, "paused", "its queue is paused")
 
     def test_in_line(self):
-        _, second, _ = self.put("q", "a", "a", "a")
+        _, second, _ = self.submit_to_groups("q", "a", "a", "a")
         self.assertWaits(second, "no_worker", "no worker")
-        self.worker("q", 1).jobs(1)
-        [*_, last] = self.put("q", "a", "a")
-        blocked = self.listed(queue="q", state="scheduled")
+        self.connect_worker("q", 1).jobs(1)
+        [*_, last] = self.submit_to_groups("q", "a", "a")
+        blocked = self.list_ids(queue="q", state="scheduled")
         self.assertWaits(last, "turn", f"^group a has {5 - len(blocked)} jobs? ready or running, "
                          f"and {len(blocked)} in line; a free slot goes to", blocked[0])
-        self.limit(queue="q", concurrency=1)
+        self.set_limit(queue="q", concurrency=1)
         self.assertWaits(last, "limit", "^queue q runs 1 of 1 job; .* muster limit set$")
-        self.limit(queue="q", group_key="a", concurrency=1)
+        self.set_limit(queue="q", group_key="a", concurrency=1)
         self.assertWaits(last, "limit", r"^group a has \d of 1 job ready or running")
-        self.limit(queue="q", group_key="a", hold_ms=HOUR)
+        self.set_limit(queue="q", group_key="a", hold_ms=HOUR)
         self.assertWaits(last, "hold", f"^group a is held until {TIME}; .*--group GROUP --hold 0s")
 
-        # A kind that nobody handles holds up only itself.
-        self.worker("kinds", 4, kinds=["k"])
-        _, [stuck], [behind] = (self.put("kinds", "a", kind=kind) for kind in ("k", "x", "x"))
+        # A job of a kind that no worker handles holds up only that kind.
+        self.connect_worker("kinds", 4, kinds=["k"])
+        _, [stuck], [behind] = (self.submit_to_groups("kinds", "a", kind=kind)
+                                for kind in ("k", "x", "x"))
         self.assertWaits(behind, "group", "is of kind x: no worker", stuck)
-        self.limit(kind="held", hold_ms=HOUR)
-        self.worker("kinds", 1, kinds=["held"])
-        *_, held = self.put("kinds", "a", "a", "a", kind="held")
+        self.set_limit(kind="held", hold_ms=HOUR)
+        self.connect_worker("kinds", 1, kinds=["held"])
+        *_, held = self.submit_to_groups("kinds", "a", "a", "a", kind="held")
         self.assertWaits(held, "hold", "^kind held is held until")
-        _, [ordered] = self.put("kinds", "b"), self.put("kinds", "b", ordered=1)
+        _, [ordered] = self.submit_to_groups("kinds", "b"), self.submit_to_groups("kinds", "b",
+                                                                                  ordered=1)
         self.assertWaits(ordered, "group", "^group b has 1 job .* ordered, so it runs alone$")
 
-        self.limit(queue="slow", each_group=1, rate_count=1, rate_period_ms=HOUR)
-        _, second = self.put("slow", "a", "a")
-        self.worker("slow", 4).jobs(1)
+        self.set_limit(queue="slow", each_group=1, rate_count=1, rate_period_ms=HOUR)
+        _, second = self.submit_to_groups("slow", "a", "a")
+        self.connect_worker("slow", 4).jobs(1)
         self.assertWaits(second, "rate", f"^group a starts .* rate of 1/1h, the next at {TIME}")
 
     def test_a_blocked_job_that_has_failed_is_due_already(self):
-        [job] = self.put("q", "a")
-        worker = self.worker("q", 1)
+        [job] = self.submit_to_groups("q", "a")
+        worker = self.connect_worker("q", 1)
         run = worker.jobs(1)
-        self.limit(queue="q", group_key="a", concurrency=0)
+        self.set_limit(queue="q", group_key="a", concurrency=0)
         worker.results(1, run, wire.FAILED)
         worker.expect("RESULTS_ACK")
         for changed in True, False:
@@ -113,22 +117,23 @@ class Shown(Asking, Case):
         self.assertWaits(job, "limit", "^group a has a concurrency limit of 0")
 
     def test_limits_of_queues_and_kinds(self):
-        self.limit(kind="k", concurrency=0)
+        self.set_limit(kind="k", concurrency=0)
         [job] = self.admin.submit("k", queue="q")
         self.assertWaits(job, "no_worker", "no worker")
-        worker = self.worker("q", 4)
+        worker = self.connect_worker("q", 4)
         self.assertWaits(job, "limit", "^kind k has a concurrency limit of 0")
-        self.limit(kind="k", rate_count=1, rate_period_ms=HOUR, unset=1 << 5)
+        self.set_limit(kind="k", rate_count=1, rate_period_ms=HOUR, unset=1 << 5)
         worker.jobs(1)
         [job] = self.admin.submit("k", queue="q")
         self.assertWaits(job, "rate", f"^kind k starts jobs at a rate of 1/1h, the next at {TIME}")
-        self.limit(queue="q", hold_ms=HOUR)
+        self.set_limit(queue="q", hold_ms=HOUR)
         self.assertWaits(job, "hold", f"^queue q is held until {TIME}; .* set --queue q --hold 0s")
 
     def test_options_stay_with_a_job(self):
-        [job] = self.admin.submit("k", **keys("unique", ["doc:ä"]), debounce_ms=HOUR)
+        [job] = self.admin.submit("k", **key_fields("unique", ["doc:ä"]), debounce_ms=HOUR)
         [plain] = self.admin.submit("k")
-        [ended] = self.put("default", "g", **keys("unique", ["u"]), unique_until=1)
+        [ended] = self.submit_to_groups("default", "g", **key_fields("unique", ["u"]),
+                                        unique_until=1)
         names = ("group_key", "ordered", "skip_parked", "unique_key", "unique_until", "debounce",
                  "debounce_max", "blocked")
         for _ in "waiting", "cancelled":
@@ -140,35 +145,36 @@ class Shown(Asking, Case):
             self.admin.ask("CANCEL", all=1)
 
     def test_list_and_cancel_by_group(self):
-        a, b, a2, b2, a3 = self.put("q", "a", "ab", "a", "ab", "a", ordered=1)
-        [elsewhere], [plain] = self.put("other", "a"), self.admin.submit("k", queue="q")
-        self.worker("q", 2).jobs(2)
+        a, b, a2, b2, a3 = self.submit_to_groups("q", "a", "ab", "a", "ab", "a", ordered=1)
+        [elsewhere], [plain] = self.submit_to_groups("other", "a"), self.admin.submit("k",
+                                                                                      queue="q")
+        self.connect_worker("q", 2).jobs(2)
         self.assertEqual([(job["state"], job["blocked"], job["run_at"])
                           for job in self.admin.jobs([a2]).values()], [("scheduled", True, None)])
         [queue] = [one for one in self.admin.ask("QUEUES")[0] if one["queue"] == "q"]
         self.assertEqual((queue["blocked"], queue["scheduled"], self.admin.stats()["blocked"]),
                          (3, 0, 3))
-        self.assertEqual(self.listed(group_key="a"), [a, a2, a3, elsewhere])
-        self.assertEqual(self.listed(group_key="a", state="running"), [a])
-        self.assertEqual(self.listed(group_key="a", state="scheduled"), [a2, a3])
+        self.assertEqual(self.list_ids(group_key="a"), [a, a2, a3, elsewhere])
+        self.assertEqual(self.list_ids(group_key="a", state="running"), [a])
+        self.assertEqual(self.list_ids(group_key="a", state="scheduled"), [a2, a3])
         self.assertEqual(self.admin.ask("CANCEL", all=1, group_key="ab", state="running")[0],
                          {"cancelled": 1, "running": 1})
         self.assertEqual(self.admin.ask("CANCEL", all=1, group_key="a", queue="q")[0],
                          {"cancelled": 3, "running": 1})
-        self.assertEqual(self.listed(group_key="a", state="cancelled"), [a, a2, a3])
-        self.assertEqual(self.listed(state="cancelled"), [a, b, a2, a3])
-        self.assertEqual(self.listed(state="scheduled") + self.listed(state="ready"),
+        self.assertEqual(self.list_ids(group_key="a", state="cancelled"), [a, a2, a3])
+        self.assertEqual(self.list_ids(state="cancelled"), [a, b, a2, a3])
+        self.assertEqual(self.list_ids(state="scheduled") + self.list_ids(state="ready"),
                          [b2, elsewhere, plain])
 
     def test_pages_of_groups(self):
         names = [f"{n:05}" for n in range(20100)]
         for at in range(0, len(names), 500):
-            self.put("q", *names[at:at + 500])
+            self.submit_to_groups("q", *names[at:at + 500])
         for queue in "p", "q.", "qq":
-            self.put(queue, "neighbour")
-        [owner, _] = self.put("q", "z", "z", ordered=1)
-        self.limit(queue="q", each_group=1, concurrency=2, rate_count=5, rate_period_ms=1000)
-        self.limit(queue="q", group_key="z", concurrency=7)
+            self.submit_to_groups(queue, "neighbour")
+        [owner, _] = self.submit_to_groups("q", "z", "z", ordered=1)
+        self.set_limit(queue="q", each_group=1, concurrency=2, rate_count=5, rate_period_ms=1000)
+        self.set_limit(queue="q", group_key="z", concurrency=7)
 
         def page(**fields):
             body, reply = self.admin.ask("GROUPS", queue="q", **fields)
@@ -177,7 +183,8 @@ class Shown(Asking, Case):
         self.assertEqual(page(after=names[-3], limit=2), (names[-2:], names[-1]))
         self.assertEqual(page(after=names[-2], limit=2), ([names[-1], "z"], None))
         self.assertEqual(page(group_key="0000"), ([], None))
-        self.assertEqual(page(limited=1), ([], names[19999]))  # it has looked at enough
+        # The scan stops at its limit, and returns a cursor.
+        self.assertEqual(page(limited=1), ([], names[19999]))
         self.assertEqual(page(limited=1, after=names[19999]), (["z"], None))
         self.assertEqual(self.admin.ask("GROUPS", queue="q", group_key="z", limit=1)[0], [{
             "queue": "q", "group_key": "z", "active": 1, "blocked": 1, "own_limits": True,
@@ -192,10 +199,10 @@ class Shown(Asking, Case):
         def musterd(*flags):
             return subprocess.run([bin_folder() / "musterd", f"--data={self.cluster.data}", *flags],
                                   text=True, capture_output=True, check=True, timeout=60).stdout
-        jobs = self.put("q", "a", "a", "a", ordered=1)
-        unique = self.admin.submit("k", queue="u", **keys("unique", ["u"]))
-        self.limit(queue="q", each_group=1, concurrency=2)
-        self.limit(queue="q", group_key="idle", concurrency=0)
+        jobs = self.submit_to_groups("q", "a", "a", "a", ordered=1)
+        unique = self.admin.submit("k", queue="u", **key_fields("unique", ["u"]))
+        self.set_limit(queue="q", each_group=1, concurrency=2)
+        self.set_limit(queue="q", group_key="idle", concurrency=0)
         before = state()
         backup = self.cluster.folder / "backup"
         self.assertIn("2 ready, 2 scheduled", self.muster("backup", backup).out)
@@ -208,7 +215,7 @@ class Shown(Asking, Case):
             self.cluster.start_broker(restart_grace="1ms")
             self.admin = self.cluster.client()
             self.assertEqual(state(), before)
-        self.assertEqual(self.admin.submit("k", queue="u", **keys("unique", ["u"])), unique)
+        self.assertEqual(self.admin.submit("k", queue="u", **key_fields("unique", ["u"])), unique)
         self.cluster.start_worker(kinds={"k": 'exec sh "$HANDLERS/work.sh"'}, queues=["q"])
         self.assertEqual([line[1] for line in self.wait_handled("end", count=3)],
                          [wire.id_text(job) for job in jobs])
@@ -218,22 +225,24 @@ class Keys(Asking, KeyCase):
     people = {"one": ("client", "mine"), "anywhere": "worker"}
 
     def test_a_key_for_some_queues(self):
-        mine, others = self.put("mine", "a", "a"), self.put("other", "a", "a")
+        mine, others = self.submit_to_groups("mine", "a", "a"), self.submit_to_groups("other", "a",
+                                                                                      "a")
         client = self.cluster.client(key=self.one)
         self.assertDenied(client, "GROUPS", queue="other")
         self.assertEqual(len(client.ask("GROUPS", queue="mine")[0]), 1)
         self.assertEqual([job["queue"] for job in client.all_jobs(group_key="a")], ["mine"] * 2)
         client.ask("CANCEL", all=1, group_key="a")
-        self.assertEqual(self.listed(state="cancelled"), mine)
+        self.assertEqual(self.list_ids(state="cancelled"), mine)
         self.assertEqual(self.keys.audit()[-1], "order one cancel all queue= kind= group=a")
 
-        # It does not learn the ID of another queue's job that holds a kind.
-        worker = self.worker("other", 1, key=self.anywhere)
+        # The client must not learn the ID of a job in another queue that has put a hold on the
+        # kind.
+        worker = self.connect_worker("other", 1, key=self.anywhere)
         detail = wire.nested("DETAIL", delay_ms=HOUR, hold=2)
         worker.results(1, worker.jobs(1), wire.SNOOZED, detail_lengths=[len(detail)],
                        details=detail)
         worker.expect("RESULTS_ACK")
-        self.worker("mine", 1, key=self.anywhere)
+        self.connect_worker("mine", 1, key=self.anywhere)
         [job] = client.submit("k", queue="mine")
         self.assertWaits(job, "hold", f"^kind k is held until {TIME} by job ID;", others[0])
         self.assertWaits(job, "hold", f"^kind k is held until {TIME};", client=client)

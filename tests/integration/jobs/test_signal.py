@@ -1,4 +1,4 @@
-"""muster signal, and how the other commands show steps. Raw peers run the job."""
+"""Tests `muster signal`, and how the other commands show steps. Raw peers play the worker."""
 import re
 
 import msgpack
@@ -14,7 +14,7 @@ HOUR_MS = 3600000
 
 
 class Signal(Case):
-    settings = {"heartbeat": "5s", "lease": "60s"}  # raw peers send no heartbeats
+    settings = {"heartbeat": "5s", "lease": "60s"}  # Raw peers send no heartbeats.
 
     def setUp(self):
         super().setUp()
@@ -22,13 +22,13 @@ class Signal(Case):
         self.job = self.submit("order.fulfil")
         self.worker.jobs(1)
 
-    def write(self, name, **step):
+    def write_step(self, name, **step):
         row, reply = self.client.ask("STEP", id=wire.id_number(self.job), run=1, name=name, **step)
         self.assertIsNone(reply.code, reply)
         return row
 
     def snooze_for(self, name, **step):
-        detail = wire.nested("DETAIL", delay_ms=self.write(name, **step)["left_ms"])
+        detail = wire.nested("DETAIL", delay_ms=self.write_step(name, **step)["left_ms"])
         self.worker.results(1, {wire.id_number(self.job): 1}, wire.SNOOZED,
                             detail_lengths=[len(detail)], details=detail)
         self.worker.expect("RESULTS_ACK")
@@ -46,7 +46,7 @@ class Signal(Case):
                          [True, {"by": "ada"}, "file", 2**64 - 1])
 
     def test_refusals(self):
-        self.write("over", type=WAIT, timeout_ms=0)
+        self.write_step("over", type=WAIT, timeout_ms=0)
         self.muster("signal", self.job, "taken", "1")
         ended = self.submit("other", "--delay=1h")
         self.muster("cancel", ended)
@@ -68,11 +68,11 @@ class Signal(Case):
 
     def test_show(self):
         self.assertNotIn("STEP", self.muster("show", self.job).out)
-        self.write("charge", state=DONE, value=msgpack.packb({"n": 2**64 - 1}), took_ms=1500)
-        self.write("large", state=DONE, value=msgpack.packb("x" * 2000))
-        self.write("n" * 128, state=DONE, value=msgpack.packb("y" * 500))
-        self.write("mail", code="Timeout", message="no\x1b[2J\nanswer")
-        self.write("nap", type=SLEEP, timeout_ms=HOUR_MS)
+        self.write_step("charge", state=DONE, value=msgpack.packb({"n": 2**64 - 1}), took_ms=1500)
+        self.write_step("large", state=DONE, value=msgpack.packb("x" * 2000))
+        self.write_step("n" * 128, state=DONE, value=msgpack.packb("y" * 500))
+        self.write_step("mail", code="Timeout", message="no\x1b[2J\nanswer")
+        self.write_step("nap", type=SLEEP, timeout_ms=HOUR_MS)
         self.muster("signal", self.job, "nap")
         self.snooze_for("approved", type=WAIT, timeout_ms=HOUR_MS)
         shown = self.muster("show", self.job).out

@@ -23,7 +23,7 @@ class TemporaryKeys(WebCase):
         return [self.ask("POST", f"/v1/jobs{query}", {"kind": kind}, Idempotency_Key=key).json()]
 
     def bulk(self, key, query):
-        """One line has the header's key, and one has its own."""
+        """Submits two jobs in bulk: one gets its key from the header, and one has its own."""
         jobs = [{"kind": "good"}, {"kind": "good", "idempotency_key": f"own {key}"}]
         body = "".join(json.dumps(job) + "\n" for job in jobs)
         return self.ask("POST", f"/v1/jobs/bulk{query}", body, Idempotency_Key=key).lines()

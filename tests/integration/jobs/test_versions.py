@@ -32,7 +32,8 @@ class Shown(Case):
     def test_version_flag(self) -> None:
         self.assertRegex(self.version, r"^\d+\.\d+\.\d+$")
         for name in PROGRAMS:
-            if (bin_folder() / name).exists():  # a build may leave out web and alerts
+            # A build may leave out muster-web and muster-alerts.
+            if (bin_folder() / name).exists():
                 self.assertEqual(run(bin_folder() / name, "--version"),
                                  f"{name} {self.version} (commit {self.commit})\n")
 
@@ -48,7 +49,7 @@ class Shown(Case):
 
 @unittest.skipUnless(shutil.which("git"), "needs git")
 class Found(unittest.TestCase):
-    """commit.cmake, in a repository of its own."""
+    """Tests how commit.cmake finds the commit, in a temporary git repository."""
 
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -72,38 +73,38 @@ class Found(unittest.TestCase):
         self.git("commit", "--allow-empty", "-m", "Test")
         return self.git("rev-parse", "HEAD")[:7]
 
-    def find(self, tree: pathlib.Path, given: str = "") -> str:
+    def run_commit_script(self, tree: pathlib.Path, given: str = "") -> str:
         run("cmake", f"-DSOURCE_DIR={tree}", f"-DOUTPUT={self.output}", f"-DMUSTER_COMMIT={given}",
             "-P", tree / SCRIPT)
         return generated_commit(self.output)
 
     def test_only_a_new_commit_changes_the_file(self) -> None:
-        self.assertEqual(self.find(self.repository), self.head)
+        self.assertEqual(self.run_commit_script(self.repository), self.head)
         written = self.output.stat().st_mtime_ns
-        self.find(self.repository)
+        self.run_commit_script(self.repository)
         self.assertEqual(self.output.stat().st_mtime_ns, written)
         newer = self.commit()
-        self.assertEqual(self.find(self.repository), newer)
+        self.assertEqual(self.run_commit_script(self.repository), newer)
 
     def test_worktree(self) -> None:
         self.git("worktree", "add", self.folder / "worktree")
         self.commit()
-        self.assertEqual(self.find(self.folder / "worktree"), self.head)
+        self.assertEqual(self.run_commit_script(self.folder / "worktree"), self.head)
 
     def test_copy_inside_another_repository(self) -> None:
         self.copy_source(self.repository / "vendor")
-        self.assertEqual(self.find(self.repository / "vendor"), "unknown")
+        self.assertEqual(self.run_commit_script(self.repository / "vendor"), "unknown")
 
     def test_archive(self) -> None:
         self.git("archive", "--prefix=unpacked/", "-o", self.folder / "source.tar", "HEAD")
         run("tar", "-C", self.folder, "-xf", self.folder / "source.tar")
-        self.assertEqual(self.find(self.folder / "unpacked"), self.head)
+        self.assertEqual(self.run_commit_script(self.folder / "unpacked"), self.head)
 
     def test_given(self) -> None:
-        self.assertEqual(self.find(self.repository, "0123456789" * 4), "0123456")
-        self.assertEqual(self.find(self.repository, "unknown"), "unknown")
+        self.assertEqual(self.run_commit_script(self.repository, "0123456789" * 4), "0123456")
+        self.assertEqual(self.run_commit_script(self.repository, "unknown"), "unknown")
         with self.assertRaises(subprocess.CalledProcessError) as refused:
-            self.find(self.repository, "main")
+            self.run_commit_script(self.repository, "main")
         self.assertIn('MUSTER_COMMIT is "main"', refused.exception.stderr)
 
 

@@ -1,4 +1,4 @@
-"""What people see at a terminal while a command waits for jobs; and that pipes hear nothing."""
+"""Tests what a terminal shows while a command waits for jobs, and that pipes get none of it."""
 import fcntl
 import json
 import os
@@ -19,7 +19,7 @@ CONTROL = "[\x00-\x08\x0b-\x0c\x0e-\x1f\x7f-\x9f]"
 
 
 class Terminal:
-    """A command whose standard error is a terminal; its output goes into a pipe."""
+    """Runs a command with a terminal as its stderr, and a pipe as its stdout."""
 
     def __init__(self, cluster, *words, columns=80, environment=None):
         self.master, slave = pty.openpty()
@@ -36,7 +36,7 @@ class Terminal:
         try:
             self.text += os.read(self.master, 65536).decode()
         except (BlockingIOError, OSError):
-            pass  # nothing new, or the end
+            pass  # There is no new output, or the terminal was closed.
         return self.text
 
     def wait_for(self, pattern):
@@ -44,20 +44,21 @@ class Terminal:
                         lambda: f"{pattern!r} in {self.text!r}")
 
     def end(self):
-        """Its exit status and output."""
+        """Waits for the command to end, and returns its exit status and stdout."""
         out, _ = self.process.communicate(timeout=30)
         self.read()
         os.close(self.master)
         return self.process.returncode, out
 
     def drawn(self):
-        """What the line of counts showed, one text after the other."""
+        """Returns each text that the status line has shown, in order."""
         return [line for line in self.text.replace("\r\n", "").split("\r\x1b[K") if line]
 
 
 class OneJob(Case):
     def test_submit_and_wait(self):
-        """Why it waits, each failure with what comes next, that it runs; the result is alone."""
+        """The terminal shows why the job waits, each failure with what follows, and that it runs.
+        Stdout has only the result."""
         terminal = Terminal(self.cluster, "submit", "typo", "--wait", "--backoff=fixed:3s")
         terminal.wait_for("waits: no worker handles typo")
         self.cluster.start_worker(name="w1", kinds={
@@ -70,11 +71,12 @@ class OneJob(Case):
         self.cluster.open_gate("2")
         self.assertEqual(terminal.end(), (0, "7\n"))
         lines = terminal.text.splitlines()
-        self.assertEqual(len(lines), len(set(lines)) + 1, lines)  # it ran twice; no more is said
+        # Only the line that the job runs is repeated, since it ran twice.
+        self.assertEqual(len(lines), len(set(lines)) + 1, lines)
         self.assertEqual(len({line.split()[0] for line in lines}), 1)
 
     def test_all_failures_since_the_submit(self):
-        """Also those before the first look."""
+        """Failures are shown even if they happened before the command first polled the job."""
         self.cluster.start_worker(name="w1", kinds={
             "flaky": '[ "$MUSTER_ATTEMPT" = 3 ] || exit 3; exec sh "$HANDLERS/gate.sh" gate'})
         terminal = Terminal(self.cluster, "submit", "flaky", "--wait", "--backoff=fixed:0s")
@@ -83,7 +85,8 @@ class OneJob(Case):
         self.assertEqual(terminal.end()[0], 0)
 
     def test_reasons(self):
-        """Paused, due later, everybody busy, no broker: each in words that name what is missing."""
+        """Each reason for waiting is named: a paused queue, a later start, busy workers, or no
+        broker."""
         self.cluster.start_worker(kinds={"gate": 'exec sh "$HANDLERS/gate.sh" gate'}, slots=1)
         jobs = [self.submit("gate"), self.submit("gate")]
         self.wait_state(jobs[0], "running")
@@ -105,7 +108,8 @@ class OneJob(Case):
         self.assertEqual(paused.end()[0], 0)
 
     def test_interrupted(self):
-        """Ctrl-C ends the waiting, not the job: how to go on is said, and the signal is the end."""
+        """Ctrl-C ends the waiting, not the job. The command says how to wait again, and then dies
+        of the signal."""
         terminal = Terminal(self.cluster, "submit", "typo", "--wait")
         terminal.wait_for("no worker handles typo")
         terminal.process.send_signal(signal.SIGINT)
@@ -116,7 +120,8 @@ class OneJob(Case):
         self.assertEqual(job["state"], "ready")
 
     def test_interrupted_with_several(self):
-        """The same command waits again, but where it would submit the jobs once more."""
+        """After Ctrl-C, the hint is to repeat the command, unless that would submit the jobs
+        again."""
         jobs = [self.submit("typo") for _ in range(2)]
         (self.cluster.folder / "jobs").write_text('{"kind": "typo"}\n' * 2)
         file = ["submit", "--file=jobs", "--wait"]
@@ -141,7 +146,8 @@ class OneJob(Case):
         self.cluster.start_worker(kinds={"quick": "echo 1"})
 
         def silent():
-            """A busy machine may need longer for it than until the first look."""
+            """Returns whether a quick job printed no status. On a busy machine, the job may outlast
+            the first poll."""
             terminal = Terminal(self.cluster, "submit", "quick", "--wait")
             self.assertEqual(terminal.end(), (0, "1\n"))
             return terminal.text == ""
@@ -152,10 +158,12 @@ class OneJob(Case):
                     for words in (("submit", "typo", "--wait"), ("wait", self.submit("typo")))]
         for program in programs:
             self.assertEqual(program.wait(), 6)
-            self.assertEqual(program.log().count("\n"), 1, program.log())  # the time is over
+            # The only line says that the timeout has passed.
+            self.assertEqual(program.log().count("\n"), 1, program.log())
 
     def test_progress(self):
-        """A bar that goes when the job ends; in a pipe nothing, or, with --json, events."""
+        """A terminal shows a progress bar until the job ends. A pipe gets nothing, or events with
+        --json."""
         self.cluster.start_worker(name="w1", kinds={
             "far": 'n=0; while [ $n -lt 25 ]; do n=$((n + 1)); sleep 0.1; '
                    'echo "progress $n/25 rows of a table with a long name" >&3; done'})
@@ -175,7 +183,7 @@ class OneJob(Case):
             self.assertEqual({event["id"] for event in events}, {ended["id"]})
 
     def test_no_broker_under_a_bar(self):
-        """The message has a line of its own."""
+        """The message about a missing broker gets a line of its own, and not the progress bar's."""
         self.cluster.start_worker(name="w1", kinds={
             "bar": 'echo "progress 1/2 importing" >&3; exec sh "$HANDLERS/gate.sh" gate'})
         terminals = [Terminal(self.cluster, *words) for words in
@@ -191,7 +199,8 @@ class OneJob(Case):
         self.assertEqual([terminal.end()[0] for terminal in terminals], [0, 0])
 
     def test_the_result_alone_tells_of_a_completion(self):
-        """Also where somebody looks at the job just when it has ended."""
+        """A completion prints only the result, even if the command polls the job just when it has
+        ended."""
         self.cluster.start_worker(slots=8, kinds={"ends": 'sleep "$(cat)"; echo 7'})
         terminals = [Terminal(self.cluster, "submit", "ends", f"{1.7 + i / 20:.2f}", "--wait")
                      for i in range(8)]
@@ -206,28 +215,28 @@ class OneJob(Case):
 
 
 class Failures(Case):
-    """Told by a worker that is silent while commands run."""
+    """A raw worker reports the failures. It sends no heartbeats, so the lease is long."""
 
     settings = {"lease": "60s"}
 
-    def fail(self, worker, number, message, **more):
-        """The worker's next job fails."""
+    def fail_next_job(self, worker, number, message, **more):
+        """Makes the worker's next job fail with this message."""
         detail = wire.nested("DETAIL", code="oh", message=message, **more)
         worker.results(number, worker.jobs(1), wire.FAILED, detail_lengths=[len(detail)],
                        details=detail)
         worker.expect("RESULTS_ACK")
 
     def test_wait_joins_later(self):
-        """Of former failures the last one is told, and each that follows."""
+        """A later `muster wait` shows the last of the earlier failures, and every new one."""
         job = self.submit("a")
         worker = self.cluster.raw_worker(credit=1, name="w")
-        self.fail(worker, 1, "first", delay_ms=0)
-        self.fail(worker, 2, "second", delay_ms=3600000)
+        self.fail_next_job(worker, 1, "first", delay_ms=0)
+        self.fail_next_job(worker, 2, "second", delay_ms=3600000)
         terminal = Terminal(self.cluster, "wait", job)
         terminal.wait_for("attempt 2 failed: oh: second; next attempt in")
         self.json("retry", job)
-        self.fail(worker, 3, "third", delay_ms=0)
-        self.fail(worker, 4, "fourth", delay_ms=3600000)
+        self.fail_next_job(worker, 3, "third", delay_ms=0)
+        self.fail_next_job(worker, 4, "fourth", delay_ms=3600000)
         terminal.wait_for("attempt 3 failed: oh: third\r\n.*attempt 4 failed: oh: fourth; next")
         self.json("cancel", job)
         self.assertEqual(terminal.end()[0], 1)
@@ -237,7 +246,7 @@ class Failures(Case):
         evil = "\x1b]0;title\x07 \u009b2J \x7f\nnew line"
         terminal = Terminal(self.cluster, "submit", "a", "--wait")
         worker = self.cluster.raw_worker(credit=1, name="w")
-        self.fail(worker, 1, evil, delay_ms=3600000)
+        self.fail_next_job(worker, 1, evil, delay_ms=3600000)
         terminal.wait_for("attempt 1 failed.*new line; next attempt in (59m|1h)")
         self.assertNotRegex(terminal.text, CONTROL)
         job = terminal.text.split()[0]
@@ -247,7 +256,8 @@ class Failures(Case):
 
 class ManyJobs(Case):
     def test_one_line_of_counts(self):
-        """It is drawn over, never wider than the terminal, and gone at the end."""
+        """The line of counts is redrawn in place, is never wider than the terminal, and is erased
+        at the end."""
         self.cluster.start_worker(kinds={"gate": 'exec sh "$HANDLERS/gate.sh" gate',
                                          "bad": "exit 3"}, slots=4)
         jobs = [self.submit("gate"), self.submit("gate"), self.submit("bad", "--backoff=fixed:1h"),
@@ -270,7 +280,7 @@ class ManyJobs(Case):
             self.assertTrue(terminal.text.endswith("\r\x1b[K"), terminal.text)
 
     def test_a_file_of_them(self):
-        """A bar of those that have ended, until all have."""
+        """For a file of jobs, a bar shows how many have ended, until all have."""
         self.cluster.start_worker(kinds={"quick": "true",
                                          "gate": 'exec sh "$HANDLERS/gate.sh" gate'})
         path = self.cluster.folder / "jobs"
@@ -283,7 +293,7 @@ class ManyJobs(Case):
         self.assertTrue(terminal.text.endswith("\r\x1b[K"), terminal.text)
 
     def test_the_time_for_a_file_is_over(self):
-        """The message does not continue the line that was drawn."""
+        """The timeout's message is not appended to the status line."""
         path = self.cluster.folder / "jobs"
         path.write_text('{"kind": "typo"}\n')
         terminal = Terminal(self.cluster, "submit", "--file", path, "--wait", "--timeout=5s")
@@ -291,7 +301,8 @@ class ManyJobs(Case):
         self.assertIn("\r\x1b[Kmuster: 1 of 1 jobs have not ended", terminal.text)
 
     def test_why_a_file_of_them_waits(self):
-        """Also when the command is repeated, and all its jobs are duplicates."""
+        """The reason for waiting is shown even when the command is repeated, and all its jobs are
+        duplicates."""
         path = self.cluster.folder / "jobs"
         path.write_text('{"kind": "typo"}\n' * 2)
         words = ("submit", "--file", path, "--wait", "--idempotency-key=k", "--backoff=fixed:1h")
@@ -317,11 +328,11 @@ class WithAKey(KeyCase):
         terminal = Terminal(self.cluster, "submit", "typo", "--wait",
                             environment=self.someone.environment())
         terminal.wait_for("waits: no worker handles typo")
-        self.admin.ask("CANCEL", ids=[job_id(terminal.text.split()[0])])
+        self.admin.ask("CANCEL", ids=[parse_job_id(terminal.text.split()[0])])
         self.assertEqual(terminal.end()[0], 1)
 
 
-def job_id(text):
+def parse_job_id(text):
     value = 0
     for digit in text:
         value = value * 32 + "0123456789abcdefghjkmnpqrstvwxyz".index(digit)

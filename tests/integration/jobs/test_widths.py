@@ -1,4 +1,4 @@
-"""What is shown of workers and of progress fits the terminal; and pipes have all of it."""
+"""Tables of workers and progress fit the terminal's width, and pipes get them uncut."""
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
@@ -9,7 +9,8 @@ TELLS = ('while [ ! -e "$GATES/end" ]; do echo "progress 420/1000 reading the m√
 
 
 class Widths(Case):
-    settings = {"heartbeat": "5s", "lease": "60s"}  # the state "suspect" would widen the table
+    # With a short lease, the state "suspect" could appear and widen the table.
+    settings = {"heartbeat": "5s", "lease": "60s"}
 
     def setUp(self):
         super().setUp()
@@ -38,7 +39,7 @@ class Widths(Case):
         self.assertEqual(self.muster("workers").out.splitlines()[0].split(), titles[400])
 
     def test_brokers(self):
-        """The commit stays when a long endpoint makes the table too wide."""
+        """The commit is still shown when a long endpoint makes the table too wide."""
         endpoint = self.cluster.endpoints["frontend"]
         pair = ",".join([endpoint] + [endpoint.removeprefix("tcp://")] * 2)
         for width in (80, 100):

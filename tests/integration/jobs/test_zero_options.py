@@ -1,4 +1,4 @@
-"""Options whose 0 is not their default: it means 0 wherever a job can come from."""
+"""For options whose default is not 0, an explicit 0 means 0 in every way to submit a job."""
 import datetime
 import json
 
@@ -9,7 +9,7 @@ from lib.main import main
 BACKOFFS = ("fixed:0s", "linear:0s", "exponential:0s", "exponential:0s:0s")
 
 
-def seconds(text):
+def to_unix_seconds(text):
     return datetime.datetime.fromisoformat(text.replace("Z", "+00:00")).timestamp()
 
 
@@ -19,15 +19,16 @@ class Zeros(Case):
         self.cluster.start_worker(kinds={"bad": "exit 3"})
 
     def check(self, jobs):
-        """Each has priority 0, and failed three times without a pause between; by default it would
-        be one of 11 s at least."""
+        """Checks that each job has priority 0, and has failed three times without a pause. The
+        default backoff would pause for at least 11 s."""
         self.assertEqual(len(jobs), len(BACKOFFS))
         for backoff, job in zip(BACKOFFS, self.json("wait", *jobs, status=1)):
             with self.subTest(backoff):
                 self.assertEqual((job["state"], job["priority"], len(job["attempts"])),
                                  ("parked", 0, 3))
                 for before, after in zip(job["attempts"], job["attempts"][1:]):
-                    pause = seconds(after["started_at"]) - seconds(before["ended_at"])
+                    pause = (to_unix_seconds(after["started_at"]) -
+                             to_unix_seconds(before["ended_at"]))
                     self.assertLess(pause, 8)
 
     def test_command_line(self):

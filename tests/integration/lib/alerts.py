@@ -14,7 +14,8 @@ ACTIONS = {"webhook", "slack", "command", "job"}
 
 
 class Alerts:
-    """Each rule is a dict of its keys. Without an action, it gets the receiver's webhook."""
+    """Runs muster-alerts. Each rule is a dict of its settings. A rule without an action gets a
+    webhook to the test's receiver."""
 
     def __init__(self, cluster: Cluster, **rules: dict[str, Any]) -> None:
         self.cluster, self.port = cluster, "0"
@@ -47,7 +48,8 @@ class Alerts:
         wait_for(lambda: self.program.log().count(" reloaded") > before, self.program.log)
 
     def messages(self, rule: str, how: str = "got") -> list[dict[str, Any]]:
-        """The `data` of each, with its `timestamp` and the Unix time at which it `arrived`."""
+        """Returns the `data` of each webhook of this rule, with its `timestamp` and the Unix time
+        at which it `arrived`. `how` is the first word of the receiver's line for the webhook."""
         lines = [line.split(" ", 2) for line in self.receiver.out_path.read_text().split("\n")[:-1]]
         bodies = [(float(line[1]), json.loads(line[2])) for line in lines if line[0] == how]
         return [{**body["data"], "timestamp": body["timestamp"], "arrived": arrived}

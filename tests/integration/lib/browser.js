@@ -1,4 +1,4 @@
-/* What a browser has and Node lacks, as far as the pages of docs/ use it. */
+/* The browser features that Node.js lacks, as far as the examples in docs/ need them. */
 class EventSource {
     static CLOSED = 2;
     constructor(url) {
@@ -8,7 +8,10 @@ class EventSource {
     }
     addEventListener(type, tell) { this.tell[type] = tell; }
     close() { this.readyState = EventSource.CLOSED; }
-    /* Comes again after a lost connection, and never after a refusal. */
+    /*
+     * Reads the stream. Like a browser, it reconnects after a lost connection, but not after a
+     * refusal.
+     */
     async read(url) {
         while (this.readyState !== EventSource.CLOSED) {
             const answer = await fetch(url).catch(() => null);
@@ -34,7 +37,7 @@ class EventSource {
     }
 }
 
-/* Elements by name, and the script of the page at this address, run with them. */
+/* Runs the script of the page at this address with fake elements, and returns them by selector. */
 async function open(address, hash) {
     const elements = {}, load = fetch;
     const place = {

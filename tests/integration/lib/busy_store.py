@@ -1,5 +1,5 @@
-"""A data directory with jobs in every state, groups, batches and schedules, and what a broker
-shows of one."""
+"""Builds a data directory with groups, batches, schedules and jobs in every state, and reads back
+what a broker shows of such a directory."""
 import dataclasses
 import json
 import pathlib
@@ -37,7 +37,7 @@ def read_contents(cluster: Cluster) -> Contents:
 
 
 class Builder:
-    """Submits `size` jobs in all, each with args of its own."""
+    """Fills a broker with about `size` jobs, each with different args."""
 
     def __init__(self, cluster: Cluster, size: int) -> None:
         self.cluster, self.unit, self.number = cluster, size // 100, 0
@@ -57,7 +57,8 @@ class Builder:
                            stdin="".join(lines)).split()
 
     def run(self, queue: str, kind: str, count: int, outcome: int | None) -> None:
-        """With no outcome, the jobs keep running."""
+        """Has a raw worker fetch `count` jobs and report `outcome`. With None, the jobs keep
+        running."""
         worker = self.cluster.raw_worker(queues=[queue], kinds=[kind], slots=count, credit=count)
         runs = list(worker.jobs(count, timeout=60).items())
         worker.credit(0)
@@ -101,8 +102,8 @@ class Builder:
         self.run("import", "row", 3 * self.unit, wire.COMPLETED)
 
     def add_last_jobs(self) -> None:
-        """A job that is too large for the log empties it. The others are only there, and each of
-        the ten submits is a record."""
+        """Adds jobs that are only in the write-ahead log. The first job is too large for the log,
+        which empties the log; each of the next ten submits then becomes one record."""
         client = self.cluster.client()
         client.submit("large", ["x" * 70000])
         for record in range(10):
@@ -114,7 +115,7 @@ class Builder:
 
 
 def build(size: int, folder: pathlib.Path) -> Contents:
-    """Leaves the data directory of a broker that was killed in `folder`."""
+    """Fills a broker, kills it, and copies its data directory to `folder`. Returns the contents."""
     cluster = Cluster()
     try:
         cluster.start_broker(lease="10m", retain_args="16KiB", disk_reserve="1MiB")

@@ -20,8 +20,8 @@ class Event:
 
 
 class Reader(threading.Thread):
-    """Reads a stream until it ends or is closed. Like a browser, but it only reconnects when told
-    to."""
+    """Reads an event stream in a thread, until the stream ends or is closed. Unlike a browser, the
+    reader does not reconnect by itself."""
 
     def __init__(self, case, path, last_id=None, headers=None):
         """`case` is the muster web to connect to, with `host` and `port`."""
@@ -37,7 +37,8 @@ class Reader(threading.Thread):
             self.connection.request("GET", path, headers=headers)
             self.socket = self.connection.sock
             self.answer = self.connection.getresponse()
-            # After a second a stream begins although the feed is not heard yet, and has a gap then.
+            # If muster web is not subscribed to the feed within a second, it starts the stream
+            # anyway, with a gap. So a slow start is tried again.
             if last_id or not path.startswith("/v1/events") or time.monotonic() - begun < 1:
                 break
             self.connection.close()
@@ -63,14 +64,14 @@ class Reader(threading.Thread):
         self.over = True
 
     def close(self):
-        """Disconnects without notice."""
+        """Closes the connection abruptly, and waits for the thread."""
         with contextlib.suppress(OSError):
             self.socket.shutdown(socket.SHUT_RDWR)
         self.join(30)
         self.connection.close()
 
     def of(self, kind):
-        """The data of all events of one type so far."""
+        """Returns the data of all events of this type that have arrived so far."""
         return [event.data for event in list(self.events) if event.type == kind]
 
     def wait(self, condition, timeout=30):

@@ -1,5 +1,5 @@
-"""What the tests share that kill processes all the time. MUSTER_KILLS sets the number of kills, and
-MUSTER_SEED repeats the choices of an earlier run."""
+"""Shared code for the tests that kill processes again and again. MUSTER_KILLS sets the number of
+kills, and MUSTER_SEED repeats the random choices of an earlier run."""
 import os
 import random
 import subprocess
@@ -11,7 +11,7 @@ UNFINISHED = ("ready", "running", "scheduled", "blocked", "parked")
 
 
 class Kills:
-    """For a Case."""
+    """A mixin for a Case: it adds a seeded random generator, and kills and restarts the broker."""
 
     settings = {"lease": "2s", "restart-grace": "2s"}
 
@@ -33,7 +33,8 @@ class Kills:
         self.client = self.cluster.client()
 
     def verify(self, name: str) -> None:
-        """By way of a backup, which both stores can write."""
+        """Checks the store with `musterd --verify`. The check runs on a backup, because both LMDB
+        and PostgreSQL can write one."""
         backup = self.cluster.folder / name
         self.muster("backup", backup)
         checked = subprocess.run([bin_folder() / "musterd", "--verify", f"--data={backup}"],

@@ -1,4 +1,4 @@
-"""What tests need to know to damage a data file at a certain place."""
+"""The layout of an LMDB file, as far as tests need it to damage a chosen page."""
 import os
 import struct
 from typing import NamedTuple
@@ -13,5 +13,6 @@ class Meta(NamedTuple):
 
 
 def newer_meta(content: bytes) -> Meta:
+    """Returns the newer of the file's two meta pages."""
     both = (Meta(*struct.unpack_from("3Q", content, page * PAGE + 128)) for page in (0, 1))
     return max(both, key=lambda meta: meta.transaction)

@@ -21,7 +21,8 @@ def need_browser():
 
 
 def browse(script, *words, steps=None):
-    """Runs a script to its end. `steps`: functions that the script can call, {word: function}."""
+    """Runs a browser script to its end. When the script prints `do WORD`, this calls `steps[WORD]`
+    and answers `done`."""
     with subprocess.Popen(["node", FOLDER / script, *words], text=True, stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE) as page:
         try:

@@ -30,10 +30,10 @@ PART = re.compile(r"^<!-- (?P<how>file|append): (?P<file>\S+) -->\n```\w+\n(?P<t
 FENCED = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
 STAYS = re.compile(r"(musterd(?! --(check|verify|compact|restore))|muster-worker|"
                    r"muster[ -](dev|scheduler|monitor|web)(?! token))(?= |$)")
-LINE = re.compile(r"^(?:.*\\\n)*.+$", re.M)  # of a script
+LINE = re.compile(r"^(?:.*\\\n)*.+$", re.M)  # one command of a script, with its continuation lines
 COMMAND = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.M)
 
-# Parts that differ between runs.
+# The parts of a command's output that differ between runs.
 CHANGES = re.compile(r"""
     \d{4}-\d\d-\d\d(T[\d:.]+(Z|[+-]\d\d:\d\d))? | \d\d:\d\d:\d\d\.\d{3} |  # times
     \b[0-9a-f]{64}\b | \b[0-9a-f]{7}$ |  # keys, commits
@@ -56,7 +56,8 @@ type jq >/dev/null || jq() { :; }
 
 
 def pattern(expected):
-    """A regular expression for a line, in which varying parts match any value of their kind."""
+    """Returns a regular expression for a line of output, in which times, IDs and numbers match any
+    value of their kind."""
     parts, end = [], 0
     for match in CHANGES.finditer(expected):
         text = match[0]
@@ -68,14 +69,15 @@ def pattern(expected):
 
 
 def agrees(expected, output):
-    """A line `...` matches any number of lines."""
+    """Returns whether the output matches what the page shows. A line `...` matches any number of
+    lines."""
     lines = [r"(.*\n)*?" if line == "..." else pattern(line.rstrip()) + r"\s*\n"
              for line in expected.splitlines()]
     return re.fullmatch("".join(lines), output) is not None
 
 
 class Reader:
-    """Follows a page in a folder of its own."""
+    """Plays a reader who follows a page of the manual, in a temporary folder."""
 
     def __init__(self):
         self.cluster = Cluster()
@@ -104,7 +106,7 @@ class Reader:
         self.programs = []
 
     def here(self, command):
-        """The command with this reader's endpoints and folders."""
+        """Returns the command with the page's endpoints and folders replaced by the test's."""
         for text, mine in self.instead.items():
             command = command.replace(text, mine)
         return command
@@ -136,7 +138,7 @@ class Reader:
                           self.cluster.folder, {**self.environment, **variables}, cwd=self.folder)
         self.programs.append(program)
         self.cluster.programs.append(program)
-        if command.startswith("muster dev"):  # other lines may come before and after this one
+        if command.startswith("muster dev"):  # Other lines may surround the ready line.
             program.wait_ready("muster dev: ready")
         wait_for(lambda: not program.alive() or (agrees(expected, program.out()) if expected
                                                  else program.out()),
@@ -164,7 +166,7 @@ class Reader:
         """Installs the TypeScript library and tsx, and starts the script's `npx ... muster`."""
         sdk.install(self.folder, sdk.tarballs()[0])
         (self.folder / "node_modules/tsx").symlink_to(sdk.LIBRARY / "node_modules/tsx")
-        # Unlike a terminal, a test signals only one process, and npx passes nothing on.
+        # npx is left out: it does not forward signals, and a test signals only one process.
         command = re.search("^npx --no (muster [^#\n]*)", script, re.M)[1]
         self.start(f"node_modules/.bin/{command} --data data", "")
         url = self.programs[-1].wait_ready("ready url=(.*)")[1]
@@ -179,8 +181,9 @@ class Reader:
         program.signal(signal.SIGQUIT)
         program.wait()
 
-    def logged(self, name, line):
-        """The line if the program's log has it, else the log."""
+    def wait_for_log_line(self, name, line):
+        """Waits for the line in the program's log, and returns the line. If it never appears,
+        returns the whole log, for the failure message."""
         program, found = self.find(name), re.compile(f"^{pattern(line)}$", re.M)
 
         def log():
@@ -215,7 +218,7 @@ class Reader:
                     yield command, "", ""
             elif part["log"]:
                 for line in part["lines"].splitlines():
-                    yield part["log"], line + "\n", self.logged(part["log"], line) + "\n"
+                    yield part["log"], line + "\n", self.wait_for_log_line(part["log"], line) + "\n"
             else:
                 for command, expected in COMMAND.findall(part["console"]):
                     stays = STAYS.match(command)

@@ -1,5 +1,5 @@
-"""A PostgreSQL server for one test: in a temporary folder, with only a unix socket. As a program,
-it prints its address and runs until its input ends."""
+"""A PostgreSQL server for one test, in a temporary folder and with only a unix socket. Run as a
+program, this file prints the server's address and keeps it running until stdin is closed."""
 import contextlib
 import ctypes
 import fcntl
@@ -14,12 +14,12 @@ import sys
 import tempfile
 import time
 
-# PGBIN: the programs of another version
+# PGBIN selects the programs of another version of PostgreSQL.
 BINARIES = (os.environ.get("PGBIN") or max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
             or os.path.dirname(shutil.which("postgres") or ""))
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
 KEPT = str(BUILD / f"postgresql-{pathlib.Path(BINARIES).parent.name}")
-# Safe, because these tests crash processes and never the machine.
+# Turning fsync off is safe, because these tests crash processes and never the machine.
 SETTINGS = {"listen_addresses": "", "fsync": "off", "shared_buffers": "32MB",
             "max_connections": "40", "log_min_messages": "fatal"}
 
@@ -27,12 +27,14 @@ SETTINGS = {"listen_addresses": "", "fsync": "off", "shared_buffers": "32MB",
 PR_SET_PDEATHSIG = 1
 
 
-def end_with_us():
+def die_with_parent():
+    """Makes the kernel send SIGQUIT to this child process when the test's process ends."""
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGQUIT)
 
 
 def other_user():
-    """PostgreSQL does not run as root."""
+    """Returns the arguments for subprocess that switch from root to another user, because
+    PostgreSQL refuses to run as root."""
     if os.geteuid() != 0:
         return {}
     names = [user.pw_name for user in pwd.getpwall()]
@@ -41,18 +43,20 @@ def other_user():
 
 
 def short_folder(prefix):
-    """For a socket, whose path may have only 107 bytes: wherever TMPDIR or the clone lies."""
+    """Creates a folder in /tmp for a unix socket. A socket's path may have only 107 bytes, and
+    TMPDIR or the clone may have a longer one."""
     return tempfile.mkdtemp(prefix=prefix, dir="/tmp")
 
 
-def enterable(folder):
-    """The folder, or another one on a disk if the server's user cannot reach it."""
+def accessible_folder(folder):
+    """Returns `folder` if the server's user may enter it, and otherwise /var/tmp, which is on a
+    disk too."""
     closed = subprocess.run(["test", "-x", folder], check=False, cwd="/", **other_user()).returncode
     return "/var/tmp" if closed else folder
 
 
 class Session:
-    """A connection that stays, as an application has it."""
+    """A psql connection that stays open between statements, as an application's does."""
 
     END = "-- the end --"
 
@@ -61,7 +65,7 @@ class Session:
                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def sql(self, text):
-        """The answer, a line a row; errors go to the test's output."""
+        """Runs SQL, and returns one string for each row. Errors go to the test's output."""
         self.psql.stdin.write(f"{text};\n\\echo {self.END}\n")
         self.psql.stdin.flush()
         return list(iter(lambda: self.psql.stdout.readline().rstrip("\n"), self.END))
@@ -73,11 +77,12 @@ class Session:
 
 
 class Postgres:
-    """`primary`: it becomes a replica of that one. `parent`: where its data should lie."""
+    """A running server. With `primary`, it is a replica of that server. `parent` is the folder in
+    which its data directory is created."""
 
     def __init__(self, parent=None, primary=None, **settings):
         self.folder = short_folder("muster-pg-")
-        self.home = tempfile.mkdtemp(dir=enterable(parent)) if parent else self.folder
+        self.home = tempfile.mkdtemp(dir=accessible_folder(parent)) if parent else self.folder
         self.data = f"{self.home}/data"
         self.settings = {**SETTINGS, **settings}
         self.address = self.address_of("postgres")
@@ -98,7 +103,8 @@ class Postgres:
                        stdout=subprocess.DEVNULL, cwd="/", **self.user)
 
     def make_data(self):
-        """initdb takes most of the time that a small test needs: what it makes is kept."""
+        """Creates the data directory. initdb would take most of a small test's time, so its result
+        is cached in the build folder."""
         BUILD.mkdir(exist_ok=True)
         with open(f"{KEPT}.lock", "w", encoding="ascii") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
@@ -123,7 +129,8 @@ class Postgres:
         with open(f"{self.folder}/log", "a", encoding="utf-8") as log:
             self.process = subprocess.Popen(
                 [f"{BINARIES}/postgres", "-D", self.data, "-k", self.folder, *words],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/", preexec_fn=end_with_us,
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/",
+                preexec_fn=die_with_parent,
                 **self.user)
         until = time.monotonic() + 60
         while subprocess.run([f"{BINARIES}/pg_isready", "-q", "-h", self.folder],
@@ -134,15 +141,16 @@ class Postgres:
             time.sleep(0.02)
 
     def stop(self, how=signal.SIGQUIT):
-        """SIGQUIT and SIGKILL stop it at once, like a crash; SIGINT stops it in an orderly way."""
+        """Stops the server: at once, like a crash, with SIGQUIT or SIGKILL, and cleanly with
+        SIGINT."""
         family = self.family()
         self.process.send_signal(how)
         self.process.wait(60)
         while any(os.path.exists(f"/proc/{pid}") for pid in family):
-            time.sleep(0.01)  # they end when they miss the first one
+            time.sleep(0.01)  # The children exit when they notice that the server is gone.
 
     def family(self):
-        """The server and the processes of its connections."""
+        """Returns the process IDs of the server and its children."""
         family = [self.process.pid]
         for entry in glob.glob("/proc/[0-9]*/stat"):
             with contextlib.suppress(OSError), open(entry, encoding="utf-8") as stat:
@@ -157,13 +165,13 @@ class Postgres:
                 os.kill(pid, number)
 
     def session(self, database):
-        """A psql that takes statements on its stdin, and stays."""
+        """Starts a psql that keeps running and reads statements from its stdin."""
         return subprocess.Popen([f"{BINARIES}/psql", "-XqAt", self.address_of(database)],
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                                preexec_fn=end_with_us)
+                                preexec_fn=die_with_parent)
 
     def sql(self, text, database="postgres"):
-        """The answer as psql prints it: one line for each row."""
+        """Runs SQL, and returns psql's output, with one line for each row. Raises on an error."""
         done = subprocess.run([f"{BINARIES}/psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-c", text,
                                self.address_of(database)], check=False, capture_output=True,
                               text=True)
@@ -180,7 +188,7 @@ class Postgres:
 
 
 class Pooler:
-    """A PgBouncer before it, in transaction mode unless the settings say otherwise."""
+    """A PgBouncer in front of `server`, in transaction mode unless the settings say otherwise."""
 
     program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
 
@@ -195,7 +203,7 @@ class Pooler:
             ini.writelines(f"{key} = {value}\n" for key, value in settings.items())
         self.socket = f"{self.folder}/.s.PGSQL.6432"
         self.process = subprocess.Popen([self.program, "-q", f"{self.folder}/ini"], cwd="/",
-                                        preexec_fn=end_with_us, **server.user)
+                                        preexec_fn=die_with_parent, **server.user)
         while not os.path.exists(self.socket):
             if self.process.poll() is not None:
                 raise RuntimeError("PgBouncer does not start")

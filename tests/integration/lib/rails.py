@@ -1,4 +1,4 @@
-"""A small Rails application, on Debian's Rails and on the newer one that frameworks.sh gets."""
+"""Sets up a small Rails application, on Debian's Rails or the newer one from frameworks.sh."""
 import pathlib
 import shutil
 import subprocess
@@ -12,7 +12,8 @@ NEWER = TOP / "build/frameworks/rails/usr/share/rubygems-integration/all/gems"
 
 
 def environment(*gems: str, newer: bool = False) -> dict[str, str]:
-    """Skips the test unless these gems are installed."""
+    """Returns the environment variables for Ruby. Skips the test unless these gems are
+    installed."""
     if not shutil.which("ruby") or subprocess.run(
             ["ruby", "-e", "exit ARGV.all? { Gem::Specification.find_all_by_name(_1).any? }",
              *gems], check=False).returncode:
@@ -25,5 +26,6 @@ def environment(*gems: str, newer: bool = False) -> dict[str, str]:
 
 
 def application(folder: pathlib.Path) -> pathlib.Path:
+    """Copies the test application into `folder`, and returns the folder."""
     shutil.copytree(TOP / "tests/integration/sdk/rails", folder, dirs_exist_ok=True)
     return folder

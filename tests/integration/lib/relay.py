@@ -1,4 +1,5 @@
-"""What may lie between two programs: a firewall, a proxy that ends TLS, or a slow network."""
+"""Proxies that imitate what may lie between two programs: a firewall, a proxy that terminates TLS,
+or a slow network."""
 import contextlib
 import select
 import socket
@@ -6,8 +7,8 @@ import threading
 
 
 class Relay:
-    """Passes connections from a free port on to a unix socket. With `tls`, an ssl.SSLContext, it
-    encrypts as some managed services do: in full records of 16 KiB."""
+    """Forwards connections from a free TCP port to a unix socket. With `tls`, an ssl.SSLContext,
+    the relay encrypts as some managed databases do: in full records of 16 KiB."""
 
     def __init__(self, path, tls=None):
         self.path, self.tls = path, tls
@@ -52,7 +53,8 @@ class Relay:
         return data
 
     def forget(self):
-        """Breaks the connections towards the client, and tells the server nothing."""
+        """Closes the clients' side of all connections and leaves the server's side open, like a
+        firewall that has dropped its state."""
         self.forgotten = list(self.pairs)
         for client, _ in self.forgotten:
             with contextlib.suppress(OSError):
@@ -66,8 +68,8 @@ class Relay:
 
 
 class Valve:
-    """Passes one client's connection on to a TCP endpoint. After `budget` bytes from the client, it
-    holds the rest back until `opened` is set."""
+    """Forwards one client's connection to a TCP endpoint. After `budget` bytes from the client, the
+    valve holds the rest back until the event `opened` is set."""
 
     def __init__(self, endpoint, budget):
         self.target = endpoint.removeprefix("tcp://").rsplit(":", 1)

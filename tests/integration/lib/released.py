@@ -1,4 +1,4 @@
-"""The programs of the releases, built from the repository's history, to test them with today's."""
+"""Builds earlier releases from the git history, to test them together with the current programs."""
 import fcntl
 import functools
 import os
@@ -35,16 +35,17 @@ def unpack(commit, folder):
 
 @functools.lru_cache
 def released(commit=FIRST, targets=("programs", "muster")):
-    """Returns the folder of its source; the programs are in `build/bin`."""
+    """Builds a release if needed, and returns the folder of its source. Its programs are in
+    `build/bin` there."""
     folder = bin_folder().parent / "released" / commit
     build = folder / "build"
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # several tests may want it at once
-        if not build.exists():  # also after an interrupted unpacking
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Several tests may need this build at once.
+        if not build.exists():  # An interrupted unpacking is repeated too.
             unpack(commit, folder)
         if not (build / "build.ninja").exists():
-            # Without optimization it builds in a third of the time.
+            # Without optimization, the release builds in a third of the time.
             call("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
                  "-DMUSTER_TESTS=OFF")
         call("ninja", "-C", build, f"-j{os.cpu_count()}", *targets)
@@ -52,7 +53,8 @@ def released(commit=FIRST, targets=("programs", "muster")):
 
 
 def source_copy(commit, folder, todays_libraries):
-    """Copies a release's source, for its tests of the libraries to run in. Returns `folder`."""
+    """Copies a release's source to `folder`, so that its tests of the libraries can run there.
+    Returns `folder`."""
     shutil.copytree(released(commit), folder, ignore=shutil.ignore_patterns("build"))
     borrowed = "client/sdk" if todays_libraries else "client/sdk/typescript/node_modules"
     shutil.rmtree(folder / borrowed, ignore_errors=True)
@@ -61,7 +63,7 @@ def source_copy(commit, folder, todays_libraries):
 
 
 class Mixed(Cluster):
-    """The programs whose names are in `old` are those of `commit`."""
+    """A cluster of mixed versions: the programs named in `old` come from the release `commit`."""
 
     def __init__(self, commit=FIRST):
         super().__init__()

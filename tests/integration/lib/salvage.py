@@ -1,4 +1,4 @@
-"""A store of 20,000 jobs, ways to damage it, and what must hold after every salvage."""
+"""Builds a store of 20,000 jobs, damages it, and checks what must hold after every salvage."""
 import collections
 import gc
 import os
@@ -14,7 +14,7 @@ from lib.cluster import Case
 from lib.lmdb_file import PAGE, newer_meta
 from lib.programs import bin_folder
 
-BLOCK = 4096  # of the log
+BLOCK = 4096  # the block size of the write-ahead log
 ID = "([0-9a-z]{13})"
 SANITIZERS = {"ASAN_OPTIONS": "exitcode=99", "LSAN_OPTIONS": "exitcode=99"}
 BEFORE = busy_store.Contents({}, {}, set(), [])
@@ -22,8 +22,8 @@ FILES = {}
 
 
 def build_store():
-    """Fills BEFORE and FILES."""
-    gc.disable()  # it would take most of the time, looking at all these jobs again and again
+    """Builds the intact store, and saves its contents in BEFORE and its files in FILES."""
+    gc.disable()  # Collecting garbage among so many jobs would take most of the time.
     with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:
         data = pathlib.Path(folder) / "data"
         vars(BEFORE).update(vars(busy_store.build(20000, data)))
@@ -32,7 +32,7 @@ def build_store():
 
 
 def log_end():
-    """Where the records of the last round end."""
+    """Returns the offset in data.wal at which the records since the log's last restart end."""
     log, at = FILES["data.wal"], BLOCK
     while log[at + 8:at + 24] == log[BLOCK + 8:BLOCK + 24]:
         at += -(-(24 + struct.unpack_from("I", log, at + 4)[0]) // BLOCK) * BLOCK
@@ -40,10 +40,12 @@ def log_end():
 
 
 def flipped(data, at, bit=0):
+    """Returns `data` with one bit of the byte at offset `at` inverted."""
     return data[:at] + bytes([data[at] ^ 1 << bit]) + data[at + 1:]
 
 
 def zeroed(data, at, size):
+    """Returns `data` with zeros in the aligned block of `size` bytes that contains offset `at`."""
     start = at - at % size
     return data[:start] + bytes(size) + data[start + size:]
 
@@ -52,8 +54,8 @@ def jobs_with(**fields):
     return [job for job in BEFORE.jobs.values() if fields.items() <= job.items()]
 
 
-def spoil_args(*jobs):
-    """The data file with a wrong bit in every copy of these jobs' args."""
+def corrupt_args(*jobs):
+    """Returns the data file with one bit flipped in every copy of these jobs' args."""
     data = FILES["data.mdb"]
     for job in jobs:
         args = wire.msgpack.packb(job["args"])
@@ -63,7 +65,7 @@ def spoil_args(*jobs):
 
 
 class Report:
-    """What --salvage has admitted."""
+    """The losses that `musterd --salvage` has reported, parsed from its text."""
 
     def __init__(self, text):
         self.text = text
@@ -80,8 +82,8 @@ class Report:
         self.ranges = re.findall(
             rf"^may be lost: (?:ready jobs of kind (\S+) .*|jobs) with {bounds}$", text, re.M)
 
-    def locates(self, job):
-        """Whether it has the job's ID, or a range with it."""
+    def covers(self, job):
+        """Returns whether the report covers this job, by its ID or by a range of IDs."""
         return (job["id"] in self.named or job["id"] in self.doubted or
                 (self.sure_id and job["id"] > self.sure_id) or
                 "the last commits" in self.text or
@@ -94,7 +96,8 @@ class Salvaging(Case):
     settings = {"disk-reserve": "1MiB"}
 
     def put_files(self, **changed):
-        """mdb, wal: other content than that of the intact files, or None for no file."""
+        """Writes the store's files into the data directory. The arguments `mdb` and `wal` replace a
+        file's intact content; None leaves the file out."""
         self.files = {name: changed.get(name[-3:], content) for name, content in FILES.items()}
         shutil.rmtree(self.cluster.data, ignore_errors=True)
         self.cluster.data.mkdir()
@@ -124,7 +127,9 @@ class Salvaging(Case):
         torn = "may be lost: the last commits" if "is incomplete" in self.said else ""
         self.report = Report((aside / "REPORT").read_text() if aside.exists() else torn)
         self.musterd("--verify")
-        self.cluster.start_broker(restart_grace="1h")  # its end would change jobs in doubt
+        # The grace period is long, because its end would change the jobs that may have been
+        # running.
+        self.cluster.start_broker(restart_grace="1h")
         self.after = busy_store.read_contents(self.cluster)
         self.lost = BEFORE.live() - set(self.after.jobs)
         for check in (self.check_jobs, self.check_losses, self.check_batches, self.check_rest):
@@ -150,7 +155,7 @@ class Salvaging(Case):
         report = self.report
         self.assertFalse(report.named & self.after.live())
         for id in self.lost:
-            self.assertTrue(report.locates(BEFORE.jobs[id]), (BEFORE.jobs[id], report.text[:3000]))
+            self.assertTrue(report.covers(BEFORE.jobs[id]), (BEFORE.jobs[id], report.text[:3000]))
         if not report.uncounted and not report.commits_lost:
             self.assertLessEqual(report.named, self.lost)
             missing = collections.Counter(BEFORE.jobs[id]["queue"] for id in self.lost)

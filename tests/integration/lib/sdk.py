@@ -25,7 +25,7 @@ def need_tools():
 
 
 def run(*command, cwd=None):
-    """The output of a command that must succeed."""
+    """Runs a command that must succeed, and returns its output."""
     done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False,
                           stdin=subprocess.DEVNULL)
     if done.returncode:
@@ -34,12 +34,14 @@ def run(*command, cwd=None):
 
 
 def plain_programs():
-    """A sanitizer's libraries are not to be bundled."""
+    """Returns the folder of programs built without sanitizers, whose libraries must not get into a
+    package."""
     return pathlib.Path(os.environ.get("PLAIN_PROGRAMS") or bin_folder())
 
 
 def shared(name, sources, make):
-    """A folder that all tests share. `make(folder)` fills it again when a source has changed."""
+    """Returns a cached folder that all tests share. `make(folder)` fills it again when one of
+    `sources` has changed."""
     folder = plain_programs().parent / "packed" / name
     folder.parent.mkdir(exist_ok=True)
     files = sorted(path for source in sources for path in (source, *source.rglob("*")))
@@ -56,7 +58,8 @@ def shared(name, sources, make):
 
 
 def bundle():
-    """The bundle of the programs. `./run release` leaves one beside its own."""
+    """Returns the folder of the bundled programs: the one from `./run release` if it exists, and
+    otherwise a cached one."""
     programs = plain_programs()
     if (programs.parent / "static-bundle").exists():
         return programs.parent / "static-bundle"
@@ -65,7 +68,8 @@ def bundle():
 
 
 def tarballs():
-    """The paths of the library's tarball and the programs'."""
+    """Packs the library and the programs for npm if needed, and returns the paths of both
+    tarballs."""
     need_tools()
     programs = bundle()
     folder = shared("npm",
@@ -75,8 +79,8 @@ def tarballs():
 
 
 def install(project, *packages):
-    """Installs tarballs in a folder without asking any registry. The package's `muster` prefers
-    $MUSTER_BIN, which tests have: make that empty to run the programs of the tarball."""
+    """Installs tarballs in a folder without asking any registry. The package's `muster` prefers the
+    programs in $MUSTER_BIN, which tests set. Make it empty to run those of the tarball."""
     if not (project / "package.json").exists():
         (project / "package.json").write_text("{}\n")
     run("npm", "install", "--offline", "--no-audit", "--no-fund", *packages, cwd=project)

@@ -1,4 +1,4 @@
-"""Tests with a worker whose children of --serve are handlers/serve.py."""
+"""The base class for tests of `muster-worker --serve`, with handlers/serve.py as the handler."""
 import json
 
 from lib.cluster import Case
@@ -7,17 +7,18 @@ SERVE = '*=exec /usr/bin/python3 "$HANDLERS/serve.py"'
 
 
 class Served(Case):
-    settings = {"heartbeat": "5s", "lease": "60s"}  # no job is lost by a busy worker
+    settings = {"heartbeat": "5s", "lease": "60s"}  # A busy worker must not lose its jobs.
 
     def start(self, *flags, slots=1, serve=SERVE, **more):
         return self.cluster.start_worker(f"--serve={serve}", *flags, slots=slots, **more)
 
     def done(self, kind, args=None, *words, status=0):
+        """Submits a job, waits for its end, and returns it."""
         return self.json("submit", kind, "-", *words, "--wait", stdin=json.dumps(args),
                          status=status)
 
     def failed(self, kind, args=None, *words):
-        """A job that has one attempt, and how that ended: (code, message, attempt)."""
+        """Runs a job whose only attempt must fail. Returns (error code, message, attempt)."""
         job = self.done(kind, args, "--max-attempts", "1", *words, status=1)
         self.assertEqual(job["state"], "parked", job)
         return job["error"]["code"], job["error"]["message"], job["attempts"][-1]
@@ -26,4 +27,5 @@ class Served(Case):
         return self.done("pid")["result"]
 
     def starts(self):
+        """Returns the process ID of each handler process that has started."""
         return [int(words[1]) for words in self.cluster.handled() if words[0] == "start"]

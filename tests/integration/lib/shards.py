@@ -1,4 +1,4 @@
-"""Three brokers with the shards 0, 1 and 2."""
+"""The base class for tests with three brokers, which are the shards 0, 1 and 2."""
 import contextlib
 import http.client
 import json
@@ -11,12 +11,12 @@ DIGITS = "0123456789abcdefghjkmnpqrstvwxyz"
 
 
 def shard_of(job):
-    """The last byte of its ID."""
+    """Returns a job's shard number, which is the last byte of its ID."""
     return (DIGITS.index(job[-2]) * 32 + DIGITS.index(job[-1])) & 0xff
 
 
 class ShardsCase(WebCase):
-    """Starts no worker and no muster web."""
+    """Starts the three brokers, but no worker and no muster web."""
 
     broker_first = False
 
@@ -31,7 +31,8 @@ class ShardsCase(WebCase):
             self.start_shard(shard)
 
     def start_shard(self, shard, **settings):
-        """The first start uses free ports, later ones the same ports again."""
+        """Starts a shard's broker. Its first start picks free ports, and later starts reuse
+        them."""
         if shard == 0:
             self.brokers[0] = self.cluster.start_broker(**settings)
             self.endpoints[0] = self.cluster.endpoints
@@ -43,34 +44,37 @@ class ShardsCase(WebCase):
         self.endpoints[shard] = dict(zip(ANYWHERE, self.brokers[shard].wait_ready(READY).groups()))
 
     def listed(self, *shards, socket="frontend"):
+        """Returns the endpoints of these shards, or of all, separated by commas."""
         return ",".join(self.endpoints[shard][socket] for shard in shards or range(3))
 
     def at(self, *shards):
+        """Returns the flag that makes `muster` connect to these shards, or to all."""
         return "--broker", self.listed(*shards)
 
     def whole(self, *words, **more):
-        """Asks all again if one was too slow to be found in the first second."""
+        """Runs `muster` on all shards, and repeats it while its result lacks a broker that did not
+        answer in the first second."""
         def asked():
             answer = self.muster(*self.at(), *words, **more)
             return "missing from this result" not in answer.err and answer
         return wait_for(asked, "all brokers")
 
     def stored(self, shard):
-        """The args of its jobs."""
+        """Returns the args of all jobs in this shard."""
         return [job["args"] for job in self.json(*self.at(shard), "list", "--limit=100000")]
 
     def key_of(self, shard):
-        """An idempotency key for the queue `default` that belongs to this shard."""
+        """Returns an idempotency key for the queue `default` that belongs to this shard."""
         for key in map("key-{}".format, range(200)):
             job = self.json(*self.at(), "submit", "probe", "--idempotency-key", key)["id"]
-            self.json(*self.at(), "cancel", job)  # which frees the key
+            self.json(*self.at(), "cancel", job)  # Cancelling frees the key.
             if shard_of(job) == shard:
                 return key
         raise AssertionError(f"no key belongs to shard {shard}")
 
     def await_away(self, key):
-        """Waits until muster web knows that the broker of this key is away. A probe that it takes
-        before then waits for that broker, so each is given up after a while."""
+        """Waits until muster web knows that the broker of this key is down. Until then, a probe
+        would wait for that broker, so each probe has a short timeout."""
         def refused():
             connection = http.client.HTTPConnection(self.host, self.port, timeout=2)
             with contextlib.closing(connection), contextlib.suppress(TimeoutError):

@@ -4,7 +4,8 @@ from lib import wire
 
 
 class SteppedJob:
-    """It begins in its first run. `case` is a WebCase whose workers do not handle `kind`."""
+    """Submits a job and starts its first run. `case` is a WebCase whose workers do not handle
+    `kind`."""
 
     def __init__(self, case, kind, args=None):
         self.case, self.reports = case, 0

@@ -1,4 +1,4 @@
-"""The output of a command in a terminal of a given width."""
+"""Runs `muster` in a pseudo-terminal of a given width."""
 import fcntl
 import os
 import pty
@@ -9,7 +9,8 @@ import termios
 
 
 def seen(cluster, width, *words, stderr=subprocess.DEVNULL):
-    """The complete output, and its lines without colors. The command must succeed."""
+    """Runs a `muster` command that must succeed. Returns its raw output, and its lines without
+    colors."""
     parent, child = pty.openpty()
     fcntl.ioctl(child, termios.TIOCSWINSZ, struct.pack("HHHH", 50, width, 0, 0))
     running = subprocess.Popen(cluster.muster_command(*words), stdin=child, stdout=child,

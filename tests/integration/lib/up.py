@@ -8,8 +8,8 @@ import urllib.request
 from lib.cluster import Case
 from lib.programs import bin_folder, marked, wait_for
 
-# Speaks the channel, with a thread for each job. A job waits until the file that its args name
-# exists, and can then submit another job over HTTP.
+# An application that speaks the protocol of the worker's channel, with a thread for each job. A job
+# waits until the file named in its args exists, and can then submit another job over HTTP.
 APP = '''
 import json, os, signal, socket, sys, threading, time, urllib.request
 VERSION = %d
@@ -51,7 +51,7 @@ class UpCase(Case):
         self.url = None
 
     def save(self, name, text):
-        """Saves as many editors do: under another name, which is then renamed."""
+        """Saves a file as many editors do: writes it under another name, and then renames it."""
         path = self.folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.with_name(".saving").write_text(text)
@@ -78,6 +78,7 @@ class UpCase(Case):
         return self.http("jobs", {"kind": kind, "args": args or {}, **options})["id"]
 
     def reaches(self, job, state):
+        """Waits until the job is in this state, and returns the job."""
         def look():
             found = self.http(f"jobs/{job}")
             return found["state"] == state and found
@@ -87,12 +88,12 @@ class UpCase(Case):
         return self.reaches(self.send(*job, **options), "completed")["result"]
 
     def says(self, program, pattern, count=1):
-        """Waits until the program has printed this, on either output."""
+        """Waits until the program has printed `pattern` `count` times, on stdout or stderr."""
         wait_for(lambda: len(re.findall(pattern, program.out() + program.log(), re.M)) >= count,
                  lambda: f"{pattern}\n{program.out()}{program.log()}")
 
     def part(self, program, pattern):
-        """The ID of the program's child whose command line matches, or None."""
+        """Returns the process ID of the program's child whose command line matches, or None."""
         with open(f"/proc/{program.pid}/task/{program.pid}/children", encoding="ascii") as file:
             children = file.read().split()
         return next((pid for pid, command in marked(self.cluster.marker)

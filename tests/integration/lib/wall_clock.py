@@ -8,7 +8,7 @@ from lib.programs import bin_folder, preloaded
 
 
 class Clock:
-    """A clock that several programs share. When it is set, it jumps at once in all of them."""
+    """A fake wall clock that several programs share. Setting it changes the time in all of them."""
 
     def __init__(self, path, now):
         self.path, self.ahead = path, 0

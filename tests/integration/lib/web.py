@@ -1,4 +1,4 @@
-"""muster web, called through http.client as programs would."""
+"""The base class for tests of muster web, which call it over HTTP as programs would."""
 import http.client
 import json
 import pathlib
@@ -14,7 +14,7 @@ ROUTE = re.compile(r'^ROUTE\((\w+), (\w+), "([^"]+)", (\w+), (\w+), "([^"]*)"\)'
 
 
 def routes():
-    """routes.def: (operation, method, path, right, body, [parameter])."""
+    """Returns the rows of routes.def as (operation, method, path, right, body, [parameter])."""
     text = (SOURCE / "routes.def").read_text(encoding="utf-8")
     return [(*found[:5], found[5].split()) for found in ROUTE.findall(text)]
 
@@ -40,7 +40,7 @@ class WebCase(Case):
     """A broker, a worker, and muster web."""
 
     flags = ()
-    queues = ()  # the worker's default
+    queues = ()  # Empty means the worker's default queue.
     kinds = {"good": "echo 5", "bad": "exit 3", "hold": 'exec sh "$HANDLERS/gate.sh" gate'}
 
     def setUp(self):
@@ -68,8 +68,8 @@ class WebCase(Case):
         return Answer(self.connection.getresponse())
 
     def first(self, method, path, headers=None):
-        """(status, headers, beginning of the body), on a new connection, because streams may not
-        end."""
+        """Returns (status, headers, first bytes of the body). The request gets a connection of its
+        own, because a stream may never end."""
         connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
         try:
             connection.request(method, path, headers=headers or {})
@@ -89,7 +89,8 @@ class WebCase(Case):
         return answer.json() if answer.type.endswith("json") and answer.body else answer
 
     def refused(self, answer, status, code, *words):
-        """Checks for a problem document that contains all of these words."""
+        """Asserts that the answer is a problem document with this status and code, and that its
+        detail contains all of `words`."""
         self.assertEqual((answer.status, answer.type), (status, "application/problem+json"), answer)
         told = answer.json()
         self.assertEqual((told["status"], told["code"]), (status, code), answer)
@@ -97,7 +98,8 @@ class WebCase(Case):
             self.assertIn(word, told["detail"])
 
     def raw(self, text=b""):
-        """A connection for requests that http.client cannot send."""
+        """Opens a plain socket to muster web and sends `text`, for requests that http.client cannot
+        send."""
         peer = socket.create_connection((self.host, self.port), timeout=60)
         self.addCleanup(peer.close)
         peer.sendall(text)

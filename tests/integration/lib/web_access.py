@@ -1,5 +1,5 @@
-"""muster web with tokens; the permissions of each role, from the tables; and watch tokens, signed
-the same way."""
+"""Helpers for tests of access to muster web: a token for each role, the rights of each role from
+rights.def, and signed watch tokens."""
 import base64
 import hashlib
 import re
@@ -12,7 +12,7 @@ RIGHT = re.compile(r'^RIGHT\((\w+), ([01, ]+)\)$', re.M)
 
 
 def rights():
-    """{right: roles that have it}"""
+    """Returns {right: the roles that have it}, read from rights.def."""
     who = ("anyone", "watch", *ROLES)
     text = (SOURCE / "auth/rights.def").read_text(encoding="utf-8")
     return {symbol: {name for name, has in zip(who, columns.split(", ")) if has == "1"}
@@ -20,8 +20,8 @@ def rights():
 
 
 def watch_token(token, job, until=None):
-    """Signs as signed_token.c does. Anyone who knows a token's hash can do this. `job` is an
-    ID, or the name of a batch."""
+    """Returns a watch token, signed as signed_token.c does it. Anyone who knows a token's hash can
+    do this. `job` is a job's ID, or the name of a batch."""
     digest = hashlib.sha256(token.encode()).digest()
     made = hashlib.blake2b(b"muster web signs with this\0", key=digest, digest_size=36).digest()
     if isinstance(job, str):
@@ -49,5 +49,5 @@ class TokenCase(WebCase):
         self.tokens[name] = made.out.strip()
 
     def by(self, name):
-        """The headers for a request with this token."""
+        """Returns the headers that authorize a request with the token of this name."""
         return {"Authorization": f"Bearer {self.tokens[name]}"}

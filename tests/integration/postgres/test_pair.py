@@ -1,5 +1,5 @@
-"""Two brokers of one shard, each at addresses of its own: programs that are told both find the one
-that serves, with what they had at the other."""
+"""Two brokers of one shard have different addresses. Programs that know both addresses find the
+broker that serves, and keep the jobs that they had at the other."""
 import re
 import signal
 import socket
@@ -23,7 +23,7 @@ class PairCase(Shared):
     def setUp(self):
         super().setUp()
         self.cluster.start_broker()
-        self.first = self.cluster.restart_broker()  # at ports that it keeps
+        self.first = self.cluster.restart_broker()  # After a restart, the broker has fixed ports.
         self.second_at = {name: re.sub(r"//127\.\d+", "//127.99", endpoint)
                           for name, endpoint in self.cluster.endpoints.items()}
         self.second = self.cluster.start("second", self.cluster.broker_command(
@@ -50,7 +50,7 @@ class Pair(PairCase):
         waiting = self.cluster.start_muster("wait", "wait", long, "--timeout=60s")
         keyed = self.submit("work", "--delay=1h", "--idempotency-key=a")
         self.first.kill()
-        self.cluster.open_gate("other")  # its result has nobody to go to yet
+        self.cluster.open_gate("other")  # No broker serves yet, so this job's result has to wait.
         self.second.wait_ready(READY)
         self.wait_state(short, "completed")
         self.assertEqual(self.submit("work", "--delay=1h", "--idempotency-key=a"), keyed)
@@ -98,7 +98,7 @@ class Pair(PairCase):
                  "an alert")
 
     def test_handover(self):
-        """For maintenance; and back again."""
+        """The serving broker hands over for maintenance, and later takes the shard back."""
         self.cluster.start_worker(kinds={"long": 'exec sh "$HANDLERS/gate.sh" gate'})
         long = self.submit("long")
         self.wait_handled("start", long)
@@ -119,7 +119,8 @@ class Pair(PairCase):
         self.assertEqual([self.second.stop(), self.first.stop()], [0, 0])
 
     def test_handover_waits_until_it_is_answered(self):
-        """The broker serves until whoever asked says goodbye."""
+        """During a handover, the broker serves until the client that asked for it has said
+        GOODBYE."""
         wait_for(lambda: self.json("brokers")[0]["standbys"], "a standby")
         client = wire.Client(self.first_at["frontend"]).hello()
         self.addCleanup(client.close)

@@ -1,5 +1,5 @@
-"""What an operator is told about a pair of brokers and about jobs from SQL: by muster health,
-/v1/stats, /metrics, the log, musterd --probe and muster brokers handover."""
+"""Tests what an operator learns about a pair of brokers and about jobs from SQL, through muster
+health, /v1/stats, /metrics, the log, musterd --probe and muster brokers handover."""
 import os
 import pathlib
 import re
@@ -28,13 +28,14 @@ def can_mount():
 
 class Told(WebCase):
     def metrics(self):
-        """{name, or name and label: value}, without the prefix."""
+        """Returns /metrics as {"name" or "name label": value}, without the prefix muster_."""
         lines = re.findall(r'^muster_(\w+){broker="[^"]*"(?:,\w+="([^"]*)")?} (.+)$',
                            self.get("/metrics").body, re.M)
         return {f"{name} {label}".strip(): float(value) for name, label, value in lines}
 
     def wait_warning(self, code):
-        """A warning is told everywhere, and leaves the broker healthy."""
+        """Waits for a warning, and checks that it is shown everywhere while the broker stays
+        healthy."""
         wait_for(lambda: f"warning {code}" in self.metrics(), self.metrics)
         health = self.muster("health")
         self.assertEqual(health.out, "healthy\n")
@@ -87,7 +88,8 @@ class Standby(Told, PairCase):
         self.assertIn("took over from another broker", self.second.log())
 
     def test_handover_with_little_time(self):
-        """With one address, nobody can be expected to answer; with both, somebody has to."""
+        """A handover with a short timeout: given one address, the command does not expect a
+        successor to answer. Given both, it does."""
         alone = self.muster(f"--broker={self.first_at['frontend']}", "--timeout=700ms", "brokers",
                             "handover")
         self.assertEqual((alone.out, "name both" in alone.err), ("", True), alone.err)
@@ -100,7 +102,8 @@ class Standby(Told, PairCase):
 
 
 class OwnRole(Shared):
-    """A single broker whose role is no superuser, so that limits and grants count."""
+    """Tests a single broker whose database role is not a superuser, so that connection limits and
+    grants apply to it."""
 
     def setUp(self):
         super().setUp()
@@ -123,12 +126,14 @@ class FromSql(Told, OwnRole):
     def test_stopped_waiting_and_refused(self):
         self.wait_stopped("too many connections")
         self.assertIn("too many connections", self.cluster.broker.log())
-        self.assertNotIn("sql_jobs waiting", self.metrics())  # unknown, which is not 0
+        # An unknown count is left out, not shown as 0.
+        self.assertNotIn("sql_jobs waiting", self.metrics())
         self.sql("REVOKE ALL ON muster.inbox FROM plain; ALTER ROLE plain CONNECTION LIMIT -1")
         self.wait_stopped("permission denied")
         self.sql("GRANT ALL ON muster.inbox TO plain")
         wait_for(lambda: self.metrics()["healthy"], self.metrics)
-        self.assertEqual(self.muster("health").err, "")  # it never had a standby
+        # There is no warning, because this broker never had a standby.
+        self.assertEqual(self.muster("health").err, "")
         self.assertEqual(self.metrics()["standbys"], 0)
 
         for amount in (10, 20):
@@ -148,7 +153,7 @@ class FullDisk(Shared):
         return program, pathlib.Path(f"/proc/{program.pid}/root{data}/other")
 
     def test_a_standby_with_room_takes_over(self):
-        self.cluster.start_broker().stop()  # chooses the ports
+        self.cluster.start_broker().stop()  # This start only picks the ports.
         first, _ = self.start_on_disk("first", "8m", "4m")
         first.wait_ready(READY)
         submit = self.cluster.start_muster("submit", "submit", "work", "--timeout=60s")

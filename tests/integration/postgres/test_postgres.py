@@ -1,5 +1,5 @@
-"""The store in PostgreSQL: two brokers of one shard, of which one serves; what becomes of jobs when
-it is killed, when it stands still, and when the database goes away."""
+"""Tests the PostgreSQL store with two brokers of one shard, of which one serves: what happens to
+jobs when that broker is killed or frozen, and when the database goes down."""
 import os
 import random
 import signal
@@ -22,7 +22,7 @@ WORK = 'exec sh "$HANDLERS/work.sh"'
 
 
 class Shared(Case):
-    settings = {"restart-grace": "20s"}  # for workers that find the other broker late
+    settings = {"restart-grace": "20s"}  # Workers may be slow to find the other broker.
     broker_first = False
     encoding = "UTF8"
 
@@ -41,7 +41,7 @@ class Shared(Case):
         self.assertIn("prepared", out, f"status {status}: {err}")
 
     def musterd(self, *flags, store=None):
-        """Runs it to its end: (status, stdout, stderr)."""
+        """Runs musterd to its end, and returns (status, stdout, stderr)."""
         command = [bin_folder() / "musterd", f"--store={store or self.cluster.settings['store']}",
                    f"--data={self.cluster.folder}/unused", *flags]
         done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False,
@@ -49,7 +49,8 @@ class Shared(Case):
         return done.returncode, done.stdout, done.stderr
 
     def stand_by(self, name="standby", **settings):
-        """Another broker, at the same addresses: it opens them when it serves."""
+        """Starts a standby broker with the same addresses, which it binds only when it takes
+        over."""
         program = self.cluster.start(name, self.cluster.broker_command(
             data=self.cluster.folder / name, **settings))
         program.wait_ready(STANDBY)
@@ -77,10 +78,10 @@ class TakeOver(Shared):
         self.wait_state(long, "completed")
         self.assertEqual(self.starts(long), 1)
         self.assertEqual({self.show(job)["state"] for job in waiting}, {"scheduled"})
-        self.assertLess(took, 2.5)  # not by silence, which takes 3 s
+        self.assertLess(took, 2.5)  # The standby did not wait for 3 s of silence to take over.
 
-    def written_before(self):
-        """Commits of those that do not serve any more."""
+    def count_commits_of_earlier_epochs(self):
+        """Returns the number of commits in the log from brokers that no longer serve."""
         return self.postgres.sql("SELECT count(*) FROM muster.log"
                                  " WHERE epoch < (SELECT epoch FROM muster.shard)", self.database)
 
@@ -98,11 +99,11 @@ class TakeOver(Shared):
         worker.credit(20)
         client.send("STATS", 99)
         wait_for(lambda: time.monotonic() - stopped > STOPPED_S, "time")
-        written = self.written_before()
+        written = self.count_commits_of_earlier_epochs()
         first.signal(signal.SIGCONT)
         self.assertEqual(first.wait(), 1)
         self.assertIn("another broker", first.log())
-        self.assertEqual(self.written_before(), written)
+        self.assertEqual(self.count_commits_of_earlier_epochs(), written)
         self.assertEqual(worker.nothing_but(within=0.5), [])
         self.assertEqual(client.nothing_but(within=0.2), [])
 
@@ -121,7 +122,8 @@ class Away(Shared):
         self.postgres.stop()
         self.cluster.open_gate()
         submit = self.cluster.start_muster("submit", "submit", "work", "--wait", "--timeout=60s")
-        until = time.monotonic() + 3  # longer than it speaks without a beat
+        # This is longer than a broker keeps answering without a heartbeat in the database.
+        until = time.monotonic() + 3
         wait_for(lambda: time.monotonic() > until, "time")
         self.assertTrue(submit.alive())
         self.postgres.start()
@@ -148,7 +150,8 @@ class Away(Shared):
         self.assertEqual({self.show(job)["state"] for job in jobs}, {"scheduled"})
 
     def test_a_backup_that_finds_damage(self):
-        """The broker stops, and starts with a new copy, of which there can be a backup."""
+        """When a backup finds the local copy damaged, the broker stops. The next start makes a new
+        copy, which can be backed up."""
         broker = self.cluster.start_broker()
         job = self.submit("later", '{"to": "somebody"}')
         broker.stop()
@@ -160,7 +163,7 @@ class Away(Shared):
         folder = self.cluster.folder / "backup"
         asking = self.cluster.start_muster("backup", "backup", folder)
         self.assertEqual(broker.wait(), 1)
-        asking.kill()  # it would ask the next broker, too
+        asking.kill()  # Otherwise the command would ask the next broker for a backup too.
         self.assertIn("is damaged; the next start recreates it", broker.log())
         self.cluster.start_broker()
         wait_for(lambda: self.cluster.muster("backup", folder).status == 0, "a backup")
@@ -169,7 +172,8 @@ class Away(Shared):
 
 class Moving(Shared):
     def test_backups_open_in_the_other_store(self):
-        """From the database to a data directory, and from there to another database."""
+        """A backup moves from the database to a data directory, and from there to another
+        database."""
         self.cluster.start_broker()
         jobs = [self.submit("later", "--delay=1h", f"--idempotency-key={i}") for i in range(3)]
         ended = self.submit("work")
@@ -198,7 +202,7 @@ class Moving(Shared):
         done = self.musterd(f"--restore={second}")
         self.assertEqual(done[0], 0, done)
         self.assertRegex(done[1], "^restored .*second into the database: 0 ready, 4 scheduled")
-        for _ in range(2):  # the log goes on behind the snapshot
+        for _ in range(2):  # The log continues after the restored snapshot.
             self.cluster.data = self.cluster.folder / f"copy{len(jobs)}"
             self.cluster.start_broker()
             self.assertEqual({self.show(job)["state"] for job in jobs}, {"scheduled"})
@@ -255,13 +259,14 @@ class Refused(Shared):
 
 
 class Kills(Shared):
-    """Brokers, the server and its connections are killed under load; brokers stand still, too."""
+    """Under load, brokers, the database server and its connections are killed, and brokers are
+    frozen."""
 
     settings = {"heartbeat": "200ms", "lease": "3s", "restart-grace": "6s",
                 "retain-jobs": 1000000}
 
     def keep(self):
-        """What a supervisor does: there are always two brokers."""
+        """Restarts dead brokers, as a supervisor would, so that there are always two."""
         for name in ("musterd", "standby"):
             broker = self.brokers.get(name)
             if not broker or not broker.alive():
@@ -295,7 +300,8 @@ class Kills(Shared):
             time.sleep(0.02)
 
     def ended_jobs(self):
-        """All jobs, if they have ended. A broker may still stop because of the last kill."""
+        """Returns all jobs if they have all ended, and otherwise None. A broker may still exit
+        because of the last kill."""
         self.keep()
         try:
             client = self.cluster.client()

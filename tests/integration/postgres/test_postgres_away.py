@@ -1,5 +1,5 @@
-"""The database in trouble: running jobs go on, submits are put off with the reason, results wait,
-the broker's health says why, and all goes on when the database is back."""
+"""While the database is in trouble, running jobs continue, submits get BUSY with the reason,
+results wait, and the broker's health says why. Everything resumes when the database is back."""
 import re
 import signal
 import time
@@ -26,7 +26,8 @@ class Away(Shared):
 
     def setUp(self):
         super().setUp()
-        self.addCleanup(self.postgres.signal_all, signal.SIGCONT)  # or the next test would hang
+        # A frozen server would hang the next test.
+        self.addCleanup(self.postgres.signal_all, signal.SIGCONT)
         self.broker = self.cluster.start_broker()
         self.cluster.start_worker(kinds={"work": WORK, "long": 'exec sh "$HANDLERS/gate.sh" gate'})
         self.long = self.submit("long")
@@ -34,7 +35,8 @@ class Away(Shared):
         self.client = self.cluster.client()
 
     def wait_reason(self, words):
-        """Until the broker's health tells it. The intake may report it a moment earlier."""
+        """Waits until `muster health` gives this reason. The intake of jobs from SQL may report the
+        trouble a moment earlier."""
         def told():
             answer = self.cluster.muster("--timeout=3s", "health")
             return answer.status == 1 and any(
@@ -42,13 +44,14 @@ class Away(Shared):
                 for line in answer.out.splitlines())
         wait_for(told, lambda: f"{words}: {self.cluster.muster('health')!r}")
 
-    def is_put_off(self, timeout=10):
+    def assert_submit_busy(self, timeout=10):
         busy = self.client.submit("work", timeout=timeout)
         self.assertEqual((busy.symbol, busy.reason, busy.retry_ms), ("BUSY", "busy", 1000), busy)
         return busy.text
 
-    def goes_on(self, timeout=30):
-        """What waited is done, and what ran did not run again."""
+    def assert_recovered(self, timeout=30):
+        """Asserts that the broker has recovered: waiting work completes, and the running job did
+        not run twice."""
         self.cluster.open_gate()
         self.wait_state(self.long, "completed", timeout=timeout)
         # After a full disk, new jobs wait up to 10 s for the reserve.
@@ -57,13 +60,14 @@ class Away(Shared):
         self.assertTrue(self.broker.alive())
 
     def test_stopped(self):
-        """Who stands by waits as long as the one that serves."""
+        """While the database is stopped, the standby waits for it as long as the serving broker
+        does."""
         standby = self.stand_by()
         self.postgres.stop()
         self.cluster.open_gate()
         until = time.monotonic() + 11
         self.wait_reason("PostgreSQL: ")
-        self.assertIn("nothing can be stored", self.is_put_off())
+        self.assertIn("nothing can be stored", self.assert_submit_busy())
         away = "cannot serve now: nothing can be stored"
         for words in (["submit", "work"], ["queues"], ["list"], ["workers"], ["show", self.long]):
             self.muster_soon(away, *words, status=4)
@@ -72,7 +76,7 @@ class Away(Shared):
         wait_for(lambda: time.monotonic() > until, "time")
         self.postgres.start()
         self.assertEqual(submit.wait(), 0, submit.log())
-        self.goes_on()
+        self.assert_recovered()
         self.assertIn("the database can be used again", self.broker.log())
         self.assertEqual(self.muster("health").out, "healthy\n")
         wait_for(lambda: "the database can be used again" in standby.log(), standby.log)
@@ -94,9 +98,9 @@ class Away(Shared):
     def test_it_stands_still(self):
         self.postgres.signal_all(signal.SIGSTOP)
         self.wait_reason("PostgreSQL does not answer")
-        self.is_put_off()
+        self.assert_submit_busy()
         self.postgres.signal_all(signal.SIGCONT)
-        self.goes_on()
+        self.assert_recovered()
 
     def test_read_only(self):
         def set_to(value):
@@ -105,12 +109,13 @@ class Away(Shared):
         set_to("on")
         self.addCleanup(set_to, "off")
         self.wait_reason("read-only")
-        self.is_put_off()
+        self.assert_submit_busy()
         set_to("off")
-        self.goes_on()
+        self.assert_recovered()
 
     def test_full_disk(self):
-        """There is room for what happens to jobs, but not for more of them; then for nothing."""
+        """First the disk has room for changes to jobs but not for new jobs, and then it has room
+        for nothing."""
         self.postgres.sql(FULL % "WHEN (octet_length(NEW.body) > 20000)", self.database)
         refused = self.client.submit("work", ["x" * 30000])
         self.assertEqual((refused.symbol, refused.reason), ("BUSY", "disk_full"), refused)
@@ -119,12 +124,13 @@ class Away(Shared):
         self.postgres.sql("DROP FUNCTION full_disk CASCADE;" + FULL % "", self.database)
         self.cluster.open_gate()
         self.wait_reason("No space left on device")
-        self.is_put_off()
+        self.assert_submit_busy()
         self.postgres.sql("DROP FUNCTION full_disk CASCADE", self.database)
-        self.goes_on()
+        self.assert_recovered()
 
     def test_a_transaction_stays_open(self):
-        """One that reads does not matter; one that has our lock holds up the commits."""
+        """An open transaction that only reads does no harm. One that holds muster's lock delays the
+        commits."""
         with self.postgres.session(self.database) as other:
             other.stdin.write("BEGIN ISOLATION LEVEL REPEATABLE READ;"
                               "SELECT count(*) FROM muster.log;\n")
@@ -136,9 +142,9 @@ class Away(Shared):
             other.stdout.readline()
             self.cluster.open_gate()
             self.wait_reason("end it, if need be by SELECT pg_terminate_backend(")
-            self.is_put_off()
+            self.assert_submit_busy()
             other.stdin.close()
-            self.goes_on()
+            self.assert_recovered()
 
 
 class Monitored(Told, PairCase):
@@ -187,7 +193,7 @@ class FailOver(Shared):
 
 class CutOff(PairCase):
     def test_who_is_cut_off_is_left(self):
-        """The broker that has served is there, but not the database for it: its peers go to the
+        """When the serving broker is alive but cannot reach the database, its peers move to the
         next address."""
         both = self.cluster.endpoints
         self.second.kill()

@@ -1,5 +1,5 @@
-"""PostgreSQL as people run it: behind poolers and proxies, with replicas, with passwords that
-change, and with settings that are meant for the application."""
+"""Tests the broker with PostgreSQL as people run it: behind poolers and proxies, with replicas,
+with passwords that change, and with settings that are meant for the application."""
 import contextlib
 import json
 import os
@@ -21,7 +21,7 @@ needs_pooler = unittest.skipUnless(os.path.exists(Pooler.program), "there is no 
 
 
 class Connected(Shared):
-    def keep(self, thing):
+    def close_at_cleanup(self, thing):
         self.addCleanup(thing.close)
         return thing
 
@@ -65,8 +65,8 @@ class Between(Connected):
 
     @needs_pooler
     def test_a_pooler_keeps_the_session_with_the_lock(self):
-        pooler = self.keep(Pooler(self.postgres, pool_mode="session"))
-        relay = self.keep(Relay(pooler.socket))
+        pooler = self.close_at_cleanup(Pooler(self.postgres, pool_mode="session"))
+        relay = self.close_at_cleanup(Relay(pooler.socket))
         broker = self.cluster.start_broker(store=relay.address_of(self.database))
         self.submit("before")
         relay.forget()
@@ -74,9 +74,10 @@ class Between(Connected):
         self.assertTrue(broker.alive())
 
     def test_no_beat_without_the_lock(self):
-        """Whoever has the lock now does not serve: the standby must find the silence."""
+        """A broker that has lost the lock sends no heartbeats. The new holder does not serve, so
+        the standby must notice the silence."""
         self.cluster.start_broker()
-        holder = self.keep(Session(self.postgres.address_of(self.database)))
+        holder = self.close_at_cleanup(Session(self.postgres.address_of(self.database)))
         holder.sql("SELECT pg_terminate_backend(pid), pg_advisory_lock(classid::int, objid::int)"
                    " FROM pg_locks WHERE locktype = 'advisory'")
         beat = self.sql("SELECT beat FROM muster.beat")
@@ -92,10 +93,10 @@ class Between(Connected):
                         "-keyout", key, "-out", certificate], check=True, capture_output=True)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(certificate, key)
-        relay = self.keep(Relay(self.postgres.socket, tls))
+        relay = self.close_at_cleanup(Relay(self.postgres.socket, tls))
         first = self.cluster.start_broker()
         second = self.stand_by(store=relay.address_of(self.database))
-        second.signal(signal.SIGSTOP)  # it then reads several commits at once
+        second.signal(signal.SIGSTOP)  # Afterwards, the standby reads several commits at once.
         jobs = [self.submit("large", json.dumps("x" * 9500)) for _ in range(3)]
         second.signal(signal.SIGCONT)
         first.kill()
@@ -130,8 +131,9 @@ class Settings(Connected):
                         "standard_conforming_strings = off", "search_path = ''"):
             self.sql(f"ALTER DATABASE {self.database} SET {setting}")
         self.cluster.start_broker(sql_views=100)
-        application = self.keep(Session(self.postgres.address_of(self.database)))
-        application.sql("BEGIN; SELECT muster.submit('first')")  # while it is open, locks are kept
+        application = self.close_at_cleanup(Session(self.postgres.address_of(self.database)))
+        # This transaction keeps its locks while it is open.
+        application.sql("BEGIN; SELECT muster.submit('first')")
         self.sql("SELECT muster.submit('second')")
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.jobs") == "1", "the second job")
         self.assertEqual(self.sql(
@@ -171,7 +173,7 @@ class Settings(Connected):
 class Replicated(Connected):
     def setUp(self):
         super().setUp()
-        self.replica = self.keep(Postgres(primary=self.postgres))
+        self.replica = self.close_at_cleanup(Postgres(primary=self.postgres))
         self.addCleanup(self.set_system, "synchronous_standby_names", "")
 
     def make_synchronous(self):
@@ -187,7 +189,8 @@ class Replicated(Connected):
             client.submit("before")
             self.replica.stop()
             submit = self.cluster.start_muster(interrupt, "submit", "during", "--timeout=60s")
-            for _ in range(3):  # the commit, and the broker's attempts to confirm it
+            # Interrupt the commit, and then the broker's attempts to confirm it.
+            for _ in range(3):
                 wait_for(lambda: self.sql(
                     f"SELECT {interrupt}(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
                     " AND query ~ 'muster.append|FROM muster.shard'"), "a wait for the replica")

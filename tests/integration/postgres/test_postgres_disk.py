@@ -1,4 +1,5 @@
-"""PostgreSQL on a small disk of its own, which somebody else fills; its local copy on one."""
+"""Tests PostgreSQL on a small disk that another program fills, and the broker's local copy on such
+a disk."""
 import os
 import pathlib
 import shutil
@@ -18,7 +19,8 @@ RESULT = b"\xc5\x1f\x40" + bytes(8000)
 
 
 class Elsewhere(Postgres):
-    """Its WAL is on another disk: without that it could not run at all."""
+    """A server whose WAL is on another disk, because PostgreSQL cannot run at all when its WAL's
+    disk is full."""
 
     def make_data(self):
         super().make_data()
@@ -56,11 +58,13 @@ class Full(Shared):
         return int(self.postgres.sql("SELECT pg_relation_size('muster.reserve')", self.database))
 
     def test_jobs_end(self):
-        """There is a reserve for that; new jobs are refused until there is space again."""
+        """On a full disk, jobs can still end, thanks to the reserve. New jobs are refused until
+        there is space again."""
         self.cluster.start_broker(lease="60s")
         client = self.cluster.client()
         client.submit("work", [b"\xc0"] * 500)
-        # A VACUUM ends the filling. If the disk is full before, the reserve is given back.
+        # A VACUUM marks the end of filling the reserve. If the disk became full earlier, the broker
+        # would give the reserve back.
         vacuums = "SELECT pg_stat_get_vacuum_count('muster.reserve'::regclass)"
         wait_for(lambda: int(self.postgres.sql(vacuums, self.database)), "the reserve")
         self.assertGreaterEqual(self.reserve(), RESERVE)

@@ -1,5 +1,5 @@
-"""Jobs move between a data directory and a database, and a database goes back in time: no
-acknowledged job is lost, and none is served in two places."""
+"""Moves jobs between a data directory and a database, and restores an old dump of the database. No
+acknowledged job may be lost, and none may be served in two places."""
 import signal
 import subprocess
 
@@ -27,10 +27,10 @@ class Moved(Shared):
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr
 
-    def move_in(self, source, **more):
+    def restore_into_database(self, source, **more):
         return self.restore(source, f"--store={self.store}", **more)
 
-    def refusal(self, **settings):
+    def start_and_expect_refusal(self, **settings):
         with self.assertRaises(NotReady) as caught:
             self.cluster.start_broker(**settings)
         return caught.exception.status, str(caught.exception)
@@ -41,7 +41,7 @@ class Moved(Shared):
 
 class Moves(Moved):
     def test_there_and_back_twice(self):
-        """Always with the same data directory."""
+        """All moves use the same data directory."""
         jobs = []
 
         def serve(store):
@@ -53,13 +53,16 @@ class Moves(Moved):
             return broker
         for _ in range(2):
             broker = serve(None)
-            self.assertIn("is in use by process", self.move_in(self.cluster.data, status=3))
+            self.assertIn("is in use by process",
+                          self.restore_into_database(self.cluster.data, status=3))
             broker.kill()
-            self.assertIn(f"into the database: {len(jobs)} ready", self.move_in(self.cluster.data))
-            status, said = self.refusal(store=None)
+            self.assertIn(f"into the database: {len(jobs)} ready",
+                          self.restore_into_database(self.cluster.data))
+            status, said = self.start_and_expect_refusal(store=None)
             self.assertEqual(status, 3)
             self.assertIn("were moved to PostgreSQL", said)
-            self.assertIn("were moved to PostgreSQL", self.move_in(self.cluster.data, status=2))
+            self.assertIn("were moved to PostgreSQL",
+                          self.restore_into_database(self.cluster.data, status=2))
 
             broker = serve(self.store)
             standby = self.stand_by()
@@ -71,7 +74,7 @@ class Moves(Moved):
             self.assertIn("has jobs already", self.restore(self.store, status=2))
             self.assertIn("were already moved to", self.restore(
                 self.store, f"--data={self.cluster.folder}/standby", status=2))
-            status, said = self.refusal(data=self.cluster.folder / "standby")
+            status, said = self.start_and_expect_refusal(data=self.cluster.folder / "standby")
             self.assertEqual(status, 2)
             self.assertIn(f"were moved to {self.cluster.data} on ", said)
         serve(None)
@@ -88,7 +91,8 @@ class Moves(Moved):
         self.assertEqual([one["blocked"] for one in before[0]], [False, True, True])
         for store in self.store, None:
             self.cluster.broker.kill()
-            said = self.move_in(self.cluster.data) if store else self.restore(self.store)
+            said = (self.restore_into_database(self.cluster.data) if store
+                    else self.restore(self.store))
             self.assertIn("1 ready, 2 scheduled", said)
             self.cluster.start_broker(store=store)
             self.assertEqual(state(), before)
@@ -96,7 +100,7 @@ class Moves(Moved):
 
     def test_the_way_back_leaves_nothing_behind(self):
         self.assertIn("has no jobs of it", self.restore(self.store, status=2))
-        self.assertIn("remove `store`", self.move_in(self.store, status=2))
+        self.assertIn("remove `store`", self.restore_into_database(self.store, status=2))
         self.cluster.start_broker().stop()
         self.sql("SELECT muster.submit('from.sql')")
         self.assertIn("jobs from SQL wait", self.restore(self.store, status=2))
@@ -113,7 +117,8 @@ class Moves(Moved):
         broker = self.cluster.start_broker(store=None)
         job = self.submit("work")
         broker.stop()
-        self.assertIn("the database has jobs of it", self.move_in(self.cluster.data, status=2))
+        self.assertIn("the database has jobs of it",
+                      self.restore_into_database(self.cluster.data, status=2))
         self.cluster.start_broker(store=None)
         self.assertEqual(self.jobs(), [job])
 
@@ -122,8 +127,8 @@ class Moves(Moved):
         job = self.submit("work")
         self.muster("backup", self.cluster.folder / "backup")
         broker.stop()
-        self.move_in(self.cluster.folder / "backup")
-        self.assertEqual(self.refusal(store=None)[0], 3)
+        self.restore_into_database(self.cluster.folder / "backup")
+        self.assertEqual(self.start_and_expect_refusal(store=None)[0], 3)
         self.assertNotIn("data file", self.cluster.start_broker().log())
         self.assertEqual(self.jobs(), [job])
 
@@ -132,7 +137,8 @@ class Moves(Moved):
         self.muster("backup", self.cluster.folder / "backup")
         job = self.submit("work")
         broker.stop()
-        self.assertIn("has changed since the backup", self.move_in(self.cluster.folder / "backup"))
+        self.assertIn("has changed since the backup",
+                      self.restore_into_database(self.cluster.folder / "backup"))
         self.cluster.start_broker(store=None)
         self.assertEqual(self.jobs(), [job])
 
@@ -152,12 +158,12 @@ class BackInTime(Moved):
         self.sql("BEGIN ISOLATION LEVEL REPEATABLE READ;" + "".join(
             f"CREATE TABLE old_{table} AS TABLE muster.{table};" for table in TABLES) + "COMMIT")
 
-    def go_back(self):
+    def restore_dump(self):
         self.sql("".join(f"DELETE FROM muster.{table}; INSERT INTO muster.{table}"
                          f" TABLE old_{table};" for table in TABLES))
 
-    def begin(self, restart=False):
-        """One job before the dump, and two after it."""
+    def submit_around_dump(self, restart=False):
+        """Starts a broker, and submits one job before the dump and two after it."""
         self.cluster.start_broker()
         self.early = self.submit("early")
         self.dump()
@@ -166,56 +172,57 @@ class BackInTime(Moved):
         self.late = [self.submit("late", f'{{"n": {n}}}') for n in range(2)]
         return self.cluster.broker
 
-    def aside(self, broker, data):
+    def find_copy_set_aside(self, broker, data):
         [aside] = data.glob("aside-*")
         self.assertIn(f"The copy is kept in {aside} (it holds 3 ready, 0 scheduled", broker.log())
         self.assertEqual(self.jobs(), [self.early])
         return aside
 
     def test_the_copy_replaces_the_database(self):
-        self.begin().kill()
-        self.go_back()
+        self.submit_around_dump().kill()
+        self.restore_dump()
         broker = self.cluster.start_broker()
-        aside = self.aside(broker, self.cluster.data)
+        aside = self.find_copy_set_aside(broker, self.cluster.data)
         broker.stop()
         self.restore(self.store, f"--data={self.cluster.folder}/meanwhile")
-        self.move_in(aside)
+        self.restore_into_database(aside)
         self.assertNotIn("lacks commits", self.cluster.start_broker().log())
         self.assertEqual(self.jobs(), [self.early, *self.late])
 
     def test_the_copy_survives_a_reboot_and_can_be_read(self):
-        self.begin().kill()
-        self.go_back()
+        self.submit_around_dump().kill()
+        self.restore_dump()
         (self.cluster.data / "postgresql/boot").write_text("another\n")
         broker = self.cluster.start_broker()
-        aside = self.aside(broker, self.cluster.data)
+        aside = self.find_copy_set_aside(broker, self.cluster.data)
         broker.stop()
         self.cluster.start_broker(store=None, data=aside)
         self.assertEqual([self.show(job)["args"] for job in self.late], [{"n": 0}, {"n": 1}])
 
-    def ends_truthfully(self, broker):
+    def assert_stops_for_lost_commits(self, broker):
         self.assertEqual(broker.wait(), 1)
         self.assertIn("PostgreSQL lacks commits that it has confirmed", broker.log())
         self.assertNotIn("another broker", broker.log())
 
     def test_under_a_broker_of_a_later_epoch(self):
-        broker = self.begin(restart=True)
-        self.go_back()
-        self.ends_truthfully(broker)
-        self.aside(self.cluster.start_broker(), self.cluster.data)
+        broker = self.submit_around_dump(restart=True)
+        self.restore_dump()
+        self.assert_stops_for_lost_commits(broker)
+        self.find_copy_set_aside(self.cluster.start_broker(), self.cluster.data)
 
     def test_under_a_broker_of_the_same_epoch(self):
-        """Its next commit would leave a gap in the log, which nobody could read any more."""
-        broker = self.begin()
+        """The broker must stop, because its next commit would leave a gap that makes the log
+        unreadable."""
+        broker = self.submit_around_dump()
         standby = self.stand_by()
-        self.go_back()
+        self.restore_dump()
         submit = self.cluster.start_muster("submit", "submit", "never")
-        standby.signal(signal.SIGSTOP)  # or the job may reach it
-        self.ends_truthfully(broker)
+        standby.signal(signal.SIGSTOP)  # Otherwise the job might reach the standby.
+        self.assert_stops_for_lost_commits(broker)
         submit.kill()
         standby.signal(signal.SIGCONT)
         standby.wait_ready(READY)
-        self.aside(standby, self.cluster.folder / "standby")
+        self.find_copy_set_aside(standby, self.cluster.folder / "standby")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
-"""docs/postgres.md and sql.md: their SQL is accepted, and their commands print what they show."""
+"""Checks that PostgreSQL accepts the SQL in docs/postgres.md and docs/sql.md, and that the commands
+there print what the pages show."""
 import os
 import pathlib
 import re
@@ -13,7 +14,7 @@ from lib.programs import bin_folder, wait_for
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
 PAGE = (DOCS / "postgres.md").read_text() + (DOCS / "sql.md").read_text()
 BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^ *```$", re.M | re.S)
-# As Rails, Django and Prisma have it: with a place for the args.
+# Matches the call as Rails, Django and Prisma write it, with a placeholder for the args.
 PLACE = re.compile(r"SELECT muster\.submit\('order\.ship', (?:\?|%s|\$\{.*\})(?:::jsonb)?\)")
 
 
@@ -21,11 +22,11 @@ class Page(PairCase):
     def sql(self, text):
         return self.postgres.sql(text, self.database)
 
-    def blocks(self, language):
+    def code_blocks(self, language):
         return [text for _, one, text in BLOCK.findall(PAGE) if one == language]
 
     def test_commands(self):
-        [block] = self.blocks("console")
+        [block] = self.code_blocks("console")
         environment = {**os.environ, "MUSTER_BROKER": self.cluster.endpoints["frontend"],
                        "PATH": f"{bin_folder()}:{os.environ['PATH']}"}
         wait_for(lambda: self.json("brokers")[0]["standbys"], "a standby")
@@ -35,13 +36,13 @@ class Page(PairCase):
             self.assertTrue(agrees(expected, done.stdout), done.stdout)
 
     def test_sql(self):
-        """The server has a role called muster already."""
-        [create] = [text for text in self.blocks("") if "CREATE ROLE" in text]
+        """The test server already has a role called muster, so the page's role is renamed."""
+        [create] = [text for text in self.code_blocks("") if "CREATE ROLE" in text]
         for line in create.replace("muster", self.database + "_page").splitlines():
             self.sql(line)
         self.sql("CREATE TABLE orders (id int, address text);"
                  "CREATE ROLE application; CREATE ROLE analyst")
-        for block in self.blocks("sql"):
+        for block in self.code_blocks("sql"):
             self.sql(block)
         places = PLACE.findall(PAGE)
         self.assertEqual(len(places), 3)

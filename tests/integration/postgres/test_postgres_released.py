@@ -1,4 +1,4 @@
-"""A database that the third release has filled, with schema 5, under today's broker."""
+"""The current broker opens a database that the third release has filled, with schema 5."""
 import subprocess
 
 from release.test_released_data import NEW, OLD, Stored
@@ -27,7 +27,7 @@ class Upgrade(Stored, FromSql):
         self.cluster.data = self.cluster.folder / "another host"
 
     def test_after_a_kill(self) -> None:
-        """With the release's local copy."""
+        """The current broker starts with the local copy that the killed release has left."""
         self.cluster.broker.kill()
         self.musterd_of(NEW, "--migrate")
         self.assert_opens(NEW)

@@ -1,4 +1,5 @@
-"""Steps in PostgreSQL: they outlast a takeover and a move, and the releases refuse them."""
+"""Steps in PostgreSQL survive a takeover and a move, and released brokers refuse a database that
+has them."""
 from broker.test_stored_steps import WithSteps
 from test_postgres import Shared
 
@@ -26,7 +27,8 @@ class Kept(WithSteps, Shared):
         self.cluster.start_broker(store=None)
         self.fill()
         self.cluster.broker.kill()
-        self.run_musterd(f"--restore={self.cluster.data}")  # the database gets a snapshot
+        # The restore writes a snapshot into the database.
+        self.run_musterd(f"--restore={self.cluster.data}")
         self.cluster.start_broker()
         self.assertEqual(self.steps(), self.before)
         self.cluster.broker.kill()
@@ -35,7 +37,8 @@ class Kept(WithSteps, Shared):
         self.assert_kept()
 
     def test_the_third_release_refuses_them(self) -> None:
-        """The database keeps that release's schema, which stops the earlier ones."""
+        """Only the third release is tried. The database keeps its schema, which already stops the
+        earlier releases."""
         cluster = self.cluster
         self.postgres.sql("DROP SCHEMA muster, muster_views CASCADE", self.database)
         cluster.old = frozenset(["musterd", "standby"])

@@ -10,13 +10,14 @@ from lib.wire import PARKED
 OPTIONS = "group_key ordered skip_parked unique_key unique_until debounce debounce_max".split()
 
 
-def ordered(n, kind="k", more=""):
+def ordered_submit_sql(n, kind="k", more=""):
     return f"SELECT muster.submit('{kind}', '{n}', group_key => 'g', ordered => true{more});"
 
 
 class Groups(FromSql):
     def args_by_id(self):
-        """A group's ordered jobs run in the order of their IDs."""
+        """Returns the args of all jobs by ID, which is the order in which a group's ordered jobs
+        run."""
         return [job["args"] for job in self.cluster.client().all_jobs()]
 
     def test_options_and_views(self):
@@ -47,12 +48,14 @@ class Groups(FromSql):
         self.assertEqual(self.by_key(merged)["id"], ours["id"])
 
     def test_order_is_that_of_the_calls(self):
-        """Whichever transaction began first, and whatever is refused in between."""
+        """Ordered jobs keep the order of the calls, whichever transaction began first and whatever
+        is refused in between."""
         early = self.session()
         early.sql("BEGIN; SELECT pg_current_xact_id()")
-        self.sql(ordered(0))
-        early.sql(f"{ordered(1)} COMMIT")
-        self.sql(ordered(2) + ordered(f'"{"x" * 2000}"') + ordered(3) + ordered(4, kind="other")
+        self.sql(ordered_submit_sql(0))
+        early.sql(f"{ordered_submit_sql(1)} COMMIT")
+        self.sql(ordered_submit_sql(2) + ordered_submit_sql(f'"{"x" * 2000}"')
+                 + ordered_submit_sql(3) + ordered_submit_sql(4, kind="other")
                  + "SELECT muster.submit_many('k', (SELECT jsonb_agg(i) FROM"
                  " generate_series(5, 1199) i), group_key => 'g', ordered => true)")
         self.cluster.start_broker(max_payload=1024)
@@ -63,7 +66,7 @@ class Groups(FromSql):
     def test_rows_wait_for_a_full_queue(self):
         self.cluster.start_broker()
         self.muster("limit", "set", "--queue=default", "--max-waiting=2")
-        self.sql("".join(ordered(n, more=", batch => 'b'") for n in range(4)) +
+        self.sql("".join(ordered_submit_sql(n, more=", batch => 'b'") for n in range(4)) +
                  "SELECT muster.submit('then', '4', after => '{b}', queue => 'free');"
                  "SELECT muster.submit('k', '9', queue => 'free')")
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "3", "those that fit")
@@ -78,16 +81,18 @@ class Groups(FromSql):
         parked, worker = self.submit("k"), self.cluster.raw_worker(credit=1)
         worker.results(1, worker.jobs(1), outcome=PARKED)
         self.wait_state(parked, "parked")
-        free = self.sql(ordered(0) + ordered(0, more=", queue => 'free'")).split()[1]
+        free = self.sql(ordered_submit_sql(0)
+                        + ordered_submit_sql(0, more=", queue => 'free'")).split()[1]
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "1", "the other queue")
         self.assertEqual(self.by_key(free)["queue"], "free")
         self.muster("parked", "delete", parked)
-        self.sql(ordered(1))
+        self.sql(ordered_submit_sql(1))
         self.wait_empty(timeout=30)
         self.assertEqual(self.args_by_id(), [0, 0, 1])
 
     def test_a_graph_in_one_transaction(self):
-        """No waiter overtakes a member, whichever transaction began first."""
+        """A waiter is never submitted before a member of its batch, whichever transaction began
+        first."""
         early = self.session()
         early.sql("BEGIN; SELECT pg_current_xact_id()")
         self.sql("SELECT muster.submit_many('k', (SELECT jsonb_agg(i) FROM"
@@ -131,7 +136,7 @@ class Groups(FromSql):
         calls = ("SELECT muster.submit('k', group_key => i::text), muster.submit('k',"
                  " unique_key => i::text), muster.submit('k', batch => i::text), muster.submit('k',"
                  " after => ARRAY[i::text]), muster.submit('k') FROM generate_series(1, 10) i")
-        self.sql(calls)  # before any broker
+        self.sql(calls)  # No broker has started yet.
         self.sql("INSERT INTO muster.intake VALUES (1, true)")
         self.cluster.start_broker(shard=2)
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "40", "the plain jobs")
@@ -141,7 +146,8 @@ class Groups(FromSql):
         self.sql("DELETE FROM muster.intake WHERE shard = 1;"
                  "UPDATE muster.inbox SET shard = NULL WHERE shard = 1")
         self.wait_empty()
-        self.assertEqual(len(self.cluster.client().all_jobs()), 90)  # ten were merged
+        # Ten jobs were merged with others.
+        self.assertEqual(len(self.cluster.client().all_jobs()), 90)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
-"""Rows of muster.inbox that are wrong, locked or out of reach: what becomes of them, and what the
-log says."""
+"""Tests what happens to rows of muster.inbox that are invalid, locked or not visible, and what the
+broker logs about them."""
 from test_sql_jobs import FromSql
 
 from lib.main import main
@@ -10,8 +10,9 @@ GOOD = {"kind": "'bad'", "args": "'1'", "key": "gen_random_uuid()", "options": "
 
 
 class Rows(FromSql):
-    def insert(self, cases):
-        """Each row between two good jobs. `cases`: (column, its value as SQL, its reason)."""
+    def insert_bad_rows(self, cases):
+        """Inserts each bad row between two good jobs. A case is (column, value as SQL, reason for
+        refusal)."""
         statements = ["SELECT muster.submit('good')"]
         for column, value, _ in cases:
             row = {**GOOD, column: value}
@@ -53,23 +54,24 @@ class Wrong(Rows):
             ("args", "repeat('[', 5000)", "args"),
             ("args", "repeat('1', 9000)", "9000 bytes of JSON"),
             ("args", "'[' || repeat('{},', 2000) || '1]'", "more than 1024 values")]
-        self.insert(cases)
+        self.insert_bad_rows(cases)
         self.sql("INSERT INTO muster.inbox (since, kind, args, key, options) SELECT t, 'k', '1', t,"
                  " '{\"delay\": 1}' FROM unnest('{infinity, -infinity}'::timestamptz[]) t;"
-                 "SELECT muster.submit('k', to_jsonb(array_fill(false, '{1021}')))")  # the largest
+                 # These are the largest args allowed.
+                 "SELECT muster.submit('k', to_jsonb(array_fill(false, '{1021}')))")
         self.cluster.start_broker(max_payload=1024)
         self.assert_refused_alone(cases)
 
     def test_args_within_max_payload_do_not_exhaust_the_memory(self):
         cases = [("args", "'[' || repeat('{}, ', 3000000) || '1]'", "values.*max-memory"),
                  ("args", "repeat(repeat(' ', 1000), 40000) || '1'", "bytes.*max-memory")]
-        self.insert(cases)
+        self.insert_bad_rows(cases)
         self.cluster.start_broker(max_payload="64MiB", max_memory="512MiB")
         self.assert_refused_alone(cases)
 
 
 class Ascii(Rows):
-    """A database that stores any bytes."""
+    """A SQL_ASCII database stores any bytes, even invalid UTF-8."""
     encoding = "SQL_ASCII"
     bad = r"E'caf\xe9'"
 
@@ -79,7 +81,7 @@ class Ascii(Rows):
             ("options", f"jsonb_build_object('meta', {self.bad})"))]
         euro = r"convert_from('\xe282ac', 'UTF8')"
         cases += [("options", f"jsonb_build_object('x' || repeat({euro}, 200), 1)", "no option")]
-        self.insert(cases)
+        self.insert_bad_rows(cases)
         self.sql(f"SELECT muster.submit('k', to_jsonb({euro}), idempotency_key => 'euro')")
         self.cluster.start_broker()
         self.assert_refused_alone(cases)
@@ -92,7 +94,7 @@ class Ascii(Rows):
 
 
 class Windows(Ascii):
-    """One byte for each character, but not each byte is one."""
+    """In WIN1252, each character is one byte, but some bytes are not characters."""
     encoding = "WIN1252"
     bad = r"E'caf\x81'"
 
@@ -107,20 +109,22 @@ class Locked(FromSql):
         locker.sql("BEGIN; SELECT FROM muster.inbox FOR UPDATE")
         self.cluster.start_broker()
         self.stand_by()
-        self.pass_one()
-        self.muster("cancel", self.by_key(key)["id"])  # which frees the key
+        self.wait_for_intake()
+        self.muster("cancel", self.by_key(key)["id"])  # Cancelling frees the key.
         self.cluster.broker.kill()
-        self.pass_one()
+        self.wait_for_intake()
         self.assertEqual(self.json("list", "--kind=locked", "--state=ready"), [])
-        locker.sql("UPDATE muster.inbox SET shard = NULL; COMMIT")  # as for another shard
+        # Without a shard number, the row is open to any broker.
+        locker.sql("UPDATE muster.inbox SET shard = NULL; COMMIT")
         self.wait_empty()
         self.assertEqual(self.json("list", "--kind=locked", "--state=ready"), [])
         self.assertEqual(self.by_key("b")["kind"], "later")
         self.assertEqual(self.sql("SELECT kind FROM muster.inbox"), "wrong")
         self.assertEqual(self.sql("SELECT count(*) FROM muster.inbox_stored"), "0")
 
-    def pass_one(self):
-        """When this job has been taken, the broker has seen all rows before it."""
+    def wait_for_intake(self):
+        """Submits a job, and waits until the broker has taken it, and so has seen all earlier
+        rows."""
         self.sql("SELECT muster.submit('k')")
         wait_for(lambda: not self.sql("SELECT 1 FROM muster.inbox WHERE kind = 'k'"), "taken")
 
@@ -142,11 +146,11 @@ class TwoPhases(FromSql):
         self.cluster.start_broker()
         wait_for(lambda: self.sql("SELECT asleep FROM muster.intake") == "t", "its sleep")
         prepare = "SELECT muster.submit('k', idempotency_key => 'two'); PREPARE TRANSACTION 'p'"
-        with self.assertRaisesRegex(RuntimeError, "NOTIFY"):  # the setting ends with its COMMIT
+        with self.assertRaisesRegex(RuntimeError, "NOTIFY"):  # SET LOCAL ends with its COMMIT.
             self.sql(f"BEGIN; SET LOCAL muster.notify = off; COMMIT; BEGIN; {prepare}")
         self.sql(f"BEGIN; SET LOCAL muster.notify = off; {prepare}")
         self.sql("COMMIT PREPARED 'p'")
-        self.wait_empty(timeout=20)  # not only when all rows are read again
+        self.wait_empty(timeout=20)  # The timeout is too short for the periodic scan of all rows.
         self.assertEqual(self.by_key("two")["state"], "ready")
 
 

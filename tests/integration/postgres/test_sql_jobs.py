@@ -1,4 +1,5 @@
-"""Jobs from SQL: muster.submit() in the caller's own transaction, whatever ends in the middle."""
+"""Tests jobs from SQL: muster.submit() belongs to the caller's transaction, whichever process dies
+in the middle."""
 import itertools
 import json
 import os
@@ -42,12 +43,12 @@ class FromSql(Shared):
 class Transactions(FromSql):
     def test_a_job_is_there_when_its_transaction_is(self):
         before, during = self.sql("SELECT muster.submit('k')"), self.session()
-        open_key = during.sql("BEGIN; SELECT muster.submit('k')")[0]  # there is no broker yet
+        open_key = during.sql("BEGIN; SELECT muster.submit('k')")[0]  # No broker has started yet.
         self.cluster.start_broker(shard=3)
         self.wait_empty()
         self.assertEqual(self.by_key(before)["state"], "ready")
         during.sql("COMMIT")
-        self.wait_empty(timeout=20)  # not only when all rows are looked at again
+        self.wait_empty(timeout=20)  # The timeout is too short for the periodic scan of all rows.
         self.assertEqual(self.by_key(open_key)["state"], "ready")
         old, late = self.session(), self.session()
         key = old.sql("BEGIN; SELECT muster.submit('k', queue => 'old')")[0]
@@ -77,7 +78,7 @@ class Transactions(FromSql):
         self.assertEqual(self.sql(none), "")
 
     def test_it_starts_soon(self):
-        """Also after the broker has fallen asleep."""
+        """A job from SQL starts promptly, even when the broker was idle."""
         self.cluster.start_broker(heartbeat="20s", lease="60s")
         worker, session = self.cluster.raw_worker(credit=100), self.session()
         took, passed = [], []
@@ -94,7 +95,8 @@ class Transactions(FromSql):
 
 
 def edge_cases():
-    """(call, key, options): the same job as a call, and as a row of the inbox."""
+    """Yields (call, key, options), which describe one job both as a call and as a row of the
+    inbox."""
     years, days = 315360000000, 4294967294
     trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
     values = {
@@ -116,7 +118,7 @@ def edge_cases():
             yield f"submit('k', {name} => '{value}')", None, {name: value}
     for name, most in (("delay", years), ("expires_in", years), ("total_timeout", years),
                        ("run_timeout", days), ("stall", days)):
-        for ms in (-1, 1, most, most + 60000):  # more than the row's age
+        for ms in (-1, 1, most, most + 60000):  # The excess must be more than the row's age.
             yield f"submit('k', {name} => interval '1 ms' * {ms})", None, {name: ms}
     for second in (-1, 1, 253402300799, 253402300800):
         yield f"submit('k', at => to_timestamp({second}))", None, {"at": second * 1000}
@@ -142,7 +144,8 @@ def edge_cases():
 
 class Arguments(FromSql):
     def test_they_are_those_of_the_table(self):
-        """A row of job_options.def needs a MIGRATION in broker/store/pg/schema.def."""
+        """The SQL functions have a parameter for each row of job_options.def. A new row needs a
+        MIGRATION in broker/store/pg/schema.def."""
         for function in ("submit", "submit_many"):
             names = self.sql("SELECT unnest(proargnames) FROM pg_proc"
                              f" WHERE proname = '{function}'").split()
@@ -152,7 +155,7 @@ class Arguments(FromSql):
         self.cluster.start_broker()
         for key, flag, kind, *_ in wire.JOB_OPTIONS:
             if kind == "KEY" or key in FLOW:
-                continue  # test_sql_groups.py
+                continue  # test_sql_groups.py tests these options.
             with self.subTest(key):
                 text = SAMPLES[kind][0]
                 own = self.sql(f"SELECT muster.submit('k', {key} => '{text}')")
@@ -253,7 +256,8 @@ class Arguments(FromSql):
             "SELECT muster.submit('k', delay => '1 ms'); SELECT pg_sleep(0.4); COMMIT")
         self.wait_empty()
         job = self.by_key(key)
-        self.assertEqual(self.by_key(over)["state"], "ready")  # and not the kind's delay
+        # The kind's default delay does not apply.
+        self.assertEqual(self.by_key(over)["state"], "ready")
         for name, hours in (("run_at", 1), ("expires_at", 2)):
             called = int(self.sql(f"SELECT (extract(epoch FROM timestamptz '{job[name]}'"
                                   f" - interval '{hours} h') * 1000)::int8"))
@@ -269,7 +273,8 @@ class Arguments(FromSql):
 
 
 class Application(threading.Thread):
-    """Submits numbers, some in transactions that it undoes; knows those that are committed."""
+    """A thread that submits numbered jobs, rolls some transactions back, and records the committed
+    numbers."""
 
     def __init__(self, address, first, seed):
         super().__init__()

@@ -1,4 +1,5 @@
-"""musterd --migrate in databases as people have them, and who may do what afterwards."""
+"""Tests musterd --migrate in databases as people have them, and which role may do what
+afterwards."""
 import re
 import signal
 import subprocess
@@ -18,11 +19,11 @@ TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || 
 
 
 class Empty(FromSql):
-    """An empty database of the role `broker`, which is no superuser."""
+    """Starts with an empty database, and a role `broker` that is not a superuser."""
 
     def setUp(self):
         super().setUp()
-        self.empty()
+        self.drop_muster_schemas()
         self.postgres.sql("DO $$ DECLARE r text; BEGIN FOR r IN SELECT oid::regrole FROM pg_roles"
                           " WHERE rolname !~ '^(pg_|muster$)' LOOP EXECUTE 'DROP ROLE ' || r;"
                           " END LOOP; END $$; CREATE ROLE broker LOGIN")
@@ -30,7 +31,7 @@ class Empty(FromSql):
         self.sql(f"ALTER DATABASE {self.database} OWNER TO broker")
         self.cluster.settings["store"] = self.address.replace("muster@", "broker@")
 
-    def empty(self):
+    def drop_muster_schemas(self):
         self.sql("DROP SCHEMA IF EXISTS muster, muster_views CASCADE")
 
     def migrate(self, programs=None, store=None):
@@ -41,11 +42,11 @@ class Empty(FromSql):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
-    def follow(self, advice):
+    def run_advised_statements(self, advice):
         """Runs the statements that --migrate has printed."""
         self.sql("\n".join(re.findall(r"^  (.*)$", advice, re.M)))
 
-    def may(self, role, statement):
+    def is_allowed(self, role, statement):
         try:
             self.sql(f"SET ROLE {role}; {statement}")
         except RuntimeError as error:
@@ -66,17 +67,17 @@ class Rights(Empty):
         self.sql("CREATE ROLE app; GRANT USAGE ON SCHEMA muster TO app;"
                  "CREATE ROLE member IN ROLE app; CREATE ROLE other")
         for role in ("app", "member", "broker", "muster"):
-            self.assertTrue(self.may(role, SUBMIT), role)
+            self.assertTrue(self.is_allowed(role, SUBMIT), role)
         for statement in ("TABLE muster.inbox", "TABLE muster.jobs", "TABLE muster_views.jobs",
                           "SELECT muster.take_over(0)",
                           "SELECT muster.read_inbox(0, '1:1:', '0', 0, 1, 1, 1)"):
-            self.assertFalse(self.may("app", statement), statement)
-        self.assertFalse(self.may("other", SUBMIT))
+            self.assertFalse(self.is_allowed("app", statement), statement)
+        self.assertFalse(self.is_allowed("other", SUBMIT))
         self.sql("CREATE FUNCTION public.order_it() RETURNS text LANGUAGE sql SECURITY DEFINER"
                  f" AS $$ {SUBMIT} $$; ALTER FUNCTION public.order_it OWNER TO app")
-        self.assertTrue(self.may("other", "SELECT public.order_it()"))
+        self.assertTrue(self.is_allowed("other", "SELECT public.order_it()"))
         self.sql("GRANT USAGE ON SCHEMA muster TO PUBLIC")
-        self.assertTrue(self.may("other", SUBMIT))
+        self.assertTrue(self.is_allowed("other", SUBMIT))
 
     def test_reading_all_data_changes_nothing(self):
         if not self.sql("SELECT to_regrole('pg_read_all_data')"):
@@ -91,15 +92,15 @@ class Rights(Empty):
                      f"enqueue(('{{t}}'::muster.permit[])[1], {job})", "take_over(0)",
                      "append(0, 0, 1, '')", "append(0, 0, 1, '', '{1}')",
                      "replace_job_rows(0, '', '', '{}', '[]', now())"):
-            self.assertFalse(self.may("reader", f"SELECT muster.{call}"), call)
-        # Plans that the session has made for another role do not help.
-        self.assertFalse(self.may("app", f"PREPARE p AS {SUBMIT}; {'EXECUTE p;' * 8}"
-                                         "SET ROLE reader; EXECUTE p"))
+            self.assertFalse(self.is_allowed("reader", f"SELECT muster.{call}"), call)
+        # A plan that the session has cached for another role must not bypass the check of rights.
+        self.assertFalse(self.is_allowed("app", f"PREPARE p AS {SUBMIT}; {'EXECUTE p;' * 8}"
+                                                "SET ROLE reader; EXECUTE p"))
         self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE prosecdef"
                                   " AND pronamespace = 'muster'::regnamespace"), "enqueue")
-        self.assertTrue(self.may("reader", "TABLE muster.jobs"))
+        self.assertTrue(self.is_allowed("reader", "TABLE muster.jobs"))
         self.sql("GRANT app TO reader")
-        self.assertTrue(self.may("reader", SUBMIT))
+        self.assertTrue(self.is_allowed("reader", SUBMIT))
 
     def test_roles_that_read_and_submit_are_named(self):
         self.migrate()
@@ -111,11 +112,11 @@ class Rights(Empty):
         advice = self.migrate()
         self.assertEqual(re.findall("The role (.*) can read", advice), ['"An Analyst"', "member"])
         self.assertIn("FROM team; -- this also affects other roles", advice)
-        self.follow(advice)
+        self.run_advised_statements(advice)
         for role in ('"An Analyst"', "member"):
-            self.assertTrue(self.may(role, "TABLE muster_views.jobs"))
-            self.assertFalse(self.may(role, SUBMIT))
-            self.assertEqual(self.may(role, "TABLE muster_views.runs"), role != "member")
+            self.assertTrue(self.is_allowed(role, "TABLE muster_views.jobs"))
+            self.assertFalse(self.is_allowed(role, SUBMIT))
+            self.assertEqual(self.is_allowed(role, "TABLE muster_views.runs"), role != "member")
         self.assertRegex(self.migrate(), r"\Athe database is ready \(version \d+\)\n\Z")
 
 
@@ -124,19 +125,20 @@ class Migrate(Empty):
         self.sql(f"ALTER DATABASE {self.database} OWNER TO muster")
         status, _, advice = self.musterd("--migrate")
         self.assertEqual(status, 2, advice)
-        self.follow(advice)
+        self.run_advised_statements(advice)
         advice = self.migrate()
         self.assertIn("CREATE SCHEMA muster_views AUTHORIZATION broker;", advice)
         self.assert_takes_jobs()
-        self.sql("CREATE SCHEMA muster_views")  # but not for the role
-        self.follow(self.migrate())
+        # The schema exists, but the role has no rights on it.
+        self.sql("CREATE SCHEMA muster_views")
+        self.run_advised_statements(self.migrate())
         self.assertNotIn("administrator", self.migrate())
-        self.assertTrue(self.may("broker", "TABLE muster_views.runs"))
+        self.assertTrue(self.is_allowed("broker", "TABLE muster_views.runs"))
 
     def restore_structure(self):
         dump = subprocess.run([f"{BINARIES}/pg_dump", "-sxO", self.address], check=True,
                               capture_output=True).stdout
-        self.empty()
+        self.drop_muster_schemas()
         subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1",
                         self.cluster.settings["store"]], input=dump, check=True,
                        stdout=subprocess.DEVNULL)
@@ -145,7 +147,7 @@ class Migrate(Empty):
         for programs in (released(SECOND) / "build/bin", released(THIRD) / "build/bin",
                          bin_folder()):
             for lose_rows in (self.restore_structure, lambda: self.sql(TRUNCATE)):
-                self.empty()
+                self.drop_muster_schemas()
                 self.migrate(programs)
                 versions = int(self.sql("SELECT count(*) FROM muster.version"))
                 lose_rows()
@@ -153,10 +155,11 @@ class Migrate(Empty):
                 self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
                 self.sql(SUBMIT)
         self.restore_structure()
-        self.assert_takes_jobs()  # even without --migrate
+        self.assert_takes_jobs()  # The restored structure works even without --migrate.
 
     def test_jobs_rows_and_grants_of_the_second_release(self):
-        """An administrator owns the schema, and has narrowed the rights."""
+        """The migration keeps jobs, rows and grants when an administrator owns the schema and has
+        narrowed the rights."""
         programs = released(SECOND) / "build/bin"
         self.migrate(programs, store=self.address)
         self.sql("CREATE ROLE app; CREATE ROLE analyst;"
@@ -175,15 +178,16 @@ class Migrate(Empty):
         self.assertEqual(old.stop(), 0)
         pending = self.sql("SELECT muster.submit('k', delay => '1 h', backoff => 'fixed:1s')")
         self.assertIn("before 3", self.migrate(store=self.address))
-        self.assertTrue(self.may("app", "SELECT muster.submit('k', backoff => 'fixed:1s')"))
-        self.assertTrue(self.may("app", "SELECT muster.submit('k', group_key => 'g')"))
-        self.assertFalse(self.may("app", "SELECT muster.submit_many('k', '[1]')"))
+        self.assertTrue(self.is_allowed("app", "SELECT muster.submit('k', backoff => 'fixed:1s')"))
+        self.assertTrue(self.is_allowed("app", "SELECT muster.submit('k', group_key => 'g')"))
+        self.assertFalse(self.is_allowed("app", "SELECT muster.submit_many('k', '[1]')"))
         self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
                          "submit_4")
         viewed = self.sql("TABLE public.uses_it")
-        self.assertTrue(self.may("analyst", "SELECT group_key FROM muster.jobs"))
-        self.assertFalse(self.may("analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL,"
-                                             " '{}')"))
+        self.assertTrue(self.is_allowed("analyst", "SELECT group_key FROM muster.jobs"))
+        self.assertFalse(self.is_allowed("analyst",
+                                         "SELECT muster.enqueue(true, 'k', '[1]', false, NULL,"
+                                         " '{}')"))
         self.assert_takes_jobs()
         self.assertEqual([self.by_key(key)["state"] for key in (stored, pending, viewed)],
                          ["ready", "scheduled", "ready"])
@@ -201,7 +205,8 @@ class Migrate(Empty):
         self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "3")
 
     def test_not_under_an_older_broker(self):
-        """It would drop the options that it does not know, and so would its standby."""
+        """--migrate refuses while an older broker or standby runs, because that would drop the
+        options that it does not know."""
         self.migrate(released(SECOND) / "build/bin")
         self.cluster.settings["shard"] = 7
         old = self.start_old("old", READY)

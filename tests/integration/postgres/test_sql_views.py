@@ -1,4 +1,4 @@
-"""Jobs for people with psql: the views muster.jobs and muster.runs."""
+"""Tests the views muster.jobs and muster.runs, through which people see jobs in psql."""
 import datetime
 import json
 import os
@@ -19,13 +19,14 @@ ODD = {"nul": "a\0b", "slash": "\\u0000 \\", "euro": "€", "deep": [[[{"x": Non
        "big": 2**64 - 1}
 
 
-def plain(value):
-    """Times as numbers, and what PostgreSQL cannot store as it stores it."""
+def normalize(value):
+    """Normalizes a value for comparison: times become datetimes, and NUL becomes "?", as it does in
+    PostgreSQL."""
     if isinstance(value, dict):
         return {key: datetime.datetime.fromisoformat(item) if item and key.endswith("_at") else
-                plain(item) for key, item in value.items()}
+                normalize(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [plain(item) for item in value]
+        return [normalize(item) for item in value]
     return value.replace("\0", "?") if isinstance(value, str) else value
 
 
@@ -37,30 +38,30 @@ class Views(Shared):
     def sql(self, text):
         return self.postgres.sql(text, self.database)
 
-    def rows(self, text):
+    def query_rows(self, text):
         return json.loads(self.sql(f"SELECT coalesce(json_agg(r), '[]') FROM ({text}) r"))
 
     def wait_complete(self, timeout=30):
-        """Until the views have everything up to now."""
+        """Waits until the views contain all changes up to now."""
         now = self.sql("SELECT now()")
         wait_for(lambda: self.sql(f"SELECT min(as_of) > '{now}' FROM muster.job_rows_of") == "t",
                  "complete views", timeout)
 
     def jobs(self):
-        """What muster itself says, in the words of the views."""
+        """Returns the jobs as `muster list` shows them, reduced to the columns of the views."""
         return [{**{name: job[name] for name in COLUMNS},
                  "runs": [{name: run[name] for name in RUN_COLUMNS} for run in job["attempts"]]}
                 for job in self.json("list", "--limit=100000")]
 
-    def check(self):
+    def check_views(self):
         self.wait_complete()
-        shown = self.rows(f"SELECT {', '.join(COLUMNS)} FROM muster.jobs ORDER BY id")
-        runs = self.rows(f"SELECT job, {', '.join(RUN_COLUMNS)} FROM muster.runs"
-                         " ORDER BY job, attempt")
+        shown = self.query_rows(f"SELECT {', '.join(COLUMNS)} FROM muster.jobs ORDER BY id")
+        runs = self.query_rows(f"SELECT job, {', '.join(RUN_COLUMNS)} FROM muster.runs"
+                               " ORDER BY job, attempt")
         for job in shown:
             job["runs"] = [{name: run[name] for name in RUN_COLUMNS} for run in runs
                            if run["job"] == job["id"]]
-        self.assertEqual(plain(shown), plain(self.jobs()))
+        self.assertEqual(normalize(shown), normalize(self.jobs()))
         return {job["id"]: job for job in shown}
 
 
@@ -69,9 +70,9 @@ class Jobs(Views):
         self.cluster.start_broker()
         jobs = [self.submit("k"), self.submit("k")]
         self.muster("cancel", *jobs)
-        self.assertEqual(list(self.check()), jobs)
+        self.assertEqual(list(self.check_views()), jobs)
         self.muster("delete", jobs[0])
-        self.assertEqual(list(self.check()), jobs[1:])
+        self.assertEqual(list(self.check_views()), jobs[1:])
 
     def test_they_are_as_muster_has_them(self):
         self.cluster.start_broker()
@@ -85,14 +86,14 @@ class Jobs(Views):
         self.wait_state(bad, "parked")
         self.wait_state(long, "running")
         self.wait_state(soon, "ready")
-        self.assertEqual({job: row["state"] for job, row in self.check().items()},
+        self.assertEqual({job: row["state"] for job, row in self.check_views().items()},
                          {good: "completed", bad: "parked", long: "running", later: "scheduled",
                           soon: "ready"})
         self.muster("pause", "default")
         self.muster("retry", bad)
-        self.assertEqual(self.check()[bad]["state"], "ready")
+        self.assertEqual(self.check_views()[bad]["state"], "ready")
         self.muster("cancel", bad)
-        self.assertEqual(self.check()[bad]["state"], "cancelled")
+        self.assertEqual(self.check_views()[bad]["state"], "cancelled")
         self.cluster.open_gate()
 
     def test_deleted_ones_are_gone(self):
@@ -100,9 +101,9 @@ class Jobs(Views):
         self.cluster.start_worker(kinds={"bad": "exit 65"})
         job = self.submit("bad")
         self.wait_state(job, "parked")
-        self.assertEqual(self.check()[job]["error"]["code"], "exit_65")
+        self.assertEqual(self.check_views()[job]["error"]["code"], "exit_65")
         self.muster("parked", "delete", job)
-        self.assertEqual(self.check(), {})
+        self.assertEqual(self.check_views(), {})
 
     def test_checkpoints(self):
         self.cluster.start_broker()
@@ -111,7 +112,7 @@ class Jobs(Views):
                     ' exec sh "$HANDLERS/gate.sh" gate'})
         job = self.submit("long")
         self.wait_state(job, "running")
-        self.check()
+        self.check_views()
         self.cluster.open_gate("one")
         wait_for(lambda: self.show(job)["checkpoint"] == 7, "the checkpoint")
         self.wait_complete()
@@ -119,7 +120,8 @@ class Jobs(Views):
         self.cluster.open_gate()
 
     def test_waiting_jobs_expire(self):
-        """Also if nobody asks muster for them, which is when it notices."""
+        """The views show a job as expired even if nobody has asked the broker, which notices an
+        expiry only when asked."""
         self.cluster.start_broker()
         self.submit("k", "--expires-in=1s")
         self.submit("k", "--expires-in=1s", "--delay=1h")
@@ -128,11 +130,11 @@ class Jobs(Views):
                  == "expired|2\nready|1", lambda: self.sql("SELECT * FROM muster.jobs"), 10)
 
     def test_the_newest_are_kept(self):
-        """Also when more change than can be noted one by one."""
+        """The views keep the newest jobs, even when too many change to be tracked one by one."""
         self.cluster.start_broker()
         self.submit_many(75000)
         self.check_newest()
-        self.submit_many(2500)  # these are noted
+        self.submit_many(2500)  # These are few enough to be tracked one by one.
         self.check_newest()
 
     def submit_many(self, count):
@@ -142,13 +144,13 @@ class Jobs(Views):
 
     def check_newest(self):
         self.wait_complete()
-        ids = [row["id"] for row in self.rows("SELECT id FROM muster.jobs ORDER BY id DESC")]
+        ids = [row["id"] for row in self.query_rows("SELECT id FROM muster.jobs ORDER BY id DESC")]
         newest = [job["id"] for job in self.json("list", "--newest", f"--limit={KEPT}")]
         self.assertEqual((len(newest), ids[:KEPT]), (KEPT, newest))
         self.assertLessEqual(len(ids), KEPT * 2)
 
     def test_large_jobs(self):
-        """Pages become smaller."""
+        """With large jobs, the broker writes the views in smaller pages."""
         self.cluster.start_broker(max_payload="4MiB")
         client = self.cluster.client()
         size = (4 << 20) - 100
@@ -159,7 +161,7 @@ class Jobs(Views):
                          f"17|{size}")
 
     def test_too_large_even_alone(self):
-        """The others are there."""
+        """A job that is too large for the views does not keep the other jobs out of them."""
         self.cluster.start_broker(max_payload="64MiB", sql_views=None)
         client = self.cluster.client()
         size = (64 << 20) - 5
@@ -187,26 +189,28 @@ class OtherEncoding(Views):
 
 class Trouble(Views):
     def test_what_happened_meanwhile_is_there(self):
-        """Another broker takes over; the connection of the views ends; the database restarts."""
+        """The views catch up after a takeover, after their connection is lost, and after a restart
+        of the database."""
         first = self.cluster.start_broker()
         self.submit("one")
-        self.check()
+        self.check_views()
         second = self.stand_by()
         first.kill()
         second.wait_ready(READY)
         self.submit("two")
-        self.assertEqual(len(self.check()), 2)
+        self.assertEqual(len(self.check_views()), 2)
         self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                  " WHERE application_name LIKE 'musterd views%'")
         self.submit("three")
-        self.assertEqual(len(self.check()), 3)
+        self.assertEqual(len(self.check_views()), 3)
         self.postgres.stop()
         self.postgres.start()
-        self.submit("four", "--timeout=60s")  # the broker has to connect again
-        self.assertEqual(len(self.check()), 4)
+        self.submit("four", "--timeout=60s")  # The broker has to reconnect first.
+        self.assertEqual(len(self.check_views()), 4)
 
     def submit_locked(self):
-        """What is to be written about this job waits for somebody's lock."""
+        """Submits a job while another session locks the views' table, so that the broker's write
+        has to wait."""
         other = Session(self.postgres.address_of(self.database))
         self.addCleanup(other.close)
         other.sql("BEGIN; LOCK TABLE muster.job_rows")
@@ -216,9 +220,9 @@ class Trouble(Views):
         return job, other, int(wait_for(lambda: self.sql(waits), "a page that waits"))
 
     def test_an_old_connection_changes_nothing(self):
-        """What a killed broker has sent would arrive after its successor's changes."""
+        """A killed broker's pending write must not arrive after its successor's changes."""
         first = self.cluster.start_broker()
-        self.check()
+        self.check_views()
         job, other, old = self.submit_locked()
         os.kill(old, signal.SIGSTOP)
         self.addCleanup(self.postgres.signal_all, signal.SIGCONT)
@@ -227,14 +231,14 @@ class Trouble(Views):
         first.kill()
         second.wait_ready(READY)
         self.muster("cancel", job)
-        self.check()
+        self.check_views()
         os.kill(old, signal.SIGCONT)
         wait_for(lambda: not os.path.exists(f"/proc/{old}"), "its end")
-        self.assertEqual(self.check()[job]["state"], "cancelled")
+        self.assertEqual(self.check_views()[job]["state"], "cancelled")
 
     def test_a_locked_table_holds_up_no_handover(self):
         self.cluster.start_broker()
-        self.check()
+        self.check_views()
         second = self.stand_by()
         self.submit_locked()
         wait_for(lambda: self.json("brokers")[0]["standbys"], "a standby")
@@ -253,7 +257,7 @@ class Trouble(Views):
             self.wait_state(self.submit("work"), "completed")
         self.assertEqual(self.json("health")["healthy"], True)
         other.sql("COMMIT")
-        self.assertEqual(len(self.check()), 5)
+        self.assertEqual(len(self.check_views()), 5)
 
 
 if __name__ == "__main__":

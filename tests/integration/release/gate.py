@@ -1,6 +1,5 @@
-"""The packages of ./run release, installed from registries of our own as users will install them.
-
-usage: gate.py PACKAGES. ./run test does not run this, because the packages take long to build."""
+"""Installs the packages of ./run release from local registries, as users will install them. Usage:
+gate.py PACKAGES. ./run test does not run this, because the packages take long to build."""
 import json
 import os
 import pathlib
@@ -31,7 +30,7 @@ export const word = job("word", { run: () => "old" });
 
 
 def saved_files(page):
-    """{name: text} of the files that a guide's reader saves."""
+    """Returns {name: text} of the files that a guide tells its reader to save."""
     text = (TOP / page).read_text(encoding="utf-8")
     return {part["file"]: part["text"] for part in PART.finditer(text) if part["file"]}
 
@@ -187,5 +186,5 @@ class Archive(Installed):
 
 if __name__ == "__main__":
     PACKAGES = pathlib.Path(sys.argv.pop(1)).resolve()
-    os.environ["MUSTER_BIN"] = ""  # the packages bring their own
+    os.environ["MUSTER_BIN"] = ""  # The packages bring their own programs.
     unittest.main(verbosity=2)

@@ -1,6 +1,7 @@
 #!/bin/sh
-# The gate of a release, as root on Debian 12 or Alpine with Node.js: installs what gate.py needs,
-# and runs it. If it passes, a copy of the packages' checksums says so to client/package/publish.sh.
+# The last check before a release. Run as root on Debian 12 or Alpine with Node.js, it installs what
+# gate.py needs, and runs it. On success it leaves a copy of the packages' checksums, which
+# client/package/publish.sh requires.
 # usage: gate.sh PACKAGES
 set -eu
 here=$(dirname "$0")

@@ -1,7 +1,6 @@
-"""The tree of the archive and the image, in a root directory that has only a shell, and glibc
-unless the programs are static.
-
-Exit 77: this user may not make a mount namespace."""
+"""Runs the files of the archive and the image in a root directory that has only a shell, and glibc
+unless the programs are static. Exits with 77 (skipped) if this user may not create a mount
+namespace."""
 import os
 import pathlib
 import shutil

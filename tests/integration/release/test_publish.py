@@ -1,6 +1,5 @@
-"""client/package/publish.sh, with stand-ins for the registries' tools that write down each upload.
-
-gate.py runs its step for npm with the real npm."""
+"""Tests client/package/publish.sh with fakes of the registries' tools, which record each upload.
+gate.py runs the step for npm with the real npm."""
 import os
 import pathlib
 import shutil
@@ -58,12 +57,12 @@ class Publish(unittest.TestCase):
                 --allow-empty -m release
             git tag v{VERSION}
             touch {" ".join(FILES)} muster-{VERSION}-linux-x86_64.tar.gz""")
-        self.build(MANIFEST)
+        self.make_fake_packages(MANIFEST)
 
     def sh(self, script):
         sdk.run("sh", "-ec", script, cwd=self.top / "packages")
 
-    def build(self, manifest):
+    def make_fake_packages(self, manifest):
         self.sh(f"""
             mkdir -p package && echo '{manifest}' >package/package.json
             tar -czf muster-jobs-{VERSION}.tgz package
@@ -78,19 +77,20 @@ class Publish(unittest.TestCase):
                               env=os.environ | settings, capture_output=True, text=True,
                               check=False)
 
-    def uploads(self):
+    def recorded_uploads(self):
         return (self.top / "uploads").read_text().splitlines()
 
     def assertRefused(self, words, **more):
         done = self.publish(**more)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn(words, done.stderr)
-        self.assertEqual(self.uploads(), [])
+        self.assertEqual(self.recorded_uploads(), [])
 
     def test_programs_go_before_their_library_and_the_release_goes_last(self):
         for _ in range(2):
             done = self.publish()
-            self.assertEqual((done.returncode, self.uploads()), (0, EVERYTHING), done.stderr)
+            self.assertEqual((done.returncode, self.recorded_uploads()), (0, EVERYTHING),
+                             done.stderr)
         notes = (self.top / "uploads.notes").read_text()
         self.assertIn("Action needed", notes)
         self.assertIn(f"](https://git.test/muster/blob/v{VERSION}/docs/", notes)
@@ -99,14 +99,14 @@ class Publish(unittest.TestCase):
     def test_a_second_run_goes_on_where_the_first_failed(self):
         for count, failing in enumerate(EVERYTHING):
             self.assertNotEqual(self.publish(FAILING=failing).returncode, 0, failing)
-            self.assertEqual(self.uploads(), EVERYTHING[:count])
-        self.assertEqual((self.publish().returncode, self.uploads()), (0, EVERYTHING))
+            self.assertEqual(self.recorded_uploads(), EVERYTHING[:count])
+        self.assertEqual((self.publish().returncode, self.recorded_uploads()), (0, EVERYTHING))
 
     def test_two_builds_are_never_mixed(self):
         self.publish(FAILING=FILES[1])
-        self.build(MANIFEST.replace("{", '{"other": 1, ', 1))
+        self.make_fake_packages(MANIFEST.replace("{", '{"other": 1, ', 1))
         self.assertIn("another build", self.publish().stderr)
-        self.assertEqual(self.uploads(), ["draft", FILES[0]])
+        self.assertEqual(self.recorded_uploads(), ["draft", FILES[0]])
 
     def test_an_error_is_not_taken_for_a_missing_release(self):
         self.assertRefused("no connection", GH_ERROR="no connection")
@@ -124,7 +124,7 @@ class Publish(unittest.TestCase):
 
     def test_it_needs_the_addresses_of_the_image_and_the_repository(self):
         self.assertRefused("MUSTER_IMAGE", MUSTER_IMAGE="")
-        self.build("{}")
+        self.make_fake_packages("{}")
         self.assertRefused("MUSTER_REPOSITORY")
 
 

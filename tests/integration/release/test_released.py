@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Today's programs beside those of the releases: each part old among new ones, and new among old
-ones; data that goes over to the new broker and back; a C program that was built with the released
-headers."""
+"""Tests the current programs together with released ones: each part old among new ones and new
+among old ones, data that moves to the new broker and back, and a C program that was built with the
+released headers."""
 import json
 import os
 import re
@@ -22,7 +22,8 @@ TOLD = ("id", "kind", "queue", "state", "priority", "args", "created_at", "run_a
         "failures", "losses", "error", "attempts")
 TOLD_OF_ATTEMPTS = ("attempt", "worker", "started_at", "ended_at", "outcome", "code", "message",
                     "exit_status", "signal", "log")
-# It tells how far it is, fails until something holds, and returns where it went on.
+# A handler that reports progress and a checkpoint, fails until a condition holds, and returns the
+# checkpoint from which it resumed.
 LONG = """{ echo 'progress 1/2'; echo 'checkpoint 7'; } >&3
     [ %s ] || exit 1
     echo "${MUSTER_CHECKPOINT-0}" """
@@ -33,7 +34,8 @@ schedules:
 
 
 class Parts(Case):
-    """The life of jobs, whoever is older: any two parts meet as old and new, both ways round."""
+    """Runs jobs through their life in mixed clusters, so that any two parts meet as old and new,
+    both ways round."""
 
     commit = FIRST
     broker_first = False
@@ -41,19 +43,19 @@ class Parts(Case):
     def make_cluster(self):
         return Mixed(self.commit)
 
-    def live(self):
+    def exercise_cluster(self):
         cluster = self.cluster
         cluster.start_broker()
         monitor = cluster.start_muster("monitor", "--json", "monitor", "job", "schedule")
         wait_for(monitor.out, "the monitor's snapshot")
-        self.jobs(monitor)
-        self.orders()
-        self.schedules()
+        self.exercise_jobs(monitor)
+        self.exercise_orders()
+        self.exercise_schedules()
         wait_for(lambda: all(f'"topic":"{topic}' in monitor.out() for topic in (
             "job.completed.default", "job.parked.default", "job.cancelled.default",
             "schedule.fired")), lambda: monitor.out()[-3000:])
 
-    def jobs(self, monitor):
+    def exercise_jobs(self, monitor):
         worker = self.cluster.start_worker(kinds={**KINDS, "tick": "true"})
         done = self.json("submit", "work", '{"a": [1, "x"]}', "--wait")
         self.assertEqual((done["state"], done["result"]), ("completed", {"a": [1, "x"]}))
@@ -64,7 +66,7 @@ class Parts(Case):
         self.assertEqual(told["duplicates"], 600)
         nap = self.submit("nap")
         self.cluster_restarts(nap)
-        self.wait_heard(monitor)
+        self.wait_for_monitor(monitor)
         self.json("cancel", nap)
         self.wait_state(nap, "cancelled")
         self.assertTrue(worker.alive())
@@ -75,8 +77,9 @@ class Parts(Case):
         self.cluster.restart_broker()
         self.wait_state(running, "running")
 
-    def wait_heard(self, monitor):
-        """Until it has found the broker again: what happens before that, it misses."""
+    def wait_for_monitor(self, monitor):
+        """Waits until the monitor has reconnected to the broker, because it misses earlier
+        events."""
         jobs = []
 
         def heard():
@@ -84,7 +87,7 @@ class Parts(Case):
             return any(job in monitor.out() for job in jobs)
         wait_for(heard, "the monitor is back")
 
-    def orders(self):
+    def exercise_orders(self):
         failed = self.json("submit", "fail", "--max-attempts=1", "--wait", status=1)["id"]
         self.assertEqual([job["id"] for job in self.json("parked", "list")], [failed])
         self.json("parked", "retry", failed)
@@ -92,32 +95,32 @@ class Parts(Case):
         waiting = self.submit("work", "--queue=other")
         self.json("pause", "other")
         self.json("resume", "other")
-        self.assertEqual(self.show(waiting)["state"], "ready")  # nobody serves that queue
+        self.assertEqual(self.show(waiting)["state"], "ready")  # No worker serves that queue.
         self.json("cancel", waiting)
         self.assertEqual({one["queue"] for one in self.json("queues")}, {"default", "other"})
         self.assertEqual(len(self.json("workers")), 1)
 
-    def schedules(self):
+    def exercise_schedules(self):
         path = self.cluster.folder / "schedules.yaml"
         path.write_text(SCHEDULES)
         self.cluster.start_muster("scheduler", "scheduler", path)
-        wait_for(lambda: any(row["verdict"] == "fired" for row in self.runs()), "a run")
+        wait_for(lambda: any(row["verdict"] == "fired" for row in self.schedule_history()), "a run")
 
-    def runs(self):
+    def schedule_history(self):
         answer = self.cluster.muster("--json", "schedule", "history", "each-second")
         return answer.json() if answer.status == 0 else []
 
 
-def with_old(*parts):
+def make_test_with_old_parts(*parts):
     def test(self):
         self.cluster.old = frozenset(parts)
-        self.live()
+        self.exercise_cluster()
     return test
 
 
 for part in PARTS:
-    setattr(Parts, f"test_old_{part}", with_old(part))
-    setattr(Parts, f"test_new_{part}", with_old(*(set(PARTS) - {part})))
+    setattr(Parts, f"test_old_{part}", make_test_with_old_parts(part))
+    setattr(Parts, f"test_new_{part}", make_test_with_old_parts(*(set(PARTS) - {part})))
 
 
 class PartsOfThird(Parts):
@@ -125,7 +128,7 @@ class PartsOfThird(Parts):
 
 
 class Web(TokenCase):
-    """The first release has no muster web."""
+    """Tests muster web with a released broker. The first release has no muster web of its own."""
 
     broker_first = False
 
@@ -158,7 +161,7 @@ class Web(TokenCase):
 
 
 class Newer(Case):
-    """What the first release does not know."""
+    """Tests features that the first release does not know."""
 
     broker_first = False
 
@@ -166,7 +169,7 @@ class Newer(Case):
         return Mixed()
 
     def test_orders(self):
-        """Its broker is not asked for them."""
+        """Newer orders are not sent to the released broker."""
         self.cluster.old = frozenset(["musterd"])
         self.cluster.start_broker()
         for order in ("retry", "--all"), ("workers", "drain", "w"), ("list", "--newest"), \
@@ -176,7 +179,7 @@ class Newer(Case):
             self.assertIn("too old", answer.error()["error"])
 
     def test_failure_options(self):
-        """Its broker would ignore them."""
+        """The options for failures are refused, because the released broker would ignore them."""
         self.cluster.old = frozenset(["musterd"])
         self.cluster.start_broker()
         for command in ("submit", "k"), ("schedule", "put", "s", "--every=1h", "--kind=k"), \
@@ -201,7 +204,8 @@ class Newer(Case):
                 self.cluster.broker.stop()
 
     def test_trace(self):
-        """A released worker or broker runs the job; who knows nothing of a trace tells none."""
+        """A job with a trace runs with a released worker or broker too, but its handler then gets
+        no trace."""
         command = {"trace": "printenv TRACEPARENT || true"}
         for old, result in ("worker", None), ("musterd", None), ("", wire.TRACEPARENT):
             with self.subTest(old=old):
@@ -215,7 +219,7 @@ class Newer(Case):
                 self.cluster.broker.stop()
 
     def test_long_work(self):
-        """A released worker or broker knows nothing of it, and the job begins again."""
+        """A released worker or broker knows no checkpoints, so the job starts over."""
         for old, result, done in ("worker", 0, None), ("musterd", 0, None), ("muster", 7, 1):
             with self.subTest(old=old):
                 self.cluster.old = frozenset([old])
@@ -231,7 +235,8 @@ class Newer(Case):
                 self.cluster.broker.stop()
 
     def test_a_checkpoint_survives_a_released_worker(self):
-        """It runs the job from the start; the next one of today's goes on where the first was."""
+        """The released worker runs the job from the start. The next current worker resumes at the
+        first one's checkpoint."""
         self.cluster.start_broker()
         job = self.submit("long", "--backoff=fixed:1h")
         for attempts, old in enumerate(("", "worker", ""), 1):
@@ -248,7 +253,7 @@ class Newer(Case):
         self.assertEqual(self.wait_state(job, "completed")["result"], 7)
 
     def test_events(self):
-        """Its monitor shows topics that came later, and goes on."""
+        """The released monitor shows topics that were added later, and keeps running."""
         self.cluster.old = frozenset(["monitor"])
         self.cluster.start_broker()
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "worker", "job")
@@ -263,7 +268,7 @@ class Newer(Case):
 
 
 class Data(Case):
-    """An upgrade, and the way back."""
+    """Tests the data directory through an upgrade and a downgrade."""
 
     broker_first = False
 
@@ -283,21 +288,23 @@ class Data(Case):
         self.submit("never", "--queue=held")
         self.json("pause", "held")
         self.json("schedule", "put", "yearly", "--cron=0 0 1 1 *", "--kind=tick")
-        before = self.state()
+        before = self.read_state()
         self.assertEqual([job["state"] for job in before["jobs"]],
                          ["parked", "scheduled", "ready", "ready"])
         for old in (), ("musterd",), ():
             cluster.broker.stop()
             cluster.old = frozenset(old)
             cluster.start_broker()
-            self.assertEqual(self.state(), before)
+            self.assertEqual(self.read_state(), before)
             told = self.json("submit", "never", '{"n": 1}', "--idempotency-key=k", "--priority=2")
             self.assertTrue(told["duplicate"])
-            self.submit("work", "--queue=held")  # what one writes, the other reads
-            before = self.state()
+            # Each version must read what the other has written.
+            self.submit("work", "--queue=held")
+            before = self.read_state()
 
     def test_after_a_crash(self):
-        """These releases cannot read the log, and refuse the data until today's has stopped."""
+        """The first two releases cannot read the write-ahead log, and refuse the data until the
+        current broker has stopped cleanly."""
         cluster = self.cluster
         for commit in FIRST, SECOND:
             program = released(commit, ("musterd",)) / "build/bin/musterd"
@@ -327,7 +334,8 @@ class Data(Case):
         self.assertEqual([job["id"] for job in self.json("list")], jobs)
 
     def test_failing_jobs_are_counted(self):
-        """The release does not keep this count, also when it runs in between."""
+        """The count of failing jobs stays right even if the release, which does not keep it, runs
+        in between."""
         cluster = self.cluster
         for number, old in enumerate([("musterd",), (), ("musterd",), ()], 1):
             cluster.old = frozenset(old)
@@ -344,7 +352,8 @@ class Data(Case):
             cluster.broker.stop()
 
     def test_defaults(self):
-        """The first one that is set makes the data today's: the released broker would forget it."""
+        """The first default that is set upgrades the data's format, because the released broker
+        would forget the default."""
         cluster = self.cluster
         cluster.old = frozenset(["musterd"])
         cluster.start_broker()
@@ -364,7 +373,8 @@ class Data(Case):
         self.assertIn("newer version", older.log())
 
     def test_options(self):
-        """A job that has one: the released broker shows it, or refuses the data as too new."""
+        """For a job with any one option, the released broker either shows the option or refuses the
+        data as too new."""
         cluster = self.cluster
         for key, flag, kind, _, place in wire.JOB_OPTIONS:
             if place not in wire.KEPT:
@@ -384,7 +394,7 @@ class Data(Case):
                     self.assertEqual(self.show(job)["state"], "ready")
                     cluster.broker.stop()
 
-    def state(self):
+    def read_state(self):
         schedules = [(one["name"], one["next"]) for one in self.json("schedule", "list")]
         paused = {one["queue"]: one["paused"] for one in self.json("queues")}
         jobs = [{key: job[key] for key in TOLD} for job in self.json("list")]
@@ -405,7 +415,8 @@ class Library(Case):
         self.assertEqual(then - today, set())
 
     def test_a_program_of_then(self):
-        """Compiled with the released headers and library, it runs with today's."""
+        """A program compiled with the released headers and library runs with the current
+        library."""
         program = self.cluster.folder / "consumer"
         source = released(self.commit)
         build = source / "build"

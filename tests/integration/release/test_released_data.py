@@ -1,4 +1,4 @@
-"""What the third release has stored opens whole with today's programs, and the other way round:
+"""The current programs open everything that the third release has stored, and the other way round:
 data in the formats 5 and 6, backups, and the state of muster alerts."""
 from typing import Any
 
@@ -15,22 +15,23 @@ KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
                     echo "${MUSTER_CHECKPOINT?}" """}
 QUESTIONS = ("list", "limit list", "groups default", "batch list", "batch results b",
              "defaults list", "schedule list")
-NOT_STORED = {"waits"}  # depends on the workers that are connected
+NOT_STORED = {"waits"}  # This depends on which workers are connected.
 LAST = "the args of the last commit"
 
 
-def narrowed(found: Any, model: Any) -> Any:
-    """Without the keys that `model` lacks: a later version may add some."""
+def keep_known_keys(found: Any, model: Any) -> Any:
+    """Returns `found` without the keys that `model` lacks, because a later version may add keys."""
     if isinstance(found, dict) and isinstance(model, dict):
-        return {key: narrowed(value, model[key]) for key, value in found.items()
+        return {key: keep_known_keys(value, model[key]) for key, value in found.items()
                 if key in model.keys() - NOT_STORED}
     if isinstance(found, list) and isinstance(model, list) and len(found) == len(model):
-        return list(map(narrowed, found, model))
+        return list(map(keep_known_keys, found, model))
     return found
 
 
 class Stored(Case):
-    """One version stores something of each sort, and the other one goes on with it."""
+    """One version stores something of every type, and the other version continues with that
+    data."""
 
     broker_first = False
     maxDiff = None
@@ -39,7 +40,7 @@ class Stored(Case):
         return Mixed(THIRD)
 
     def fill(self, version: frozenset[str]) -> None:
-        """Leaves that version's broker running."""
+        """Stores the test data with this version's broker, and leaves the broker running."""
         self.cluster.old = version
         self.cluster.start_broker()
         worker = self.cluster.start_worker(kinds=KINDS)
@@ -64,7 +65,8 @@ class Stored(Case):
     def state(self) -> dict[str, Any]:
         paused = [queue["queue"] for queue in self.json("queues") if queue["paused"]]
         state = {words: self.json(*words.split()) for words in QUESTIONS}
-        for limit in state["limit list"]:  # computed from two clocks for each answer
+        # The time is computed from two clocks, so it differs between answers.
+        for limit in state["limit list"]:
             limit["held_until"] = bool(limit["held_until"])
         return {"paused": paused, **state}
 
@@ -76,10 +78,11 @@ class Stored(Case):
         return program.out()
 
     def assert_whole(self, version: frozenset[str]) -> None:
-        """That version's broker, which is running, shows all of it, and the jobs go on."""
+        """Asserts that this version's running broker shows all the data, and that the jobs can
+        run."""
         after = self.state()
         model = self.before if version == NEW else after
-        self.assertEqual(narrowed(after, model), narrowed(self.before, model))
+        self.assertEqual(keep_known_keys(after, model), keep_known_keys(self.before, model))
         for words in (['{"n": 1}', "--idempotency-key=k", "--queue=paused", "--meta=m"],
                       ["--unique=u", "--debounce=1h"]):
             self.assertTrue(self.json("submit", "work", *words)["duplicate"], words)
@@ -141,8 +144,8 @@ class Upgrade(Stored):
         self.assert_opens(self.reader)
 
     def test_state_of_alerts(self) -> None:
-        """The reader tells what the writer could not deliver or has missed, and nothing twice.
-        Each is beside the other's broker."""
+        """The version that reads the state sends the alerts that the writing version could not
+        deliver or has missed, and none twice. Each runs with the other version's broker."""
         alerts = Alerts(self.cluster, parked={"on": "job.parked"})
         refuse = self.cluster.folder / "refuse"
         self.cluster.old = self.reader

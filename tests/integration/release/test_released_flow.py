@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Limits, groups, unique jobs and batches beside the releases that know none of them."""
+"""Tests limits, groups, unique jobs and batches together with the releases that know none of
+them."""
 import subprocess
 
 from lib import wire

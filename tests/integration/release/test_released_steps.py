@@ -1,4 +1,5 @@
-"""The releases know no steps: they open a store until its first step, and refuse it afterwards."""
+"""The releases know no steps. They open a store until it has its first step, and refuse it
+afterwards."""
 from broker.test_stored_steps import WithSteps
 
 from lib.main import main
@@ -39,7 +40,7 @@ class Refused(WithSteps):
         cluster.old = frozenset()
         cluster.start_broker()
         self.assert_kept()
-        cluster.broker.kill()  # the last commits are only in the log
+        cluster.broker.kill()  # The last commits are now only in the write-ahead log.
         cluster.old = OLD
         self.assertIn("newer version", self.run_musterd(status=3))
         cluster.old = frozenset()

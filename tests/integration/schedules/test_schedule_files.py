@@ -1,5 +1,5 @@
-"""One file of schedules on several hosts, each with a scheduler: an old copy does not undo what a
-newer one has brought, whoever is started anew, and when."""
+"""Several hosts each run a scheduler with a copy of one file of schedules. An old copy must not
+undo a newer copy's changes, whichever program restarts and when."""
 import itertools
 import signal
 
@@ -14,7 +14,7 @@ HEARD = "another scheduler has an old copy of jobs.yaml"
 
 
 class Host:
-    """A folder with a jobs.yaml, and a scheduler."""
+    """A simulated host: a folder with a jobs.yaml, and a scheduler."""
 
     def __init__(self, test, name):
         self.test, self.name, self.starts = test, name, itertools.count(1)
@@ -29,7 +29,8 @@ class Host:
         new.rename(self.file)
 
     def start(self, *names):
-        """With these entries, if some are given."""
+        """Starts the scheduler. If schedule names are given, the file is first rewritten with
+        them."""
         if names:
             self.write(*names)
         self.program = self.test.cluster.start_muster(f"{self.name}-{next(self.starts)}",
@@ -48,14 +49,16 @@ class Files(Case):
         super().setUp()
         self.one, self.two = Host(self, "one"), Host(self, "two")
 
-    def known(self):
+    def sources_by_schedule(self):
         return {one["name"]: one["source"] for one in self.json("schedule", "list")}
 
     def wait_known(self, *names):
-        wait_for(lambda: set(self.known()) == set(names), lambda: f"{names}: {self.known()}")
+        wait_for(lambda: set(self.sources_by_schedule()) == set(names),
+                 lambda: f"{names}: {self.sources_by_schedule()}")
 
-    def both(self):
-        """Both run, `one` with the new file a b, `two` with the old one a."""
+    def start_old_and_new_hosts(self):
+        """Starts both hosts: `one` with the new file (schedules a and b), and `two` with the old
+        file (only a)."""
         self.two.start("a")
         self.one.start("a")
         self.one.write("a", "b")
@@ -63,20 +66,20 @@ class Files(Case):
 
 
 class Old(Files):
-    settings = {"restart-grace": "20s"}  # nobody is that late
+    settings = {"restart-grace": "20s"}  # Every scheduler reconnects within this time.
 
     def test_started_anew(self):
-        self.both()
+        self.start_old_and_new_hosts()
         self.two.program.kill()
         self.two.start()
         self.two.wait_log(OLD)
         self.assertIn("jobs.yaml on ", self.two.log())
         self.one.wait_log(HEARD)
         self.assertIn("is an old copy", self.cluster.broker.log())
-        self.assertEqual(set(self.known()), {"a", "b"})
+        self.assertEqual(set(self.sources_by_schedule()), {"a", "b"})
         self.two.program.signal(signal.SIGHUP)
         self.two.wait_log(OLD, 2)
-        self.assertEqual(set(self.known()), {"a", "b"})
+        self.assertEqual(set(self.sources_by_schedule()), {"a", "b"})
         self.two.write("b", "a", comment="# the same\n")
         self.two.wait_log("2 schedules, 0 new or changed, 0 deleted")
         self.one.program.kill()
@@ -86,8 +89,8 @@ class Old(Files):
         self.wait_known("a", "b", "c")
 
     def test_broker_started_anew(self):
-        """Whoever comes back first."""
-        self.both()
+        """After a broker restart, the new file wins, whichever scheduler reconnects first."""
+        self.start_old_and_new_hosts()
         for count, later in enumerate((self.one, self.two), 1):
             later.program.signal(signal.SIGSTOP)
             self.cluster.restart_broker()
@@ -95,21 +98,22 @@ class Old(Files):
             wait_for(lambda: client.stats()["clients"] == 2, lambda: client.stats())
             later.program.signal(signal.SIGCONT)
             self.two.wait_log(OLD, count)
-            self.assertEqual(set(self.known()), {"a", "b"})
+            self.assertEqual(set(self.sources_by_schedule()), {"a", "b"})
 
     def test_without_schedules(self):
-        """An empty file is a file: the old copy brings nothing back."""
-        self.both()
+        """An empty file counts as a newer copy too, so the old copy brings no schedule back."""
+        self.start_old_and_new_hosts()
         self.one.write()
         self.wait_known()
         self.two.program.stop()
         self.two.start()
         self.two.wait_log(OLD)
-        self.assertEqual(self.known(), {})
+        self.assertEqual(self.sources_by_schedule(), {})
 
     def test_not_taken_meanwhile(self):
-        """A scheduler whose file is broken, gone, or refused stands for what it has put."""
-        self.both()
+        """A scheduler whose file is broken, missing or refused still defends the schedules that it
+        has put."""
+        self.start_old_and_new_hosts()
         done = self.muster("schedule", "put", "theirs", "--every", "1h", "--kind", "work")
         self.assertEqual(done.status, 0, done)
         wrong = (lambda: self.one.file.write_text("schedules: [\n"), self.one.file.unlink,
@@ -120,19 +124,19 @@ class Old(Files):
             self.one.wait_log("the schedules stay unchanged", told + 1)
             self.cluster.restart_broker()
             self.two.wait_log(OLD, count)
-            self.assertEqual(set(self.known()), {"a", "b", "theirs"})
+            self.assertEqual(set(self.sources_by_schedule()), {"a", "b", "theirs"})
 
 
 class Back(Files):
     def test_everybody_has_the_old_one(self):
-        """A way back, by restarts, one after the other."""
-        self.both()
+        """Restarting the hosts one by one with the old file rolls the change back."""
+        self.start_old_and_new_hosts()
         self.two.write("a", "b")
         self.two.wait_log("2 schedules, 0 new")
         for host in (self.one, self.two):
             self.assertEqual(host.program.stop(), 0)
             host.start("a")
-        self.assertEqual(set(self.known()), {"a"})
+        self.assertEqual(set(self.sources_by_schedule()), {"a"})
         self.assertIn(OLD, self.one.log())
         self.assertNotIn(OLD, self.two.log())
 
@@ -142,12 +146,13 @@ class Back(Files):
         self.wait_known("a", "b")
         self.one.program.kill()
         self.one.start("a")
-        self.assertEqual(set(self.known()), {"a"})
+        self.assertEqual(set(self.sources_by_schedule()), {"a"})
         self.assertNotIn(OLD, self.one.log())
 
     def test_under_a_running_one(self):
-        """A, B, A: what is written last holds."""
-        self.both()
+        """When a running scheduler's file changes from A to B and back to A, the last version
+        applies."""
+        self.start_old_and_new_hosts()
         self.one.write("a")
         self.wait_known("a")
         self.two.write("a", "b")
@@ -155,13 +160,14 @@ class Back(Files):
         self.one.program.kill()
         self.one.start()
         self.one.wait_log(OLD)
-        self.assertEqual(set(self.known()), {"a", "b"})
+        self.assertEqual(set(self.sources_by_schedule()), {"a", "b"})
 
 
 class Others(Files):
     def test_sources_and_hands(self):
-        """Another source has files of its own; what is entered by hand asks nobody."""
-        self.both()
+        """Another source's files are independent, and a change by hand needs no scheduler's
+        consent."""
+        self.start_old_and_new_hosts()
         other = Host(self, "three")
         other.file = other.file.with_name("team.yaml")
         other.start("x")
@@ -173,9 +179,10 @@ class Others(Files):
         done = self.muster("schedule", "put", "hand", "--source", "jobs.yaml", "--every", "1h",
                            "--kind", "work")
         self.assertEqual(done.status, 0, done)
-        self.assertEqual(self.known()["hand"], "jobs.yaml")
+        self.assertEqual(self.sources_by_schedule()["hand"], "jobs.yaml")
         self.assertEqual(self.muster("schedule", "delete", "b").status, 0)
-        self.one.program.signal(signal.SIGHUP)  # the file says otherwise
+        # The reload restores b, because the file still has it.
+        self.one.program.signal(signal.SIGHUP)
         self.wait_known("a", "b", "x")
 
 

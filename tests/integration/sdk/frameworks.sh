@@ -20,7 +20,7 @@ get_python() {
         --override-channels --channel conda-forge $PYTHON
 }
 
-# apt_13 ARGUMENT...: apt-get with lists of its own, in the current folder
+# apt_13 ARGUMENT...: runs apt-get for Debian 13, with its package lists in the current folder
 apt_13() {
     timeout $DOWNLOAD_S apt-get -qq -o Acquire::Retries=3 -o Acquire::Languages=none \
         -o Dir::Etc::SourceList="$PWD/sources.list" -o Dir::Etc::SourceParts=- \
@@ -42,7 +42,7 @@ get_rails() (
     rm -r "$1/apt"
 )
 
-# provide FOLDER NAME: anew if this script has changed
+# provide FOLDER NAME: fills the folder, unless this version of the script has done so already
 provide() {
     folder=$frameworks/$1
     ! cmp -s "$0" "$folder/made-by" || return 0

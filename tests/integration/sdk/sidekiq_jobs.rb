@@ -1,9 +1,10 @@
 # frozen_string_literal: true
 
-# What test_sidekiq.py leaves in Redis. Sidekiq loads this file, and `ruby FILE STEP` pushes jobs.
+# The jobs that test_sidekiq.py leaves in Redis. Sidekiq loads this file, and `ruby FILE STEP`
+# pushes jobs.
 require "sidekiq"
 
-# Fails in a real Sidekiq, to get into the retry set or the dead set.
+# A job that fails in a real Sidekiq, to get into the retry set or the dead set.
 class FailingJob
   include Sidekiq::Job
   sidekiq_retry_in { 3600 }

@@ -65,7 +65,7 @@ class Checks:
                 self.assertFits(client.ask("wait", id=job), wanted)
 
     def check_results(self, client, batch):
-        """Whoever reads a result that was not stored learns why."""
+        """Checks that a client that reads a result which was not stored learns why."""
         refused = {"thrown": {"code": "invalid_result", "message": cases.Has("result.at ")}}
         options = {"batch": batch, "keep_result": True}
         self.assertFits(client.ask("result", kind="echo", args=[1], options=options),
@@ -74,7 +74,7 @@ class Checks:
         self.assertFits(client.ask("batch", name=batch), refused)
 
     def check_calls(self, client, key):
-        """Keys, get and cancel."""
+        """Checks idempotency keys, and the calls get and cancel."""
         def submit(args):
             return client.ask("submit", kind="echo", args=args,
                               options={"idempotency_key": key, "delay": "1h"})
@@ -101,7 +101,8 @@ class Checks:
                 client.ask("cancel", id=first["id"])
 
     def check_order(self, client, group):
-        """Each job has ended when the one behind it has, whether it was retried or parked."""
+        """Checks that in an ordered group each job ends before the next, whether it was retried or
+        parked."""
         options = {"group_key": group, "ordered": True, "skip_parked": True, **cases.SOON}
         jobs = client.ask("submit_many", kind="fail", options={**options, "max_attempts": 3},
                           args=[{"times": 2}, {"times": 3}, {"times": 0}])
@@ -209,10 +210,11 @@ class Scripted(Case, Checks):
 
 
 class Real(WebCase, Checks):
-    broker_first = False  # no worker of --exec
+    broker_first = False  # This test starts no worker with --exec.
 
     def setUp(self):
-        self.flags = (f"--listen=127.0.0.1:{free_ports(1)[0]}",)  # the same after a kill
+        # A fixed port keeps the address the same after a kill.
+        self.flags = (f"--listen=127.0.0.1:{free_ports(1)[0]}",)
         super().setUp()
         self.gate = self.cluster.folder / "gate"
 
@@ -233,14 +235,15 @@ class Real(WebCase, Checks):
         return worker
 
     def languages(self, slots=20, flags=()):
-        """Yields (subject, its client) while `self.running` is its worker."""
+        """Yields (subject, its client) for each language, while `self.running` is that language's
+        worker."""
         for subject in SUBJECTS.values():
             self.running = self.worker(subject, slots, flags)
             yield subject, self.client(subject)
             self.assertEqual(self.running.stop(), 0)
 
     def begun(self, client, kind, **args):
-        """Starts a job that waits for the gate."""
+        """Submits a job that waits for the gate, and returns it once it has begun."""
         self.gate.unlink(missing_ok=True)
         job = client.submit(kind, {"file": str(self.gate), **args})
         wait_for(lambda: self.get(f"/v1/jobs/{job}")["progress"], f"{kind} has begun")
@@ -263,7 +266,7 @@ class Real(WebCase, Checks):
             self.assertFits(own.ask("wait", id=job), {"state": "cancelled", "failures": 0})
 
     def check_options(self, client):
-        """Each has the same effect as through HTTP."""
+        """Checks that each option has the same effect through the library as over HTTP."""
         def shown(job):
             job = self.get(f"/v1/jobs/{job}")
             times = [job.pop(key) for key in ("created_at", "run_at", "expires_at")]
@@ -278,7 +281,8 @@ class Real(WebCase, Checks):
             with self.subTest(**options):
                 job = client.submit("idle", 1, **options)
                 ours, our_times = shown(job)
-                if key != "idempotency_key":  # or the second would wait for it, or be merged
+                # Otherwise the second job would wait for this one, or be merged with it.
+                if key != "idempotency_key":
                     client.ask("cancel", id=job)
                 second = over_http(**options)
                 self.assertEqual(job == second, key == "idempotency_key")
@@ -290,7 +294,8 @@ class Real(WebCase, Checks):
                     self.assertAlmostEqual(our, their, delta=between_submits + 1)
 
     def check_full_queue(self, client, queue):
-        """A library that retried would outlast the time for an answer."""
+        """Checks that a full queue's refusal is not retried: a library that retried would not
+        answer in time."""
         self.muster("limit", "set", f"--queue={queue}", "--max-waiting=1")
         job = client.submit("idle", 1, queue=queue)
         refused, options = {"thrown": {"code": "queue_full", "may_exist": False}}, {"queue": queue}
@@ -318,7 +323,8 @@ class Real(WebCase, Checks):
                                     {"state": "completed", "failures": 0})
 
     def test_drain(self):
-        """A job with a checkpoint continues elsewhere, and another one finishes."""
+        """When a worker drains, a job with a checkpoint continues elsewhere, and a job without one
+        finishes."""
         for subject, client in self.languages():
             finishing = self.begun(client, "hold")
             resuming = self.begun(client, "checkpoint", steps=3)
@@ -360,7 +366,8 @@ class Real(WebCase, Checks):
             self.cluster.restart_broker()
 
     def test_kills(self):
-        """While jobs are being submitted and run: none is lost, and none is stored twice."""
+        """Processes are killed while jobs are submitted and run. No job is lost, and none is stored
+        twice."""
         seed = os.environ.get("MUSTER_SEED") or str(random.getrandbits(32))
         print(f"MUSTER_SEED={seed}")
         chance, sent = random.Random(seed), {}
@@ -374,7 +381,7 @@ class Real(WebCase, Checks):
                             for _ in range(chance.choice((1, 1, 10)))]
                     calls[client.begin("submit_many", kind="sleep", args=args,
                                        options=cases.SOON)] = args
-                    time.sleep(0.002)  # the kill meets jobs at every stage
+                    time.sleep(0.002)  # The delays make the kill hit jobs at every stage.
                 self.kill(victim, subject)
                 for call, args in calls.items():
                     answers = client.answer(call)

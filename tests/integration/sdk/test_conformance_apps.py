@@ -1,4 +1,5 @@
-"""What every library gives an application besides submits and runs: see conformance/README.md."""
+"""Tests what every library offers besides submitting and running jobs: see
+conformance/README.md."""
 import json
 import shlex
 import signal
@@ -14,7 +15,7 @@ from test_conformance import SUBJECTS, Checks, setUpModule
 __all__ = ["setUpModule"]
 
 
-def work(subject, slots, **settings):
+def work_command(subject, slots, **settings):
     return [str(subject), "work", str(slots), json.dumps(settings)]
 
 
@@ -23,10 +24,11 @@ def hooks(*pairs):
 
 
 class AppChecks(Checks):
-    """For the real programs and for the fake."""
+    """Checks that run both with the real programs and with the library's fake."""
 
     def check_schedules(self, client, stored):
-        """`stored()` returns the entries by name. They are all gone in the end."""
+        """Checks putting, syncing and deleting schedules. `stored()` returns their entries by name.
+        No schedule is left at the end."""
         def sync(entries, **options):
             return client.ask("sync_schedules", name="shop", entries=entries, options=options)
         client.ask("put_schedule", name="digest/acme", entry=cases.YEARLY)
@@ -46,7 +48,7 @@ class AppChecks(Checks):
         self.assertEqual(stored(), {})
 
     def check_failures(self, client, table):
-        """The handler's job exists as soon as the failure does."""
+        """Checks that a failure handler's job exists as soon as the failure does."""
         def new_handlers():
             jobs = client.ask("list_jobs", options={"kind": "guarded:failed"})
             new = [job["id"] for job in jobs if job["id"] not in seen]
@@ -89,13 +91,13 @@ class AppChecks(Checks):
 class Scripted(Case, AppChecks):
     broker_first = False
 
-    def subjects(self, check):
+    def check_each_subject(self, check):
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
                 check(subject)
 
     def test_fake(self):
-        self.subjects(self.check_fake)
+        self.check_each_subject(self.check_fake)
 
     def check_fake(self, subject):
         client = peers.Client(self.cluster, [subject, "fake"])
@@ -113,12 +115,13 @@ class Scripted(Case, AppChecks):
                         {"thrown": {"message": "failed on purpose"}})
 
     def test_queue_slots(self):
-        self.subjects(self.check_queue_slots)
+        self.check_each_subject(self.check_queue_slots)
 
     def check_queue_slots(self, subject):
-        """The pool holds the shared slots and those of the queues, also the worker's."""
+        """Checks that the pool has the shared slots plus the queues' own slots, including those
+        that the worker sets."""
         for count, environment in (3, {}), (5, {"MUSTER_QUEUE_SLOTS": "video=1,mail=3"}):
-            worker = peers.Worker(self.cluster, work(subject, 1, queue_slots={"video": 2}),
+            worker = peers.Worker(self.cluster, work_command(subject, 1, queue_slots={"video": 2}),
                                   **environment)
             self.assertFits(worker.hello, {"slots": 1} if environment else
                             {"slots": 1, "queue_slots": {"video": 2}})
@@ -130,7 +133,8 @@ class Scripted(Case, AppChecks):
                 worker.take(worker.receive())
             self.assertFits(worker.said, dict.fromkeys(tokens, {"ok": None}))
             worker.hang_up()
-        self.assertFails(peers.Worker(self.cluster, work(subject, 1, queue_slots={"video": 0})),
+        self.assertFails(peers.Worker(self.cluster,
+                                      work_command(subject, 1, queue_slots={"video": 0})),
                          "video")
 
     def assertFails(self, worker, word):
@@ -139,7 +143,7 @@ class Scripted(Case, AppChecks):
         self.assertIn(word, worker.program.log())
 
     def test_hooks(self):
-        self.subjects(self.check_hooks)
+        self.check_each_subject(self.check_hooks)
 
     def check_hooks(self, subject):
         file = self.cluster.folder / "hooks"
@@ -147,7 +151,7 @@ class Scripted(Case, AppChecks):
             with self.subTest(name):
                 file.write_text("")
                 worker = peers.Worker(self.cluster,
-                                      work(subject, 1, hooks=hooks(*pairs), file=str(file)))
+                                      work_command(subject, 1, hooks=hooks(*pairs), file=str(file)))
                 if starts:
                     self.assertFits(worker.hello, {"hello": 1})
                     self.assertEqual(file.read_text(), "start 1\nstart 2\n")
@@ -158,18 +162,18 @@ class Scripted(Case, AppChecks):
                 self.assertEqual(file.read_text().splitlines(), lines.split(","))
                 self.assertEqual("failed on purpose" in worker.program.log(), "throw" in name)
 
-    def recorded(self, subject):
-        """(a client, the muster web that it calls)"""
+    def start_client_with_recorder(self, subject):
+        """Returns a client, and the recording muster web that it calls."""
         web = peers.Web([(200, {})], peers.Recorded)
         self.cluster.peers.append(web)
         return peers.Client(self.cluster, [subject, "client", "30s"], MUSTER_URL=web.url,
                             MUSTER_TOKEN="secret"), web
 
     def test_api(self):
-        self.subjects(self.check_api)
+        self.check_each_subject(self.check_api)
 
     def check_api(self, subject):
-        client, web = self.recorded(subject)
+        client, web = self.start_client_with_recorder(subject)
         row = {"queue": "mail", "paused": True, "ready": 1, "running": 2, "scheduled": 3,
                "parked": 4}
         web.replies = [(200, [{**row, "shard": 0}, {**row, "shard": 1}])]
@@ -183,10 +187,10 @@ class Scripted(Case, AppChecks):
             {"path": "/v1/schedules/a/trigger", "headers": {"authorization": "Bearer other"}}])
 
     def test_page(self):
-        self.subjects(self.check_page)
+        self.check_each_subject(self.check_page)
 
     def check_page(self, subject):
-        client, web = self.recorded(subject)
+        client, web = self.start_client_with_recorder(subject)
         for name, case in cases.PAGE.items():
             with self.subTest(name):
                 web.replies, web.seen = [case.get("reply", (200, {"é": 1}))], []
@@ -210,7 +214,7 @@ class Scripted(Case, AppChecks):
 
 
 class Real(WebCase, AppChecks):
-    broker_first = False  # no worker of --exec
+    broker_first = False  # This test starts no worker with --exec.
 
     def start_web(self, *flags):
         self.cluster.start_broker()
@@ -228,12 +232,12 @@ class Real(WebCase, AppChecks):
         return {one["name"]: one["entry"] for one in self.get("/v1/schedules")}
 
     def test_application(self):
-        """Each worker ends with a stop hook that hangs, while the next language is tried."""
+        """Each worker's stop hook hangs. To save time, the next language is tested meanwhile."""
         stopping = []
         for language, subject in SUBJECTS.items():
             file = self.cluster.folder / f"hooks-{language}"
-            worker = self.worker(language, work(subject, 1, queue_slots={"video": 1},
-                                                hooks=hooks("return hang"), file=str(file)))
+            worker = self.worker(language, work_command(subject, 1, queue_slots={"video": 1},
+                                                        hooks=hooks("return hang"), file=str(file)))
             client = peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
             with self.subTest(language):
                 self.check_schedules(client, self.stored)
@@ -266,7 +270,7 @@ class Real(WebCase, AppChecks):
         client.ask("sync_schedules", name="other", entries={}, options={"allow_empty": True})
 
     def check_slots(self, client, gate):
-        """A full queue takes no shared slot."""
+        """Checks that a queue whose own slots are full takes no shared slot."""
         videos = [client.submit("hold", {"file": str(gate)}, queue="video") for _ in range(2)]
         self.wait_state(videos[0], "running")
         self.assertFits(client.ask("result", kind="echo", args=1), {"result": 1})

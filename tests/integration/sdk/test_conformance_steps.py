@@ -25,7 +25,7 @@ Job = dict[str, Any]
 
 
 class StepChecks(Checks):
-    """For the real programs and for the fake."""
+    """Checks that run both with the real programs and with the library's fake."""
 
     def setUp(self) -> None:
         super().setUp()
@@ -41,7 +41,8 @@ class StepChecks(Checks):
         return job
 
     def notes(self, job: str) -> list[str]:
-        """Without the job's ID in the keys."""
+        """Returns the lines that the job's script has logged, without the job's ID in the step
+        keys."""
         return self.files[job].read_text().replace(f" {job}/", " ").splitlines()
 
     def begun(self, job: str) -> list[str]:
@@ -61,7 +62,8 @@ class StepChecks(Checks):
                     self.assertEqual("caught" in self.notes(job), case.caught)
 
     def check_signals(self, client: peers.Client) -> None:
-        """The sender and the job always agree."""
+        """Checks that a signal's sender and the job always agree about whether the signal
+        arrived."""
         def send(name: str, **more: Any) -> Any:
             answer = client.ask("signal", id=job, name=name, **more)
             return answer.get("thrown", {}).get("code") or answer
@@ -86,7 +88,8 @@ class Fake(StepChecks, Case):
     broker_first = False
 
     def wait_asleep(self, job: str) -> None:
-        """Nothing runs before somebody waits for it, so a signal comes first."""
+        """Does nothing: the fake runs a job only when somebody waits for it, so a signal always
+        comes first."""
 
     def ended(self, client: peers.Client, job: str) -> Job:
         return client.ask("wait", id=job)
@@ -152,10 +155,11 @@ class RealCase(StepChecks, WebCase):
         self.wait_until(job, lambda found: (found["waits"] or {}).get("reason") == reason)
 
     def ended(self, client: peers.Client, job: str) -> Job:
-        self.get(f"/v1/jobs/{job}?wait=30s")  # the library would wait without end
+        # Wait over HTTP, because the library's wait has no timeout.
+        self.get(f"/v1/jobs/{job}?wait=30s")
         return client.ask("get", id=job)
 
-    def children(self, job: str) -> list[Job]:
+    def child_jobs(self, job: str) -> list[Job]:
         return self.get(f"/v1/jobs?batch={job}/*")["jobs"]
 
     def collectors(self, job: str) -> list[Job]:
@@ -163,7 +167,7 @@ class RealCase(StepChecks, WebCase):
         return [one for one in found if one["after"][0].startswith(f"{job}/")]
 
     def assert_no_repeat(self, job: str) -> None:
-        """No step's work has begun after the step had returned."""
+        """Asserts that no step's work began again after the step had returned."""
         returned = set()
         for what, _, name in (line.partition(" ") for line in self.notes(job)):
             self.assertFalse(what == "begin" and name in returned, f"{job}: {self.notes(job)}")
@@ -191,7 +195,7 @@ class Real(RealCase):
             self.assertEqual(self.begun(self.drained), ["slow", "next"])
 
     def check_parallel_steps(self, client: peers.Client) -> None:
-        """When one fails, the other is finished and stored."""
+        """Checks that when one parallel step fails, the other still finishes and is stored."""
         job = self.start(client, together(run("slow", hold(self.gate)),
                                           run("flaky", first(1, THROW, value(2)))))
         self.wait_until(job, lambda found: found.get("steps") and "slow" in self.begun(job))
@@ -220,7 +224,7 @@ class Real(RealCase):
                 self.assertEqual(client.ask("signal", id=job, name=name), {"duplicate": False})
         self.assertFits(client.ask("signal", id=job, name="child"),
                         {"thrown": {"code": "key_conflict", "message": Has("step child")}})
-        child, = self.children(job)
+        child, = self.child_jobs(job)
         self.muster("run-now", child["id"])
         self.assertFits(self.ended(client, job), completed(None, True, 1, failures=0))
 
@@ -235,7 +239,8 @@ class Real(RealCase):
             self.assertEqual(self.notes(job), notes)
 
     def check_hidden(self, client: peers.Client) -> None:
-        """`muster show` does not hide, so it shows what the handler has got."""
+        """Checks that --hide does not change the values that a handler gets. `muster show` hides
+        nothing, so it shows them."""
         secret = {"secret": 4711}
         job = self.start(client, run("read", value(secret)), wait("go"))
         self.wait_asleep(job)
@@ -246,14 +251,15 @@ class Real(RealCase):
         self.assertEqual(self.show(job)["result"], [secret, secret])
 
     def check_parked_child(self, client: peers.Client) -> None:
-        """The caller keeps waiting, and gets the result after a retry."""
+        """Checks that the caller of a parked child keeps waiting, and gets the result after a
+        retry."""
         args = {"script": [first(1, PARK, value(7))], "file": str(self.gate)}
         job = self.start(client, call("child", "steps", args))
         collector, = wait_for(lambda: self.collectors(job), "a collector")
         wait_for(lambda: self.job(collector["id"])["attempts"], "the collector has looked")
         self.assertFits(self.job(collector["id"]), {"attempts": outcomes("snoozed")})
         self.wait_asleep(job, "call")
-        child, = self.children(job)
+        child, = self.child_jobs(job)
         self.muster("retry", child["id"])
         self.wait_state(child["id"], "completed")
         self.muster("run-now", collector["id"])
@@ -266,7 +272,7 @@ class Real(RealCase):
             self.assertFits(self.ended(client, job), {"state": "parked"})
             self.muster("retry", *flags, job)
             self.ended(client, job)
-            self.assertEqual((len(self.begun(job)), len(self.children(job))), (count, count))
+            self.assertEqual((len(self.begun(job)), len(self.child_jobs(job))), (count, count))
         self.assertFits(self.job(job), completed("work", 1, None))
 
     def check_outdated_collector(self, client: peers.Client) -> None:
@@ -322,7 +328,7 @@ class Real(RealCase):
     # ---- trouble at each write ----
 
     def check_trouble(self, subject: pathlib.Path, trouble: Any, begun: list[str]) -> Job:
-        """Each write is cut off once before muster has it, and once after."""
+        """Interrupts each write twice: once before muster has it, and once after."""
         proxy = Proxy(self.host, self.port, trouble)
         self.cluster.peers.append(proxy)
         self.start_worker(subject, url=proxy.url)
@@ -335,11 +341,12 @@ class Real(RealCase):
         self.assertFits(ended, completed("a", None, True, [1, 2], "b"))
         self.assertEqual(self.begun(job), begun)
         self.assert_no_repeat(job)
-        self.assertEqual((len(self.children(job)), len(self.collectors(job))), (2, 1))
+        self.assertEqual((len(self.child_jobs(job)), len(self.collectors(job))), (2, 1))
         self.assertCountEqual([write for write, count in proxy.writes.items() if count > 1],
                               ["steps a", "steps nap", "steps go", "steps all", "submit echo",
                                "submit muster.collect", "signals all", "steps b"])
-        proxy.replaced[b"small value"] = b"x" * 300_000  # args cannot carry one that is too large
+        # The proxy enlarges the value, because args cannot carry one that is too large.
+        proxy.replaced[b"small value"] = b"x" * 300_000
         proxy.trouble = None
         large = self.start(client, run("large", value("small value")))
         self.assertFits(self.ended(client, large), refused("large"))
@@ -353,14 +360,16 @@ class Real(RealCase):
                 self.assertNotIn("failed", [attempt["outcome"] for attempt in job["attempts"]])
 
     def test_a_crash_before_and_after_each_write(self) -> None:
-        self.muster("defaults", "set", "--queue=default", "--backoff=fixed:1ms")  # of collectors
+        # This shortens the backoff of the collector jobs.
+        self.muster("defaults", "set", "--queue=default", "--backoff=fixed:1ms")
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
                 self.check_trouble(subject, self.kill_handlers, ["a", "a", "b", "b"])
 
 
 class StepKills(Kills):
-    """For a RealCase. Each kill meets two new jobs, and those that it has just signalled."""
+    """A mixin for a RealCase. Each kill hits two new jobs, and the jobs that were just
+    signalled."""
 
     def kill(self, victim: str, subject: pathlib.Path) -> None:
         if victim == "handler":
@@ -399,7 +408,7 @@ class StepKills(Kills):
                         for job in unsignalled[2:]]
                 del unsignalled[2:]
                 for _ in range(self.chance.randrange(10)):
-                    time.sleep(0.002)  # the kill meets jobs at every stage
+                    time.sleep(0.002)  # The delays make the kill hit jobs at every stage.
                 self.kill(victim, subject)
                 for number in sent:
                     self.assertIn("duplicate", client.answer(number))
@@ -411,7 +420,7 @@ class StepKills(Kills):
                 cut += sum(one["outcome"] in ("lost", "failed") for one in ended["attempts"])
                 self.assertFits(ended, completed(*result))
                 self.assert_no_repeat(job)
-                self.assertEqual((len(self.children(job)), len(self.collectors(job))), (3, 2))
+                self.assertEqual((len(self.child_jobs(job)), len(self.collectors(job))), (3, 2))
             print(f"{KILLS} kills, {len(results)} jobs, {cut} runs were cut off")
         self.verify("backup")
 

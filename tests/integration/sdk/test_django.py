@@ -1,4 +1,5 @@
-"""The backend for Django's tasks in real projects: django_project/, and that of the pages."""
+"""Tests the backend for Django's tasks in real projects: django_project/, and the one from the
+manual."""
 import gzip
 import http.server
 import json
@@ -26,7 +27,7 @@ NOT_TO_IMPORT = {"script.py": "import muster\nfrom django.tasks import TaskResul
 
 
 class Sentry(http.server.BaseHTTPRequestHandler):
-    """Keeps the events of the envelopes that it gets."""
+    """A fake Sentry that keeps the events of the envelopes that it receives."""
 
     def do_POST(self):
         body = gzip.decompress(self.rfile.read(int(self.headers["Content-Length"])))

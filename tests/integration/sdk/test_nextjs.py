@@ -21,7 +21,8 @@ from lib.cluster import Cluster
 from lib.main import main
 from lib.programs import free_ports, marked, wait_for
 
-INSTALLED = "MUSTER_TEST_SHOP"  # the folder, once the example is installed there
+# the variable that names the folder in which the example is installed
+INSTALLED = "MUSTER_TEST_SHOP"
 READY = b"220 ready\r\n"
 PASSWORD = "made-up-4711"
 LOCAL = (".env*", ".muster", ".next", "data", "node_modules")
@@ -72,7 +73,7 @@ class Shop(unittest.TestCase):
 
         self.assertEqual([attempt["outcome"] for attempt in self.attempts("customers.tiers")],
                          ["lost", "completed"])
-        # A walk that began again would have updated the first customer twice.
+        # A table walk that started over would have updated the first customer twice.
         self.assertEqual(self.sql("SELECT count(DISTINCT id), sum(id = 1) FROM updates"), (2000, 1))
 
         self.assertRegex(self.get("schedules/daily-report")["next"][0]["local"], r"T09:00:00\+09")
@@ -80,8 +81,9 @@ class Shop(unittest.TestCase):
         self.check_mounted_page()
 
     def check_order(self):
-        """The browser has approved it. The route may be called again."""
-        order = self.newest("order.fulfil")
+        """Checks the order that the browser has approved, and that the approval route may be called
+        again."""
+        order = self.newest_job("order.fulfil")
         self.assertEqual({step["name"]: step["state"] for step in order["steps"]},
                          dict.fromkeys(("charge", "cool-off", "approved", "ship"), "done"))
         logs = "".join(attempt["log"] or "" for attempt in order["attempts"])
@@ -90,7 +92,8 @@ class Shop(unittest.TestCase):
             self.assertEqual(json.load(answer), {"duplicate": True})
 
     def check_mounted_page(self):
-        """A mail fails, and its retry runs for as long as the browser needs to see its log."""
+        """Checks the mounted page: a mail fails, and its retry is held until the browser has seen
+        its log."""
         def hold_mails():
             self.mail_server.accepts.clear()
             self.mail_server.greeting = READY
@@ -101,7 +104,8 @@ class Shop(unittest.TestCase):
         self.assertEqual(orders, ["pause", "retry"])
 
     def check_syncs(self):
-        """The second one met neither of the CRM's failures, and then waited for the rate."""
+        """Checks that the second sync got neither of the CRM's failures, and then waited for the
+        rate limit."""
         syncs = sorted(job["id"] for job in self.get("jobs?kind=customers.sync")["jobs"])
         first, second = (self.get(f"jobs/{job}")["attempts"] for job in syncs)
         self.assertEqual([[attempt["message"] for attempt in sync] for sync in (first, second)],
@@ -116,23 +120,25 @@ class Shop(unittest.TestCase):
         self.cluster = Cluster()
         self.addCleanup(self.cluster.remove)
         self.addCleanup(lambda: self.assertFalse(self.cluster.close()))
-        self.addCleanup(lambda: print(self.cluster.logs()))  # ctest shows them after a failure
+        # ctest shows the logs only after a failure.
+        self.addCleanup(lambda: print(self.cluster.logs()))
         web, muster = free_ports(2)
         self.url, self.muster = f"http://127.0.0.1:{web}", f"http://127.0.0.1:{muster}"
         self.cluster.environment |= {
             "PATH": f"{self.shop}/node_modules/.bin:{os.environ['PATH']}",
-            "MUSTER_BIN": "",  # the programs of the tarball
+            "MUSTER_BIN": "",  # Use the programs of the tarball.
             "MUSTER_URL": self.muster, "MUSTER_PUBLIC_URL": self.muster,
             "ADMIN_PASSWORD": PASSWORD,
             "CRM_URL": f"{self.url}/demo-crm", "SMTP_URL": f"smtp://127.0.0.1:{self.serve_mail()}"}
-        jobs = self.script("start:jobs", f"--listen 127.0.0.1:{muster} --data .muster")
-        self.script("start", f"--hostname 127.0.0.1 --port {web}").wait_ready("Ready")
+        jobs = self.start_npm_script("start:jobs", f"--listen 127.0.0.1:{muster} --data .muster")
+        self.start_npm_script("start", f"--hostname 127.0.0.1 --port {web}").wait_ready("Ready")
         jobs.wait_ready("ready url=")
-        urllib.request.urlopen(self.url, timeout=60).close()  # creates the database
+        # The first request creates the database.
+        urllib.request.urlopen(self.url, timeout=60).close()
         with contextlib.closing(sqlite3.connect(self.shop / "data/shop.db", timeout=30)) as db:
             db.executescript(COUNT_UPDATES)
 
-    def script(self, name, options):
+    def start_npm_script(self, name, options):
         command = json.loads((self.shop / "package.json").read_text())["scripts"][name]
         program = self.cluster.start(name, ["sh", "-c", f"exec {command} {options}"], cwd=self.shop)
         self.addCleanup(program.stop)
@@ -158,24 +164,24 @@ class Shop(unittest.TestCase):
         with urllib.request.urlopen(f"{self.muster}/v1/{path}", timeout=60) as answer:
             return json.load(answer)
 
-    def newest(self, kind):
+    def newest_job(self, kind):
         jobs = self.get(f"jobs?kind={kind}&limit=1")["jobs"]
         return self.get(f"jobs/{jobs[0]['id']}") if jobs else {}
 
     def attempts(self, kind):
-        return self.newest(kind)["attempts"]
+        return self.newest_job(kind)["attempts"]
 
     def kill_worker(self):
         """kill -9 of muster-worker and its handlers, once the broker has a checkpoint."""
         wait_for(lambda: len(self.get("jobs?kind=mail.send&state=completed")["jobs"]) == 2, "mails")
-        wait_for(lambda: self.newest("customers.tiers").get("checkpoint"), "a checkpoint")
+        wait_for(lambda: self.newest_job("customers.tiers").get("checkpoint"), "a checkpoint")
         for pid, command in marked(self.cluster.marker):
             if re.match(r"\S*muster-worker |\S*node .*runner", command):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
 
     def wait_for_report(self):
-        wait_for(lambda: self.newest("report.daily").get("state") == "completed", "the report")
+        wait_for(lambda: self.newest_job("report.daily").get("state") == "completed", "the report")
 
 
 def install(shop):
@@ -183,12 +189,14 @@ def install(shop):
     tarballs = sdk.tarballs()
     shutil.copytree(sdk.TOP / "docs/examples/nextjs", shop, ignore=shutil.ignore_patterns(*LOCAL))
     sdk.run("npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund",
-            "--fetch-timeout=45000", "--fetch-retries=4",  # else a stalled request takes 5 minutes
+            # By default, a stalled request takes 5 minutes.
+            "--fetch-timeout=45000", "--fetch-retries=4",
             "--fetch-retry-maxtimeout=10000", *tarballs, cwd=shop)
 
 
 def install_and_test():
-    """The tests run in a network of their own, from which npm cannot reach its registry."""
+    """Installs the example first, and then runs the tests in a child process. Their private network
+    cannot reach npm's registry."""
     os.environ |= {"MUSTER_BIN": sys.argv[1], "NEXT_TELEMETRY_DISABLED": "1",
                    "npm_config_update_notifier": "false"}
     with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:

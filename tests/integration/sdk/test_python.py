@@ -136,14 +136,15 @@ connection.commit()
 }
 
 
-def need(*modules):
+def skip_without_modules(*modules):
     missing = [module for module in modules if not importlib.util.find_spec(module)]
     if missing:
         raise unittest.SkipTest(f"{sys.executable} lacks {', '.join(missing)}")
 
 
 def install(folder, *what, system=False):
-    """Makes a fresh environment, and returns its bin/. No registry is asked."""
+    """Installs packages into a new virtual environment without asking a registry, and returns its
+    bin folder."""
     sdk.run(sys.executable, "-m", "venv", "--without-pip", *["--system-site-packages"] * system,
             folder)
     sdk.run(sys.executable, "-m", "pip", "--python", folder / "bin/python", "install", "--no-index",
@@ -156,14 +157,14 @@ class Installed(Case):
 
     @classmethod
     def setUpClass(cls):
-        need("pip", "setuptools", "wheel")
+        skip_without_modules("pip", "setuptools", "wheel")
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's wheels "))
         cls.addClassCleanup(shutil.rmtree, cls.top)
         sdk.run("sh", LIBRARY / "pack.sh", cls.top, sdk.bundle())
         words = re.search("^pip install (.*)", PAGE, re.M)[1].split()
         cls.from_page = [cls.top if word.startswith("/path/to/") else word for word in words]
         cls.bare = install(cls.top / "bare", *cls.from_page)
-        # This one also sees Debian's pytest, gunicorn and the like.
+        # This environment also sees Debian's packages, such as pytest and gunicorn.
         source = pathlib.Path(tempfile.mkdtemp(prefix="muster-git-"))
         cls.addClassCleanup(shutil.rmtree, source)
         shutil.copytree(LIBRARY, source / "client/sdk/python")
@@ -188,7 +189,7 @@ class Installed(Case):
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.out()
 
-    def dev(self, folder, *words, **environment):
+    def start_dev(self, folder, *words, **environment):
         dev = self.start(folder / "muster", "dev", *words, "--listen=127.0.0.1:0", **environment)
         self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
         return dev
@@ -206,7 +207,7 @@ class Installed(Case):
         version = sdk.run(bin_folder() / "muster", "--version").split()[1]
         self.assertTrue((self.top / f"muster_jobs-{version}-py3-none-any.whl").exists())
         self.assertTrue(list(self.full.parent.rglob(f"muster_jobs-{version}.dist-info")), "git")
-        dev = self.dev(self.bare, "jobs", "ours.py", MUSTER_BIN="")
+        dev = self.start_dev(self.bare, "jobs", "ours.py", MUSTER_BIN="")
         self.assertIn("_programs", os.readlink(f"/proc/{dev.pid}/exe"))
         submit = self.start(self.bare / "python", "submit.py")
         self.assertEqual((submit.wait(), submit.out()), (0, "Hello, Ada\n"))
@@ -219,7 +220,8 @@ class Installed(Case):
         self.assertEqual([path.stem[-4:] for path in self.project.glob("*.whl")], ["-any"])
 
     def test_dev_reloads_files_outside_of_its_folder(self):
-        """As those of an editable install. The first version does not even compile."""
+        """`muster dev` reloads modules outside its folder, such as those of an editable install,
+        even if the first version does not compile."""
         package = pathlib.Path(tempfile.mkdtemp(dir=self.top))
         (package / "shared.py").write_text("WORD = ")
         (package / "lazy.py").write_text("END = ''")
@@ -251,7 +253,7 @@ class Installed(Case):
         self.assertEqual(worker.stop(), 0)
 
     def test_examples_from_git(self):
-        dev = self.dev(self.full, *MODULES, "--processes=2", "--slots=1")
+        dev = self.start_dev(self.full, *MODULES, "--processes=2", "--slots=1")
         self.assertEqual(self.python("submit.py"), "Hello, Ada\n")
         self.assertEqual(self.python("reader.py").splitlines(), [
             "False scheduled cancelled", "Hello, Grace",
@@ -266,7 +268,7 @@ class Installed(Case):
     def test_handlers_alone_for_a_worker_elsewhere(self):
         address = f"127.0.0.1:{free_ports(1)[0]}"
         self.cluster.environment["MUSTER_CHANNEL_TOKEN"] = "a-token-for-this-test-only"
-        dev = self.dev(self.full, f"--app-listen={address}")
+        dev = self.start_dev(self.full, f"--app-listen={address}")
         handlers = self.start(self.full / "muster", "dev", "ours",
                               MUSTER_CHANNEL=f"tcp://{address}")
         self.check_reload()
@@ -296,8 +298,8 @@ class Installed(Case):
                 self.assertIn(told, program.log())
 
     def test_submits_survive_the_fork_of_gunicorn(self):
-        need("gunicorn")
-        dev = self.dev(self.full)
+        skip_without_modules("gunicorn")
+        dev = self.start_dev(self.full)
         port = free_ports(1)[0]
         server = self.start(self.full / "python", "-m", "gunicorn", "--preload", "--workers=3",
                             f"--bind=127.0.0.1:{port}", "site_:app")
@@ -321,11 +323,11 @@ class Installed(Case):
         self.assertEqual(self.python("loop.py"), "True True\n")
 
     def test_units_and_the_fixture(self):
-        need("pytest", "pydantic")
+        skip_without_modules("pytest", "pydantic")
         self.python("-Bm", "pytest", "-p", "no:cacheprovider", "test_jobs.py", LIBRARY / "tests")
 
     def test_the_type_checker_finds_wrong_submits(self):
-        need("mypy")
+        skip_without_modules("mypy")
         out = self.python("-m", "mypy", "--strict", "--implicit-reexport", "--cache-dir=/dev/null",
                           "--enable-incomplete-feature=Unpack", "wrong.py", *FILES, status=1)
         self.assertEqual([line.split(": ")[0] for line in out.splitlines() if ": error" in line],
@@ -334,7 +336,7 @@ class Installed(Case):
 
     @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")
     def test_transactions(self):
-        need("psycopg2")
+        skip_without_modules("psycopg2")
         postgres = Postgres()
         self.addCleanup(postgres.close)
         sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")

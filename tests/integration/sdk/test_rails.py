@@ -17,7 +17,8 @@ from lib.programs import wait_for
 GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "puma",
         "sentry-rails")
 PAGE = (rails.TOP / "docs/rails.md").read_text(encoding="utf-8")
-# The page's files, what it leaves to the reader, and a reader.
+# The files that the page shows, those that it leaves to the reader, and a script that plays the
+# reader.
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 FILES |= {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
@@ -55,7 +56,7 @@ p [Muster.list_queues.select(&:paused).map(&:queue), browser.response.headers["S
 """}
 
 
-def sentry(case: Case, file: pathlib.Path) -> str:
+def start_fake_sentry(case: Case, file: pathlib.Path) -> str:
     """Starts a receiver that appends Sentry's events to the file, and returns its DSN."""
     class Receiver(http.server.BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -85,7 +86,8 @@ class Rails(Case):
         self.app = rails.application(self.cluster.folder / "app")
         self.dev = dev = self.cluster.start(
             "dev", [rails.LIBRARY / "exe/muster", "dev", "--listen=127.0.0.1:0", "--slots=6"],
-            environment | {"SENTRY_DSN": sentry(self, self.app / "sentry")}, cwd=self.app)
+            environment | {"SENTRY_DSN": start_fake_sentry(self, self.app / "sentry")},
+            cwd=self.app)
         self.url = dev.wait_ready(r"ready url=(\S+)")[1]
         cases = self.cluster.start("cases", ["ruby", "cases.rb"], {
             **environment, "MUSTER_URL": self.url, "RAILS_ENV": "test"}, cwd=self.app)

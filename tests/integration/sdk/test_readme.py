@@ -33,7 +33,8 @@ class Readme(unittest.TestCase):
             with self.subTest(page), tempfile.TemporaryDirectory() as folder:
                 lines = re.findall(r"^(?:mkdir|npm) .*vendor.*",
                                    (TOP / page).read_text(encoding="utf-8"), re.M)
-                script = re.sub(r" (tsx|zod)\b", "", "\n".join(lines))  # these need a registry
+                # These two packages would need a registry.
+                script = re.sub(r" (tsx|zod)\b", "", "\n".join(lines))
                 project = pathlib.Path(folder)
                 (project / "package.json").write_text("{}")
                 (project / "mac.cjs").write_text(MAC)

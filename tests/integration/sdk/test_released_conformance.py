@@ -1,5 +1,5 @@
-"""The third release's conformance suite, with its own driver, cases and subjects: either the
-programs or the libraries are today's."""
+"""Runs the third release's conformance suite, with its own driver, cases and subjects, against
+either the current programs or the current libraries."""
 import os
 import pathlib
 import subprocess
@@ -32,8 +32,8 @@ class Conformance(unittest.TestCase):
         self.check(*JOBS, todays_libraries=False)
 
     def test_old_libraries_under_new_supervision(self) -> None:
-        """The cases wait for the end of a job that does not stop while its neighbour goes on,
-        which today's worker allows for the drain timeout."""
+        """These cases wait for the end of a job that ignores a stop while another job runs. The
+        current worker allows that for the drain timeout, so the timeout is short here."""
         self.check(SUPERVISION, todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
 
     def test_new_libraries_with_old_programs(self) -> None:

@@ -1,5 +1,5 @@
-"""Jobs that are under way when the libraries change between the third release's and today's. The
-applications are those of the release's tests, from the repository's history."""
+"""Tests jobs that are under way when an application changes between the third release's libraries
+and the current ones. The applications are those of the release's tests, from the git history."""
 import json
 import pathlib
 import shlex
@@ -18,7 +18,8 @@ from lib.released import SOURCE, THIRD, source_copy
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
-TREES: dict[str, pathlib.Path] = {}  # the release's source, with that version of the libraries
+# for each version of the libraries, a copy of the release's source with them
+TREES: dict[str, pathlib.Path] = {}
 DJANGO_PYTHON = SOURCE / "build/frameworks/python/bin/python"
 
 
@@ -34,19 +35,19 @@ class Upgrade(WebCase):
     """One version of a library submits jobs and begins some, and the other one finishes them."""
 
     first, second = OLD, NEW
-    kinds = {"unused": "false"}  # of WebCase's own worker
+    kinds = {"unused": "false"}  # WebCase's own worker must not take any job.
 
     def start(self, name: str, command: list[Any], **environment: str) -> Program:
         return self.cluster.start(name, command, {"MUSTER_URL": self.url, **environment},
                                   cwd=self.app)
 
     def output(self, command: list[Any], **environment: str) -> Any:
-        """What a script prints, as JSON."""
+        """Runs a script, and returns its output parsed as JSON."""
         script = self.start("script", command, **environment)
         self.assertEqual(script.wait(), 0, script.log())
         return json.loads(script.out())
 
-    def work(self, command: list[Any], **environment: str) -> Program:
+    def start_app_worker(self, command: list[Any], **environment: str) -> Program:
         worker = self.start("app", [*command, f"--broker={self.cluster.endpoints['backend']}"],
                             **environment)
         worker.wait_ready(WORKER_READY)
@@ -55,7 +56,7 @@ class Upgrade(WebCase):
     def wait_attempts(self, job: str, count: int) -> None:
         wait_for(lambda: len(self.show(job)["attempts"]) >= count, lambda: self.show(job))
 
-    def finish(self, job: str, state: str = "completed") -> dict[str, Any]:
+    def run_now_and_wait(self, job: str, state: str = "completed") -> dict[str, Any]:
         self.muster("run-now", job)
         return self.wait_state(job, state)
 
@@ -77,8 +78,8 @@ class Upgrade(WebCase):
 
     def check_subject(self, language: str) -> None:
         def work(subject: pathlib.Path) -> Program:
-            return self.work([bin_folder() / "muster-worker",
-                              f"--app=exec {shlex.quote(str(subject))} work 4"])
+            return self.start_app_worker([bin_folder() / "muster-worker",
+                                          f"--app=exec {shlex.quote(str(subject))} work 4"])
         first, second = (self.subject(version, language) for version in (self.first, self.second))
         self.app, gate = self.cluster.folder, self.cluster.folder / "gate"
         client = peers.Client(self.cluster, [first, "client", "60s"], MUSTER_URL=self.url)
@@ -93,7 +94,8 @@ class Upgrade(WebCase):
         self.assertEqual(worker.stop(), 0)
         gate.touch()
         work(second)
-        self.assertEqual([self.finish(job)["result"] for job in (waiting, failed, snoozed)],
+        self.assertEqual([self.run_now_and_wait(job)["result"]
+                          for job in (waiting, failed, snoozed)],
                          [cases.VALUES, 2, "awake"])
         self.assertEqual(self.wait_state(drained, "completed")["result"], 1)
 
@@ -127,8 +129,8 @@ class Upgrade(WebCase):
                          for version in (self.first, self.second))
 
         def work(library: pathlib.Path) -> Program:
-            return self.work([library / "exe/muster", "work"],
-                             **{**environment, "RUBYLIB": str(library / "lib")})
+            return self.start_app_worker([library / "exe/muster", "work"],
+                                         **{**environment, "RUBYLIB": str(library / "lib")})
         self.copy_application("rails")
         echo, flaky, mail, plain = self.output(["ruby", "-I", first / "lib", "-e",
                                                 self.ENQUEUE_ACTIVE_JOBS])
@@ -136,16 +138,17 @@ class Upgrade(WebCase):
         self.wait_attempts(flaky, 1)
         self.assertEqual(worker.stop(), 0)
         work(second)
-        arguments, named, *rest = self.finish(echo, "parked")["checkpoint"]
+        arguments, named, *rest = self.run_now_and_wait(echo, "parked")["checkpoint"]
         self.assertEqual((arguments[:2], rest), (["Ada", "sym"], ["de", "Hawaii", echo]))
         self.assertRegex(arguments[2] + named, r'^{"a" ?=> ?1}{(:size=>|size: )2}$')
-        self.finish(mail)
+        self.run_now_and_wait(mail)
         self.assertIn("Hello", (self.app / "tmp/mails/Ada@example.org").read_text())
-        self.assertEqual(self.finish(plain)["result"], ["old", True, None])
-        for count in 2, 3, 4:  # retry_on makes five attempts, the other version's among them
+        self.assertEqual(self.run_now_and_wait(plain)["result"], ["old", True, None])
+        # retry_on makes five attempts, including those under the other version.
+        for count in 2, 3, 4:
             self.muster("run-now", flaky)
             self.wait_attempts(flaky, count)
-        self.assertEqual(self.finish(flaky, "parked")["error"]["code"], "RangeError")
+        self.assertEqual(self.run_now_and_wait(flaky, "parked")["error"]["code"], "RangeError")
 
     RESUMING_TASK = """
 @task(takes_context=True)
@@ -184,21 +187,22 @@ print(json.dumps([[result.return_value, [error.exception_class_path for error in
         self.copy_application("django_project")
         with open(self.app / "shop/tasks.py", "a", encoding="utf-8") as tasks:
             tasks.write(self.RESUMING_TASK)
-        jobs = self.output([*shell, self.ENQUEUE_TASKS], **first)  # by the ID of their result
+        # The jobs are keyed by the ID of their task result.
+        jobs = self.output([*shell, self.ENQUEUE_TASKS], **first)
         _, resuming = jobs
-        worker = self.work([*manage, "muster_work"], **first)
+        worker = self.start_app_worker([*manage, "muster_work"], **first)
         self.wait_attempts(jobs[resuming], 1)
         self.assertEqual(worker.stop(), 0)
-        self.work([*manage, "muster_work"], **second)
+        self.start_app_worker([*manage, "muster_work"], **second)
         for job in jobs.values():
-            self.finish(job)
+            self.run_now_and_wait(job)
         self.assertEqual(self.output([*shell, self.READ_RESULTS % list(jobs)], **second),
                          [[["ü", {"size": 2}], []],
                           [[{"page": 7}, resuming], ["shop.tasks.SoldOut"]]])
 
 
 class Downgrade(Upgrade):
-    """As in a rolling deploy, where old workers get the jobs of new code."""
+    """Old workers get the jobs of new code, as in a rolling deploy."""
 
     first, second = NEW, OLD
 

@@ -1,4 +1,5 @@
-"""Today's libraries use steps with one program of the third release, which has none."""
+"""The current libraries try to use steps with one program of the third release, which has no
+steps."""
 from conformance.cases import Has
 from conformance.scripts import call, completed, nap, run, wait
 from lib.main import main

@@ -34,7 +34,7 @@ ENV_FILES = {
 }
 VARIABLES = {"A": "base", "B": "local", "C": "two\nlines # local", "D": "local-else-$B-",
              "E": "x\ny", "F": "local/base-base", "REAL": "real", "NODE_ENV": "development"}
-# What follows a name in .env: (its value with dotenv, and with Next.js)
+# {the text after a name in .env: (its value with dotenv, its value with Next.js)}
 PASSWORDS = {"='a$b${c}'": ("a$b${c}", "a"), r"='a\$b'": (r"a\$b", "a$b"),
              "='it's'": ("it's", "it's"), "='ends in \\'": ("ends in \\", "ends in \\"),
              ": 'a#b' # why": ("a#b", "a#b")}
@@ -57,7 +57,7 @@ export default job("sum", {
 
 
 def job_file(expression, imports=""):
-    """The source of the job `ask`, whose result is the expression."""
+    """Returns the source of a job `ask` whose result is this expression."""
     return (f'import {{ job }} from "muster-jobs";\n{imports}\n'
             f'export const ask = job("ask", {{ maxAttempts: 1, run: async () => {expression} }});')
 
@@ -84,8 +84,8 @@ class Command(Case):
             (self.project / name).parent.mkdir(parents=True, exist_ok=True)
             (self.project / name).write_bytes(text.encode())
 
-    def link(self, *packages):
-        """Installs packages that the library has for its own tests."""
+    def link_packages(self, *packages):
+        """Links packages from the library's own node_modules into the project."""
         (self.project / "node_modules").mkdir(exist_ok=True)
         for name in packages:
             (self.project / "node_modules" / name).symlink_to(sdk.LIBRARY / "node_modules" / name)
@@ -94,8 +94,8 @@ class Command(Case):
         self.others = set(marked(self.cluster.marker))
         return self.cluster.start("wrapper", [self.wrapper, *words], environment, cwd=self.project)
 
-    def finish(self, *words, **environment):
-        """The exit status, and all output."""
+    def run_to_end(self, *words, **environment):
+        """Runs the command to its end, and returns its exit status and all its output."""
         program = self.start(*words, **environment)
         return program.wait(), program.out() + program.log()
 
@@ -109,8 +109,8 @@ class Command(Case):
         with urllib.request.urlopen(f"{url}/v1/jobs/{job}?wait=30s", timeout=40) as answer:
             return json.load(answer).get("result")
 
-    def ask(self, file):
-        """The result of the file's job `ask`, and the output of the worker that ran it."""
+    def run_ask_job(self, file):
+        """Runs the file's job `ask`, and returns its result and the worker's log."""
         worker = self.start("work", file, "--broker", self.cluster.endpoints["backend"])
         worker.wait_ready(WORKER_READY)
         result = json.loads(self.muster("submit", "ask", "--wait").out)
@@ -126,7 +126,8 @@ class Command(Case):
                 "MUSTER_CHANNEL_TOKEN": TOKEN}
 
     def kill(self, program):
-        """kill -9 of the wrapper leaves only the processes that were there before it."""
+        """Kills the npm wrapper with SIGKILL, and checks that all processes that it started end
+        too."""
         program.kill()
         wait_for(lambda: set(marked(self.cluster.marker)) <= self.others,
                  lambda: f"all have ended: {set(marked(self.cluster.marker)) - self.others}")
@@ -166,24 +167,24 @@ class Command(Case):
                 (["dev", "jobs.js", "--inspect=70000"], {}, "use --inspect=[HOST:]PORT"),
                 (["list"], {"MUSTER_BIN": str(self.wrapper.parent)}, "not a folder with")):
             with self.subTest(words):
-                status, output = self.finish(*words, **environment)
+                status, output = self.run_to_end(*words, **environment)
                 self.assertEqual(status, 2, output)
                 self.assertIn(told, output)
 
     def test_where_programs_are_found(self):
         (self.programs / "bin/muster").chmod(0o644)
-        self.assertEqual(self.finish("--version")[0], 0)
+        self.assertEqual(self.run_to_end("--version")[0], 0)
         self.addCleanup(self.programs.rename(self.top / "away").rename, self.programs)
         (self.project / "node").symlink_to(shutil.which("node"))
         path = f"{self.wrapper.parent}:{self.project}"
-        self.assertIn("programs are not installed", self.finish("--version", PATH=path)[1])
-        self.assertEqual(self.finish("--version", PATH=f"{path}:{bin_folder()}")[0], 0)
+        self.assertIn("programs are not installed", self.run_to_end("--version", PATH=path)[1])
+        self.assertEqual(self.run_to_end("--version", PATH=f"{path}:{bin_folder()}")[0], 0)
 
     def test_other_commands_keep_status_and_signals(self):
         self.cluster.start_broker()
         broker = f"--broker={self.cluster.endpoints['frontend']}"
         direct = self.cluster.muster("show", "--idempotency-key", "it's none")
-        self.assertEqual(self.finish(broker, "show", "--idempotency-key", "it's none"),
+        self.assertEqual(self.run_to_end(broker, "show", "--idempotency-key", "it's none"),
                          (direct.status, direct.err))
         waiting = self.start(broker, "submit", "nobody", "--wait")
         wait_for(lambda: "nobody" in self.muster("list").out, "the job is submitted")
@@ -191,7 +192,7 @@ class Command(Case):
         self.assertEqual(waiting.wait(), -signal.SIGUSR2)
 
     def test_dev_with_tsx(self):
-        self.link("tsx")
+        self.link_packages("tsx")
         self.write({"jobs.ts": JOBS, "src/word.ts": "export const word = 1;", **ENV_FILES,
                     "tsconfig.json": '{"compilerOptions": {"paths": {"@/*": ["./src/*"]}}}'})
         dev = self.start("dev", "--listen", "127.0.0.1:0", "jobs.ts", REAL="real")
@@ -246,16 +247,16 @@ class Command(Case):
         self.write({"db.cjs": 'require("server-only");',
                     "jobs.mjs": job_file('(await import("server-only"), 1)',
                                          'import "server-only"; import "./db.cjs";')})
-        self.assertEqual(self.ask("jobs.mjs")[0], 1)
-        self.link("tsx")
+        self.assertEqual(self.run_ask_job("jobs.mjs")[0], 1)
+        self.link_packages("tsx")
         self.write({"package.json": '{"type": "module"}',
                     "node_modules/server-only/index.js": 'throw new Error("not in a client");',
                     "jobs.ts": 'import "server-only"; export * from "./jobs.mjs";'})
-        self.assertEqual(self.ask("jobs.ts")[0], 1)
+        self.assertEqual(self.run_ask_job("jobs.ts")[0], 1)
 
     def test_jsx_needs_no_import_of_react(self):
         self.cluster.start_broker()
-        self.link("tsx", "react")
+        self.link_packages("tsx", "react")
         component = "export const element = <>{[<p key='k'>hello</p>]}</>;"
         self.write({
             "base.json": '{"compilerOptions": {"jsx": "preserve"}}',
@@ -268,17 +269,17 @@ class Command(Case):
                 "[isValidElement(element), element.props.children[0].key])",
                 "import { isValidElement } from 'react';")})
         self.project /= "app"
-        self.assertEqual(self.ask("jobs.ts")[0], [[True, "k"]] * 3)
+        self.assertEqual(self.run_ask_job("jobs.ts")[0], [[True, "k"]] * 3)
         self.write({
             "../base.json": '{"compilerOptions": {"jsx": "preserve", "jsxImportSource": "mine"}}',
             "node_modules/mine/index.js": "exports.createElement = (type) => 'my ' + type;",
             "node_modules/mine/jsx-runtime.js": "exports.Fragment = 'fragment';",
             "jobs.tsx": job_file("[<p />, <></>]")})
-        self.assertEqual(self.ask("jobs.tsx")[0], ["my p", "my fragment"])
+        self.assertEqual(self.run_ask_job("jobs.tsx")[0], ["my p", "my fragment"])
 
     def test_decorator_metadata_needs_compiled_files(self):
         self.cluster.start_broker()
-        self.link("tsx")
+        self.link_packages("tsx")
         self.write({
             "node_modules/shared/tsconfig.json":
                 '{"compilerOptions": {"emitDecoratorMetadata": true, /* "x": 1 */},} // why',
@@ -289,7 +290,7 @@ class Command(Case):
                                       ("shared", "dist/jobs.mjs", 0)):
             with self.subTest(bases=bases, file=file):
                 self.write({"tsconfig.json": json.dumps({"extends": bases})})
-                result, log = self.ask(file)
+                result, log = self.run_ask_job(file)
                 self.assertEqual((result, log.count("emitDecoratorMetadata")), (1, warnings))
 
     def test_env_files_are_read_as_the_application_reads_them(self):
@@ -299,18 +300,18 @@ class Command(Case):
             "jobs.mjs": job_file(f"Array.from(Array({len(PASSWORDS)}), "
                                  "(_, i) => process.env[`P${i}`])")})
         with_dotenv, with_next = map(list, zip(*PASSWORDS.values()))
-        values, log = self.ask("jobs.mjs")
+        values, log = self.run_ask_job("jobs.mjs")
         self.assertEqual(values, with_dotenv)
         self.assertEqual(log.count("single quotes"), 1)
         self.assertRegex(log, r"\bQ\b.*single quotes")
         self.assertNotIn("sword", log)
         self.write({"package.json": '{"dependencies": {"next": "16"}}'})
-        values, log = self.ask("jobs.mjs")
+        values, log = self.run_ask_job("jobs.mjs")
         self.assertEqual(values, with_next)
         self.assertNotIn("single quotes", log)
 
     def check_debugger(self, *options, **environment):
-        """Returns the address at which the handlers have a debugger, before and after a reload."""
+        """Returns the address of the handlers' debugger, and checks that a reload keeps it."""
         def save(version):
             self.write({"jobs.mjs": job_file(f"url() && [{version}, new URL(url()).host]",
                                              'import { url } from "node:inspector";')})
@@ -328,12 +329,13 @@ class Command(Case):
         address = f"127.0.0.1:{port}"
         self.assertEqual(self.check_debugger(f"--inspect={port}"), address)
         self.assertEqual(self.check_debugger(NODE_OPTIONS=f"--inspect={address}"), address)
-        with socket.create_server(("127.0.0.1", port)):  # as npm does, which is Node.js, too
+        # The port is taken, as it is by npm, which is a Node.js process too.
+        with socket.create_server(("127.0.0.1", port)):
             self.assertNotEqual(self.check_debugger(NODE_OPTIONS=f"--inspect={port}"), address)
 
     def enter_workspace(self):
         self.write(WORKSPACE)
-        self.link()
+        self.link_packages()
         for name in "prices", "unbuilt":
             (self.project / "node_modules" / name).symlink_to(f"../packages/{name}")
         self.project /= "app"
@@ -347,7 +349,8 @@ class Command(Case):
         for count, (name, text) in enumerate(changes.items(), 1):
             self.write({name: text})
             wait_for(lambda count=count: total() == count, f"the new {name}")
-        for line in (1, 2):  # the second save may come before dev has read of the new file
+        # The second save may come before `muster dev` has learned of the new file.
+        for line in (1, 2):
             self.write({"../packages/new.cjs": "\n" * (line - 1) + "module.exports = {;",
                         "../packages/early.mjs": 'export { default } from "./new.cjs";'})
             self.wait_output(dev, f"new.cjs:{line}")
@@ -362,7 +365,7 @@ class Command(Case):
         self.kill(dev)
 
     def test_dev_reloads_for_every_imported_file(self):
-        self.link("tsx")
+        self.link_packages("tsx")
         self.enter_workspace()
         dev = self.start("dev", "jobs.mjs", "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
@@ -401,7 +404,7 @@ class Command(Case):
                 urllib.request.urlopen(f"{url}/v1/jobs", b'{"kind": "ask"}', timeout=40).close()
             wait_for(lambda: steps.read_text() == "begun", "the job has begun")
             self.signal_all(signal.SIGTERM)
-            if command != "dev":  # which does not say it
+            if command != "dev":  # `muster dev` does not print this line.
                 self.wait_output(program, "1 running job to finish")
             return program
 

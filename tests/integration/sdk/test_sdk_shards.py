@@ -10,7 +10,7 @@ from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
 class ShardAway(ShardsCase):
-    def clients(self, timeout):
+    def start_clients(self, timeout):
         return {language: peers.Client(self.cluster, [subject, "client", timeout],
                                        MUSTER_URL=self.url)
                 for language, subject in SUBJECTS.items()}
@@ -28,7 +28,7 @@ class ShardAway(ShardsCase):
     def test_plain_jobs_go_to_the_others_once(self):
         self.start_web()
         self.kill(0, 1)
-        for language, client in self.clients("20s").items():
+        for language, client in self.start_clients("20s").items():
             with self.subTest(language):
                 single = [client.begin("submit", kind="echo", args=[language, n])
                           for n in range(30)]
@@ -47,7 +47,7 @@ class ShardAway(ShardsCase):
         self.start_web()
         key = self.key_of(0)
         self.kill(0)
-        for language, client in self.clients("2s").items():
+        for language, client in self.start_clients("2s").items():
             asked = [client.begin("submit", kind="echo", args=[language, 0], options=options)
                      for options in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
             for told in map(client.answer, asked):
@@ -55,12 +55,13 @@ class ShardAway(ShardsCase):
                                  ("shard_away", False), language)
 
     def test_no_job_waits_for_those_of_another_shard(self):
-        """Those that wait fill more than a request, and keep their order."""
+        """Jobs for other shards do not wait for those of the missing shard, which fill more than
+        one request and keep their order."""
         self.start_web()
         key = self.key_of(0)
         self.kill(0)
         waiting = {}
-        for language, client in self.clients("5m").items():
+        for language, client in self.start_clients("5m").items():
             group = client.begin("submit_many", kind="echo",
                                  args=[[language, n] for n in range(1500)],
                                  options={"group_key": language, "ordered": True})
@@ -81,7 +82,7 @@ class ShardAway(ShardsCase):
     def test_a_key_of_many_stops_no_later_request(self):
         self.start_web()
         self.kill(1)
-        for language, client in self.clients("2s").items():
+        for language, client in self.start_clients("2s").items():
             told = client.ask("submit_many", kind="echo", args=list(range(3000)),
                               options={"idempotency_key": language})
             self.assertGreater(sum("id" in one for one in told[2000:]), 500, language)
@@ -94,25 +95,26 @@ class ShardAway(ShardsCase):
         key = self.key_of(1)
         wait_for(lambda: self.ask("POST", "/v1/jobs", {"kind": "probe", "idempotency_key": key})
                  .status < 300, "muster web has found the broker")
-        for language, client in self.clients("5m").items():
+        for language, client in self.start_clients("5m").items():
             client.submit("echo", {})
             self.brokers[1].signal(signal.SIGSTOP)
             many = client.begin("submit_many", kind="echo", args=[[language, n] for n in range(90)])
             wait_for(lambda: [language] in [args[:1] for args in self.stored(0) if args], "a part")
             self.brokers[1].kill()
             self.await_away(key)
-            for _ in range(30):  # meanwhile, the others are retried
+            for _ in range(30):  # Meanwhile, the library retries the jobs in doubt.
                 client.submit("echo", {})
             self.start_shard(1)
             self.assertEqual({shard_of(one["id"]) for one in client.answer(many)}, {0, 1, 2})
             self.assertEqual(self.all_stored(language), list(range(90)), language)
 
     def begin_at_a_hung_shard(self, shard, begin):
-        """Calls `begin` for each library, before muster web knows that the broker is away."""
+        """Calls `begin` for each library while the shard's broker hangs, before muster web has
+        noticed."""
         self.start_web("--timeout=300ms")
         job = {"kind": "probe", "idempotency_key": self.key_of(shard)}
         wait_for(lambda: self.ask("POST", "/v1/jobs", job).status < 300, "the broker is found")
-        clients = self.clients("3s")
+        clients = self.start_clients("3s")
         for client in clients.values():
             client.submit("echo", {})
         self.brokers[shard].signal(signal.SIGSTOP)
@@ -134,7 +136,8 @@ class ShardAway(ShardsCase):
                                   if not results[n]["thrown"]["may_exist"]], [])
 
     def test_no_job_of_a_group_overtakes_one_in_doubt(self):
-        """Their broker is back while the rest of the call is sent."""
+        """A group's later jobs do not overtake one in doubt, even if their broker returns while the
+        rest of the call is being sent."""
         calls = self.begin_at_a_hung_shard(0, lambda language, client: client.begin(
             "submit_mixed", kind="echo",
             args=[[[language, n], {"group_key": language} if n % 10 == 0 else {}]

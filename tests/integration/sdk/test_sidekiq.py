@@ -1,4 +1,5 @@
-"""Leaving a real Sidekiq and Redis: muster-from-sidekiq, and docs/moving/sidekiq.md."""
+"""Tests moving from a real Sidekiq and Redis, with muster-from-sidekiq and
+docs/moving/sidekiq.md."""
 import datetime
 import json
 import pathlib
@@ -55,28 +56,28 @@ class Leaving(WebCase):
         return self.cluster.start(f"step{self.cluster.started}", command,
                                   {**self.environment, **more}, cwd=self.folder)
 
-    def finish(self, *command: Any, status: int = 0, **more: str) -> str:
+    def run_to_end(self, *command: Any, status: int = 0, **more: str) -> str:
         program = self.start(*command, **more)
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.out() + program.log()
 
     def fail_in_sidekiq(self) -> None:
-        self.finish("ruby", JOBS, "failing")
+        self.run_to_end("ruby", JOBS, "failing")
         sidekiq = self.start(*SIDEKIQ, "-r", JOBS)
         wait_for(lambda: all(self.redis("exists", key) for key in ("retry", "dead", "processes")),
                  lambda: f"both have failed: {sidekiq.out()}{sidekiq.log()}")
-        self.assertIn("Sidekiq is running", self.finish(*SCRIPT, status=1))
+        self.assertIn("Sidekiq is running", self.run_to_end(*SCRIPT, status=1))
         self.assertEqual(sidekiq.stop(), 0)
 
-    def leave(self, kills: int, newer: bool) -> None:
+    def migrate_from_sidekiq(self, kills: int, newer: bool) -> None:
         self.start_redis("sidekiq", newer=newer)
         self.fail_in_sidekiq()
         count = PAGE * (kills + 1)
-        self.finish("ruby", JOBS, "others", str(count))
+        self.run_to_end("ruby", JOBS, "others", str(count))
         self.web.stop()
-        self.start_web("--tokens", self.tokens())
+        self.start_web("--tokens", self.make_tokens_file())
         self.environment["MUSTER_URL"] = self.url
-        self.assertIn("was not stored", self.finish(*SCRIPT, status=1))
+        self.assertIn("was not stored", self.run_to_end(*SCRIPT, status=1))
         self.assertEqual(self.redis("llen", "queue:mail"), count + 2)
         self.environment["MUSTER_TOKEN"] = self.token
         for _ in range(kills):
@@ -84,16 +85,16 @@ class Leaving(WebCase):
             wait_for(lambda: self.redis("llen", "queue:mail") < before or not script.alive(),
                      "it has begun to remove jobs")
             script.kill()
-        self.assertIn("3 could not be moved", self.finish(*SCRIPT, status=1))
-        self.assertIn("0 moved, 1 dead in dead.ndjson, 3 could", self.finish(*SCRIPT, status=1))
+        self.assertIn("3 could not be moved", self.run_to_end(*SCRIPT, status=1))
+        self.assertIn("0 moved, 1 dead in dead.ndjson, 3 could", self.run_to_end(*SCRIPT, status=1))
         self.assertEqual([self.redis("llen", "queue:mail"), self.redis("llen", "queue:no name"),
                           self.redis("exists", "retry", "schedule")], [2, 1, 0])
         self.check_moved(count)
 
-    def tokens(self) -> pathlib.Path:
+    def make_tokens_file(self) -> pathlib.Path:
         path = self.folder / "tokens"
-        self.token = self.finish(rails.LIBRARY / "exe/muster", "web", "token", "shop", "--role",
-                                 "submit", "--tokens", path).split()[0]
+        self.token = self.run_to_end(rails.LIBRARY / "exe/muster", "web", "token", "shop", "--role",
+                                     "submit", "--tokens", path).split()[0]
         return path
 
     def check_moved(self, count: int) -> None:
@@ -115,17 +116,17 @@ class Leaving(WebCase):
         self.assertEqual(self.show(dead["id"])["args"], ["dead ✝"])
 
     def test_debians_sidekiq_with_kills(self) -> None:
-        self.leave(KILLS, newer=False)
+        self.migrate_from_sidekiq(KILLS, newer=False)
 
     def test_sidekiq_7(self) -> None:
-        self.leave(0, newer=True)
+        self.migrate_from_sidekiq(0, newer=True)
 
     def save(self, name: str, text: str) -> None:
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_text(text + "\n")
 
     def ruby(self, code: str) -> None:
-        self.finish("bundle", "exec", "ruby", "-r./config/environment", "-e", code)
+        self.run_to_end("bundle", "exec", "ruby", "-r./config/environment", "-e", code)
 
     def test_the_pages(self) -> None:
         self.start_redis(*GEMS, "bundler")
@@ -138,7 +139,7 @@ class Leaving(WebCase):
         for name, text in APPLICATION.items():
             self.save(name, text)
         self.environment["GEM_HOME"] = str(self.cluster.folder / "gems")
-        self.finish("bundle", "install", "--local")
+        self.run_to_end("bundle", "install", "--local")
         settings = (self.folder / "config/environment.rb").read_text().replace(
             'require "muster-jobs"', 'require "sidekiq"\nrequire "muster-jobs"')
         adapter = block("queue_adapter").strip()
@@ -154,7 +155,8 @@ class Leaving(WebCase):
         self.save("config/schedule.yml", block("class: ReportJob"))
         dev = self.start(*shlex.split(block("muster dev")), "--listen=127.0.0.1:0")
         url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
-        self.assertIn("3 moved, 0 dead", self.finish(*shlex.split(block("muster-from-sidekiq"))))
+        self.assertIn("3 moved, 0 dead",
+                      self.run_to_end(*shlex.split(block("muster-from-sidekiq"))))
         self.ruby(block("YAML.load_file") + block("module LooseArgs") + """
             Muster.fake do |jobs|
               WelcomeJob.set(queue: "other").perform_in(5, { a: :b })

@@ -33,7 +33,7 @@ CAPTURE_CONSOLE = """import * as Sentry from "@sentry/node";
 Sentry.init({ integrations: [Sentry.captureConsoleIntegration({ levels: ["error"] })] });
 """
 BOTH = 'Sentry.addIntegration(Sentry.captureConsoleIntegration({ levels: ["error"] }));'
-# For the test: SIGHUP ends the process, but only when Sentry has sent all that it has.
+# Added for the test: SIGHUP ends the process, after Sentry has sent all its events.
 FOR_TEST = """export const { setTag } = Sentry;
 process.on("SIGHUP", () => Sentry.flush().then(() => process.exit()));"""
 POOL = """console.log("opened");
@@ -61,8 +61,9 @@ class SentryServer(http.server.BaseHTTPRequestHandler):
 
 
 class Library(WebCase):
-    broker_first = False  # no worker of --exec
-    settings = {"heartbeat": "5s", "lease": "60s"}  # a browser takes the processors for a while
+    broker_first = False  # This test starts no worker with --exec.
+    # A browser can keep the processors busy for a while.
+    settings = {"heartbeat": "5s", "lease": "60s"}
 
     @classmethod
     def setUpClass(cls):
@@ -84,8 +85,8 @@ class Library(WebCase):
         return self.cluster.start_worker(f"--app=exec node {self.project}/jobs.js", slots=slots,
                                          environment={"API_KEY": SECRET, **environment})
 
-    def handlers(self):
-        """The ID of the process of the handlers."""
+    def handlers_pid(self):
+        """Returns the ID of the process that runs the handlers."""
         pid, = (pid for pid, command in marked(self.cluster.marker) if command.startswith("node "))
         return pid
 
@@ -93,69 +94,69 @@ class Library(WebCase):
         return self.post("/v1/jobs", {"kind": kind, "args": args or {}, "max_attempts": 1,
                                       **options}, 201)
 
-    def ended(self, job):
+    def wait_for_end(self, job):
         return self.get(f"/v1/jobs/{job['id']}?wait=50s")
 
-    def begun(self, kind, args, **options):
+    def start_and_wait_for_progress(self, kind, args, **options):
         job = self.send(kind, args, **options)
         wait_for(lambda: self.get(f"/v1/jobs/{job['id']}")["progress"], f"{kind} has begun")
         return job
 
     def cancel(self, job):
         self.assertLess(self.ask("POST", f"/v1/jobs/{job['id']}/cancel").status, 300)
-        self.assertEqual(self.ended(job)["state"], "cancelled")
+        self.assertEqual(self.wait_for_end(job)["state"], "cancelled")
 
     def test_console_context_and_children(self):
         worker = self.start_worker()
         with self.subTest("wrappers of the console"):
-            job = self.ended(self.send("warn"))
+            job = self.wait_for_end(self.send("warn"))
             self.assertEqual(job["result"], ["after: a line", "before: a line"])
             self.assertEqual(job["attempts"][0]["log"], "a line\na group\n")
             self.assertEqual(worker.log().count("a line\n"), 1)
         with self.subTest("AsyncLocalStorage"):
-            self.cancel(self.begun("tenant", {"name": "acme"}))
-            job = self.ended(self.send("tenant"))
+            self.cancel(self.start_and_wait_for_progress("tenant", {"name": "acme"}))
+            job = self.wait_for_end(self.send("tenant"))
             self.assertEqual((job["state"], job["result"]), ("completed", None))
         with self.subTest("children that log, and that SIGTERM ends"):
-            self.assertEqual(self.ended(self.send("children"))["result"], "SIGTERM")
+            self.assertEqual(self.wait_for_end(self.send("children"))["result"], "SIGTERM")
 
     def test_logs_lack_what_is_attached_to_an_error(self):
         worker = self.start_worker(slots=1)
         for kind in "throw", "forget", "crash", "rethrow":
             with self.subTest(kind):
-                job = self.ended(self.send(kind, {"message": "refused"}))
+                job = self.wait_for_end(self.send(kind, {"message": "refused"}))
                 self.assertRegex(job["attempts"][0]["log"], r"(?s)TypeError: refused\n +at .*"
                                  r"jobs\.js.*\nCaused by RangeError: the cause of .*\n")
                 self.assertNotIn(SECRET, json.dumps(job))
                 self.assertIn("uncaught exception: TypeError" if kind == "crash" else
                               f"job {job['id']} ({kind}) failed in attempt 1: TypeError",
                               worker.log())
-                if kind != "rethrow":  # which prints the whole error itself
+                if kind != "rethrow":  # The handler `rethrow` prints the whole error itself.
                     self.assertNotIn(SECRET, worker.log())
 
     def test_sigterm_cuts_no_job(self):
         worker = self.start_worker()
-        job = self.begun("hold", {"file": self.gate})
-        os.kill(self.handlers(), signal.SIGTERM)
+        job = self.start_and_wait_for_progress("hold", {"file": self.gate})
+        os.kill(self.handlers_pid(), signal.SIGTERM)
         worker.signal(signal.SIGTERM)
         self.cluster.open_gate()
         self.assertEqual(worker.wait(), 0)
-        self.assertEqual([attempt["outcome"] for attempt in self.ended(job)["attempts"]],
+        self.assertEqual([attempt["outcome"] for attempt in self.wait_for_end(job)["attempts"]],
                          ["completed"])
 
     def test_shutdown_handlers_run_after_the_last_job(self):
         (self.project / "pool.js").write_text(POOL)
         worker = self.start_worker(SETUP="./pool.js")
-        job = self.begun("hold", {"file": self.gate})
-        os.kill(self.handlers(), signal.SIGTERM)
+        job = self.start_and_wait_for_progress("hold", {"file": self.gate})
+        os.kill(self.handlers_pid(), signal.SIGTERM)
         wait_for(lambda: worker.out().count("opened") == 2, "another process has started")
-        self.assertEqual(self.ended(self.send("warn"))["state"], "completed")
+        self.assertEqual(self.wait_for_end(self.send("warn"))["state"], "completed")
         self.assertNotIn("closed", worker.out())
         self.cluster.open_gate()
-        self.assertEqual([attempt["outcome"] for attempt in self.ended(job)["attempts"]],
+        self.assertEqual([attempt["outcome"] for attempt in self.wait_for_end(job)["attempts"]],
                          ["completed"])
         wait_for(lambda: "closed" in worker.out(), "the old process has closed its pool")
-        self.assertEqual(worker.stop(), 0)  # which sends no signal to the handlers
+        self.assertEqual(worker.stop(), 0)  # Stopping the worker sends no signal to the handlers.
         self.assertEqual(worker.out().count("closed by SIGTERM"), 2)
 
     def test_new_args_wait_for_new_code(self):
@@ -167,7 +168,7 @@ class Library(WebCase):
             self.assertEqual(error["code"], "invalid_args")
         old.stop()
         self.start_worker(LANGUAGES="en,de")
-        self.assertEqual([self.ended(job)["state"] for job in jobs], ["completed"] * 2)
+        self.assertEqual([self.wait_for_end(job)["state"] for job in jobs], ["completed"] * 2)
 
     def test_the_guides_keys_for_job_ids(self):
         guide = (sdk.TOP / "docs/moving/bullmq.md").read_text(encoding="utf-8")
@@ -176,7 +177,7 @@ class Library(WebCase):
                          [(True, "uniqueKey"), (False, "idempotencyKey")])
         self.start_worker()
         unique = {"unique_key": "k", "unique_until": "ended"}
-        job = self.begun("hold", {"file": self.gate}, **unique)
+        job = self.start_and_wait_for_progress("hold", {"file": self.gate}, **unique)
         self.assertEqual(self.post("/v1/jobs", {"kind": "hold", **unique})["id"], job["id"])
         self.cancel(job)
         self.assertFalse(self.send("hold", {"file": self.gate}, **unique)["duplicate"])
@@ -208,15 +209,15 @@ class Library(WebCase):
 
     def fail_in_every_way(self, **environment):
         worker = self.start_worker(**environment)
-        self.ended(self.send("throw", {"message": "tagged", "tag": "own"}))
+        self.wait_for_end(self.send("throw", {"message": "tagged", "tag": "own"}))
         jobs = [self.send(kind, {"message": kind}) for kind in ("throw", "forget", "rethrow")]
         jobs += [self.send("verdict", {"name": name, "text": text}) for name, text in
                  (("Park", "parked"), ("Snooze", "1ms"), ("Hold", "1ms"), ("Discard", ""))]
         jobs.append(self.send("hold", {"file": self.gate}, run_timeout="50ms"))
-        self.assertEqual([self.ended(job)["state"] for job in jobs],
+        self.assertEqual([self.wait_for_end(job)["state"] for job in jobs],
                          ["parked"] * 4 + ["completed"] * 2 + ["cancelled", "parked"])
-        self.cancel(self.begun("hold", {"file": self.gate}))
-        pid = self.handlers()
+        self.cancel(self.start_and_wait_for_progress("hold", {"file": self.gate}))
+        pid = self.handlers_pid()
         os.kill(pid, signal.SIGHUP)
         wait_for(lambda: pid not in dict(marked(self.cluster.marker)), "Sentry has sent all")
         worker.stop()

@@ -1,5 +1,5 @@
-"""The broker gets another key, as docs/security.md says, while jobs run: nobody loses it, nothing
-is lost, and nothing runs twice."""
+"""Replaces the broker's key as docs/security.md describes, while jobs run. No peer may be locked
+out, no job lost, and none run twice."""
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import wait_for
@@ -16,23 +16,23 @@ class Change(KeyCase):
         self.server_keys = self.cluster.folder / "broker.pub"
         self.server_keys.write_text(f"{self.keys.broker.line}\n")
 
-    def known_as(self, key):
+    def environment_for_key(self, key):
         return {"MUSTER_KEY": str(key.path), "MUSTER_SERVER_KEY": str(self.server_keys)}
 
     def start_one(self, name):
         return self.cluster.start_worker(name=name, kinds=GATE, queues=[name],
-                                         environment=self.known_as(self.worker))
+                                         environment=self.environment_for_key(self.worker))
 
     def submit_to(self, queue):
         job = self.muster("submit", "gate", "--queue", queue,
-                          environment=self.known_as(self.ann)).out.strip()
+                          environment=self.environment_for_key(self.ann)).out.strip()
         self.wait_handled("start", job)
         return job
 
     def test_while_jobs_run(self):
         first = self.start_one("a")
         jobs = [self.submit_to("a")]
-        # 1. Both keys, to every peer, which is started anew: workers end what they run.
+        # 1. Give both keys to every peer, and restart it. Workers finish their running jobs.
         new = self.keys.make("broker-2027", "broker")
         with self.server_keys.open("a") as file:
             file.write(f"{new.line}\n")
@@ -42,13 +42,13 @@ class Change(KeyCase):
         self.assertEqual(first.wait(), 0)
         jobs.append(self.submit_to("b"))
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "job",
-                                            environment=self.known_as(self.viewer))
+                                            environment=self.environment_for_key(self.viewer))
         wait_for(lambda: "snapshot" in monitor.out(), "the monitor")
         waiting = self.cluster.start_muster("wait", "--json", "wait", *jobs,
-                                            environment=self.known_as(self.ann))
-        # 2. The broker, with its new key.
+                                            environment=self.environment_for_key(self.ann))
+        # 2. Restart the broker with its new key.
         self.cluster.broker.stop()
-        self.cluster.key.server = new.line  # of raw peers
+        self.cluster.key.server = new.line  # This is the key that raw peers expect.
         self.cluster.start_broker(key=new.path)
         self.cluster.open_gate("b")
         self.assertEqual(waiting.wait(), 0, waiting.log())
@@ -57,9 +57,9 @@ class Change(KeyCase):
             self.assertEqual((job["state"], job["losses"], len(job["attempts"])),
                              ("completed", 0, 1), job)
         wait_for(lambda: monitor.out().count('"snapshot"') == 2, "the monitor, again")
-        # 3. The old key goes.
+        # 3. Remove the old key from the peers.
         self.server_keys.write_text(f"{new.line}\n")
-        self.muster("list", environment=self.known_as(self.ann))
+        self.muster("list", environment=self.environment_for_key(self.ann))
         self.assertEqual(second.stop(), 0)
 
 

@@ -1,4 +1,4 @@
-"""Who may what in muster web, over real connections: each row of routes.def, asked by everybody."""
+"""Tests who may do what in muster web: each route of routes.def is called with each role."""
 import http.client
 import json
 import signal
@@ -13,18 +13,18 @@ from lib.web_access import ROLES, TokenCase, rights, watch_token
 JOB = "0000000000001"
 
 
-def calls():
-    """(method, path with names in their places, right, parameters)"""
+def sample_requests():
+    """Yields each route as (method, path with sample values filled in, right, parameters)."""
     for _, method, path, right, _, params in routes():
         yield method, path.replace("{ID}", JOB).replace("{NAME}", "some"), right, params
 
 
 class Roles(TokenCase):
-    settings = {"heartbeat": "20s", "lease": "60s"}  # so that nobody takes the broker for dead
+    settings = {"heartbeat": "20s", "lease": "60s"}  # A frozen broker must not count as dead.
     flags = ("--timeout=50s",)
 
-    def asked(self, path, who):
-        """(address, headers) of somebody"""
+    def request_as(self, path, who):
+        """Returns the (path, headers) with which `who` calls this path."""
         if who in ROLES:
             return path, self.by(who)
         subject = "some" if path.startswith("/v1/batches/") else 1
@@ -33,10 +33,10 @@ class Roles(TokenCase):
 
     def test_each_route_for_everybody(self):
         table = rights()
-        for method, path, right, params in calls():
+        for method, path, right, params in sample_requests():
             for who in ("anyone", "watch", *ROLES):
                 with self.subTest(f"{method} {path} by {who}"):
-                    status, headers, text = self.first(method, *self.asked(path, who))
+                    status, headers, text = self.first(method, *self.request_as(path, who))
                     if who == "watch" and right == "ANYONE":
                         self.assertEqual(status, 400, "there is no such parameter")
                     elif who in table[right]:
@@ -48,8 +48,8 @@ class Roles(TokenCase):
             self.assertEqual("token" in params, right == "WATCH", path)
 
     def test_orders_are_logged(self):
-        """By whom; and no token is."""
-        for method, path, right, _ in calls():
+        """The audit log names who gave each order, and never contains a token's secret."""
+        for method, path, right, _ in sample_requests():
             if right in ("ORDER", "SCHEDULE", "OPERATE"):
                 self.first(method, path, self.by("operate"))
                 self.assertIn(f'audit: order token=operate order="{method} {path}"', self.web.log())
@@ -82,14 +82,15 @@ class Roles(TokenCase):
         wait_for(lambda: "tokens reloaded" in self.web.log(), "it is revoked")
 
     def test_what_lasts_ends_with_its_token(self):
-        """A stream; and an upload, which is told what became of it."""
+        """Revoking a token ends its event stream and its upload. The upload's answer says what
+        became of its jobs."""
         reader = Reader(self, "/v1/events", headers=self.by("submit"))
         self.cluster.broker.signal(signal.SIGSTOP)
         line = b'{"kind":"none"}\n'
         upload = self.raw(f"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
                           f"Authorization: Bearer {self.tokens['submit']}\r\n"
                           f"Content-Length: {3 * len(line)}\r\n\r\n".encode() + line)
-        self.get("/healthz")  # by then the first job is on its way
+        self.get("/healthz")  # After this round trip, the first job has been sent.
         self.revoke("submit")
         reader.wait_end()
         upload.sendall(2 * line)
@@ -102,16 +103,18 @@ class Roles(TokenCase):
         self.assertIn("from this line on", refused["error"]["message"])
 
     def test_waiting_ends_with_its_token(self):
-        """Nobody is told of a job that has ended after that."""
+        """A request that waits for a job gets no result if its token is revoked before the job
+        ends."""
         job = self.post("/v1/jobs", {"kind": "hold"}, 201, **self.by("submit"))["id"]
         self.connection.request("GET", f"/v1/jobs/{job}?wait=1m", headers=self.by("read"))
-        self.first("GET", "/healthz")  # by then it waits
+        self.first("GET", "/healthz")  # After this round trip, the request is waiting.
         self.revoke("read")
         self.cluster.open_gate()
         self.refused(Answer(self.connection.getresponse()), 403, "denied")
 
     def test_long_orders_end_with_their_token(self):
-        """An order for many jobs goes slice by slice: what was done is told."""
+        """An order for many jobs runs in slices. If its token is revoked midway, the answer says
+        how much was done."""
         later = '{"kind":"none","delay":"1h"}\n' * 5000
         self.ask("POST", "/v1/jobs/bulk", later, **self.by("operate"))
         self.cluster.broker.signal(signal.SIGSTOP)
@@ -123,7 +126,7 @@ class Roles(TokenCase):
                      "repeat the call for the rest")
 
     def test_a_browser(self):
-        """A cookie for a token, which holds after a restart, too."""
+        """A browser exchanges its token for a cookie, which stays valid after a restart."""
         answer = self.ask("POST", "/v1/session", **self.by("operate"))
         self.assertEqual(answer.json(), {"name": "operate", "role": "operate", "queues": [],
                                          "schedules": []})
@@ -136,7 +139,7 @@ class Roles(TokenCase):
         self.start_web(f"--listen=127.0.0.1:{self.port}")
         sent = {"Cookie": cookie.split(";")[0]}
         self.get("/v1/queues", **sent)
-        # whatever changes something has to come from our own page
+        # With a cookie, a request that changes something must come from muster's own page.
         ours = {**sent, "Origin": self.url, "Sec-Fetch-Site": "same-origin"}
         order = "/v1/jobs/cancel?all=true"
         self.post(order, status=403, **sent)
@@ -147,7 +150,8 @@ class Roles(TokenCase):
         self.assertIn("Max-Age=0", ended.headers["Set-Cookie"])
 
     def test_two_at_one_host(self):
-        """A browser sends each the cookies of both: who signs in to one stays where he was."""
+        """A browser sends the cookies of both servers on a host to each. Signing in to one must not
+        sign the user out of the other."""
         def sign_in(**sent):
             answer = self.ask("POST", "/v1/session", **self.by("operate"), **sent)
             return answer.headers["Set-Cookie"].split(";")[0]
@@ -166,7 +170,7 @@ class Roles(TokenCase):
 
 
 class Reach(TokenCase):
-    """Tokens for some queues or schedules."""
+    """Tests tokens that are limited to some queues or schedules."""
 
     def setUp(self):
         super().setUp()
@@ -189,7 +193,8 @@ class Reach(TokenCase):
         self.post("/v1/jobs", {"kind": "none", "queue": "other", "args": "secret"}, 201,
                   **self.by("submit"))
         self.assertEqual(self.get("/v1/jobs?text=secret&limit=1", **shop),
-                         {"jobs": [], "next": None, "looked_to": None})  # not even that it is there
+                         # The token does not even learn that the job exists.
+                         {"jobs": [], "next": None, "looked_to": None})
         self.post("/v1/jobs/cancel?all=true", status=403, **shop)
         self.post("/v1/jobs/cancel?queue=other", status=403, **shop)
         self.post("/v1/jobs/cancel?queue=", status=400, **shop)
@@ -197,8 +202,8 @@ class Reach(TokenCase):
         self.assertEqual(self.post("/v1/jobs/cancel?queue=shop.a", **shop)["cancelled"], 1)
 
     def test_events_while_the_broker_is_away(self):
-        """They wait for it, as for others. Then a job of other queues is as one that is not there,
-        whether somebody else follows it or not."""
+        """A limited token's streams wait for the broker like any other. A job of another queue then
+        looks missing, whether or not somebody else follows it."""
         follower = Reader(self, f"/v1/jobs/{self.jobs['other']}/events", headers=self.by("read"))
         follower.wait(lambda r: r.of("state"))
         self.cluster.broker.kill()
@@ -256,7 +261,7 @@ class Reach(TokenCase):
         self.get("/v1/jobs", 403, **cron)
 
     def test_watch_token(self):
-        """For one job, from a page of any site, and without what concerns nobody else."""
+        """A watch token shows one job, to a page of any site, and without its private fields."""
         made = self.post("/v1/jobs", {"kind": "good", "args": {"secret": 1}}, 201,
                          **self.by("submit"))
         path = f"/v1/jobs/{made['id']}?wait=30s&token="
@@ -272,7 +277,8 @@ class Reach(TokenCase):
                          (401, "*"))
 
     def test_events(self):
-        """Of its queues alone; of its job, without what concerns nobody else."""
+        """A limited token gets only its queues' events. A watch token gets its job's events,
+        without the private fields."""
         made = self.post("/v1/jobs", {"kind": "none", "queue": "shop.b"}, 201, **self.by("shop"))
         stream = f"/v1/jobs/{made['id']}/events?token={made['watch_token']}"
         self.get(f"{stream}&log=1", 403)
@@ -292,8 +298,9 @@ class Reach(TokenCase):
 
 class Start(WebCase):
     def test_this_machine_alone(self):
-        """Without tokens: under no other name, and from no page of others."""
-        for method, path, _, _ in calls():
+        """Without tokens, muster web refuses other host names, and requests from other sites'
+        pages."""
+        for method, path, _, _ in sample_requests():
             with self.subTest(f"{method} {path}"):
                 self.assertNotIn(self.first(method, path)[0], (401, 403))
                 self.assertEqual(self.ask(method, path, Host="elsewhere.example").status, 421)
@@ -302,7 +309,7 @@ class Start(WebCase):
                     self.assertEqual(answer.status, 403)
 
     def test_a_page_is_tried(self):
-        """A watch token does here what it will do where tokens are needed."""
+        """A watch token works without --tokens too, so that a page can be tried in development."""
         made = self.post("/v1/jobs", {"kind": "good"}, 201)
         path = f"/v1/jobs/{made['id']}?token={made['watch_token']}"
         answer = self.ask("GET", path, Origin="http://localhost:3000")
@@ -316,8 +323,8 @@ class Start(WebCase):
         self.refused(self.ask("GET", path), 401, "denied", "started again", "--tokens")
 
     def test_refused(self):
-        """Beyond this machine only with tokens. The address is one for examples, which no machine
-        has; and it is asked about before it is bound."""
+        """muster web refuses to serve other machines without tokens. The address here is reserved
+        for examples, and the check comes before the bind."""
         for flag, said in (("--listen=192.0.2.1:*", "serving other machines"),
                            ("--public-url=https://jobs.example", "which needs tokens"),
                            ("--public-url=jobs.example", "not an address such as"),

@@ -1,5 +1,5 @@
-"""openapi.json has each call of routes.def, and each call answers as it says there: to programs, to
-curl, and to pages in a browser."""
+"""Checks that openapi.json has each call of routes.def, and that each call answers as described
+there: to programs, to curl, and to pages in a browser."""
 import email
 import io
 import json
@@ -21,12 +21,12 @@ API = json.loads((SOURCE / "openapi.json").read_text(encoding="utf-8"))
 
 
 def operations():
-    """{operation: (method, path, operation object)}"""
+    """Returns the calls of openapi.json as {operation ID: (method, path, operation object)}."""
     return {operation["operationId"]: (method.upper(), path, operation)
             for path, methods in API["paths"].items() for method, operation in methods.items()}
 
 
-def resolved(part):
+def resolve_refs(part):
     while "$ref" in part:
         found = API
         for key in part["$ref"].split("/")[1:]:
@@ -36,7 +36,7 @@ def resolved(part):
 
 
 class Told(Answer):
-    """An answer that others have read."""
+    """An Answer built from a response that was read elsewhere, such as by curl or a browser."""
 
     def __init__(self, status, headers, body):
         self.status, self.headers, self.body = status, headers, body
@@ -53,12 +53,13 @@ class Api(WebCase):
         jsonschema.Draft202012Validator(schema, resolver=self.resolver).validate(value)
 
     def begin(self, path):
-        """The answer with the first bytes of a stream."""
+        """Returns the answer of a stream, with only its first bytes as the body."""
         status, headers, body = self.first("GET", path)
         return Told(status, headers, body)
 
     def call(self, operation, status, *, body=None, query="", endless=False, **path):
-        """Calls it, and checks the answer against what is said for its status."""
+        """Calls an operation, and checks the answer against the schema in openapi.json for its
+        status."""
         method, address, told = operations()[operation]
         for name, value in path.items():
             address = address.replace(f"{{{name}}}", value)
@@ -66,7 +67,7 @@ class Api(WebCase):
         answer = self.begin(address) if endless else self.ask(method, address, body)
         self.assertEqual(answer.status, status, answer)
         responses = told["responses"]
-        said = resolved(responses.get(str(status), responses["default"]))
+        said = resolve_refs(responses.get(str(status), responses["default"]))
         self.assertIn(answer.type, said["content"], answer)
         schema = said["content"][answer.type]["schema"]
         text = not answer.type.endswith("json")
@@ -77,20 +78,21 @@ class Api(WebCase):
         return answer if lines or text else answer.json()
 
     def test_file(self):
-        """The same calls with the same parameters in both."""
+        """openapi.json and routes.def have the same calls with the same parameters."""
         told = {}
         for operation, (method, path, about) in operations().items():
-            names = [one["name"] for one in map(resolved, about.get("parameters", ()))
+            names = [one["name"] for one in map(resolve_refs, about.get("parameters", ()))
                      if one["in"] == "query"]
             told[operation] = (method, path, sorted(names))
         rows = {row[0]: (row[1], row[2], sorted(row[5])) for row in routes()}
         self.assertEqual(told, rows)
-        for about in resolved(API["components"]["schemas"]).values():
+        for about in resolve_refs(API["components"]["schemas"]).values():
             jsonschema.Draft202012Validator.check_schema(about)
         self.assertEqual(self.get("/v1/openapi.json"), API)
 
     def test_types(self):
-        """Generators make an empty record of an object whose properties are not described."""
+        """Every object describes its properties, because code generators would otherwise make an
+        empty record of it."""
         def untyped(part, place):
             if isinstance(part, dict) and "object" in part.get("type", ()) and not (
                     part.get("properties") or part.get("additionalProperties")):
@@ -116,7 +118,8 @@ class Api(WebCase):
         self.call("jobs", 200, query="?text=good&since=2026-01-01T00:00:00Z&ended=true&limit=1")
         self.call("jobs", 400, query="?until=yesterday")
         line, _ = self.call("bulk", 200, body='{"kind":"good"}\n{"kid":1}\n').lines()
-        for one in (other, line["id"]):  # what has ended cannot be cancelled below
+        # Wait for these jobs to end, so that the cancel below skips them.
+        for one in (other, line["id"]):
             self.call("job", 200, ID=one, query="?wait=30s")
 
         later = self.call("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
@@ -223,7 +226,7 @@ class Api(WebCase):
 
 
 class Printed(io.BytesIO):
-    """What curl -i has printed, as if it came from a socket."""
+    """Wraps the output of `curl -i` so that http.client can parse it like a socket."""
 
     def makefile(self, _):
         return self
@@ -232,23 +235,24 @@ class Printed(io.BytesIO):
 class ByCurl(Api):
     test_file = test_types = None
 
-    def curl(self, *words):
+    def curl_command(self, *words):
         return ["curl", "-qsSiN", "--raw", "--noproxy", "*", *words]
 
     def ask(self, method, path, body=None, **_):
         body = json.dumps(body) if isinstance(body, dict) else body
         words = () if body is None else ("--data-binary", body)
-        done = subprocess.run(self.curl("-X", method, *words, self.url + path), check=True,
+        done = subprocess.run(self.curl_command("-X", method, *words, self.url + path), check=True,
                               capture_output=True, timeout=60)
         response = HTTPResponse(Printed(done.stdout))
         response.begin()
         return Answer(response)
 
     def begin(self, path):
-        with subprocess.Popen(self.curl(self.url + path), stdout=subprocess.PIPE) as running:
+        with subprocess.Popen(self.curl_command(self.url + path),
+                              stdout=subprocess.PIPE) as running:
             head = b"".join(iter(running.stdout.readline, b"\r\n"))
             status, headers = head.decode().split("\r\n", 1)
-            running.stdout.readline()  # the length of the first part
+            running.stdout.readline()  # Skip the length of the first chunk.
             line = running.stdout.readline().decode()
             running.kill()
         return Told(int(status.split()[1]), email.message_from_string(headers), line)
@@ -274,27 +278,29 @@ class ByFetch(Api):
         super().tearDown()
 
     def fetch(self, path, begun=False, origin="here", **options):
-        """What the page is told; "refused": nothing but that."""
+        """Calls fetch() in the browser, and returns what the page gets. A refused request gives
+        only "refused"."""
         line = json.dumps({"from": origin, "path": path, "options": options, "begun": begun})
         self.browser.process.stdin.write(f"{line}\n".encode())
         self.browser.process.stdin.flush()
         self.asked += 1
         return json.loads(self.browser.wait_ready(r"^\{.*\}$", self.asked, 120)[0])
 
-    def told(self, answer):
+    def to_answer(self, answer):
         self.assertNotIn("refused", answer)
         headers = {name.title(): value for name, value in answer["headers"]}
         return Told(answer["status"], headers, answer["body"])
 
     def ask(self, method, path, body=None, **_):
         body = json.dumps(body) if isinstance(body, dict) else body
-        return self.told(self.fetch(path, method=method, **({"body": body} if body else {})))
+        return self.to_answer(self.fetch(path, method=method, **({"body": body} if body else {})))
 
     def begin(self, path):
-        return self.told(self.fetch(path, begun=True))
+        return self.to_answer(self.fetch(path, begun=True))
 
     def test_another_site(self):
-        """Its pages read nothing and change nothing; but a job that they have the token of."""
+        """Another site's pages can read and change nothing, except a job whose watch token they
+        have."""
         made = self.call("submit", 201, body={"kind": "none"})
         job = f"/v1/jobs/{made['id']}"
         for path, options in (("/v1/jobs", {}), (job, {}), (f"{job}/events", {}),
@@ -304,7 +310,8 @@ class ByFetch(Api):
             for more in {}, {"mode": "no-cors"}:
                 with self.subTest(path=path, **options, **more):
                     answer = self.fetch(path, origin="elsewhere", **options, **more)
-                    if "refused" not in answer:  # it was sent, and the page cannot look at it
+                    # The request was sent, but the page cannot read its answer.
+                    if "refused" not in answer:
                         self.assertEqual((answer["status"], answer["body"]), (0, ""))
         [only] = self.call("jobs", 200)["jobs"]
         self.assertEqual((only["id"], only["state"]), (made["id"], "ready"))

@@ -15,26 +15,27 @@ class Calls(TokenCase):
     queues = ("default", "shop")
 
     def ask(self, method, path, body=None, **headers):
-        """A watch token in the address stands alone."""
+        """Sends a request as `operate`, unless the path has a watch token, which must be the only
+        token."""
         own = {} if "token=" in path else self.by("operate")
         return super().ask(method, path, body, **(headers or own))
 
-    def job(self, kind="good", **job):
+    def post_job(self, kind="good", **job):
         return self.post("/v1/jobs", {"kind": kind, **job}, 201)
 
-    def bulk(self, *jobs, **headers):
+    def post_bulk(self, *jobs, **headers):
         body = "\n".join(json.dumps({"kind": "none", **job}) for job in jobs)
         return self.ask("POST", "/v1/jobs/bulk?watch_tokens=true", body, **headers).lines()
 
-    def names(self, query, **headers):
+    def list_batch_names(self, query, **headers):
         page = self.get(f"/v1/batches?{query}", **headers)
         return [batch["name"] for batch in page["batches"]], page["next"]
 
     def test_calls(self):
-        kept = [self.job(batch="a/1", keep_result=True)["id"] for _ in range(2)]
-        self.job("hold", batch="a/1")
-        bad = self.job("bad", batch="a/2", after="a/1", max_attempts=1)["id"]
-        self.job(batch="b", after=["a/2"])
+        kept = [self.post_job(batch="a/1", keep_result=True)["id"] for _ in range(2)]
+        self.post_job("hold", batch="a/1")
+        bad = self.post_job("bad", batch="a/2", after="a/1", max_attempts=1)["id"]
+        self.post_job(batch="b", after=["a/2"])
         self.assertEqual(self.get("/v1/batches/a%2F1?wait=1ms")["state"], "running")
         self.connection.request("GET", "/v1/batches/a%2F2?wait=1m", headers=self.by("read"))
         self.cluster.open_gate()
@@ -42,9 +43,9 @@ class Calls(TokenCase):
         self.assertEqual((batch["state"], [job["id"] for job in batch["held_by"]]),
                          ("parked", [bad]))
 
-        self.assertEqual(self.names("name=a/*&limit=1"), (["a/1"], "a/1"))
-        self.assertEqual(self.names("name=a/*&after=a/1"), (["a/2"], None))
-        self.assertEqual(self.names("state=open"), (["b"], None))
+        self.assertEqual(self.list_batch_names("name=a/*&limit=1"), (["a/1"], "a/1"))
+        self.assertEqual(self.list_batch_names("name=a/*&after=a/1"), (["a/2"], None))
+        self.assertEqual(self.list_batch_names("state=open"), (["b"], None))
         first = self.get("/v1/batches/a%2F1/results?limit=1")
         rest = self.get(f"/v1/batches/a%2F1/results?after={first['next']}")
         self.assertEqual((first["results"] + rest["results"], rest["next"]),
@@ -63,19 +64,20 @@ class Calls(TokenCase):
                          ["open", "parked", "completed"])
         self.assertIn("\nmuster_batch_oldest_seconds{} ", metrics)
 
-        self.wait_state(self.job("bad", max_attempts=1)["id"], "parked")  # no order touches it
+        # None of the orders may touch this job.
+        self.wait_state(self.post_job("bad", max_attempts=1)["id"], "parked")
         self.assertEqual([job["id"] for job in self.get("/v1/jobs?batch=a/2")["jobs"]], [bad])
         self.assertEqual(self.post("/v1/jobs/export", {"ids": [bad]}).keys(),
                          {"kind", "queue", "args", "max_attempts"})
         self.assertEqual(self.post("/v1/jobs/retry?batch=a/*"), {"retried": 1})
-        self.job(delay="1h")
+        self.post_job(delay="1h")
         self.assertEqual(self.post("/v1/jobs/cancel?batch=b")["cancelled"], 1)
         self.wait_state(bad, "parked")
         self.assertEqual(self.post("/v1/jobs/delete?batch=a/2"), {"deleted": 1})
 
     def test_tokens(self):
-        one = self.job("none", batch="one")
-        lines = self.bulk({"batch": "two"}, {"kind": ""}, {}, {"batch": "one"})
+        one = self.post_job("none", batch="one")
+        lines = self.post_bulk({"batch": "two"}, {"kind": ""}, {}, {"batch": "one"})
         self.assertEqual(["batch_watch_token" in line for line in lines],
                          [True, False, False, True])
         for name, line in ("one", one), ("two", lines[0]), ("one", lines[3]):
@@ -93,7 +95,8 @@ class Calls(TokenCase):
         jobs = [{"queue": "shop", **job} for job in (
             {"batch": "own"}, {"batch": "one"}, {"batch": "own"}, {"after": ["own", "one"]},
             {"batch": "next", "after": "own"})]
-        self.assertEqual([line.get("error", {}).get("code") for line in self.bulk(*jobs, **shop)],
+        self.assertEqual([line.get("error", {}).get("code")
+                          for line in self.post_bulk(*jobs, **shop)],
                          [None, "denied", None, "denied", None])
         for job, status in zip(jobs, (201, 403, 201, 403, 201)):
             self.post("/v1/jobs", {"kind": "none", **job}, status, **shop)
@@ -102,8 +105,8 @@ class Calls(TokenCase):
         self.post("/v1/jobs/cancel?batch=one", status=403, **shop)
         self.assertEqual(self.post("/v1/jobs/cancel?batch=one&queue=shop", **shop)["cancelled"], 0)
         self.assertEqual(self.get("/v1/batches/one"), before)
-        self.assertEqual(self.names("", **shop), (["next", "own"], None))
-        self.job("none", batch="own")
+        self.assertEqual(self.list_batch_names("", **shop), (["next", "own"], None))
+        self.post_job("none", batch="own")
         self.assertEqual(len(self.get("/v1/batches/own", **shop)["held_by"]), 4)
         self.assertEqual(self.post("/v1/jobs/cancel?batch=own&queue=shop", **shop)["cancelled"], 4)
 

@@ -19,7 +19,7 @@ MESSAGE = "connection refused: <img src=x onerror=hacked=1>"
 
 
 class Files(WebCase):
-    """What a browser is given."""
+    """Tests the static files that a browser loads."""
 
     def fetch(self, path):
         connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
@@ -29,7 +29,8 @@ class Files(WebCase):
         return answer, answer.read()
 
     def test_files(self):
-        """Each view is the same document; what it names is there, gzipped, and may be kept."""
+        """Every view is the same document. The files that it names exist, are gzipped, and may be
+        cached."""
         answer, index = self.fetch("/")
         self.assertIn("default-src 'none'; script-src 'self'", answer.headers[POLICY])
         self.assertNotIn(b"<script>", index)
@@ -70,7 +71,7 @@ class Text(unittest.TestCase):
                      "playwright-core is not there: npm ci --prefix tests/page")
 @unittest.skipUnless(any(map(shutil.which, BROWSERS)), "there is no chromium")
 class Browser(WebCase):
-    # It fails once.
+    # The handler fails the first time only.
     kinds = {"mail.send": f"mkdir tried && {{ echo '{MESSAGE}' >&2; exit 1; }}; "
                           "echo '\"sent after all\"'"}
 
@@ -80,7 +81,8 @@ class Browser(WebCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_failed_job(self):
-        """Find it, see why it failed, run it again; and what users wrote stays text."""
+        """An operator finds a failed job, sees why it failed, and retries it. HTML in the job's
+        data is shown as text."""
         self.submit("mail.send", '{"body": "<script>hacked = 1</script>"}', "--max-attempts", "1")
         self.browse("failed_job.js", MESSAGE)
 

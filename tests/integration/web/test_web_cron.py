@@ -1,7 +1,5 @@
-"""The example cron-service: a schedule calls a route of an application with its secret, again until
-it is done, and each run is on record; and somebody elsewhere runs a schedule by a route.
-
-test_web_cron.py BIN_FOLDER"""
+"""Tests the example cron-service. A schedule calls an application's route with its secret, retries
+until it succeeds, and records each run. A remote caller triggers a schedule over HTTP."""
 import http.server
 import json
 import pathlib
@@ -20,7 +18,7 @@ SECRET = "s3cret"
 
 
 class Application(http.server.BaseHTTPRequestHandler):
-    """A route as people have them: it looks at the secret, and works."""
+    """A typical cron route: it checks the secret, and then does its work."""
 
     def answer(self):
         calls = self.server.calls
@@ -63,8 +61,8 @@ class Cron(WebCase):
         cluster.environment.update(APP_URL=url, CRON_SECRET=SECRET)
         return cluster
 
-    def schedule(self, **changes):
-        """Those of the example, with other times."""
+    def start_example_scheduler(self, **changes):
+        """Starts a scheduler with the example's schedules, changed to shorter times."""
         text = (EXAMPLE / "schedules.yaml").read_text()
         for old, new in {"exponential:30s:1h": "fixed:20ms", **changes}.items():
             self.assertIn(old, text)
@@ -80,8 +78,8 @@ class Cron(WebCase):
     def test_on_schedule(self):
         """The route is busy, then broken; the third call is answered."""
         self.application.faults = [(503, "busy"), (500, "broken")]
-        self.schedule(**{'cron: "0 7 * * mon-fri"': "every: 1s",
-                         "timezone: Europe/Berlin": "priority: 5"})
+        self.start_example_scheduler(**{'cron: "0 7 * * mon-fri"': "every: 1s",
+                                        "timezone: Europe/Berlin": "priority: 5"})
 
         def fired():
             runs = self.json("schedule", "history", "digest")
@@ -100,7 +98,8 @@ class Cron(WebCase):
         self.assertEqual(first.headers["X-Nominal-Time"], run["nominal_time"].replace(".000", ""))
 
     def test_what_is_refused(self):
-        """A route that will never take the call parks it; the secret goes nowhere else."""
+        """A permanent refusal parks the job, and the secret is not sent on to a redirect's
+        target."""
         self.application.faults = [(404, ""), (302, "")]
         for code in (404, 302):
             job = self.wait_state(self.call({"path": "/gone"}), "parked")
@@ -118,7 +117,7 @@ class Cron(WebCase):
 
     @unittest.skipUnless(shutil.which("curl"), "needs curl")
     def test_from_elsewhere(self):
-        self.schedule()
+        self.start_example_scheduler()
 
         def trigger(name):
             return subprocess.run(

@@ -1,4 +1,5 @@
-"""muster web with what real clients, editors and handlers send, and when it is suspended."""
+"""Tests muster web with the unusual input of real clients, editors and handlers, and after it was
+suspended."""
 import gzip
 import lzma
 import re
@@ -12,7 +13,8 @@ from lib.programs import wait_for
 from lib.web import Answer, WebCase
 
 JOB = '{"kind":"k"}'
-# Writes its args to the log, each number of bytes after its gate has been opened.
+# A handler that writes its args to the log in parts. Each part ends at a given byte, and waits for
+# its own gate.
 WRITER = """import json, os, sys, time
 text, *ends = json.load(sys.stdin)
 data, at = text.encode(), 0
@@ -25,14 +27,14 @@ for end in ends:
 """
 
 
-def let_pass(seconds):
-    """Where time itself is the case."""
+def wait_seconds(seconds):
+    """Waits for a fixed time, in tests that are about elapsed time itself."""
     until = time.monotonic() + seconds
     wait_for(lambda: time.monotonic() > until, f"{seconds} s")
 
 
 class Alone(WebCase):
-    """Without a worker."""
+    """Runs muster web without a worker."""
 
     broker_first = False
 
@@ -46,7 +48,7 @@ class Alone(WebCase):
 
 class Requests(Alone):
     def exchange(self, line, *headers, body=""):
-        """All that the server sends, as head and body."""
+        """Sends a raw request, reads until the server closes, and returns (head, body)."""
         head = "".join(f"{header}\r\n" for header in (f"{line} HTTP/1.1", *headers))
         peer = self.raw(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
         answer = b"".join(iter(lambda: peer.recv(65536), b""))
@@ -157,36 +159,37 @@ class Settings(Alone):
 
 class Suspended(Alone):
     def test_during_a_backfill(self):
-        """The pause and the time limit of the request end in the same pass of the loop."""
+        """The backfill's pause and the request's time limit expire in the same pass of the loop."""
         self.muster("schedule", "put", "s", "--every", "1h", "--kind", "k")
         self.cluster.restart_broker(disk_reserve="1000000GiB")
         self.start_web("--timeout=600ms")
         wait_for(lambda: self.ask("GET", "/v1/schedules/s").status == 200, "the broker")
         self.connection.request("POST", "/v1/schedules/s/backfill?from=2026-01-01T00:00:00Z")
         for seconds, number in ((0.4, signal.SIGSTOP), (0.9, signal.SIGCONT)):
-            let_pass(seconds)
+            wait_seconds(seconds)
             self.web.signal(number)
         self.assertIn(Answer(self.connection.getresponse()).status, (200, 503, 504))
         self.get("/healthz")
 
 
 class Streams(Alone):
-    def first_id(self, path):
+    def first_event_id(self, path):
         reader = Reader(self, path)
-        last_id = reader.wait(lambda _: reader.last_id, 10)  # before the first heartbeat
+        # The ID must come before the first heartbeat.
+        last_id = reader.wait(lambda _: reader.last_id, 10)
         reader.close()
         return last_id
 
     def test_a_reader_leaves_before_its_first_event(self):
         path = "/v1/events?topic=job.submitted"
-        last_id = self.first_id(path)
+        last_id = self.first_event_id(path)
         job = self.post("/v1/jobs", JOB, 201)["id"]
         reader = Reader(self, path, last_id)
         self.assertEqual(reader.wait(lambda _: reader.of("message"))[0]["id"], job)
 
-        # The feed is interrupted, and no event gets a number meanwhile.
+        # The feed is interrupted, and no event is numbered during the interruption.
         path = "/v1/events?topic=job.failed"
-        last_id, staying = self.first_id(path), Reader(self, path)
+        last_id, staying = self.first_event_id(path), Reader(self, path)
         self.cluster.restart_broker()
         staying.wait(lambda _: staying.of("gap"))
         back = Reader(self, path, last_id)
@@ -209,9 +212,9 @@ class Streams(Alone):
         for end, shown in ((2, "a"), (9, "a😀b"), (10, "a😀b😀")):
             self.cluster.open_gate(f"to-{end}")
             wait_for(lambda: text() == shown, lambda: f"{shown}, not {text()}", 10)
-            let_pass(0.35)  # the part that is left is asked for again
+            wait_seconds(0.35)  # In this time, muster web asks again for the rest of the log.
 
-        # 65,536 bytes are kept, so the log is cut within a character.
+        # Only 65,536 bytes are kept, so the log is cut in the middle of a character.
         self.cluster.open_gate("to-90000")
         job = write("€" * 30000, 90000)
         attempt = self.get(f"/v1/jobs/{job}?wait=30s")["attempts"][0]

@@ -1,4 +1,5 @@
-"""Why jobs are parked, in groups; orders and exports by ids."""
+"""Tests /v1/errors, which groups parked jobs by their error, and orders and exports for lists of
+IDs."""
 import select
 import signal
 
@@ -24,8 +25,9 @@ class Case(WebCase):
     kinds = KINDS
     headers = {}
 
-    def parked(self, kind, *args, **more):
-        """Jobs that are parked, by rising id."""
+    def make_parked_jobs(self, kind, *args, **more):
+        """Submits a job for each of `args`, waits until all are parked, and returns their IDs in
+        order."""
         ids = [self.post("/v1/jobs", {"kind": kind, "args": one, **more}, 201, **self.headers)["id"]
                for one in args]
         for job in ids:
@@ -36,8 +38,9 @@ class Case(WebCase):
 
 class Groups(Case):
     def test_groups(self):
-        mails = self.parked("mail.send", 1, 2) + self.parked("mail.list", 3, queue="default")
-        [image] = self.parked("image.resize", {})
+        mails = self.make_parked_jobs("mail.send", 1, 2) + self.make_parked_jobs("mail.list", 3,
+                                                                                 queue="default")
+        [image] = self.make_parked_jobs("image.resize", {})
         told = self.get("/v1/errors")
         self.assertEqual((told["looked"], told["next"], told["others"]), (4, None, 0))
         mail, vips = told["groups"]
@@ -63,18 +66,19 @@ class Groups(Case):
         self.assertEqual([one["ids"] for one in since["groups"]], [[image]])
 
     def test_kinds(self):
-        """Where a message says how it ended and not why, kinds are not thrown together."""
-        self.parked("mute", 1, 2)
-        self.parked("slow", 1, 2, run_timeout="3s", max_attempts=1)
-        self.parked("slower", 1, run_timeout="3s", max_attempts=1)
+        """If an error only says how a run ended and not why, different kinds get separate
+        groups."""
+        self.make_parked_jobs("mute", 1, 2)
+        self.make_parked_jobs("slow", 1, 2, run_timeout="3s", max_attempts=1)
+        self.make_parked_jobs("slower", 1, run_timeout="3s", max_attempts=1)
         told = self.get("/v1/errors")["groups"]
         self.assertEqual(sorted((one["kinds"][0]["name"], one["code"], one["count"])
                                 for one in told),
                          [("mute", "exit_65", 2), ("slow", "timeout", 2), ("slower", "timeout", 1)])
 
     def test_pages(self):
-        """It says how far it has looked, and goes on from there."""
-        ids = self.parked("mail.send", 1, 2, 3)
+        """Each page says how far the scan has got, and the next page continues from there."""
+        ids = self.make_parked_jobs("mail.send", 1, 2, 3)
         self.assertEqual(self.get(f"/v1/errors?before={'0' * 13}")["groups"], [])
         told = self.get("/v1/errors?look=2")
         self.assertEqual((told["looked"], told["groups"][0]["ids"]), (2, ids[:0:-1]))
@@ -93,7 +97,7 @@ class Groups(Case):
 
 
 class Many(WebCase):
-    """Those who look at many pages take turns with the others."""
+    """A request that scans many pages takes turns with other requests."""
 
     JOBS = 4000
 
@@ -112,12 +116,13 @@ class Many(WebCase):
 
 
 class Orders(Case):
-    def refusals(self, told):
+    def refusal_codes(self, told):
         return [(one["id"], one["error"]["code"]) for one in told["refused"]]
 
     def test_orders(self):
-        """What can be done is done; of the rest it says why not."""
-        first, second, third = self.parked("mail.send", 1, 2, 3)
+        """An order for several IDs changes the jobs that it can, and says why it refused the
+        rest."""
+        first, second, third = self.make_parked_jobs("mail.send", 1, 2, 3)
         good = self.post("/v1/jobs", {"kind": "good"}, 201)["id"]
         self.get(f"/v1/jobs/{good}?wait=30s")
         held = self.post("/v1/jobs", {"kind": "hold"}, 201)["id"]
@@ -126,14 +131,14 @@ class Orders(Case):
         self.wait_handled("start", held)
 
         told = self.post("/v1/jobs/delete", {"ids": [first, good, none, first]})
-        self.assertEqual((told["deleted"], self.refusals(told)),
+        self.assertEqual((told["deleted"], self.refusal_codes(told)),
                          (1, [(good, "wrong_state"), (none, "gone")]))
         self.assertEqual(told["refused"][0]["error"]["message"], "it is completed")
         told = self.post("/v1/jobs/cancel", {"ids": [held, later, good]})
-        self.assertEqual((told["cancelled"], told["running"], self.refusals(told)),
+        self.assertEqual((told["cancelled"], told["running"], self.refusal_codes(told)),
                          (2, 1, [(good, "wrong_state")]))
         told = self.post("/v1/jobs/retry", {"ids": [second, third, first, good]})
-        self.assertEqual((told["retried"], self.refusals(told)),
+        self.assertEqual((told["retried"], self.refusal_codes(told)),
                          (2, [(first, "gone"), (good, "wrong_state")]))
         for job in (second, third):
             self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s")["failures"], 1)
@@ -151,9 +156,9 @@ class Orders(Case):
                      "not both")
 
     def test_export(self):
-        """Its lines submit the same jobs again."""
-        ids = self.parked("mail.send", 7, priority=3, meta="of ann", max_attempts=2)
-        ids += self.parked("image.resize", {"a": [1.5, None, "\u202e"]})
+        """The lines of an export can be submitted to create the same jobs again."""
+        ids = self.make_parked_jobs("mail.send", 7, priority=3, meta="of ann", max_attempts=2)
+        ids += self.make_parked_jobs("image.resize", {"a": [1.5, None, "\u202e"]})
         lines = self.ask("POST", "/v1/jobs/export", {"ids": [*ids, "0" * 12 + "1"]})
         self.assertEqual((lines.status, lines.type), (200, "application/x-ndjson"), lines)
         self.assertEqual(lines.lines(), [
@@ -172,7 +177,7 @@ class Orders(Case):
 
 
 class Tokens(TokenCase, Case):
-    """For a token of some queues there are no others."""
+    """A token that is limited to some queues sees no errors of other queues."""
     queues = ("mail", "other")
 
     def test_queues(self):
@@ -180,7 +185,8 @@ class Tokens(TokenCase, Case):
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the token is known")
         self.headers, mine = self.by("operate"), self.by("post")
-        [ours], [theirs] = (self.parked("mail.send", 1, queue=queue) for queue in self.queues)
+        [ours], [theirs] = (self.make_parked_jobs("mail.send", 1, queue=queue)
+                            for queue in self.queues)
         told = self.get("/v1/errors", **mine)
         self.assertEqual((told["looked"], told["groups"][0]["ids"]), (1, [ours]))
         both = {"ids": [theirs, ours]}
@@ -198,12 +204,13 @@ class Page(PageCase, Case):
              "image.resize": "cat"}
 
     def test_page(self):
-        """On one worker the mail server is away, on the other vips: compare, retry, delete."""
-        self.parked("mail.send", 1, 2, 3)
+        """One worker cannot reach the mail server, and the other lacks vips. The operator compares
+        the errors, retries and deletes."""
+        self.make_parked_jobs("mail.send", 1, 2, 3)
         self.cluster.start_worker(name="worker-2", kinds={
             "mail.send": "cat", "image.resize": "echo vips: not found >&2; exit 65"})
         self.muster("workers", "drain", "worker")
-        self.parked("image.resize", 1, 2)
+        self.make_parked_jobs("image.resize", 1, 2)
         self.browse("errors.js", steps={"fail": self.fail_for_an_hour})
         self.assertEqual(self.get("/v1/stats")["failing"], 6)
         listed = self.muster("list", "--failing", "--json").out
@@ -211,7 +218,7 @@ class Page(PageCase, Case):
         self.assertRegex(self.muster("queues").out, r"FAILING +PARKED")
 
     def fail_for_an_hour(self):
-        """Four 503s and two 401s, with attempts left."""
+        """Makes six jobs fail with attempts left: four with a 503 and two with a 401."""
         self.cluster.start_worker(name="worker-3", queues=["import"], kinds={
             "crm.sync": 'read -r n; echo "CRM answered $((n / 10)) for user $((n % 10))" >&2; '
                         "exit 1"})

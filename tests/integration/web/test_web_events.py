@@ -1,5 +1,5 @@
-"""Events by HTTP: a job followed to its end, all events for many readers, and what those are told
-who were slow, away, or cut off."""
+"""Tests event streams over HTTP: following one job to its end, all events for many readers, and
+what readers get who were slow, absent or disconnected."""
 import collections
 import json
 import pathlib
@@ -31,7 +31,7 @@ KINDS = {
 }
 
 
-def topics(reader):
+def count_topics(reader):
     return collections.Counter(data["topic"] for data in reader.of("message"))
 
 
@@ -41,11 +41,12 @@ class EventsCase(WebCase):
     def read(self, path, last_id=None):
         return Reader(self, path, last_id)
 
-    def follow(self, job, log=False, last_id=None):
+    def follow_job(self, job, log=False, last_id=None):
         return self.read(f"/v1/jobs/{job}/events{'?log=1' if log else ''}", last_id)
 
     def check_ids(self, reader):
-        """Whoever comes back with any of them misses no text of the log."""
+        """Checks that a reader who resumes from any of the event IDs would miss no text of the
+        log."""
         place = (0, 0)
         for event in reader.events:
             if event.type == "log":
@@ -54,13 +55,13 @@ class EventsCase(WebCase):
                 place = tuple(int(part) for part in event.id.split("-"))
 
     def status(self, path, last_id=""):
-        """Of a stream that is refused, or ends."""
+        """Returns the HTTP status of a stream that is refused, or that ends by itself."""
         return self.ask("GET", path, Last_Event_ID=last_id).status
 
     def submit_paused(self, *words):
-        """A job that is followed before it starts, however slow the machine is: resume() starts
-        it."""
-        self.submit("never")  # a queue is there from its first job on
+        """Submits a job to a paused queue, so that it can be followed before it starts, however
+        slow the machine is. resume() starts it."""
+        self.submit("never")  # A queue exists only once it has had a job.
         self.json("pause", "default")
         return self.submit(*words)
 
@@ -75,7 +76,7 @@ class EventsCase(WebCase):
 class Job(EventsCase):
     def test_from_submit_to_end(self):
         job = self.submit_paused("export")
-        reader, silent = self.follow(job, log=True), self.follow(job)
+        reader, silent = self.follow_job(job, log=True), self.follow_job(job)
         for one in (reader, silent):
             one.wait(lambda r: r.of("state"))
         self.resume()
@@ -98,8 +99,9 @@ class Job(EventsCase):
             self.assertEqual((end["id"], end["result"]), (job, {"url": "/files/1.csv"}))
             self.assertNotIn("args", end)
         self.assertFalse(silent.of("log"))
-        # A browser comes again after the end: it may have missed it, else it is to stop.
-        again = self.follow(job)
+        # A browser reconnects after the stream ends. It gets the end if it may have missed it, and
+        # is otherwise told to stop.
+        again = self.follow_job(job)
         again.wait_end()
         self.assertEqual([event.type for event in again.events], ["state", "end"])
         self.assertEqual(self.status(f"/v1/jobs/{job}/events", again.last_id), 204)
@@ -107,24 +109,24 @@ class Job(EventsCase):
 
     def test_other_ends(self):
         bad = self.submit("bad")
-        reader = self.follow(bad)
+        reader = self.follow_job(bad)
         reader.wait_end()
         self.assertEqual(reader.of("end")[0]["state"], "parked")
         self.assertEqual(reader.of("end")[0]["error"]["code"], "exit_65")
         waiting = self.submit("never")
-        reader = self.follow(waiting)
+        reader = self.follow_job(waiting)
         reader.wait(lambda r: r.of("state"))
         self.json("cancel", waiting)
         reader.wait_end()
         self.assertEqual(reader.of("end")[0]["state"], "cancelled")
-        # No event tells that, and nobody else looks at the job.
-        reader = self.follow(self.submit("never", "--expires-in=1s"))
+        # No event announces an expiry, and nobody else reads the job.
+        reader = self.follow_job(self.submit("never", "--expires-in=1s"))
         reader.wait_end()
         self.assertEqual(reader.of("end")[0]["state"], "expired")
 
     def test_attempts(self):
         job = self.submit_paused("twice", "--backoff", "fixed:1s")
-        reader = self.follow(job, log=True)
+        reader = self.follow_job(job, log=True)
         reader.wait(lambda r: r.of("state"))
         self.resume()
         reader.wait_end()
@@ -145,12 +147,13 @@ class Job(EventsCase):
     def test_broker_killed_and_back(self):
         job = self.submit("gate")
         self.wait_handled("start", job)
-        reader = self.follow(job, log=True)
+        reader = self.follow_job(job, log=True)
         reader.wait(lambda r: r.of("state"))
         self.cluster.broker.kill()
-        # Pages are opened and reloaded meanwhile: a browser that is refused never comes again.
-        others = [self.follow(job, last_id="0-0"), self.follow(job),
-                  self.follow(wire.id_text(1 << 40))]
+        # Pages are opened and reloaded meanwhile. They must not be refused, because a refused
+        # browser never reconnects.
+        others = [self.follow_job(job, last_id="0-0"), self.follow_job(job),
+                  self.follow_job(wire.id_text(1 << 40))]
         self.cluster.start_broker()
         self.cluster.open_gate()
         for one in (reader, *others):
@@ -160,11 +163,11 @@ class Job(EventsCase):
 
     def test_web_restarted(self):
         job = self.submit("export")
-        reader = self.follow(job, log=True)
+        reader = self.follow_job(job, log=True)
         reader.wait(lambda r: r.of("log"))
         self.restart_web()
         reader.wait_end()
-        again = self.follow(job, log=True, last_id=reader.last_id)
+        again = self.follow_job(job, log=True, last_id=reader.last_id)
         self.cluster.open_gate()
         again.wait_end()
         self.assertEqual("".join(part["text"] for part in reader.of("log") + again.of("log")),
@@ -180,11 +183,12 @@ class All(EventsCase):
         self.json("submit", "work", "--wait")
         self.json("submit", "work", "--wait", "--queue", "mail")
         self.json("pause", "mail")
-        some.wait(lambda r: topics(r)["queue.paused.mail"])
-        everything.wait(lambda r: topics(r)["queue.paused.mail"])
-        self.assertEqual(topics(some), {"job.completed.default": 1, "job.completed.mail": 1,
-                                        "queue.paused.mail": 1})
-        self.assertLessEqual({"job.submitted.mail", "job.started.default"}, set(topics(everything)))
+        some.wait(lambda r: count_topics(r)["queue.paused.mail"])
+        everything.wait(lambda r: count_topics(r)["queue.paused.mail"])
+        self.assertEqual(count_topics(some), {"job.completed.default": 1, "job.completed.mail": 1,
+                                              "queue.paused.mail": 1})
+        self.assertLessEqual({"job.submitted.mail", "job.started.default"},
+                             set(count_topics(everything)))
         self.refused(self.ask("GET", "/v1/events?topic=job.complete&topic=jobs.failed"), 400,
                      "invalid", "jobs.failed", "did you mean \"job.failed")
         self.assertEqual(self.status("/v1/events?topic=broker.beat"), 400)
@@ -199,7 +203,8 @@ class All(EventsCase):
         jobs.append(self.submit("never"))
         again.wait(lambda r: len(r.events) == 6)
         self.assertEqual([data["id"] for data in reader.of("message") + again.of("message")], jobs)
-        # Others than that reader's were not heard while nobody listened to them.
+        # muster web did not receive other topics while nobody subscribed to them, so there is a
+        # gap.
         other = self.read("/v1/events?topic=queue.paused", reader.last_id)
         other.wait(lambda r: r.of("gap"))
         for invented in ("x", f"{reader.last_id}0", "-", "0" * 500):
@@ -249,7 +254,7 @@ class Two(EventsCase):
                 for cluster in (self.cluster, self.other)]
         reader.wait(lambda r: sorted(data["id"] for data in r.of("message")) == sorted(jobs))
         self.assertFalse(reader.of("gap"))
-        followers = [self.follow(job) for job in jobs]
+        followers = [self.follow_job(job) for job in jobs]
         for one in followers:
             one.wait(lambda r: r.of("state"))
         self.other.broker.kill()
@@ -262,12 +267,12 @@ class Two(EventsCase):
 
 
 class Crowd(EventsCase):
-    """With little memory for events, so that a slow reader falls behind."""
+    """muster web has little memory for events here, so that a slow reader falls behind."""
 
     flags = ("--events-memory=1MiB",)
 
     def raw(self, path="/v1/events?topic=job.submitted"):
-        """A reader that does not read."""
+        """Opens an event stream on a plain socket, which the test may leave unread."""
         quiet = socket.socket()
         quiet.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         quiet.connect((self.host, self.port))
@@ -278,8 +283,8 @@ class Crowd(EventsCase):
     def test_slow_reader(self):
         slow, quick = self.raw(), self.read("/v1/events?topic=job.submitted")
         client = self.cluster.client()
-        # Long names fill the buffers with fewer than 20,000 events: of more in a second, which a
-        # fast machine makes, readers get the count alone.
+        # Long names fill the buffers with fewer than 20,000 events. A fast machine could make more
+        # than that in a second, and readers would then get only a count.
         names = {"kind": "never-" + 100 * "k", "queue": 120 * "q"}
         for count in range(500, 19001, 500):
             client.submit(args=[{}] * 500, **names)
@@ -295,7 +300,7 @@ class Crowd(EventsCase):
             text += slow.recv(1 << 20)
 
     def test_two_hundred_readers(self):
-        """A quarter never reads, some vanish; the others get everything."""
+        """A quarter of the readers never read, and some disconnect. The others get every event."""
         quiet = [self.raw() for _ in range(50)]
         readers = [self.raw() for _ in range(140)]
         for leaver in [self.raw() for _ in range(10)]:
@@ -326,7 +331,8 @@ class Crowd(EventsCase):
             one.close()
 
 
-# Clicks, or opens the page of an export; prints what is there when the button can be clicked again.
+# A script that clicks the button or opens an export's page, and prints what the page shows once the
+# button is enabled again.
 CLICK = (pathlib.Path(__file__).parents[1] / "lib/browser.js").read_text() + """
 const [address, hash] = process.argv.slice(2);
 const {button, span, a} = await open(address, hash);
@@ -340,7 +346,7 @@ setInterval(() => {
 
 
 class PageCase(WebCase):
-    """docs/examples/export-page, as its README starts it."""
+    """Tests docs/examples/export-page, started as its README says."""
 
     export = "exec ./export.sh"
 
@@ -354,8 +360,8 @@ class PageCase(WebCase):
                                       {"MUSTER_WEB": self.url, "PORT": "0"}, **here)
         self.page = self.app.wait_ready(r"^(http:.*)/$")[1]
 
-    def shown(self, job=""):
-        """[text, link] at the end."""
+    def run_page(self, job=""):
+        """Runs the page's script, and returns the [text, link] that the page shows at the end."""
         if not shutil.which("node"):
             self.skipTest("there is no node")
         script = self.cluster.folder / "click.mjs"
@@ -379,16 +385,18 @@ class ExportPage(PageCase):
         with self.assertRaises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"{self.page}/files/none.csv")
         self.assertEqual(refused.exception.code, 404)
-        self.assertEqual(self.shown(job), ["", url])
+        self.assertEqual(self.run_page(job), ["", url])
 
     def test_no_longer_kept(self):
-        self.assertEqual(self.shown("0" * 13), ["This export is no longer available.", ""])
+        self.assertEqual(self.run_page("0" * 13), ["This export is no longer available.", ""])
 
     def test_broker_away(self):
         self.cluster.broker.kill()
-        self.assertEqual(self.shown(), ["The export could not be started. Please try again.", ""])
+        self.assertEqual(self.run_page(),
+                         ["The export could not be started. Please try again.", ""])
         self.web.kill()
-        self.assertEqual(self.shown(), ["The export could not be started. Please try again.", ""])
+        self.assertEqual(self.run_page(),
+                         ["The export could not be started. Please try again.", ""])
         self.assertNotIn("Traceback", self.app.log())
 
 
@@ -396,7 +404,7 @@ class FailedExport(PageCase):
     export = "echo 'progress 300/500 300 of 500 customers' >&3; exit 65"
 
     def test_page(self):
-        self.assertEqual(self.shown(), ["The export failed.", ""])
+        self.assertEqual(self.run_page(), ["The export failed.", ""])
 
 
 class WithKeys(KeyCase):
@@ -410,13 +418,14 @@ class WithKeys(KeyCase):
         reader.wait(lambda r: r.events)
 
     def test_refused_by_the_feed(self):
-        """It is known only when somebody wants to read: he is told, too."""
+        """muster web learns that it may not read the feed only when a client asks for events, and
+        that client gets an error."""
         self.start_web(environment=self.some.environment())
         for _ in range(2):
             self.assertEqual(WebCase.first(self, "GET", "/v1/events")[0], 502)
 
     def test_without_right_to_the_feed(self):
-        """Then single jobs can be followed all the same."""
+        """Without the right to read the feed, single jobs can still be followed."""
         self.start_web(environment=self.some.environment())
         [job] = self.admin.submit("never")
         reader = Reader(self, f"/v1/jobs/{wire.id_text(job)}/events")

@@ -1,4 +1,5 @@
-"""Finding jobs by HTTP and on the page: what is found, and how far one request looks."""
+"""Tests searching for jobs over HTTP and on the page: what is found, and how far one request
+scans."""
 import json
 from urllib.parse import urlencode
 
@@ -6,12 +7,13 @@ from lib.main import main
 from lib.web import WebCase
 from lib.page import PageCase
 
-FILLED = 45_000  # more than two requests look at
+FILLED = 45_000  # more jobs than two requests scan
 
 
 class Far(WebCase):
     def test_how_far(self):
-        """The one job is the oldest: each answer says how far it looked, and the last finds it."""
+        """The only match is the oldest job. Each answer says how far it has scanned, and the last
+        one finds the job."""
         job = self.submit("none", '{"to": "Ada", "order": 4711}')
         self.muster("submit", "--file=-", stdin='{"kind": "none", "args": "x"}\n' * FILLED)
         page, times = {"jobs": [], "next": ""}, []
@@ -31,8 +33,8 @@ class Far(WebCase):
 
 
 class Keys(WebCase):
-    def found(self, **keys):
-        """The same over HTTP and on the command line."""
+    def search_ids(self, **keys):
+        """Returns the IDs that these filters find, and checks that HTTP and `muster list` agree."""
         ids = [one["id"] for one in self.get(f"/v1/jobs?{urlencode(keys)}")["jobs"]]
         flags = [f"--{key.replace('unique_key', 'unique').replace('_', '-')}={value}"
                  for key, value in keys.items()]
@@ -45,21 +47,21 @@ class Keys(WebCase):
         def submit(**more):
             return self.post("/v1/jobs", {**key, **more}, 201)["id"]
 
-        self.assertEqual(self.found(**key), [])
+        self.assertEqual(self.search_ids(**key), [])
         elsewhere = submit(queue="other", group_key="g")
         first = submit()
         self.wait_state(first, "running")
-        self.assertEqual(self.found(**key, state="running"), [first])
+        self.assertEqual(self.search_ids(**key, state="running"), [first])
         second = submit(delay="1h")
-        self.assertEqual(self.found(**key), [second])
+        self.assertEqual(self.search_ids(**key), [second])
         for other in {"kind": "good"}, {"unique_key": "order"}, {"state": "running"}, {
                 "after": second}:
-            self.assertEqual(self.found(**{**key, **other}), [])
+            self.assertEqual(self.search_ids(**{**key, **other}), [])
         self.post(f"/v1/jobs/{second}/cancel")
         self.cluster.open_gate()
         self.wait_state(first, "completed")
-        self.assertEqual(self.found(**key), [])
-        self.assertEqual(self.found(**{**key, "queue": "other"}), [elsewhere])
+        self.assertEqual(self.search_ids(**key), [])
+        self.assertEqual(self.search_ids(**{**key, "queue": "other"}), [elsewhere])
         self.refused(self.ask("GET", "/v1/jobs?unique_key=a&kind=hold"), 400, "invalid",
                      "needs a queue and a kind")
         self.refused(self.ask("GET", "/v1/jobs?unique_key="), 400, "invalid", "must not be empty")
@@ -70,16 +72,16 @@ class Keys(WebCase):
         job = self.submit("good", "--idempotency-key=k")
         other = self.submit("good", "--idempotency-key=k", "--queue=other")
         self.wait_state(job, "completed")
-        self.assertEqual(self.found(idempotency_key="k", queue="default"), [job])
-        self.assertEqual(self.found(idempotency_key="k"), sorted([job, other]))
-        self.assertEqual(self.found(idempotency_key="k", before=other), [job])
-        self.assertEqual(self.found(idempotency_key="none"), [])
-        self.assertEqual(self.found(idempotency_key="k", state="running"), [])
+        self.assertEqual(self.search_ids(idempotency_key="k", queue="default"), [job])
+        self.assertEqual(self.search_ids(idempotency_key="k"), sorted([job, other]))
+        self.assertEqual(self.search_ids(idempotency_key="k", before=other), [job])
+        self.assertEqual(self.search_ids(idempotency_key="none"), [])
+        self.assertEqual(self.search_ids(idempotency_key="k", state="running"), [])
         self.muster("list", "--idempotency-key=", status=2)
 
 
 class Field(PageCase):
-    """It stands on every page."""
+    """Tests the search field, which is on every page."""
 
     settings = {**PageCase.settings, "retain-args": "1KiB"}
     kinds = {"mail.send": "echo 5", "bad": "echo refused >&2; exit 1",
@@ -93,8 +95,8 @@ class Field(PageCase):
         self.wait_state(job, "completed")
         self.browse("find.js", job, steps={"submit more": self.more})
 
-    def finds(self, jobs, **filters):
-        """The same over HTTP and in `muster list`."""
+    def assert_finds(self, jobs, **filters):
+        """Asserts that these filters find exactly `jobs`, both over HTTP and with `muster list`."""
         found = self.get(f"/v1/jobs?{urlencode(filters)}")["jobs"]
         self.assertEqual({one["id"] for one in found}, set(jobs), filters)
         found = self.json("list", *(f"--{name}={value}" for name, value in filters.items()))
@@ -114,13 +116,14 @@ class Field(PageCase):
         for job, state in ((other, "parked"), (ada, "parked"), (done, "completed"),
                            (again, "scheduled"), (runs, "running")):
             self.wait_state(job, state)
-        self.finds([ada], text="userId:17")
-        self.finds([other], text="region:eu")  # as text, as ever
-        self.finds([done], text="group:acme batch:mar* worker:worker userid:170")
-        self.finds([runs], text="worker:worker", kind="gate")
-        self.finds([runs], text="worker:worker", state="running")
-        self.finds([], text="worker:work")
-        self.finds([again, *(one["id"] for one in self.json("parked", "list"))], state="failed")
+        self.assert_finds([ada], text="userId:17")
+        self.assert_finds([other], text="region:eu")  # An unknown prefix is searched as plain text.
+        self.assert_finds([done], text="group:acme batch:mar* worker:worker userid:170")
+        self.assert_finds([runs], text="worker:worker", kind="gate")
+        self.assert_finds([runs], text="worker:worker", state="running")
+        self.assert_finds([], text="worker:work")
+        self.assert_finds([again, *(one["id"] for one in self.json("parked", "list"))],
+                          state="failed")
 
 
 if __name__ == "__main__":

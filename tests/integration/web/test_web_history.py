@@ -1,5 +1,5 @@
-"""What muster web keeps of the queues' past: over restarts and kills, and what it makes of a file
-that is not its own; and the page that draws it."""
+"""Tests the queues' history in muster web: it survives restarts and kills, a foreign file is
+handled, and the page draws it."""
 import datetime
 from unittest import mock
 
@@ -16,53 +16,55 @@ class History(WebCase):
         super().setUp()
         self.data = self.cluster.folder / "web"
 
-    def restart(self, kill=True):
+    def restart_web(self, kill=True):
         self.connection.close()
         status = self.web.kill() if kill else self.web.stop()
         self.assertEqual(status, -9 if kill else 0)
         self.start_web(f"--data={self.data}")
 
-    def known(self, queue, figure="ready"):
-        """How many there were, by the time of the step."""
+    def read_history(self, queue, figure="ready"):
+        """Returns the history of one figure of a queue, as {Unix time of the sample: value}."""
         told = self.get(f"/v1/history?queue={queue}")
         begin = datetime.datetime.fromisoformat(told["begin"]).timestamp()
         return {begin + at * told["step_s"]: value for one in told["queues"]
                 for at, value in enumerate(one[figure]) if value is not None}
 
     def test_restarts(self):
-        """What was told once is told after a kill, after a stop, and without a broker."""
-        self.restart()
+        """History that was served once is still served after a kill, after a stop, and without a
+        broker."""
+        self.restart_web()
         for _ in range(3):
             self.submit("nobody", "--queue", "mail")
-        wait_for(lambda: 3 in self.known("mail").values(), "a sample with the three jobs")
-        before = self.known("mail")
-        self.restart()
-        wait_for(lambda: len(self.known("mail")) > len(before), "it goes on")
-        self.assertLess(before.items(), self.known("mail").items())
+        wait_for(lambda: 3 in self.read_history("mail").values(), "a sample with the three jobs")
+        before = self.read_history("mail")
+        self.restart_web()
+        wait_for(lambda: len(self.read_history("mail")) > len(before), "it goes on")
+        self.assertLess(before.items(), self.read_history("mail").items())
         self.cluster.broker.kill()
-        self.restart(kill=False)
-        self.assertIn(3, self.known("mail").values())
+        self.restart_web(kill=False)
+        self.assertIn(3, self.read_history("mail").values())
         [queue] = self.get("/v1/history?queue=mail&span=3d")["queues"]
         self.assertEqual(queue["ready"][-1], 3)
         self.assertEqual(queue["completed_per_s"][-1], 0)
 
     def test_blocked(self):
-        """A queue that has only blocked jobs has a past too, and the last release reads the rest
+        """A queue with only blocked jobs has a history too, and the last release can read the rest
         of that file."""
-        self.restart()
+        self.restart_web()
         self.muster("limit", "set", "--queue", "mail", "--each-group", "--concurrency", "0")
         for _ in range(2):
             self.submit("nobody", "--queue", "mail", "--group", "g")
-        wait_for(lambda: 2 in self.known("mail", "blocked").values(), "a sample with both")
+        wait_for(lambda: 2 in self.read_history("mail", "blocked").values(), "a sample with both")
         self.cluster.broker.kill()
-        self.restart(kill=False)
-        self.assertIn(2, self.known("mail", "blocked").values())
-        before = self.known("mail")
+        self.restart_web(kill=False)
+        self.assertIn(2, self.read_history("mail", "blocked").values())
+        before = self.read_history("mail")
         with mock.patch("lib.web.bin_folder", return_value=released(THIRD) / "build/bin"):
-            self.restart()
-        self.assertEqual(self.known("mail"), before)
-        self.restart()
-        self.assertEqual((self.known("mail"), self.known("mail", "blocked")), (before, {}))
+            self.restart_web()
+        self.assertEqual(self.read_history("mail"), before)
+        self.restart_web()
+        self.assertEqual((self.read_history("mail"), self.read_history("mail", "blocked")),
+                         (before, {}))
         self.assertNotIn(str(self.data), self.web.log())
 
     def test_files_of_the_second_release(self):
@@ -78,42 +80,42 @@ class History(WebCase):
                       for hours in (4, 3))
         self.muster("schedule", "backfill", "tick", f"--from={start:%FT%TZ}", f"--to={end:%FT%TZ}")
         with mock.patch("lib.web.bin_folder", return_value=released(commit) / "build/bin"):
-            self.restart()
-        before = wait_for(lambda: self.known("mail"), "a sample")
+            self.restart_web()
+        before = wait_for(lambda: self.read_history("mail"), "a sample")
         [schedule] = self.get("/v1/calendar")["schedules"]
         self.assertTrue(any(day["fired"] for day in schedule["days"]))
-        self.restart(kill=False)
-        self.assertLessEqual(before.items(), self.known("mail").items())
-        self.assertNotIn(str(self.data), self.web.log())  # no warning about either file
+        self.restart_web(kill=False)
+        self.assertLessEqual(before.items(), self.read_history("mail").items())
+        self.assertNotIn(str(self.data), self.web.log())  # There is no warning about either file.
         # The calendar is also in the broker's ledger, so only the file shows a change of format.
         old = (self.data / "calendar").stat().st_size
         self.get("/v1/calendar")
-        self.restart(kill=False)
+        self.restart_web(kill=False)
         self.assertEqual((self.data / "calendar").stat().st_size, old)
 
     def test_foreign_file(self):
         self.data.mkdir()
         (self.data / "history").write_text("a letter to Ada\n")
-        self.restart()
+        self.restart_web()
         self.assertIn("history is no history of muster web", self.web.log())
         self.assertEqual((self.data / "history.old").read_text(), "a letter to Ada\n")
         self.submit("nobody")
-        wait_for(lambda: self.known("default"), "a sample")
-        self.restart()
-        self.assertTrue(self.known("default"))
+        wait_for(lambda: self.read_history("default"), "a sample")
+        self.restart_web()
+        self.assertTrue(self.read_history("default"))
 
     def test_two_processes(self):
-        """The second one waits for the file, and goes on with it."""
-        self.restart()
+        """A second muster web waits until the file is free, and then continues the history."""
+        self.restart_web()
         self.submit("nobody")
-        wait_for(lambda: self.known("default"), "a sample")
+        wait_for(lambda: self.read_history("default"), "a sample")
         first = self.web
         self.connection.close()
         self.start_web(f"--data={self.data}")
         self.assertIn("another muster web has", self.web.log())
-        self.assertFalse(self.known("default"))
+        self.assertFalse(self.read_history("default"))
         first.kill()
-        wait_for(lambda: self.known("default"), "the second one has the file")
+        wait_for(lambda: self.read_history("default"), "the second one has the file")
 
     def test_parameters(self):
         for query, word in (("span=1w", "1h or 3d"), ("figure=size", "wait_ms"),
@@ -125,7 +127,7 @@ class History(WebCase):
 
 class Reach(TokenCase):
     def test_queues_of_a_token(self):
-        """A token of some queues sees their past, and nobody else's."""
+        """A token that is limited to some queues sees only their history."""
         self.make_token("shop", "--role", "read", "--queue", "shop.*")
         self.connection.close()
         self.web.kill()
@@ -142,7 +144,7 @@ class Reach(TokenCase):
 
 
 class Page(PageCase):
-    """A queue's page: why its jobs wait, pause and resume, and its charts."""
+    """Tests a queue's page: why its jobs wait, pause and resume, and its charts."""
 
     kinds = {"mail.send": "echo 5"}
 
@@ -153,15 +155,15 @@ class Page(PageCase):
 
     def test_nobody_is_kept_out(self):
         self.submit("nobody", "--queue", "default")
-        for number in range(45):  # more than home shows at first
+        for number in range(45):  # more queues than the home page shows at first
             self.submit("nobody", "--queue", f"tenant.{number}")
         self.browse("views.js", "./", "queue?name=default", "queue?name=nothing.here")
 
 
 class Home(PageCase):
-    """What needs attention, and what each queue was like."""
+    """Tests the home page: what needs attention, and each queue's history."""
 
-    # The second time it works.
+    # The handler `worse` succeeds on its second attempt.
     kinds = {"bad": "exit 3", "good": "echo 5",
              "worse": "mkdir tried.$MUSTER_JOB_ID && exit 4; exit 0"}
 

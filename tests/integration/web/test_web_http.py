@@ -1,4 +1,5 @@
-"""HTTP itself: limits, what cannot be answered, clients that are silent or slow, the end."""
+"""Tests the HTTP server itself: limits, requests that cannot be answered, silent or slow clients,
+and shutdown."""
 import concurrent.futures
 import contextlib
 import http.client
@@ -36,14 +37,15 @@ class Requests(WebCase):
         self.assertEqual((head.status, head.body), (200, ""))
 
     def test_host(self):
-        """A page elsewhere may have its name point here: that name is not ours."""
+        """Foreign Host names are refused, because another site may point its name at this machine
+        (DNS rebinding)."""
         for host in ("localhost", f"127.0.0.1:{self.port}", "[::1]:80", "LOCALHOST"):
             self.get("/healthz", Host=host)
         for host in ("evil.example", "localhost.evil.example", "127.0.0.1.evil.example", ""):
             self.refused(self.ask("GET", "/healthz", Host=host), 421, "denied")
 
     def test_body_over_limit(self):
-        """A large one is refused before it is read: the client has not sent any of it."""
+        """A body that is announced as too large is refused before the client has sent any of it."""
         peer = self.raw(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
                         b"Content-Length: 1000000000\r\n\r\n")
         response = http.client.HTTPResponse(peer)
@@ -52,16 +54,18 @@ class Requests(WebCase):
         self.refused(self.ask("POST", "/v1/jobs", b"x" * 65_537), 413, "too_big")
         chunks = (b"x" * 1000 for _ in range(100))
         self.refused(self.ask("POST", "/v1/jobs", chunks), 413, "too_big")
-        self.get("/healthz")  # on the same connection
+        self.get("/healthz")  # The same connection still works.
 
     def test_body_that_is_sent_all_the_same(self):
-        """Most programs read no answer before they have sent all: so they are let."""
+        """The server reads and discards an oversized body, because most clients read no answer
+        until they have sent everything."""
         for _ in range(3):
             self.refused(self.ask("POST", "/v1/jobs", b"x" * 5_000_000), 413, "too_big")
             self.refused(self.ask("POST", "/v2/jobs", b"x" * 5_000_000), 404, "not_found")
-        # a very large one is refused at once, and its client finds that when it has sent all
+        # A very large body is refused at once. The client finds the answer when it has sent
+        # everything.
         self.refused(self.ask("POST", "/v1/jobs", b"x" * 100_000_000), 413, "too_big")
-        # who asks first is told at once
+        # A client that sends Expect: 100-continue is refused at once.
         peer = self.raw(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
                         b"Expect: 100-continue\r\nContent-Length: 5000000\r\n\r\n")
         self.assertIn(b" 413 ", peer.recv(4096))
@@ -80,7 +84,7 @@ class Requests(WebCase):
         self.get("/healthz")
 
     def test_large_cookies(self):
-        """They take room from the answer, which comes in smaller parts."""
+        """Large cookies use up buffer space, so the answer is sent in smaller parts."""
         lines = '{"kid":1}\n' * 500
         for size in (1000, 7000, 12_000, 15_000):
             with self.subTest(size=size):
@@ -88,10 +92,11 @@ class Requests(WebCase):
                 self.assertEqual([line["line"] for line in answer.lines()], list(range(1, 501)))
 
     def test_jobs_as_they_arise(self):
-        """A line is submitted when it is there, and not only with the next."""
+        """A line of a bulk upload is submitted as soon as it is complete, without waiting for the
+        next line."""
         peer = self.raw(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
                         b"Content-Length: 5000\r\n\r\n" b'{"kind":')
-        self.get("/healthz")  # by then that part was read
+        self.get("/healthz")  # After this round trip, the server has read that part.
         peer.sendall(b'"none"}\n')
         wait_for(lambda: self.get("/v1/jobs?kind=none")["jobs"], "the job is there")
 
@@ -99,8 +104,9 @@ class Requests(WebCase):
 class Slow(WebCase):
     flags = ("--idle-timeout=1s", "--max-connections=100")
 
-    def closed(self, text, drip):
-        """How long it takes until a peer, who sends a byte now and then, is closed."""
+    def seconds_until_closed(self, text, drip):
+        """Returns the seconds until the server disconnects a client that sends `text`, and then
+        `drip` now and then."""
         begun = time.monotonic()
         peer = self.raw(text)
 
@@ -122,19 +128,19 @@ class Slow(WebCase):
                      b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5000\r\n\r\n"):
             for drip in (False, True) if text else (False,):
                 with self.subTest(text=text, drip=drip):
-                    self.assertGreater(self.closed(text, drip), 0.5)
-        self.connection.close()  # the next request opens another
+                    self.assertGreater(self.seconds_until_closed(text, drip), 0.5)
+        self.connection.close()  # The next request opens a new connection.
         self.get("/healthz")
 
     def test_more_clients_than_places(self):
-        """Who is silent longest makes room."""
+        """When there are too many connections, the one that has been silent longest is closed."""
         for _ in range(300):
             self.raw()
         self.connection.close()
         self.get("/healthz")
 
     def test_more_streams_than_places(self):
-        """Some places are kept for others."""
+        """Streams cannot use up all connections; some are reserved for other requests."""
         self.connection.close()
         for _ in range(90):
             peer = self.raw(b"GET /v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -146,12 +152,13 @@ class Slow(WebCase):
 class Away(WebCase):
     flags = ("--timeout=1s",)
 
-    def submit_again(self, kind):
-        """Until one is stored: on a busy machine that may take longer than the time-out."""
+    def submit_until_stored(self, kind):
+        """Submits until a job is stored, because on a busy machine a submit may time out."""
         wait_for(lambda: self.ask("POST", "/v1/jobs", {"kind": kind}).status == 201, "it is stored")
 
     def test_broker_away(self):
-        """What needs it is refused within the time-out, and answered again when it is back."""
+        """Requests that need the broker are refused within the timeout, and are answered again when
+        it is back."""
         self.cluster.broker.kill()
         wait_for(lambda: self.ask("GET", "/readyz").status == 503, "it is away")
         for method, path, body in (("GET", "/v1/queues", None), ("GET", "/v1/jobs", None),
@@ -164,10 +171,11 @@ class Away(WebCase):
         self.get("/healthz")
         self.cluster.start_broker()
         wait_for(lambda: self.ask("GET", "/readyz").status == 200, "it is back")
-        self.submit_again("good")
+        self.submit_until_stored("good")
 
     def test_bulk_while_away(self):
-        """What is told as not submitted is not stored later; what waits a moment is."""
+        """A line reported as not submitted is never stored later. A line that only waits briefly
+        for the broker is stored."""
         self.cluster.broker.kill()
         wait_for(lambda: self.ask("GET", "/readyz").status == 503, "it is away")
         for end in ("", "\n", "\n\n"):
@@ -175,12 +183,12 @@ class Away(WebCase):
             self.assertEqual(line["error"]["code"], "no_broker")
         self.cluster.start_broker()
         wait_for(lambda: self.ask("GET", "/readyz").status == 200, "it is back")
-        self.submit_again("none")
+        self.submit_until_stored("none")
         self.assertEqual({job["kind"] for job in self.json("list")}, {"none"})
 
     def test_what_was_not_sent(self):
-        """Jobs gather while the broker is silent. Who is told that his was not stored can rely on
-        it; of the others nobody knows."""
+        """Jobs pile up while the broker is frozen. A job that is reported as not stored really is
+        not; for the others, the outcome is unknown."""
         self.cluster.broker.signal(signal.SIGSTOP)
         connections = [http.client.HTTPConnection(self.host, self.port, timeout=60)
                        for _ in range(8)]
@@ -194,7 +202,7 @@ class Away(WebCase):
             if number in unsure:
                 self.refused(answer, 504, "timeout", "may have been stored")
                 continue
-            # on a slow machine the silent broker counts as away by now
+            # On a slow machine, the frozen broker counts as disconnected by now.
             self.refused(answer, 503, answer.json()["code"], "was not stored")
             self.assertIn(answer.json()["code"], ("busy", "no_broker"))
             self.assertEqual(answer.headers["Retry-After"], "1")
@@ -202,18 +210,18 @@ class Away(WebCase):
         self.assertLess(len(unsure), len(answers))
         self.cluster.broker.signal(signal.SIGCONT)
         wait_for(lambda: self.ask("GET", "/readyz").status == 200, "it is back")
-        self.submit_again("last")
+        self.submit_until_stored("last")
         jobs = self.json("list", "--kind=none")
         self.assertEqual({self.show(job["id"])["args"] for job in jobs}, unsure)
 
 
 class Plain(WebCase):
-    """With the settings of muster web as they are."""
+    """Runs muster web with its default settings."""
 
-    settings = {"heartbeat": "20s", "lease": "60s"}  # so that nobody takes the broker for dead
+    settings = {"heartbeat": "20s", "lease": "60s"}  # A frozen broker must not count as dead.
 
     def test_end(self):
-        """SIGTERM answers whoever waits, and ends."""
+        """On SIGTERM, muster web answers the waiting requests and exits."""
         job = self.post("/v1/jobs", {"kind": "hold"}, 201)["id"]
         self.connection.request("GET", f"/v1/jobs/{job}?wait=1m")
         self.raw(b"GET / HT")
@@ -223,7 +231,8 @@ class Plain(WebCase):
         self.assertEqual(self.web.wait(), 0)
 
     def test_end_of_a_bulk_answer(self):
-        """SIGTERM lets it go out whole, though its first lines are still to come."""
+        """After SIGTERM, a bulk answer is still sent in full, even if none of its lines is ready
+        yet."""
         self.cluster.broker.signal(signal.SIGSTOP)
         self.connection.request("POST", "/v1/jobs/bulk", '{"kind":"none"}\n')
         response = self.connection.getresponse()
@@ -235,7 +244,8 @@ class Plain(WebCase):
         self.assertEqual(self.web.wait(), 0)
 
     def test_broker_lost(self):
-        """What was sent may be carried out all the same: 504. What was not is taken back: 503."""
+        """A request that was sent to the lost broker may still take effect, and gets 504. One that
+        was not sent is withdrawn, and gets 503."""
         connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
         self.addCleanup(connection.close)
         self.cluster.broker.signal(signal.SIGSTOP)
@@ -245,12 +255,13 @@ class Plain(WebCase):
         self.cluster.broker.kill()
         wait_for(lambda: self.first("GET", "/readyz")[0] == 503, "it is away")
         answer = Answer(self.connection.getresponse())
-        self.told_truly(answer, answer.json()["code"], answer.json()["detail"])
+        self.assert_consistent_outcome(answer, answer.json()["code"], answer.json()["detail"])
         [line] = Answer(connection.getresponse()).lines()
-        self.told_truly(None, line["error"]["code"], line["error"]["message"])
+        self.assert_consistent_outcome(None, line["error"]["code"], line["error"]["message"])
 
     def test_second_signal(self):
-        """It does not wait for the broker; but whoever waits is told what is known."""
+        """After a second signal, muster web does not wait for the broker, but tells waiting clients
+        what is known."""
         self.cluster.broker.signal(signal.SIGSTOP)
         self.connection.request("POST", "/v1/jobs", '{"kind":"none"}')
         self.first("GET", "/healthz")
@@ -258,13 +269,14 @@ class Plain(WebCase):
         wait_for(self.is_closed, "the signal has come")
         self.web.signal(signal.SIGTERM)
         answer = Answer(self.connection.getresponse())
-        self.told_truly(answer, answer.json()["code"], answer.json()["detail"])
+        self.assert_consistent_outcome(answer, answer.json()["code"], answer.json()["detail"])
         self.assertIn("this server is stopping", answer.json()["detail"])
         self.assertEqual(self.web.wait(), 0)
         self.cluster.broker.signal(signal.SIGCONT)
 
-    def told_truly(self, answer, code, text):
-        """Whether a job had left when its broker was lost: on a busy machine it may not have."""
+    def assert_consistent_outcome(self, answer, code, text):
+        """Asserts that the answer is consistent about whether the job was sent before the broker
+        was lost. On a busy machine, it may not have been."""
         left = code == "timeout"
         self.assertIn("may have been stored" if left else "not stored", text)
         if answer:
@@ -279,7 +291,8 @@ class Plain(WebCase):
         return False
 
     def test_bodies_that_do_not_come(self):
-        """Memory is for what has come, not for what was announced: there is room for others."""
+        """Memory is allocated for the bytes that have arrived, not for the announced length, so
+        other requests still fit."""
         for _ in range(70):
             self.raw(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
                      b"Content-Length: 4194304\r\n\r\n{")
@@ -287,7 +300,8 @@ class Plain(WebCase):
         self.post("/v1/jobs", {"kind": "none"}, 201)
 
     def test_options(self):
-        """By either name; what is wrong is told before anything is served."""
+        """Wrong options are reported before anything is served, both by `muster web` and by
+        muster-web."""
         for words, said in ((("--listen", "7680"), "HOST:PORT"),
                             (("--listen", f"127.0.0.1:{self.port}"), " in use; choose"),
                             (("--listen", "127.0.0.1:99999"), "HOST:PORT"),
@@ -297,13 +311,13 @@ class Plain(WebCase):
             answer = self.cluster.muster("web", *words)
             self.assertIn(answer.status, (1, 2), answer)
             self.assertIn(said, answer.err)
-        # what stands before "web" goes along
+        # Flags before the word "web" are passed on.
         answer = self.cluster.muster("--timeout", "90s", "web", "--listen", "127.0.0.1:*")
         self.assertIn("timeout", answer.err)
 
     def test_broker_before_web(self):
-        """The one that was typed goes along, also if it is the one that would be taken anyway: a
-        file of settings may name another."""
+        """An explicit --broker is passed on even if it equals the default, because a settings file
+        may name another broker."""
         folder = self.cluster.folder / "bin"
         folder.mkdir()
         muster, beside = folder / "muster", folder / "muster-web"
@@ -322,7 +336,7 @@ class Plain(WebCase):
 
 
 class Below(WebCase):
-    """Under a path that the proxy leaves in its requests."""
+    """muster web runs under a base path, which the proxy leaves in its requests."""
 
     flags = ("--base-path=/ops/muster/",)
 
@@ -338,7 +352,7 @@ class Below(WebCase):
         place = job.headers["Location"]
         self.assertEqual(place, f"/ops/muster/v1/jobs/{job.json()['id']}")
         self.assertEqual(self.get(f"{place}?wait=30s")["state"], "completed")
-        self.get("/healthz")  # as whoever is on this machine asks
+        self.get("/healthz")  # A local health check needs no base path.
         for path in ("/ops/musters/v1/jobs", "/ops/v1/jobs", "/ops/muster/ops/muster/v1/jobs"):
             self.refused(self.ask("GET", path), 404, "not_found")
 
@@ -349,9 +363,9 @@ class Below(WebCase):
 
 
 class Large(WebCase):
-    """Pages of jobs with 8 MB."""
+    """Tests pages of jobs that are 8 MB large."""
 
-    flags = ("--timeout=50s",)  # for a broker with much to tell on a busy machine
+    flags = ("--timeout=50s",)  # On a busy machine, the broker is slow with large answers.
 
     def setUp(self):
         super().setUp()
@@ -360,10 +374,12 @@ class Large(WebCase):
         self.ask("POST", "/v1/jobs/bulk", jobs)
 
     def test_many_at_once(self):
-        """They wait for their turn, and what brokers answer does not pile up."""
+        """Large requests wait for their turn, so that the brokers' answers do not pile up in
+        memory."""
         self.connection.close()
         self.start_web(*self.flags, environment={
-            "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1"})  # else it keeps what is freed
+            # Otherwise ASan holds on to freed memory.
+            "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1"})
 
         def read(_):
             connection = http.client.HTTPConnection(self.host, self.port, timeout=300)
@@ -378,7 +394,8 @@ class Large(WebCase):
         self.assertLess(int(re.search(r"VmHWM:\s+(\d+) kB", status)[1]), 300_000)
 
     def test_answers_that_nobody_reads(self):
-        """They take no more than their share: a large one has to wait, all others go on."""
+        """Unread answers use only their share of memory. Another large request has to wait, and all
+        others are served."""
         peers, status = [], b"200"
         while status == b"200":
             self.assertLess(len(peers), 25, "there is room for all")

@@ -1,5 +1,5 @@
-"""Jobs by HTTP: what is wrong with them is told as the command line does, and nothing is lost or
-doubled."""
+"""Tests submitting jobs over HTTP. Errors are the same as on the command line, and no job is lost
+or duplicated."""
 import json
 import signal
 
@@ -31,14 +31,16 @@ class Submit(WebCase):
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
 
     def test_idempotency_key(self):
-        """In quotes, as the draft has it, or without; beside a key in the body it is the same."""
+        """The Idempotency-Key header works with quotes, as in the IETF draft, or without, and is
+        the same as a key in the body."""
         body = {"kind": "good", "args": 1}
         first = self.ask("POST", "/v1/jobs", body, Idempotency_Key='"a b"')
         self.assertEqual((first.status, first.json()["duplicate"]), (201, False), first)
         self.assertEqual(first.headers["Location"], f"/v1/jobs/{first.json()['id']}")
         for again in (self.ask("POST", "/v1/jobs", body, Idempotency_Key="a b"),
                       self.ask("POST", "/v1/jobs", {**body, "idempotency_key": "a b"})):
-            told = {**again.json(), "watch_token": first.json()["watch_token"]}  # it has a time
+            # A watch token contains a time, so it may differ.
+            told = {**again.json(), "watch_token": first.json()["watch_token"]}
             self.assertEqual((again.status, told), (200, {**first.json(), "duplicate": True}))
         other = self.ask("POST", "/v1/jobs", {"kind": "good"}, Idempotency_Key='"a b"')
         self.refused(other, 422, "key_conflict", first.json()["id"])
@@ -51,7 +53,7 @@ class Submit(WebCase):
         self.post("/v1/jobs", body, 201, Idempotency_Key="caf\u00e9".encode())
 
     def test_retry_of_parked_jobs_alone(self):
-        """Those that wait for their next attempt go on waiting."""
+        """A retry with state=parked leaves alone the jobs that wait for their next attempt."""
         job = self.post("/v1/jobs", {"kind": "bad", "backoff": "fixed:1h"}, 201)["id"]
         wait_for(lambda: self.get(f"/v1/jobs/{job}")["failures"] == 1, "it has failed")
         self.assertEqual(self.post("/v1/jobs/retry?all=true&state=parked"), {"retried": 0})
@@ -60,12 +62,13 @@ class Submit(WebCase):
         self.assertEqual(self.post("/v1/jobs/retry?all=true"), {"retried": 1})
 
     def test_key_of_a_trigger(self):
-        """It would not keep a second call from running it again: so it is not passed over."""
+        """A trigger refuses an Idempotency-Key instead of ignoring it, because the key would not
+        prevent a second run."""
         self.refused(self.ask("POST", "/v1/schedules/nightly/trigger", Idempotency_Key="t-1"),
                      400, "invalid", "no Idempotency-Key", "its runs")
 
     def test_trace(self):
-        """The request's reaches the handler; one that cannot be is passed over."""
+        """The request's traceparent reaches the handler. An invalid one is ignored."""
         trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
         for header, told in ((trace, trace), ("00-of-nobody", None)):
             job = self.expect(201, self.ask("POST", "/v1/jobs", {"kind": "trace"},
@@ -90,7 +93,7 @@ class Submit(WebCase):
                      "not both")
 
     def all_pages(self, way, cursor=""):
-        """The ids of all jobs, two at a time."""
+        """Returns the IDs of all jobs, fetched in pages of two."""
         seen = []
         while cursor is not None:
             page = self.get(f"/v1/jobs?limit=2{cursor and f'&{way}=' + cursor}")
@@ -100,7 +103,7 @@ class Submit(WebCase):
 
 
 class Leaving(ScheduleBroker):
-    """Hears that something is to run, and is gone."""
+    """A fake broker that disconnects as soon as it is asked to fire a schedule."""
 
     def _on_fire(self, _route, _message):
         self.go_away()
@@ -116,24 +119,26 @@ class Trigger(WebCase):
         super().start_web(*flags, broker=broker.endpoint, **more)
 
     def test_broker_lost(self):
-        """It may run: to try again, as 503 advises, could run it twice."""
+        """The answer is 504, because the run may have started. A 503 would invite a retry that runs
+        it twice."""
         self.refused(self.ask("POST", "/v1/schedules/nightly/trigger"), 504, "timeout",
                      "look at its runs")
 
 
 class Crowd(WebCase):
-    settings = {"heartbeat": "20s", "lease": "60s"}  # so that nobody takes the broker for dead
+    settings = {"heartbeat": "20s", "lease": "60s"}  # A frozen broker must not count as dead.
     flags = ("--timeout=60s",)
 
     def test_no_room(self):
-        """More than the way to a busy broker holds: jobs wait, and none is refused."""
+        """When more jobs arrive than the buffer to a busy broker holds, they wait, and none is
+        refused."""
         peers = []
         self.cluster.broker.signal(signal.SIGSTOP)
-        for number in range(125):  # 25 MB; 16 are under way
+        for number in range(125):  # 25 MB in all, of which 16 MB can be in flight
             body = json.dumps({"kind": f"none{number}", "args": "x" * 200_000})
             peers.append(self.raw(f"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
                                   f"Content-Length: {len(body)}\r\n\r\n{body}".encode()))
-        self.get("/healthz")  # nobody else waits
+        self.get("/healthz")  # Other requests do not have to wait.
         self.cluster.broker.signal(signal.SIGCONT)
         refused = [answer for answer in (peer.recv(4096) for peer in peers)
                    if answer.split(b" ")[1] != b"201"]
@@ -144,24 +149,25 @@ class Crowd(WebCase):
 class Bulk(WebCase):
     flags = ("--max-body=64KiB",)
 
-    def bulk(self, text, **headers):
+    def post_bulk(self, text, **headers):
         answer = self.ask("POST", "/v1/jobs/bulk", text, **headers)
         self.assertEqual((answer.status, answer.type), (200, "application/x-ndjson"), answer)
         return answer.lines()
 
     def test_lines(self):
-        """A line of answer for each, in order; wrong ones harm nobody."""
+        """Each line gets a line in the answer, in order. Invalid lines do not affect the others."""
         long = json.dumps({"kind": "none", "args": "x" * 70_000})
-        told = self.bulk(f'{{"kind":"none"}}\n\n{{"kid":1}}\r\n{long}\nno\n{{"kind":"none"}}')
+        told = self.post_bulk(f'{{"kind":"none"}}\n\n{{"kid":1}}\r\n{long}\nno\n{{"kind":"none"}}')
         self.assertEqual([one["line"] for one in told], [1, 3, 4, 5, 6])
         self.assertEqual([one.get("error", {}).get("code") for one in told],
                          [None, "invalid", "too_big", "invalid", None])
         self.assertEqual([job["id"] for job in self.get("/v1/jobs")["jobs"]],
                          [told[4]["id"], told[0]["id"]])
-        self.assertEqual(self.bulk(""), [])
+        self.assertEqual(self.post_bulk(""), [])
 
     def test_other_forms(self):
-        """What is no job a line is refused as a whole, with the command that reads it."""
+        """A body that is not one job per line is refused as a whole, and the error names the
+        command that can read it."""
         rows = "to,name\n" + "ann,Ann\n" * 30_000
         for text, *words in (
                 ('[{"kind":"none"},\n{"kind":"none"}]', "is a JSON array", "muster import"),
@@ -171,26 +177,27 @@ class Bulk(WebCase):
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
 
     def test_many(self):
-        """More than there is room for, and more than max-body: the upload waits, and the same
-        request again makes no second jobs."""
+        """An upload larger than the buffers and than max-body is slowed down, not refused.
+        Repeating the request creates no duplicates."""
         count = 20_000
         text = "".join(f'{{"kind":"none","args":{i}}}\n' for i in range(count))
-        first = self.bulk(text, Idempotency_Key='"import"')
+        first = self.post_bulk(text, Idempotency_Key='"import"')
         self.assertEqual([one["line"] for one in first], list(range(1, count + 1)))
         self.assertEqual(len({one["id"] for one in first}), count)
-        again = self.bulk(text, Idempotency_Key='"import"')
+        again = self.post_bulk(text, Idempotency_Key='"import"')
         self.assertEqual(again, [{**one, "duplicate": True} for one in first])
 
     def test_watch_tokens(self):
-        self.assertNotIn("watch_token", self.bulk('{"kind":"none"}')[0])
+        self.assertNotIn("watch_token", self.post_bulk('{"kind":"none"}')[0])
         first, second = self.ask("POST", "/v1/jobs/bulk?watch_tokens=true",
                                  '{"kind":"none"}\n' * 2).lines()
         for one in first, second:
             self.get(f"/v1/jobs/{one['id']}?token={one['watch_token']}")
         self.get(f"/v1/jobs/{first['id']}?token={second['watch_token']}", 403)
 
-    def begin(self, size):
-        """Announces an upload, and returns its connection if it is let in."""
+    def announce_upload(self, size):
+        """Announces an upload, and returns its connection if the server accepts it, or else
+        None."""
         peer = self.raw(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
                         b"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" % size)
         status = int(peer.recv(4096).split()[1])
@@ -198,31 +205,33 @@ class Bulk(WebCase):
         return peer if status == 100 else None
 
     def test_uploads_at_once(self):
-        """Eight large ones, and beside them as many small ones as fit into 32 MiB."""
+        """The server accepts eight large uploads at once, and as many small ones besides as fit
+        into 32 MiB."""
         job, mib = b'{"kind":"none"}\n', 1 << 20
-        large = [self.begin(mib + 1) for _ in range(9)]
+        large = [self.announce_upload(mib + 1) for _ in range(9)]
         self.assertEqual([bool(peer) for peer in large], [True] * 8 + [False])
-        callers = [self.begin(len(job)) for _ in range(200)]
+        callers = [self.announce_upload(len(job)) for _ in range(200)]
         self.assertNotIn(None, callers)
-        small = [self.begin(mib) for _ in range(31)]
+        small = [self.announce_upload(mib) for _ in range(31)]
         self.assertEqual([bool(peer) for peer in small], [True] * 30 + [False])
         for peer in callers:
             peer.sendall(job)
         for peer in callers:
             self.assertIn(b" 200 ", peer.recv(4096))
-        wait_for(lambda: self.begin(mib), "the room of the finished ones")
-        self.assertIsNone(self.begin(mib + 1))
+        wait_for(lambda: self.announce_upload(mib), "the room of the finished ones")
+        self.assertIsNone(self.announce_upload(mib + 1))
         large[0].close()
-        wait_for(lambda: self.begin(mib + 1), "the place of a large one")
+        wait_for(lambda: self.announce_upload(mib + 1), "the place of a large one")
 
     def test_client_leaves(self):
-        """In the middle of its upload: whole lines are jobs, and others are served."""
+        """If a client disconnects during its upload, its complete lines become jobs, and other
+        clients are still served."""
         peer = self.raw(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
                         b"Content-Length: 1000000\r\n\r\n" + b'{"kind":"none"}\n' * 100 + b'{"ki')
         wait_for(lambda: self.get("/v1/queues") and self.get("/v1/queues")[0]["ready"] == 100,
                  "100 jobs")
         peer.close()
-        self.assertEqual(len(self.bulk('{"kind":"none"}')), 1)
+        self.assertEqual(len(self.post_bulk('{"kind":"none"}')), 1)
 
 
 if __name__ == "__main__":

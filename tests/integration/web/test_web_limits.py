@@ -9,7 +9,7 @@ from lib.page import PageCase
 from lib.programs import wait_for
 from lib.web_access import TokenCase
 
-ODD = '<b>Müller & "Söhne"</b> \u202e/?#%+'  # a group's name is any text
+ODD = '<b>Müller & "Söhne"</b> \u202e/?#%+'  # A group's name may be any text.
 
 WRONG = (
     ("", "must be an object"),
@@ -38,80 +38,83 @@ class Calls(TokenCase):
     def ask(self, method, path, body=None, **headers):
         return super().ask(method, path, body, **(headers or self.by("operate")))
 
-    def put(self, body, status=200, **headers):
+    def put_limit(self, body, status=200, **headers):
         return self.expect(status, self.ask("PUT", "/v1/limits", body, **headers))
 
-    def delete(self, status=200, who="operate", **scope):
+    def delete_limit(self, status=200, who="operate", **scope):
         return self.expect(status, self.ask("DELETE", f"/v1/limits?{urlencode(scope)}",
                                             **self.by(who)))
 
-    def job(self, **job):
+    def post_job(self, **job):
         return self.post("/v1/jobs", {"kind": "hold", **job}, 201)["id"]
 
-    def metrics(self):
+    def metric_lines(self):
         return re.sub(r'broker="[^"]*",?', "", self.get("/metrics").body).splitlines()
 
     def test_limits(self):
         for body, words in WRONG:
             with self.subTest(body):
                 self.refused(self.ask("PUT", "/v1/limits", body), 400, "invalid", words)
-        self.delete(400)
+        self.delete_limit(400)
         self.assertEqual(self.get("/v1/limits"), [])
 
-        self.put({"queue": "default", "concurrency": 1, "rate": "600/1m"})
-        limit = self.put({"queue": "default", "rate": None})
+        self.put_limit({"queue": "default", "concurrency": 1, "rate": "600/1m"})
+        limit = self.put_limit({"queue": "default", "rate": None})
         self.assertEqual((limit["concurrency"], limit["rate"]), (1, None))
-        self.assertTrue(self.put({"kind": "good", "concurrency": 7, "hold": "1h"})["held_until"])
-        self.assertIsNone(self.put({"kind": "good", "hold": "0s"})["held_until"])
-        self.put({"queue": "default", "each_group": True, "concurrency": 9})
-        self.wait_state(self.job(), "running")
-        self.assertEqual(self.get(f"/v1/jobs/{self.job()}")["waits"]["reason"], "limit")
-        lines = self.metrics()
+        self.assertTrue(self.put_limit({"kind": "good", "concurrency": 7,
+                                        "hold": "1h"})["held_until"])
+        self.assertIsNone(self.put_limit({"kind": "good", "hold": "0s"})["held_until"])
+        self.put_limit({"queue": "default", "each_group": True, "concurrency": 9})
+        self.wait_state(self.post_job(), "running")
+        self.assertEqual(self.get(f"/v1/jobs/{self.post_job()}")["waits"]["reason"], "limit")
+        lines = self.metric_lines()
         self.assertEqual([line for line in lines if line.startswith("muster_limit_")], [
             'muster_limit_used{queue="default"} 1', 'muster_limit_used{kind="good"} 0',
             'muster_limit_max{queue="default"} 1', 'muster_limit_max{kind="good"} 7'])
         self.assertIn('muster_queue_oldest_waiting_seconds{queue="default"} 0', lines)
         self.assertIn('muster_holds_total{queue="default"} 0', lines)
 
-        self.delete(kind="good")
+        self.delete_limit(kind="good")
         removed, last = self.get("/v1/orders?limit=2")
         self.assertEqual((removed["about"], removed["what"], removed["params"]),
                          ("limits", "DELETE", "kind=good"))
         self.assertEqual(last["params"], '{"queue":"default","each_group":true,"concurrency":9}')
         self.assertIn(f"token=operate {last['params']}", self.web.log())
 
-        # A token for some queues neither sees nor changes the others, or kinds.
-        self.put({"kind": "good", "concurrency": 7})
+        # A token limited to some queues can neither see nor change the limits of other queues, or
+        # of kinds.
+        self.put_limit({"kind": "good", "concurrency": 7})
         self.make_token("shop", "--role", "operate", "--queue", "shop.*")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
         shop, before = self.by("shop"), self.get("/v1/limits")
         for scope in {"queue": "default"}, {"kind": "good"}, {"queue": "default", "group_key": "g"}:
-            self.put({**scope, "concurrency": 0}, 403, **shop)
-            self.delete(403, "shop", **scope)
+            self.put_limit({**scope, "concurrency": 0}, 403, **shop)
+            self.delete_limit(403, "shop", **scope)
         self.get("/v1/queues/default/groups", 403, **shop)
         self.post("/v1/jobs/cancel?group_key=g", status=403, **shop)
         self.assertEqual(self.get("/v1/limits"), before)
-        own = self.put({"queue": "shop.a", "concurrency": 2}, **shop)
+        own = self.put_limit({"queue": "shop.a", "concurrency": 2}, **shop)
         self.assertEqual(self.get("/v1/limits", **shop), [own])
         self.cluster.open_gate()
 
     def test_max_waiting(self):
-        self.assertEqual(self.put({"queue": "q", "max_waiting": 1})["max_waiting"], 1)
-        self.job(queue="q")
+        self.assertEqual(self.put_limit({"queue": "q", "max_waiting": 1})["max_waiting"], 1)
+        self.post_job(queue="q")
         self.refused(self.ask("POST", "/v1/jobs", {"kind": "k", "queue": "q"}), 409, "queue_full",
                      "queue q is full")
-        self.assertIsNone(self.delete(queue="q")["max_waiting"])
-        self.job(queue="q")
+        self.assertIsNone(self.delete_limit(queue="q")["max_waiting"])
+        self.post_job(queue="q")
 
     def test_delete_finished(self):
         self.make_token("shop", "--role", "operate", "--queue", "shop")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
         shop, path = self.by("shop"), "/v1/jobs/delete-finished"
-        own, other = self.job(queue="shop", args="bob"), self.job(queue="other", args="ada")
+        own, other = self.post_job(queue="shop", args="bob"), self.post_job(queue="other",
+                                                                            args="ada")
         self.post("/v1/jobs/cancel?all=true")
-        waiting = self.job(queue="shop", args="ada")
+        waiting = self.post_job(queue="shop", args="ada")
         self.post(path, status=400)
         self.post(f"{path}?all=true", status=400)
         self.post(path, {"ids": [own]}, status=403, **self.by("submit"))
@@ -126,11 +129,11 @@ class Calls(TokenCase):
         self.assertEqual((order["who"], order["what"]), ("shop", "delete-finished"))
 
     def test_groups(self):
-        self.put({"queue": "default", "each_group": True, "concurrency": 0})
-        self.put({"queue": "default", "group_key": ODD, "concurrency": 0, "rate": "5/s"})
-        odd = self.job(group_key=ODD, ordered=True, unique_key="u", unique_until="ended")
-        other = self.job(group_key="b")
-        self.assertIn('muster_jobs{queue="default",state="blocked"} 2', self.metrics())
+        self.put_limit({"queue": "default", "each_group": True, "concurrency": 0})
+        self.put_limit({"queue": "default", "group_key": ODD, "concurrency": 0, "rate": "5/s"})
+        odd = self.post_job(group_key=ODD, ordered=True, unique_key="u", unique_until="ended")
+        other = self.post_job(group_key="b")
+        self.assertIn('muster_jobs{queue="default",state="blocked"} 2', self.metric_lines())
 
         def groups(**query):
             page = self.get(f"/v1/queues/default/groups?{urlencode(query)}")
@@ -151,11 +154,11 @@ class Calls(TokenCase):
         self.assertEqual([job["id"] for job in self.get(f"/v1/jobs?{query}")["jobs"]], [odd])
         self.assertEqual(self.post(f"/v1/jobs/cancel?{query}")["cancelled"], 1)
         self.assertTrue(self.get(f"/v1/jobs/{other}")["blocked"])
-        self.delete(queue="default", group_key=ODD)
+        self.delete_limit(queue="default", group_key=ODD)
         self.assertEqual(groups(), (["b"], None))
 
     def test_retry_and_delete_a_group(self):
-        jobs = [self.job(kind="bad", max_attempts=1, **group)
+        jobs = [self.post_job(kind="bad", max_attempts=1, **group)
                 for group in ({"group_key": "x"}, {"group_key": "y"}, {})]
         for job in jobs:
             self.wait_state(job, "parked")

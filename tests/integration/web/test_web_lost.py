@@ -1,4 +1,5 @@
-"""muster web's page when something is lost: the line to muster web, or what somebody looks at."""
+"""Tests the web page when it loses its connection to muster web, or when the thing that it shows
+disappears."""
 from lib.main import main
 from lib.page import PageCase
 

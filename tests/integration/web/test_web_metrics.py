@@ -1,7 +1,5 @@
-"""GET /metrics: a parser, promtool and a real Prometheus read it, and it says what muster says. The
-examples of docs/examples/monitoring/ are used as they stand.
-
-test_web_metrics.py BIN_FOLDER"""
+"""Checks that a parser, promtool and a real Prometheus can read GET /metrics, and that its figures
+agree with muster's. The examples of docs/examples/monitoring/ are used unchanged."""
 import json
 import math
 import pathlib
@@ -27,7 +25,7 @@ except ImportError:
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "docs/examples/monitoring"
 
 
-def have(*programs):
+def skip_without(*programs):
     missing = [program for program in programs if not shutil.which(program)]
     return unittest.skipIf(missing, f"needs {', '.join(missing)} (Debian: prometheus)")
 
@@ -42,14 +40,15 @@ class Page(WebCase):
     settings = {"heartbeat": "5s", "lease": "60s"}  # a slow worker must not count as suspect
     queues = ("default", "a/b")
 
-    def page(self, **headers):
+    def get_metrics_text(self, **headers):
         answer = self.get("/metrics", **headers)
         self.assertEqual(answer.headers["Content-Type"],
                          "text/plain; version=0.0.4; charset=utf-8")
         return answer.body
 
-    def run_some(self):
-        """Jobs that end in each way, that wait, that run and that are to come."""
+    def run_sample_jobs(self):
+        """Submits jobs so that some end in each way, and others are ready, running and
+        scheduled."""
         for kind in ("good", "good", "bad"):
             self.submit(kind, "--queue", "a/b", "--max-attempts", "1")
         self.submit("hold")
@@ -64,9 +63,9 @@ class Page(WebCase):
 @unittest.skipUnless(parse, "needs python3-prometheus-client")
 class Figures(Page):
     def samples(self):
-        """{(name, label values without the broker's): value}"""
+        """Returns the metrics as {(name, label values except the broker's): value}."""
         found = {}
-        for family in parse(self.page()):
+        for family in parse(self.get_metrics_text()):
             self.assertTrue(family.documentation, family.name)
             for sample in family.samples:
                 labels = [value for name, value in sorted(sample.labels.items())
@@ -76,7 +75,7 @@ class Figures(Page):
         return found
 
     def test_as_muster_says(self):
-        self.run_some()
+        self.run_sample_jobs()
         job = self.submit("bad", "--backoff", "fixed:1h")
         wait_for(lambda: self.json("show", job)["failures"], "it has failed")
         told, stats = self.samples(), self.json("stats")
@@ -111,7 +110,7 @@ class Figures(Page):
         self.cluster.open_gate()
 
     def test_schedules_that_nobody_judges(self):
-        """No scheduler runs: the figure grows."""
+        """While no scheduler runs, muster_schedule_owed_seconds grows."""
         self.assertEqual(self.samples()["muster_schedule_owed_seconds",], 0)
         self.muster("schedule", "put", "nightly", "--every", "1s", "--kind", "good")
         wait_for(lambda: self.samples()["muster_schedule_owed_seconds",] > 1, "a run is owed")
@@ -119,7 +118,8 @@ class Figures(Page):
         self.assertEqual(self.samples()["muster_schedule_owed_seconds",], 0)
 
     def test_a_broker_is_away(self):
-        """It says so, at once if there is no connection, and in time if nobody answers."""
+        """The metrics report a missing broker: at once if there is no connection, and after a
+        timeout if it does not answer."""
         settings = {"data": self.cluster.folder / "data2", "shard": 2, **ANYWHERE}
         flags = [f"--{key}={value}" for key, value in settings.items()]
         second = self.cluster.start("musterd2", [self.cluster.broker_command()[0], *flags])
@@ -128,7 +128,7 @@ class Figures(Page):
         self.start_web("--timeout=60s", broker=f"{first},{other}")
 
         def up():
-            page = self.page(X_Prometheus_Scrape_Timeout_Seconds="2")
+            page = self.get_metrics_text(X_Prometheus_Scrape_Timeout_Seconds="2")
             told = dict(re.findall(r'^muster_up{broker="(.+)"} (.)$', page, re.M))
             return [int(told[broker]) for broker in (first, other)]
         wait_for(lambda: up() == [1, 1], "both answer")
@@ -141,16 +141,16 @@ class Figures(Page):
         wait_for(lambda: up() == [0, 0], "none answers")
 
 
-@have("promtool")
+@skip_without("promtool")
 class Promtool(Page):
     def test_page(self):
-        self.run_some()
-        status, said = promtool("check", "metrics", input=self.page())
+        self.run_sample_jobs()
+        status, said = promtool("check", "metrics", input=self.get_metrics_text())
         self.assertEqual((status, said), (0, ""))
         self.cluster.open_gate()
 
 
-@have("promtool")
+@skip_without("promtool")
 class Examples(unittest.TestCase):
     def test_files(self):
         for words in (("check", "config", "prometheus.yml"), ("check", "rules", "alerts.yml"),
@@ -164,12 +164,13 @@ class Examples(unittest.TestCase):
                          set(re.findall(r"alertname: (\w+)", tests)))
 
 
-@have("prometheus")
+@skip_without("prometheus")
 class Prometheus(Page):
-    """It scrapes, and the board's queries have values there."""
+    """A real Prometheus scrapes muster web, and each query of the Grafana dashboard returns
+    values."""
 
     kinds = {**WebCase.kinds, "lacking": "exec /nowhere/handler"}
-    # What only a broker in trouble has.
+    # Metrics that only an unhealthy broker has.
     TROUBLE = ("muster_unhealthy_reason",)
 
     def setUp(self):
@@ -199,15 +200,16 @@ class Prometheus(Page):
                 raise AssertionError(f"{words}: {error.read().decode()}") from None
         except OSError:
             pass
-        return {}  # it does not serve yet
+        return {}  # Prometheus is not serving yet.
 
-    def values(self, expression):
+    def query_values(self, expression):
         found = self.ask_prometheus("query", query=expression).get("result", ())
         return [one["value"][1] for one in found if not math.isnan(float(one["value"][1]))]
 
     @staticmethod
     def queries():
-        """(panel, expression), as Grafana asks: for all brokers and queues, of some seconds."""
+        """Yields the dashboard's (panel, expression), with Grafana's variables set to all brokers,
+        all queues and 20 s."""
         board = json.loads((EXAMPLE / "board.json").read_text())
         for panel in board["panels"]:
             for target in panel.get("targets", ()):
@@ -215,20 +217,20 @@ class Prometheus(Page):
                     "$__rate_interval", "20s")
 
     def test_board_and_alerts(self):
-        wait_for(lambda: self.values("muster_up") == ["1"], "it scrapes")
-        self.run_some()
-        for _ in range(3):  # then the host is known to lack it
+        wait_for(lambda: self.query_values("muster_up") == ["1"], "it scrapes")
+        self.run_sample_jobs()
+        for _ in range(3):  # After three failures, the host is known to lack the program.
             self.submit("lacking")
 
         def asked(query):
-            """Rates are of figures that change."""
+            """Submits a job before each query, because a rate needs a counter that changes."""
             self.post("/v1/jobs", {"kind": "good", "queue": "a/b"}, 201)
-            return self.values(query)
+            return self.query_values(query)
         for title, query in self.queries():
             if not query.startswith(self.TROUBLE):
                 wait_for(lambda query=query: asked(query), f"{title}: {query}")
         parked = 'muster_jobs{queue="a/b",state="parked"}'
-        self.assertEqual(self.values(parked), [str(self.json("queues")[0]["parked"])])
+        self.assertEqual(self.query_values(parked), [str(self.json("queues")[0]["parked"])])
 
         def rules():
             return self.ask_prometheus("rules")["groups"][0]["rules"]

@@ -34,7 +34,8 @@ class Calls(TokenCase):
                          400, "invalid", "Muster-User")
 
     def read_briefly(self, job, events, until):
-        """Reconnects as a browser does, and adds to `events`, until one is as wanted."""
+        """Reads short streams into `events`, reconnecting as a browser does, until an event
+        satisfies `until`."""
         def again():
             reader = Reader(self, f"/v1/jobs/{job}/events?log=true&brief=true", self.last_id,
                             self.by("read"))
@@ -54,7 +55,7 @@ class Calls(TokenCase):
         self.assertEqual(self.read_briefly(job, events, lambda one: one.type == "end"),
                          "first step\nsecond step\n")
 
-        # Attempts without a log have no event that would move the reader on.
+        # Attempts without a log have no event that would advance the reader's position.
         job = self.submit("late", "--max-attempts", "3", "--backoff", "fixed:1ms")
         self.wait_state(job, "parked")
         self.last_id = None

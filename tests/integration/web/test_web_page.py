@@ -1,5 +1,5 @@
-"""docs/http.md: each example, run as it stands but for the port. Those that need a program
-which is not here are skipped with the reason."""
+"""Runs each example of docs/http.md unchanged, except for the port. An example that needs a missing
+program is skipped, with the reason."""
 import getpass
 import http.client
 import json
@@ -19,7 +19,7 @@ from lib.web import Answer, WebCase
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/http.md"
 EXAMPLE = re.compile(r"^<!-- tested: (\w+) -->\n```\w+\n(.*?)^```", re.M | re.S)
 
-# Around the example: what its page has, and what it shows at the end.
+# Wraps the browser example: it provides the page's elements, and prints what they show at the end.
 BROWSER = (pathlib.Path(__file__).parents[1] / "lib/browser.js").read_text() + """
 const job = JSON.parse(process.argv[2]), bar = {}, text = {};
 process.on("exit", () => console.log(JSON.stringify([bar.value, text.textContent])));
@@ -27,7 +27,7 @@ process.on("exit", () => console.log(JSON.stringify([bar.value, text.textContent
 
 
 class Unix(http.client.HTTPConnection):
-    """To a proxy at a socket of its own: no port can be taken."""
+    """An HTTP connection to a proxy over a unix socket, which avoids conflicts over ports."""
 
     def __init__(self, path, host):
         super().__init__(host, timeout=60)
@@ -49,7 +49,7 @@ class PageCase(WebCase):
         return text.replace("127.0.0.1:7680", f"{self.host}:{self.port}")
 
     def command(self, *words, **variables):
-        """What it prints; it must succeed."""
+        """Runs a command that must succeed, and returns its output."""
         done = subprocess.run(
             [str(word) for word in words], capture_output=True, text=True, timeout=60, check=False,
             cwd=self.cluster.folder, stdin=subprocess.DEVNULL,
@@ -58,7 +58,7 @@ class PageCase(WebCase):
         self.assertEqual(done.returncode, 0, f"{words}\n{done.stdout}{done.stderr}")
         return done.stdout
 
-    def shell(self, name, **variables):
+    def run_shell_example(self, name, **variables):
         return self.command("bash", "-euo", "pipefail", "-c", self.example(name), **variables)
 
 
@@ -71,7 +71,7 @@ class Examples(PageCase):
         self.assertLessEqual(set(names), set(named))
 
     def test_curl(self):
-        look, *events = self.shell("curl").splitlines()
+        look, *events = self.run_shell_example("curl").splitlines()
         self.assertEqual(json.loads(look)["kind"], "word.count")
         self.assertIn("event: end", events)
         self.assertIn('"result":6', events[-2])
@@ -84,24 +84,25 @@ class Examples(PageCase):
         self.assertEqual(self.wait_state(job, "completed")["result"], 6)
 
     def test_error(self):
-        self.assertIn(f"```\n{self.shell('error')}```", PAGE.read_text())
+        self.assertIn(f"```\n{self.run_shell_example('error')}```", PAGE.read_text())
 
     def test_idempotency(self):
-        first, again = (json.loads(self.shell("idempotency")) for _ in range(2))
+        first, again = (json.loads(self.run_shell_example("idempotency")) for _ in range(2))
         self.assertEqual((first["duplicate"], again["duplicate"]), (False, True))
         self.assertEqual(first["id"], again["id"])
 
     def test_wait(self):
-        self.assertEqual(json.loads(self.shell("wait"))["result"], 2)
+        self.assertEqual(json.loads(self.run_shell_example("wait"))["result"], 2)
 
     def test_find(self):
         job = self.post("/v1/jobs", {"kind": "none", "args": "to be or not to be"}, 201)["id"]
         self.post("/v1/jobs", {"kind": "none", "args": "to have"}, 201)
-        self.assertEqual([one["id"] for one in json.loads(self.shell("find"))["jobs"]], [job])
+        self.assertEqual([one["id"] for one in json.loads(self.run_shell_example("find"))["jobs"]],
+                         [job])
 
     def test_bulk(self):
         for duplicate in (False, True):
-            lines = [json.loads(line) for line in self.shell("bulk").splitlines()]
+            lines = [json.loads(line) for line in self.run_shell_example("bulk").splitlines()]
             self.assertEqual([line["line"] for line in lines], list(range(1, 1001)))
             self.assertEqual({line["duplicate"] for line in lines}, {duplicate})
         shown = re.search(r'```\n(\{"line":1,.*\n)```', PAGE.read_text())[1]
@@ -111,27 +112,27 @@ class Examples(PageCase):
     def test_errors(self):
         job = self.post("/v1/jobs", {"kind": "bad", "args": 4}, 201)["id"]
         self.get(f"/v1/jobs/{job}?wait=30s")
-        self.assertEqual(json.loads(self.shell("errors"))["groups"][0]["ids"], [job])
-        self.assertEqual(json.loads(self.shell("group")), {"retried": 1, "refused": []})
+        self.assertEqual(json.loads(self.run_shell_example("errors"))["groups"][0]["ids"], [job])
+        self.assertEqual(json.loads(self.run_shell_example("group")), {"retried": 1, "refused": []})
         lines = (self.cluster.folder / "failed.ndjson").read_text()
         self.assertEqual(json.loads(lines), {"kind": "bad", "queue": "default", "args": 4})
 
     def test_limits(self):
-        limit, _, page, removed = map(json.loads, self.shell("limits").splitlines())
+        limit, _, page, removed = map(json.loads, self.run_shell_example("limits").splitlines())
         self.assertEqual((limit["rate"], page["groups"][0]["concurrency"], removed["rate"]),
                          ("30/1m", 2, None))
 
     def test_schedules(self):
-        put, deleted, synced = map(json.loads, self.shell("schedules").splitlines())
+        put, deleted, synced = map(json.loads, self.run_shell_example("schedules").splitlines())
         self.assertEqual((put["name"], deleted["deleted"], synced["schedules"]),
                          ("digest/acme", True, ["nightly"]))
 
     def test_batches(self):
-        *_, batch, page = map(json.loads, self.shell("batches").splitlines())
+        *_, batch, page = map(json.loads, self.run_shell_example("batches").splitlines())
         self.assertEqual((batch["state"], len(page["results"])), ("completed", 2))
 
     def test_signal(self):
-        self.assertEqual(json.loads(self.shell("signal")), {"duplicate": False})
+        self.assertEqual(json.loads(self.run_shell_example("signal")), {"duplicate": False})
 
     def test_page(self):
         if not shutil.which("node"):
@@ -151,21 +152,22 @@ class Examples(PageCase):
 
 class Tokens(PageCase):
     def start_web(self, *flags, **more):
-        """By the tests, when there is a token."""
+        """Does not start muster web. The tests start it themselves, once they have made a token."""
         self.host, self.port = "127.0.0.1", 7680
 
     def test_token(self):
-        token = self.shell("token").strip()
+        token = self.run_shell_example("token").strip()
         super().start_web(f"--tokens={self.cluster.folder}/tokens")
         self.refused(self.ask("GET", "/v1/queues"), 401, "denied")
-        self.assertEqual(json.loads(self.shell("bearer", TOKEN=token)), [])
+        self.assertEqual(json.loads(self.run_shell_example("bearer", TOKEN=token)), [])
 
 
 class Proxies(PageCase):
     base = ""
 
     def start_proxy(self, name, config, *words):
-        """With its configuration in a file; it serves at a socket in the test's folder."""
+        """Writes the configuration to a file, and starts the proxy on a socket in the test's
+        folder."""
         program = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
         if not program:
             self.skipTest(f"there is no {name}")
@@ -176,7 +178,7 @@ class Proxies(PageCase):
 
         def answers():
             try:
-                return self.through("GET", f"{self.base}/healthz").status == 200
+                return self.request_through_proxy("GET", f"{self.base}/healthz").status == 200
             except OSError:
                 return False
         wait_for(answers, f"{name} serves")
@@ -186,15 +188,17 @@ class Proxies(PageCase):
         self.addCleanup(connection.close)
         return connection
 
-    def through(self, method, path, body=None, host="127.0.0.1", **headers):
+    def request_through_proxy(self, method, path, body=None, host="127.0.0.1", **headers):
         connection = self.connect(host)
         connection.request(method, path, body, headers)
         return Answer(connection.getresponse())
 
     def check(self):
-        """Who comes from outside is refused without tokens; events come while the job runs."""
-        self.refused(self.through("GET", "/v1/queues", host="jobs.example.org"), 421, "denied")
-        job = self.through("POST", "/v1/jobs", '{"kind": "hold"}').json()["id"]
+        """Checks that the proxy refuses outside requests without tokens, and that events arrive
+        while the job runs."""
+        self.refused(self.request_through_proxy("GET", "/v1/queues", host="jobs.example.org"), 421,
+                     "denied")
+        job = self.request_through_proxy("POST", "/v1/jobs", '{"kind": "hold"}').json()["id"]
         connection = self.connect()
         connection.request("GET", f"/v1/jobs/{job}/events")
         events = connection.getresponse()
@@ -229,7 +233,7 @@ class Proxies(PageCase):
         self.check()
 
     def start_under_a_path(self):
-        """With the flags of the manual. Returns a token."""
+        """Starts muster web under a base path, with the flags from the manual. Returns a token."""
         flags = re.search(r"`muster web (--tokens [^`]* --base-path (\S+))`", PAGE.read_text())
         token = self.command("muster", "web", "token", "ann", "--role=operate", "--tokens=tokens")
         self.start_web(*flags[1].split())
@@ -237,9 +241,11 @@ class Proxies(PageCase):
         return token.strip()
 
     def check_names(self, token):
-        """Names keep their slashes, and Location leads to the job."""
+        """Checks that names keep their slashes through the proxy, and that Location leads to the
+        job."""
         def through(method, path, body=None):
-            return self.through(method, path, body, "example.org", Authorization=f"Bearer {token}")
+            return self.request_through_proxy(method, path, body, "example.org",
+                                              Authorization=f"Bearer {token}")
         for queue in ("shop/mail", "a//b/../c"):
             job = through("POST", f"{self.base}/v1/jobs", json.dumps({"kind": "k", "queue": queue}))
             path = f"{self.base}/v1/queues/{queue.replace('/', '%2F')}/pause"
@@ -258,7 +264,7 @@ class Proxies(PageCase):
         self.start_nginx(re.sub(r"location / {\n.*\n", self.example("nginx_path"),
                                 self.example("nginx")))
         self.check_names(token)
-        InBrowser.setUpClass()  # skips the rest without one
+        InBrowser.setUpClass()  # This skips the rest if there is no browser.
         self.command("node", FOLDER / "manual.js", self.path, self.example("feed"), token)
 
 

@@ -1,4 +1,5 @@
-"""What people see in muster web: secrets are hidden from them, and who did what is told."""
+"""Tests what people see in muster web: secrets are hidden, and the activity log shows who did
+what."""
 from lib.events import Reader
 from lib.main import main
 from lib.web import WebCase
@@ -44,7 +45,7 @@ class Hidden(WebCase):
 
 class Orders(TokenCase):
     def test_who_did_what(self):
-        """Not what was refused, nor what was only looked at."""
+        """The activity log leaves out refused requests, and requests that only read."""
         operate, submit = self.by("operate"), self.by("submit")
         job = self.post("/v1/jobs", {"kind": "good", "delay": "1h"}, 201, **submit)["id"]
         self.post("/v1/queues/default/pause", **operate)

@@ -26,14 +26,15 @@ class Pictures(PageCase):
         "invoice.send": 'echo "billing answered 503 for customer $(cat)" >&2; exit 1',
         "image.resize": "exec true"}
 
-    def work(self):
-        """The id of a job that has failed for good."""
+    def create_sample_work(self):
+        """Fills the cluster with sample work, and returns the ID of a job that has failed for
+        good."""
         for name, (cron, kind) in SCHEDULES.items():
             self.muster("schedule", "put", name, "--cron", cron, "--kind", kind)
         for number in range(30):
             self.submit("image.resize", f'{{"path": "cat-{number}.png", "width": 800}}')
         self.submit("crm.sync", '{"account": "north"}')
-        self.submit("video.cut", '{"path": "party.mp4"}')  # no worker has it
+        self.submit("video.cut", '{"path": "party.mp4"}')  # No worker handles this kind.
         self.submit("report.daily", "--delay", "1h")
         for customer in ("17", "58"):
             self.submit("invoice.send", customer, "--backoff", "fixed:10m")
@@ -44,8 +45,9 @@ class Pictures(PageCase):
             self.wait_state(job, "parked")
         return failed[-1]
 
-    def order(self):
-        """The id of a job that waits for a signal."""
+    def create_order_job(self):
+        """Plays an order through its steps, and returns the ID of the job, which then waits for a
+        signal."""
         job = SteppedJob(self, "order.fulfil", {"id": 4711})
         job.write("reserve", result={"warehouse": "north"}, took_ms=20)
         job.fail_at("charge", "the gateway did not answer")
@@ -58,11 +60,11 @@ class Pictures(PageCase):
         return job.id
 
     def test_pictures(self):
-        job = self.work()
+        job = self.create_sample_work()
         folder = pathlib.Path(os.environ.get("MUSTER_PICTURES", self.cluster.folder)).absolute()
         folder.mkdir(exist_ok=True)
         views = {"home": "./", "job": f"job?id={job}", "errors": "errors",
-                 "steps": f"job?id={self.order()}"}
+                 "steps": f"job?id={self.create_order_job()}"}
         self.browse("pictures.js", folder, *(f"{name}={view}" for name, view in views.items()))
         named = re.findall(r"\]\(pictures/(\w+)\.png\)", (TOP / "docs/web.md").read_text("utf-8"))
         self.assertEqual(set(named), set(views))

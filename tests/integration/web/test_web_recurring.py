@@ -1,6 +1,4 @@
-"""Schedules and workers over HTTP: what was before somebody looked, and runs for past times.
-
-test_web_recurring.py BIN_FOLDER"""
+"""Tests schedules and workers over HTTP: their history, and backfills of runs for past times."""
 import concurrent.futures
 import datetime
 import http.client
@@ -16,7 +14,7 @@ from lib.web import Answer, READY, WebCase
 from lib.page import PageCase
 
 
-def at(unix_s):
+def to_iso_time(unix_s):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(unix_s))
 
 
@@ -24,24 +22,26 @@ class Backfill(WebCase):
     def put(self, name, *words):
         self.muster("schedule", "put", name, "--kind", "good", *words)
 
-    def fill(self, name, first, last, status=200, **more):
-        query = urllib.parse.urlencode({"from": at(first), "until": at(last), **more})
+    def post_backfill(self, name, first, last, status=200, **more):
+        query = urllib.parse.urlencode({"from": to_iso_time(first), "until": to_iso_time(last),
+                                        **more})
         return self.post(f"/v1/schedules/{name}/backfill?{query}", status=status)
 
     def test_what_would_run_then_runs(self):
-        """The preview has the times, and the same call again fires nothing twice."""
+        """A dry run lists the times that a backfill then fires, and repeating the backfill fires
+        nothing twice."""
         self.put("tick", "--every", "1m")
         first = int(time.time()) // 60 * 60 - 3600
-        told = self.fill("tick", first, first + 240, dry_run="true")
+        told = self.post_backfill("tick", first, first + 240, dry_run="true")
         self.assertEqual([one["utc"] for one in told["times"]],
-                         [at(first + 60 * i) for i in range(5)])
+                         [to_iso_time(first + 60 * i) for i in range(5)])
         self.assertEqual({one["was"] for one in told["times"]}, {None})
         self.assertEqual((told["would_fire"], told["judged"], told["next"]), (5, 0, None))
         self.assertEqual(self.get("/v1/schedules/tick/runs")["runs"], [])
-        self.assertEqual(self.fill("tick", first + 60, first + 120)["fired"], 2)
-        told = self.fill("tick", first, first + 240, dry_run="true")
+        self.assertEqual(self.post_backfill("tick", first + 60, first + 120)["fired"], 2)
+        told = self.post_backfill("tick", first, first + 240, dry_run="true")
         self.assertEqual((told["would_fire"], told["judged"]), (3, 2))
-        told = self.fill("tick", first, first + 240)
+        told = self.post_backfill("tick", first, first + 240)
         self.assertEqual((told["fired"], told["known"], told["next"]), (3, 2, None))
         runs = self.get("/v1/schedules/tick/runs")["runs"]
         self.assertEqual([(run["verdict"], run["reason"]) for run in runs],
@@ -49,14 +49,14 @@ class Backfill(WebCase):
         self.assertEqual(len({run["job"] for run in runs}), 5)
 
     def test_the_limit(self):
-        """1,000 times a call; what it says as next goes on to the end."""
+        """One call fires at most 1,000 times, and its `next` says where to continue."""
         self.put("tick", "--every", "1s")
         first = int(time.time()) - 7200
-        told = self.fill("tick", first, first + 2499, dry_run="true")
-        self.assertEqual((told["would_fire"], told["next"]), (1000, at(first + 1000)))
-        fired, calls, following = 0, 0, at(first)
+        told = self.post_backfill("tick", first, first + 2499, dry_run="true")
+        self.assertEqual((told["would_fire"], told["next"]), (1000, to_iso_time(first + 1000)))
+        fired, calls, following = 0, 0, to_iso_time(first)
         while following:
-            query = urllib.parse.urlencode({"from": following, "until": at(first + 2499)})
+            query = urllib.parse.urlencode({"from": following, "until": to_iso_time(first + 2499)})
             told = self.post(f"/v1/schedules/tick/backfill?{query}")
             fired, calls, following = fired + told["fired"], calls + 1, told["next"]
         self.assertEqual(fired, 2500)
@@ -66,11 +66,11 @@ class Backfill(WebCase):
         """With queue_one the first runs, the second waits, the others are skipped."""
         self.muster("schedule", "put", "slow", "--kind", "hold", "--every", "1m")
         first = int(time.time()) // 60 * 60 - 3600
-        told = self.fill("slow", first, first + 240, overlap="queue_one")
+        told = self.post_backfill("slow", first, first + 240, overlap="queue_one")
         self.assertEqual((told["fired"], told["waiting"], told["skipped"]), (1, 1, 3))
 
     def test_summer_time(self):
-        """Both changes are told with the times, on the clocks there."""
+        """The preview marks both daylight saving changes, and gives the local times."""
         self.put("night", "--cron", "30 2 * * *", "--timezone", "Europe/Berlin")
         query = "from=2026-03-28T12:00:00Z&until=2026-03-30T12:00:00Z&dry_run=true"
         told = self.post(f"/v1/schedules/night/backfill?{query}")["times"]
@@ -89,13 +89,13 @@ class Backfill(WebCase):
             self.refused(self.ask("POST", f"{path}?{query}"), 400, "invalid", word)
         self.refused(self.ask("POST", "/v1/schedules/tock/backfill?from=2026-01-01T00:00:00Z"),
                      404, "not_found", "tock")
-        told = self.fill("tick", time.time() + 3600, time.time() + 7200)
+        told = self.post_backfill("tick", time.time() + 3600, time.time() + 7200)
         self.assertEqual((told["fired"], told["next"]), (0, None))
 
 
 class Trigger(WebCase):
     def test_many_at_one_moment(self):
-        """Each call runs it once more."""
+        """Each of many concurrent triggers starts a run of its own."""
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "1h")
         with concurrent.futures.ThreadPoolExecutor(20) as pool:
             answers = [pool.submit(self.first, "POST", "/v1/schedules/tick/trigger")
@@ -106,7 +106,8 @@ class Trigger(WebCase):
 
 
 class Busy(schedule_broker.Answers):
-    """It puts runs off; whoever asks for all schedules is told that there is none."""
+    """A fake broker that postpones runs, and answers a listing of all schedules with an empty
+    list."""
 
     def _answer_schedules(self, route, message, until):
         if message.name:
@@ -135,7 +136,7 @@ class PutOff(Case):
         self.broker.put("tick", every_s=3600)
 
     def test_for_a_moment(self):
-        """It is asked again after pauses, until the time is over."""
+        """muster web asks a busy broker again after pauses, until the timeout."""
         self.broker.planned = [[schedule_broker.LATER]] * 6
         begin = time.monotonic()
         self.assertEqual(self.trigger("--timeout=30s").status, 201)
@@ -150,32 +151,34 @@ class PutOff(Case):
 
 
 class Calendar(WebCase):
-    def days(self, name, timezone="UTC"):
+    def calendar_days(self, name, timezone="UTC"):
         told = self.get(f"/v1/calendar?timezone={timezone}")["schedules"]
         [one] = [one for one in told if one["name"] == name]
         return {day["date"]: day["fired"] for day in one["days"]}, one["due"]
 
     def test_days_of_a_place(self):
-        """The same runs are on other days elsewhere."""
+        """In another time zone, the calendar counts the same runs on other days."""
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "10m")
         today = datetime.datetime.now(datetime.timezone.utc).replace(hour=0, minute=0, second=0,
                                                                      microsecond=0)
-        first = int(today.timestamp()) - 2400  # the broker remembers 25 hours
+        first = int(today.timestamp()) - 2400  # The broker remembers 25 hours.
         self.get("/v1/calendar")
-        self.muster("schedule", "backfill", "tick", "--from", at(first), "--to", at(first + 1800))
+        self.muster("schedule", "backfill", "tick", "--from", to_iso_time(first), "--to",
+                    to_iso_time(first + 1800))
         yesterday = (today - datetime.timedelta(days=1)).strftime("%Y-%m-%d")
         today = today.strftime("%Y-%m-%d")
 
         def counted(timezone):
-            days, _ = self.days("tick", timezone)
+            days, _ = self.calendar_days("tick", timezone)
             return sum(days.values()) >= 4 and days
         self.assertEqual(wait_for(lambda: counted("UTC"), "the runs")[yesterday], 4)
         days = counted("Asia/Kolkata")  # UTC+5:30
         self.assertGreaterEqual(days[today], 4)
         self.assertNotIn(yesterday, days)
-        self.assertIn(len(self.days("tick")[1]), (7, 8))  # the last minutes of a day have none
+        # The last minutes of a day have no run due.
+        self.assertIn(len(self.calendar_days("tick")[1]), (7, 8))
         self.muster("schedule", "pause", "tick")
-        wait_for(lambda: self.days("tick")[1] == [], "it is paused")
+        wait_for(lambda: self.calendar_days("tick")[1] == [], "it is paused")
         self.muster("schedule", "delete", "tick")
         wait_for(lambda: self.get("/v1/calendar")["schedules"] == [], "it is gone")
         self.refused(self.ask("GET", "/v1/calendar?timezone=Berlin"), 400, "invalid",
@@ -184,7 +187,8 @@ class Calendar(WebCase):
 
 class Workers(WebCase):
     def test_one_that_is_gone(self):
-        """Who looks later sees that it was there, what it had, and that it was drained and lost."""
+        """The history of a lost worker shows that it existed, which jobs it had, and that it was
+        drained and lost."""
         self.submit("hold")
         wait_for(lambda: self.get("/v1/workers")[0]["running"] == 1, "the job runs")
 
@@ -205,7 +209,7 @@ class Workers(WebCase):
         self.assertEqual([one["name"] for one in self.get("/v1/workers/history")["workers"]],
                          ["worker"])
 
-        # A reason is whole, though it has more bytes than letters.
+        # A reason is not truncated, although it has more bytes than characters.
         missing = "/opt/" + "ä" * 100
         self.cluster.start_worker(name="ill", kinds={"other": missing})
         for _ in range(3):
@@ -230,7 +234,8 @@ class Page(PageCase):
         self.browse("late_effects.js")
 
     def test_an_operator(self):
-        """Runs a schedule, fills a gap with the change to summer time in it, drains a worker."""
+        """An operator triggers a schedule, backfills a gap that includes the change to summer time,
+        and drains a worker."""
         self.muster("schedule", "put", "nightly", "--kind", "good", "--cron", "30 2 * * *",
                     "--timezone", "Europe/Berlin")
         self.browse("recurring.js", steps={"trouble": self.run_into_trouble,

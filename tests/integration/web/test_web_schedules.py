@@ -22,7 +22,7 @@ class Changes:
     def put(self, path, body, status=200, **headers):
         return self.expect(status, self.ask("PUT", path, body, **headers))
 
-    def sources(self, **headers):
+    def sources_by_schedule(self, **headers):
         return {one["name"]: one["source"] for one in self.get("/v1/schedules", **headers)}
 
 
@@ -85,7 +85,7 @@ class Schedules(Changes, WebCase):
         self.refused(self.ask("PUT", SHOP, large), 413, "too_big", "schedule large: args: ")
         many = {**{f"s{i}": DAILY for i in range(600)}, "manual": DAILY}
         self.refused(self.ask("PUT", SHOP, many), 409, "owned", "manual belongs to the source cli")
-        self.assertEqual(self.sources(), {"manual": "cli", "old": "app/shop"})
+        self.assertEqual(self.sources_by_schedule(), {"manual": "cli", "old": "app/shop"})
 
     def test_sets_larger_than_a_message(self):
         self.put("/v1/schedules/single", DAILY)
@@ -93,10 +93,11 @@ class Schedules(Changes, WebCase):
         self.assertEqual(self.put(SHOP, many), {"schedules": list(many), "deleted": []})
         large = {f"l{i}": {**DAILY, "args": "x" * 250000} for i in range(12)}
         self.assertEqual(self.put(SHOP, large), {"schedules": list(large), "deleted": list(many)})
-        self.assertEqual(self.sources(), {"single": "app", **dict.fromkeys(large, "app/shop")})
+        self.assertEqual(self.sources_by_schedule(),
+                         {"single": "app", **dict.fromkeys(large, "app/shop")})
         self.assertEqual(self.put(f"{SHOP}&allow_empty=true", {})["deleted"], list(large))
         self.assertEqual(self.put(SHOP, {}), {"schedules": [], "deleted": []})
-        self.assertEqual(self.sources(), {"single": "app"})
+        self.assertEqual(self.sources_by_schedule(), {"single": "app"})
 
     def test_files_and_commands(self):
         self.put(SHOP, {"a": DAILY, "b": DAILY})
@@ -137,7 +138,7 @@ class Rights(Changes, TokenCase):
         self.refused(self.ask("PUT", SHOP, {"other": in_mail}, **mail), 403, "denied", "other")
         self.expect(404, self.ask("DELETE", "/v1/schedules/other?source=app/shop", **mail))
         self.assertEqual(self.put(SHOP, {"own": in_mail}, **mail)["deleted"], ["old"])
-        self.assertEqual(self.sources(**deploy).keys(), {"new", "other", "own"})
+        self.assertEqual(self.sources_by_schedule(**deploy).keys(), {"new", "other", "own"})
 
         self.file.write_text(self.file.read_text().replace(" +manage-schedules", ""))
         self.web.signal(signal.SIGHUP)
@@ -165,7 +166,7 @@ class NoScheduler(Changes, WebCase):
 
     def test_it_is_logged(self):
         self.put(SHOP, dict.fromkeys("ab", {"every": "1m", "kind": "good"}))
-        self.get("/v1/calendar")  # or wait for ten minutes
+        self.get("/v1/calendar")  # This triggers a check that would otherwise come in ten minutes.
         self.assertNotIn("overdue", self.web.log())
         self.clock.set(time.time() + 180)
         wait_for(lambda: self.get("/v1/schedules/a")["owed_since"], "the broker's clock")

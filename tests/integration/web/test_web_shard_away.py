@@ -8,7 +8,7 @@ from lib.programs import wait_for
 from lib.shards import ShardsCase, shard_of
 
 
-def lines(jobs):
+def to_ndjson(jobs):
     return "".join(json.dumps(job) + "\n" for job in jobs).encode()
 
 
@@ -17,7 +17,8 @@ class ShardAway(ShardsCase):
         return [args for shard in range(3) for args in self.stored(shard) if args != {}]
 
     def test_only_its_jobs_are_refused_and_never_stored(self):
-        """More of them than the handle has room for, which would stop the upload."""
+        """The missing shard gets more jobs than the client handle can buffer, which would stall the
+        upload if they were kept."""
         keys = [self.key_of(shard) for shard in range(3)]
         self.brokers[1].kill()
         self.start_web("--timeout=60s")
@@ -29,7 +30,7 @@ class ShardAway(ShardsCase):
             self.assertEqual(shard_of(self.post("/v1/jobs", jobs[shard], 201)["id"]), shard)
         many = [{"kind": "k", "args": n, **({"idempotency_key": f"many-{n}"} if n % 4 else {})}
                 for n in range(3, 20000)]
-        told = self.ask("POST", "/v1/jobs/bulk", lines(many)).lines()
+        told = self.ask("POST", "/v1/jobs/bulk", to_ndjson(many)).lines()
         self.assertEqual(len(told), len(many))
         refused = [job for job, line in zip(many, told) if "error" in line]
         self.assertEqual({line["error"]["code"] for line in told if "error" in line},
@@ -48,16 +49,16 @@ class ShardAway(ShardsCase):
         self.brokers[0].kill()
         self.await_away(key)
         options = [{"group_key": "g"}, {}, {"batch": "b"}, {"after": "b"}, {"unique_key": "u"}, {}]
-        told = self.ask("POST", "/v1/jobs/bulk", lines({"kind": "k", **one} for one in options))
+        told = self.ask("POST", "/v1/jobs/bulk", to_ndjson({"kind": "k", **one} for one in options))
         self.assertEqual([line.get("error", {}).get("code") for line in told.lines()],
                          ["shard_away" if one else None for one in options])
 
     def test_no_line_of_a_group_overtakes_a_refused_one(self):
         self.brokers[0].kill()
         self.start_web()
-        first, second = (lines([{"kind": "k", "args": n, "group_key": "g", "ordered": True}])
+        first, second = (to_ndjson([{"kind": "k", "args": n, "group_key": "g", "ordered": True}])
                          for n in (1, 2))
-        first += lines([{"kind": "k", "args": "plain"}])
+        first += to_ndjson([{"kind": "k", "args": "plain"}])
         self.connection.putrequest("POST", "/v1/jobs/bulk")
         self.connection.putheader("Content-Length", len(first + second))
         self.connection.endheaders(first)
@@ -70,7 +71,8 @@ class ShardAway(ShardsCase):
         self.assertEqual(self.stored(0), [])
 
     def test_one_that_never_answers(self):
-        """It is waited for while it may be connecting, and its job is not left in doubt."""
+        """muster web waits for a broker that may still be connecting, and then gives a definite
+        answer for its job."""
         key = self.key_of(2)
         self.brokers[2].signal(signal.SIGSTOP)
         self.start_web("--timeout=60s")

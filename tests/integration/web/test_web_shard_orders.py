@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Orders reach every one of three shards that answers, and say what became of the rest."""
+"""An order reaches each of three shards that answers, and its answer reports the shards that did
+not."""
 import contextlib
 import json
 import signal
@@ -11,20 +12,20 @@ from lib.main import main
 from lib.programs import wait_for
 from lib.shards import ShardsCase
 
-MANY = 1200  # more than one slice
+MANY = 1200  # more jobs than one slice of an order
 
 
 class Orders(ShardsCase):
-    def fill(self, shard, kind, count):
+    def fill_shard(self, shard, kind, count):
         jobs = self.cluster.folder / "jobs.ndjson"
         jobs.write_text((json.dumps({"kind": kind}) + "\n") * count)
         self.muster(*self.at(shard), "submit", "--file", jobs)
 
-    def figure(self, name, *shards, queue="default"):
+    def queue_counts(self, name, *shards, queue="default"):
         return [row[name] for shard in shards for row in self.json(*self.at(shard), "queues")
                 if row["queue"] == queue]
 
-    def serve(self):
+    def start_web_for_all_shards(self):
         self.start_web("--timeout=2s")
         wait_for(lambda: not self.ask("GET", "/v1/queues").headers["Muster-Missing-Shards"], "all")
 
@@ -32,7 +33,7 @@ class Orders(ShardsCase):
         self.brokers[shard].kill()
         wait_for(lambda: self.ask("GET", "/v1/history").headers["Muster-Missing-Shards"], "missed")
 
-    def stopped(self, shard, path, *words, body=None, method="POST"):
+    def assert_order_incomplete(self, shard, path, *words, body=None, method="POST"):
         answer = self.ask(method, path, body)
         self.refused(answer, 503, "no_broker",
                      f"no answer from shard {shard} ({self.listed(shard)})")
@@ -43,7 +44,7 @@ class Orders(ShardsCase):
                          f"{self.listed(shard)};shard={shard}")
 
     def test_pause_where_the_queue_is_new(self):
-        self.serve()
+        self.start_web_for_all_shards()
         for queue in "abc":
             self.submit("k", f"--queue={queue}", *self.at(1))
         self.muster(*self.at(), "pause", "a")
@@ -52,59 +53,59 @@ class Orders(ShardsCase):
         self.start_shard(2)
         for queue in "ab":
             self.submit("k", f"--queue={queue}", *self.at(2))
-            self.assertEqual(self.figure("paused", 0, 1, 2, queue=queue), [True] * 3)
+            self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue=queue), [True] * 3)
         self.muster(*self.at(), "resume", "a")
-        self.assertEqual(self.figure("paused", 0, 1, 2, queue="a"), [False] * 3)
+        self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="a"), [False] * 3)
         self.muster(*self.at(), "resume", "c")
-        self.assertEqual(self.figure("paused", 0, 1, 2, queue="c"), [False])
+        self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="c"), [False])
         self.muster(*self.at(), "pause", "typo", status=3)
         self.connection.close()
-        self.serve()
+        self.start_web_for_all_shards()
         self.expect(404, self.ask("POST", "/v1/queues/typo/pause"))
-        self.assertEqual(self.figure("paused", 0, 1, 2, queue="typo"), [])
+        self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="typo"), [])
 
     def test_pause_without_a_shard(self):
-        self.serve()
+        self.start_web_for_all_shards()
         for queue in "ab":
             self.submit("k", f"--queue={queue}", *self.at(1))
         self.kill(0)
         self.muster(*self.at(), "--timeout=2s", "pause", "a", status=4)
-        self.stopped(0, "/v1/queues/b/pause")
+        self.assert_order_incomplete(0, "/v1/queues/b/pause")
         for queue in "ab":
-            self.assertEqual(self.figure("paused", 1, 2, queue=queue), [True] * 2)
+            self.assertEqual(self.queue_counts("paused", 1, 2, queue=queue), [True] * 2)
 
     def test_cancel_without_a_shard(self):
-        self.serve()
+        self.start_web_for_all_shards()
         for kind in "ab":
-            self.fill(0, kind, 3)
-            self.fill(2, kind, MANY)
+            self.fill_shard(0, kind, 3)
+            self.fill_shard(2, kind, MANY)
         listed = [self.submit("c", *self.at(shard)) for shard in range(3)]
         self.kill(1)
         told = self.muster(*self.at(), "--timeout=2s", "cancel", "--kind=a", status=4)
         self.assertEqual(told.out, f"cancelled {MANY + 3} jobs\n")
         self.assertIn(self.listed(1), told.err)
-        self.stopped(1, "/v1/jobs/cancel?kind=b", f"{MANY + 3} cancelled")
-        self.stopped(1, "/v1/jobs/export", body={"ids": listed})
-        self.stopped(1, "/v1/jobs/cancel", "2 cancelled", body={"ids": listed})
-        self.stopped(1, f"/v1/jobs/{listed[1]}", method="GET")
-        self.assertEqual(self.figure("ready", 0, 2), [0, 0])
+        self.assert_order_incomplete(1, "/v1/jobs/cancel?kind=b", f"{MANY + 3} cancelled")
+        self.assert_order_incomplete(1, "/v1/jobs/export", body={"ids": listed})
+        self.assert_order_incomplete(1, "/v1/jobs/cancel", "2 cancelled", body={"ids": listed})
+        self.assert_order_incomplete(1, f"/v1/jobs/{listed[1]}", method="GET")
+        self.assertEqual(self.queue_counts("ready", 0, 2), [0, 0])
 
     def test_retry_and_delete_without_a_shard(self):
-        self.serve()
+        self.start_web_for_all_shards()
         worker = self.cluster.start("worker", self.cluster.worker_command(
             f"--broker={self.listed(1, 2, socket='backend')}", name="w", slots=8,
             kinds=dict.fromkeys("abc", "exit 65")))
         for kind in "abc":
-            self.fill(1, kind, 3)
-            self.fill(2, kind, MANY if kind == "a" else 4)
-        wait_for(lambda: self.figure("parked", 1, 2) == [9, MANY + 8], "all are parked")
+            self.fill_shard(1, kind, 3)
+            self.fill_shard(2, kind, MANY if kind == "a" else 4)
+        wait_for(lambda: self.queue_counts("parked", 1, 2) == [9, MANY + 8], "all are parked")
         worker.kill()
         self.kill(0)
-        self.stopped(0, "/v1/jobs/delete?kind=a", f"{MANY + 3} deleted")
-        self.stopped(0, "/v1/jobs/retry?kind=b", "7 retried")
+        self.assert_order_incomplete(0, "/v1/jobs/delete?kind=a", f"{MANY + 3} deleted")
+        self.assert_order_incomplete(0, "/v1/jobs/retry?kind=b", "7 retried")
         told = self.muster(*self.at(), "--timeout=2s", "--json", "retry", "--all", status=4)
         self.assertEqual([job["kind"] for job in told.json()], ["c"] * 7)
-        self.assertEqual(self.figure("parked", 1, 2), [0, 0])
+        self.assertEqual(self.queue_counts("parked", 1, 2), [0, 0])
 
     def test_an_order_that_was_sent_may_have_been_done(self):
         job = self.submit("k", *self.at(0))
@@ -128,7 +129,8 @@ class Orders(ShardsCase):
             self.brokers[0].signal(signal.SIGCONT)
 
     def test_an_abandoned_submit_is_dropped(self):
-        """The clients close only their own direction, to see when the server is done."""
+        """The clients close only their sending side, so that they can see when the server is
+        done."""
         def send(path, args):
             address = urlsplit(self.url)
             body = json.dumps({"kind": "k", "args": args, "group_key": "g", "ordered": True})
@@ -138,7 +140,7 @@ class Orders(ShardsCase):
                          f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
             return peer
 
-        self.serve()
+        self.start_web_for_all_shards()
         self.web.signal(signal.SIGSTOP)
         try:
             gone = [send(path, "gone") for path in ("/v1/jobs", "/v1/jobs/bulk")]

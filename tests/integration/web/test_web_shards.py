@@ -1,4 +1,4 @@
-"""muster web in front of three shards: one system for people, and a word when a part is missing."""
+"""muster web shows three shards as one system, and says so when a shard is missing."""
 from lib.cluster import Cluster
 from lib.main import main
 from lib.page import PageCase, browse, need_browser
@@ -11,7 +11,8 @@ PARTIAL = ("queues", "workers", "limits", "jobs", "errors", "stats", "stats?all=
 
 
 class Shards(WebCase):
-    """One worker with 6 slots. Shard N runs a job, and has N + 1 that nobody handles."""
+    """Sets up one worker with 6 slots. Shard N has one running job, and N + 1 jobs that nobody
+    handles."""
 
     settings = PageCase.settings
     broker_first = False
@@ -41,42 +42,46 @@ class Shards(WebCase):
         wait_for(lambda: [one["running"] for one in self.get("/v1/workers")] == [1, 1, 1],
                  "a job runs at each shard")
 
-    def missing(self, path="history"):
+    def missing_shards_header(self, path="history"):
         answer = self.ask("GET", f"/v1/{path}")
         self.assertEqual(answer.status, 200, answer)
         return answer.headers[MISSING]
 
     def kill(self, number):
         self.shards[number].broker.kill()
-        wait_for(lambda: self.frontends[number] in (self.missing() or ""), "it is missed")
+        wait_for(lambda: self.frontends[number] in (self.missing_shards_header() or ""),
+                 "it is missed")
 
     def test_partial_answers(self):
-        self.assertEqual({self.missing(path) for path in PARTIAL}, {None})
+        self.assertEqual({self.missing_shards_header(path) for path in PARTIAL}, {None})
         self.kill(1)
-        self.assertEqual({self.missing(path) for path in PARTIAL}, {f"{self.frontends[1]};shard=1"})
+        self.assertEqual({self.missing_shards_header(path) for path in PARTIAL},
+                         {f"{self.frontends[1]};shard=1"})
         self.assertEqual(len(self.get("/v1/jobs?queue=mail")["jobs"]), 4)
         self.assertEqual([one["shard"] for one in self.get("/v1/stats?all=true")], [0, 2])
 
-        # A server that has never seen the broker cannot know its number.
+        # A muster web that has never reached the broker cannot know its shard number.
         self.connection.close()
         self.start_web()
-        wait_for(lambda: self.missing() == self.frontends[1], "the others are connected")
+        wait_for(lambda: self.missing_shards_header() == self.frontends[1],
+                 "the others are connected")
         self.kill(2)
-        self.assertEqual(self.missing("jobs"), f"{self.frontends[1]}, {self.frontends[2]};shard=2")
+        self.assertEqual(self.missing_shards_header("jobs"),
+                         f"{self.frontends[1]}, {self.frontends[2]};shard=2")
         self.assertEqual([one["shard"] for one in self.get("/v1/stats?all=true")], [0])
         for shard in self.shards[1:]:
             shard.start_broker()
-        wait_for(lambda: not self.missing(), "all are back")
+        wait_for(lambda: not self.missing_shards_header(), "all are back")
         self.assertEqual(len(self.get("/v1/jobs?queue=mail")["jobs"]), 6)
 
     def test_shard_with_two_addresses(self):
-        """Nothing is missing while another address leads to the same shard."""
+        """No shard is reported missing while another address leads to the same shard."""
         self.shards[1].restart_broker(shard=0, data=self.shards[1].folder / "other")
-        wait_for(lambda: not self.missing() and [
+        wait_for(lambda: not self.missing_shards_header() and [
             one["shard"] for one in self.get("/v1/stats?all=true")] == [0, 0, 2], "it is back")
         self.shards[1].broker.kill()
         self.kill(2)
-        self.assertEqual(self.missing(), f"{self.frontends[2]};shard=2")
+        self.assertEqual(self.missing_shards_header(), f"{self.frontends[2]};shard=2")
 
     def test_json_keeps_its_rows(self):
         self.assertEqual([one["slots"] for one in self.get("/v1/workers")], [6, 6, 6])

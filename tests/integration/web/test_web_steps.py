@@ -1,4 +1,5 @@
-"""Steps and signals over HTTP. A raw worker holds the job, and the test speaks for its run."""
+"""Tests steps and signals over HTTP. A raw worker holds the job, and the test makes the calls of
+its run."""
 import json
 import signal
 
@@ -46,10 +47,10 @@ class StepsCase(TokenCase):
     def send(self, route, body, who="submit", job=None):
         return self.ask("POST", f"/v1/jobs/{job or self.job}/{route}", body, **self.by(who))
 
-    def write(self, name, run=1, **step):
+    def write_step(self, name, run=1, **step):
         return self.send("steps", {"token": f"{self.job}.{run}", "name": name, **step})
 
-    def replay(self, run=1):
+    def replay_steps(self, run=1):
         return self.expect(200, self.send("replay", {"token": f"{self.job}.{run}"}))["steps"]
 
     def end_run(self, outcome, **detail):
@@ -64,8 +65,9 @@ class Steps(StepsCase):
         value = ('{"z":18446744073709551615,"a":[-9223372036854775808,0.1,2.0],"é":"\\u0000",'
                  '"deep":' + "[" * 30 + "]" * 30 + "}")
         body = f'{{"token":"{self.job}.1","name":"a","type":"run","state":"done","result":{value}}}'
-        self.assertEqual(self.replay(), [])
-        for answer in (self.send("steps", body.encode()), self.write("a", **DONE, result="second"),
+        self.assertEqual(self.replay_steps(), [])
+        for answer in (self.send("steps", body.encode()),
+                       self.write_step("a", **DONE, result="second"),
                        self.send("replay", {"token": f"{self.job}.1"}),
                        self.ask("GET", f"/v1/jobs/{self.job}", **self.by("read"))):
             self.assertIn(f'"result":{value},', answer.body)
@@ -73,38 +75,42 @@ class Steps(StepsCase):
     def test_sizes(self):
         largest = "x" * (MAX_PAYLOAD - 5)
         self.assertEqual(len(msgpack.packb(largest)), MAX_PAYLOAD)
-        for value in largest + "x", largest * 8:  # the broker would disconnect at the second
-            for answer in (self.write("big", **DONE, result=value),
+        # The second value would make the broker disconnect if muster web forwarded it.
+        for value in largest + "x", largest * 8:
+            for answer in (self.write_step("big", **DONE, result=value),
                            self.send("signals", {"name": "big", "value": value})):
                 self.refused(answer, 413, "too_big", "step big: ", "262144 (max-payload)")
         for number in range(16):
-            self.expect(200, self.write(f"s{number}", **DONE, result=largest))
-        self.refused(self.write("more", **DONE, result=largest), 413, "too_big", "step more: ")
-        self.assertEqual([step["result"] == largest for step in self.replay()], [True] * 16)
+            self.expect(200, self.write_step(f"s{number}", **DONE, result=largest))
+        self.refused(self.write_step("more", **DONE, result=largest), 413, "too_big", "step more: ")
+        self.assertEqual([step["result"] == largest for step in self.replay_steps()], [True] * 16)
 
     def test_errors_are_cut_and_mended(self):
         error = {"code": "c" * 200, "message": "\0\ud800" + "€" * 1000}
-        step = self.expect(200, self.write("a", type="run", state="open", error=error, took_ms=1.5))
+        step = self.expect(200,
+                           self.write_step("a", type="run", state="open", error=error, took_ms=1.5))
         self.assertEqual(step["error"], {"code": "c" * 128, "message": "\ufffd" * 2 + "€" * 339})
 
     def test_signal_wakes_the_job(self):
-        step = self.expect(200, self.write("ok", type="wait", state="open", timeout_ms=3600000))
+        step = self.expect(200,
+                           self.write_step("ok", type="wait", state="open", timeout_ms=3600000))
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
-        self.refused(self.write("late", **DONE), 409, "wrong_state")
+        self.refused(self.write_step("late", **DONE), 409, "wrong_state")
         for duplicate in False, True:
             self.assertEqual(self.expect(200, self.send("signals", {"name": "ok"})),
                              {"duplicate": duplicate})
         self.refused(self.send("signals", {"name": "ok", "value": 1}), 422, "key_conflict", "ok")
         self.assertEqual(list(self.worker.jobs(1).values()), [2])
-        self.assertIs(self.replay(run=2)[0]["result"], True)
+        self.assertIs(self.replay_steps(run=2)[0]["result"], True)
 
     def test_other_signals(self):
         error = {"code": "no", "message": "never"}
         self.expect(200, self.send("signals", {"name": "nothing", "value": None}))
         self.expect(200, self.send("signals", {"name": "bad", "error": error}))
-        self.expect(200, self.write("over", type="wait", state="open", timeout_ms=0))
+        self.expect(200, self.write_step("over", type="wait", state="open", timeout_ms=0))
         self.refused(self.send("signals", {"name": "over"}), 409, "too_late", "step over: ")
-        self.assertEqual([(step["state"], step["result"], step["error"]) for step in self.replay()],
+        self.assertEqual([(step["state"], step["result"], step["error"])
+                          for step in self.replay_steps()],
                          [("done", None, None), ("failed", None, error), ("timeout", None, None)])
         self.end_run(wire.COMPLETED)
         self.refused(self.send("signals", {"name": "new"}), 409, "wrong_state")
@@ -137,17 +143,18 @@ class Steps(StepsCase):
             self.refused(self.send(route, {}, job="x"), 400, "invalid")
         both = {"name": "pay", "value": 1, "error": {"code": "x"}}
         self.refused(self.send("signals", both), 400, "invalid", "step pay: ", "not both")
-        self.assertEqual(self.replay(), [])
+        self.assertEqual(self.replay_steps(), [])
         self.expect(200, self.send("steps", good))
-        self.refused(self.write("pay", type="wait", state="open"), 400, "invalid", "step pay: ")
+        self.refused(self.write_step("pay", type="wait", state="open"), 400, "invalid",
+                     "step pay: ")
 
 
 class Access(StepsCase):
     def test_hide_and_audit(self):
         secret = {"password": "sesame"}
-        self.assertEqual(self.write("a", **DONE, result=secret).json()["result"], secret)
+        self.assertEqual(self.write_step("a", **DONE, result=secret).json()["result"], secret)
         self.expect(200, self.send("signals", {"name": "b", "value": secret}))
-        self.assertEqual([step["result"] for step in self.replay()], [secret] * 2)
+        self.assertEqual([step["result"] for step in self.replay_steps()], [secret] * 2)
         shown = self.get(f"/v1/jobs/{self.job}", **self.by("operate"))["steps"]
         self.assertEqual([step["result"] for step in shown], [{"password": "[hidden]"}] * 2)
         self.refused(self.send("replay", {"token": f"{self.job}.1"}, "read"), 403, "denied")
@@ -157,7 +164,7 @@ class Access(StepsCase):
         self.assertNotIn("sesame", self.web.log())
 
     def test_token_for_some_queues(self):
-        """A job of another queue looks like one that is no longer kept."""
+        """To a limited token, a job of another queue looks like a deleted job."""
         self.make_token("shop", "--role", "submit", "--queue", "sh*")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
@@ -171,14 +178,14 @@ class Access(StepsCase):
             self.expect(200, answers[0])
             self.assertGreaterEqual(answers[1].status, 400)
             self.assertEqual(answers[1].body, answers[2].body.replace(deleted, self.job))
-        self.assertEqual(self.replay(), [])
+        self.assertEqual(self.replay_steps(), [])
 
     def test_watch_token_sees_no_steps(self):
         path, query = f"/v1/jobs/{self.job}", f"?token={self.made['watch_token']}"
         watcher = Reader(self, f"{path}/events{query}")
         watcher.wait(lambda reader: reader.of("state"))
-        self.expect(200, self.write("private-1", **DONE, result="private"))
-        step = self.expect(200, self.write("private-2", type="wait", state="open"))
+        self.expect(200, self.write_step("private-1", **DONE, result="private"))
+        step = self.expect(200, self.write_step("private-2", type="wait", state="open"))
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
         self.assertIn("private-2", self.get(path, **self.by("read"))["waits"]["text"])
         watcher.wait(lambda reader: reader.of("state")[-1]["state"] == "scheduled")

@@ -21,7 +21,7 @@ class Tenants(TokenCase):
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
         self.shop, self.all = self.by("shop"), self.by("operate")
 
-    def job(self, kind="none", **job):
+    def post_job(self, kind="none", **job):
         return self.post("/v1/jobs", {"kind": kind, **job}, 201, **self.all)["id"]
 
     def pages(self, path, cursor, start=None):
@@ -34,32 +34,33 @@ class Tenants(TokenCase):
 
     def test_list_of_batches(self):
         for name in "a", "b", "c", "d", "e", "f":
-            self.job(batch=name, queue="shop" if name in "be" else "default")
+            self.post_job(batch=name, queue="shop" if name in "be" else "default")
         pages = self.pages("/v1/batches?limit=1", "after")
         self.assertEqual([one["name"] for page in pages for one in page["batches"]], ["b", "e"])
         self.assertLessEqual({page["next"] for page in pages}, {"b", "e", None})
 
     def test_lists_of_jobs(self):
         """The other queue has more jobs than the store examines for a page."""
-        own = [self.job(queue="shop", delay="1h")]
+        own = [self.post_job(queue="shop", delay="1h")]
         body = '{"kind": "none", "delay": "1h"}\n' * (2 * LOOK_MAX + 10)
         self.assertIn("id", self.ask("POST", "/v1/jobs/bulk", body, **self.all).lines()[-1])
-        own.append(self.job(queue="shop", delay="1h"))
+        own.append(self.post_job(queue="shop", delay="1h"))
         for cursor, start, expected in ("before", None, own[::-1]), ("after", "0" * 13, own):
             pages = self.pages("/v1/jobs?state=scheduled", cursor, start)
             self.assertEqual([job["id"] for page in pages for job in page["jobs"]], expected)
             self.assertGreater(len(pages), 1)
-            for page in pages[:-1]:  # an ID that differs by one would be as good as the ID
+            # A cursor must not be near another queue's ID, because that would reveal the ID.
+            for page in pages[:-1]:
                 self.assertTrue(page["next"] in own or page["looked_to"].endswith(".999Z"), page)
 
     def test_batch_with_members_of_other_queues(self):
-        self.job("good", batch="secret")
-        self.job("good", batch="first", queue="shop")
-        members = [self.job("good", batch="own", queue=queue, keep_result=True, after=after)
+        self.post_job("good", batch="secret")
+        self.post_job("good", batch="first", queue="shop")
+        members = [self.post_job("good", batch="own", queue=queue, keep_result=True, after=after)
                    for queue, after in (("shop", "first"), ("default", "secret"),
                                         ("default", None), ("shop", None))]
-        failed = self.job("bad", batch="own", max_attempts=1)
-        own_failed = self.job("bad", batch="own2", queue="shop", max_attempts=1)
+        failed = self.post_job("bad", batch="own", max_attempts=1)
+        own_failed = self.post_job("bad", batch="own2", queue="shop", max_attempts=1)
         for job in *members, failed, own_failed:
             self.wait_state(job, "completed", "parked")
         for _ in "parked", "in the history":
@@ -75,9 +76,9 @@ class Tenants(TokenCase):
         self.assertFalse({page["next"] for page in pages} & set(members[1:3]))
 
     def test_hold_by_a_job_of_another_queue(self):
-        holder = self.job("limited")
+        holder = self.post_job("limited")
         wait_for(lambda: self.show(holder)["attempts"], "the hold")
-        job = self.job("limited", queue="shop")
+        job = self.post_job("limited", queue="shop")
         self.assertEqual(self.get(f"/v1/jobs/{job}", **self.all)["waits"]["job"], holder)
         for path in f"/v1/jobs/{job}", "/v1/jobs", f"/v1/jobs/{job}/events":
             connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
@@ -88,7 +89,8 @@ class Tenants(TokenCase):
             self.assertNotIn(holder, line)
 
     def test_batch_that_begins_after_it_was_looked_up(self):
-        """While the broker is stopped, muster web sends the question, and then the other job."""
+        """While the broker is frozen, muster web first sends its lookup of the batch, and then the
+        other queue's job."""
         connections = [http.client.HTTPConnection(self.host, self.port, timeout=60)
                        for _ in range(2)]
         self.cluster.broker.signal(signal.SIGSTOP)
@@ -97,7 +99,7 @@ class Tenants(TokenCase):
             self.addCleanup(connection.close)
             job = {"kind": "none", "queue": queue, "batch": "b"}
             connection.request("POST", "/v1/jobs", json.dumps(job), token)
-            for _ in range(10):  # turns of its loop
+            for _ in range(10):  # Each round trip lets muster web's loop make a pass.
                 self.get("/healthz")
         self.cluster.broker.signal(signal.SIGCONT)
         statuses = [connection.getresponse().status for connection in connections]

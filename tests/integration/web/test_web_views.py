@@ -1,5 +1,5 @@
-"""muster web's page as people meet it: on phones, by keyboard, on slow lines, in many windows, and
-while the broker is away."""
+"""Tests the web page as people use it: on phones, by keyboard, on slow connections, in many
+windows, and while the broker is down."""
 import getpass
 import json
 import os
@@ -21,7 +21,7 @@ WRITTEN = {
 MAX_ARGS = 256 << 10
 URL = "https://api.example.com/v2/customers/4711/invoices/2026-12/attachments"
 
-# As in docs/http.md, for a path of the site.
+# The nginx configuration of docs/http.md, for serving muster web under a path.
 NGINX = """
 user {user}; pid {folder}/nginx.pid; daemon off; error_log stderr; events {{}}
 http {{
@@ -53,13 +53,14 @@ class Views(PageCase):
              "flaky": f"echo 'GET {URL}: timeout' >&2; exit 1",
              "echo": 'read -r args; case $args in *true*) exit 65; esac; echo "$args"'}
 
-    def ended(self, kind, *flags):
+    def run_job_to_end(self, kind, *flags):
         job = self.submit(kind, *flags)
         self.wait_state(job, "parked" if kind == "bad" else "completed")
         return job
 
     def test_nobody_is_kept_out(self):
-        jobs = [self.ended("good"), self.ended("bad"), self.submit("hold"), self.submit("nobody"),
+        jobs = [self.run_job_to_end("good"), self.run_job_to_end("bad"), self.submit("hold"),
+                self.submit("nobody"),
                 self.submit("good", "--delay", "1h"), self.submit("flaky", "--backoff=fixed:1h")]
         self.wait_state(jobs[-1], "scheduled")
         self.muster("schedule", "put", "nightly", "--cron", "0 2 * * *", "--kind", "good")
@@ -112,11 +113,11 @@ class Views(PageCase):
             "look at the job": lambda: self.wait_state(job, "cancelled")})
 
     def test_slow_line(self):
-        self.browse("slow.js", self.ended("bad"))
+        self.browse("slow.js", self.run_job_to_end("bad"))
 
 
 class Prefix(PageCase):
-    """Behind nginx, which takes the path off."""
+    """muster web runs behind nginx, which strips the path prefix."""
 
     kinds = {"steps": 'echo "first step" >&2; exec sh "$HANDLERS/gate.sh" gate'}
 
@@ -150,13 +151,13 @@ class Prefix(PageCase):
         self.wait_state(job, "running")
         self.url = self.address
         self.browse("prefix.js", self.token, job, steps={"open the gate": self.cluster.open_gate})
-        # Only the wrong token was worth a warning.
+        # Only the wrong token is logged as a refusal.
         self.assertEqual(re.findall(r'audit: refused order="(.*?)"', self.web.log()),
                          ["POST /v1/session"])
 
 
 class WholePath(Prefix):
-    """Behind one that cannot."""
+    """muster web runs behind a proxy that cannot strip the path prefix."""
 
     flags = ("--base-path=/ops/muster/",)
 

@@ -1,4 +1,5 @@
-"""--app: many jobs in one process, and what becomes of them when it misbehaves or is replaced."""
+"""Tests --app, which runs many jobs in one process, and what happens to the jobs when that process
+misbehaves or is replaced."""
 import json
 import os
 import pty
@@ -11,39 +12,41 @@ from lib.main import main
 from lib.programs import bin_folder, marked, wait_for
 
 PYTHON = ["/usr/bin/python3", "-IS", str(HANDLERS / "app.py")]
-APP = '--app=/usr/bin/python3 -IS "$HANDLERS/app.py"; exit $?'  # a shell stays in between
+# `exit` keeps a shell as the parent.
+APP = '--app=/usr/bin/python3 -IS "$HANDLERS/app.py"; exit $?'
 
 
 class App(Case):
-    def hello(self, text=None, **more):
+    def write_hello_file(self, text=None, **more):
         line = {"hello": 1, "slots": 10, "kinds": ["a"], "later": True, **more}
         (self.cluster.folder / "hello.json").write_text(text or json.dumps(line))
 
-    def launch(self, *flags, **more):
+    def launch_worker(self, *flags, **more):
         command = [bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"]]
         return self.cluster.start("worker", [*command, *flags], **more)
 
     def start(self, *flags, hello=None, **more):
-        self.hello(**hello or {})
-        worker = self.launch(APP, *flags, **more)
+        self.write_hello_file(**hello or {})
+        worker = self.launch_worker(APP, *flags, **more)
         worker.wait_ready(WORKER_READY)
         return worker
 
-    def put(self, *words, kind="a", **args):
+    def submit_with_args(self, *words, kind="a", **args):
         return self.submit(kind, json.dumps(args), *words)
 
-    def running(self, *words, **args):
-        """Submits a job, and waits until a process has it: (ID, process)."""
-        job = self.put(*words, **args)
+    def submit_and_wait_for_start(self, *words, **args):
+        """Submits a job, waits until a process has received it, and returns (job ID, process
+        ID)."""
+        job = self.submit_with_args(*words, **args)
         return job, int(self.wait_handled("job", job)[0][2])
 
-    def result(self, *words, kind="a", **args):
+    def run_for_result(self, *words, kind="a", **args):
         return self.json("submit", kind, json.dumps(args), *words, "--wait")["result"]
 
-    def logged(self, worker, text):
+    def wait_for_log_text(self, worker, text):
         wait_for(lambda: text in worker.log(), lambda: f"{text!r} in {worker.log()}")
 
-    def completed_at_no_cost(self, *jobs):
+    def assert_completed_without_failures(self, *jobs):
         for job in jobs:
             self.assertEqual(self.wait_state(job, "completed", "parked")["failures"], 0)
             self.assertEqual(self.show(job)["state"], "completed")
@@ -57,7 +60,7 @@ class Jobs(App):
     def test_lines(self):
         worker = self.start(hello={"queues": ["default", "mail"]},
                             environment={"MUSTER_TOKEN": "for submits"})
-        result = self.result("--queue=mail", "--run-timeout=9s", text="é")
+        result = self.run_for_result("--queue=mail", "--run-timeout=9s", text="é")
         job = result["job"]
         self.assertEqual(job, {"id": job["id"], "kind": "a", "queue": "mail", "attempt": 1,
                                "token": f"{job['id']}.1", "run_timeout_ms": 9000, "reports": 1,
@@ -66,18 +69,18 @@ class Jobs(App):
         fault = {"code": "Oops", "message": "it is so", "later": [1]}
         for answer, state in (({"error": fault}, "scheduled"), ({"park": fault}, "parked"),
                               ({"discard": True, "later": {}}, "cancelled")):
-            self.wait_state(self.put(answer=answer), state)
+            self.wait_state(self.submit_with_args(answer=answer), state)
         harmless = '\r\n{"later":1}\n{"token":"0000000000000.1","log":"late"}\n'
-        self.assertEqual(self.result(write=harmless + '{"token":"TOKEN","ok":7}\r\n'), 7)
+        self.assertEqual(self.run_for_result(write=harmless + '{"token":"TOKEN","ok":7}\r\n'), 7)
         self.assertEqual(worker.stop(), 0)
         self.assertIn("a banner\n", worker.out())
         self.assertEqual([words[0] for words in self.cluster.handled() if words[0] != "job"],
                          ["start", "draining", "end"])
 
     def test_a_result_that_is_too_large(self):
-        """It is cut as it was written, since parsing it would hold up the worker."""
+        """An oversized result is truncated as text, because parsing it would hold up the worker."""
         self.start()
-        job = self.put(rows=200000)
+        job = self.submit_with_args(rows=200000)
         text = self.wait_state(job, "completed")["result"]
         self.assertIn("the result was cut", self.muster("logs", job).out)
         self.assertTrue(text.startswith('[["\\"]"], ["'), text[:50])
@@ -91,37 +94,39 @@ class Jobs(App):
         self.assertEqual([pids.count(pid) for pid in set(pids)], [20, 20])
         self.cluster.open_gate()
         self.wait_handled("job", count=50)
-        self.assertEqual(self.result("--queue=mail")["slots"], "20")
+        self.assertEqual(self.run_for_result("--queue=mail")["slots"], "20")
 
     def test_a_launcher_that_closes_the_descriptor(self):
-        """As `npm run` does. Others cannot use the socket that is there for this."""
-        self.hello()
+        """A launcher such as `npm run` closes the channel's descriptor, so the application connects
+        to a socket instead. Other processes cannot use that socket."""
+        self.write_hello_file()
         os.mkfifo(self.cluster.folder / "fifo")
-        worker = self.launch('--app=exec 3>&-; echo "at $MUSTER_CHANNEL_SOCKET"; '
-                             f'read go <fifo; {shlex.join(PYTHON)}')
+        worker = self.launch_worker('--app=exec 3>&-; echo "at $MUSTER_CHANNEL_SOCKET"; '
+                                    f'read go <fifo; {shlex.join(PYTHON)}')
         name = worker.wait_ready(r"^at (\S+)$").group(1)
         with socket.socket(socket.AF_UNIX) as other:
             other.settimeout(30)
             other.connect("\0" + name)
             self.assertEqual(other.recv(1), b"")
         (self.cluster.folder / "fifo").write_text("go\n")
-        self.result()
+        self.run_for_result()
 
     def test_reports_and_stops(self):
         worker = self.start("--drain-timeout=100ms")
-        job, pid = self.running(gate="gate", say=[
+        job, pid = self.submit_and_wait_for_start(gate="gate", say=[
             {"progress": {"done": 3, "total": 4}}, {"log": "so far\n"}, {"progress": "wrong"}])
         wait_for(lambda: "so far\nmuster: " in self.muster("logs", job).out, "the live log")
         wait_for(lambda: (self.show(job)["progress"] or {}).get("done") == 3, "progress")
         for limit, code in (("--run-timeout=200ms", "timeout"), ("--stall=1s", "stalled")):
-            told, message = self.error(self.put(limit, "--max-attempts=1", gate="gate"))
+            told, message = self.error(self.submit_with_args(limit, "--max-attempts=1",
+                                                             gate="gate"))
             self.assertEqual(told, code)
             self.assertIn(f"which also ran {job} (a)", message)
         self.json("cancel", job)
         self.wait_handled("stop", job, "cancel")
         self.wait_state(job, "cancelled")
         self.assertIn("so far\n", self.muster("logs", job).out)
-        job, same = self.running(gate="gate")
+        job, same = self.submit_and_wait_for_start(gate="gate")
         self.assertEqual(same, pid)
         self.assertEqual(worker.stop(), 0)
         self.wait_handled("stop", job, "drain")
@@ -130,35 +135,40 @@ class Jobs(App):
 
 class Trouble(App):
     def test_a_job_that_blocks_its_process(self):
-        """For longer than the lease, and than the time limit of a neighbour."""
+        """A job blocks its process for longer than the lease, and longer than another job's time
+        limit."""
         worker = self.start("--drain-timeout=100ms")
-        first, _ = self.running(gate="gate")
-        stuck, pid = self.running("--run-timeout=200ms", "--max-attempts=1", block="never")
-        late = self.put("--run-timeout=2s", "--max-attempts=1")
+        first, _ = self.submit_and_wait_for_start(gate="gate")
+        stuck, pid = self.submit_and_wait_for_start("--run-timeout=200ms", "--max-attempts=1",
+                                                    block="never")
+        late = self.submit_with_args("--run-timeout=2s", "--max-attempts=1")
         code, message = self.error(stuck)
         self.assertFalse(os.path.exists(f"/proc/{pid}"))
         self.assertEqual(code, "timeout")
         self.assertIn("did not stop when it was told to, so its process was killed", message)
         self.assertEqual([one["outcome"] for one in self.show(stuck)["attempts"]],
-                         ["released", "timeout"])  # only alone is it known to be the one
+                         ["released", "timeout"])  # The job is blamed only once it runs alone.
         apart = int(self.wait_handled("job", first, count=2)[1][2])
-        self.assertNotEqual(self.result()["pid"], apart)  # it may have been the one that blocked
+        # The first job is kept apart, because it may have been the one that blocked.
+        self.assertNotEqual(self.run_for_result()["pid"], apart)
         self.cluster.open_gate()
-        self.completed_at_no_cost(first, late)
+        self.assert_completed_without_failures(first, late)
         self.assertEqual([one["outcome"] for one in self.show(first)["attempts"]],
                          ["released", "completed"])
         self.assertIn(f"was killed because job {stuck} (a) did not stop", worker.log())
 
     def test_a_stuck_job_is_killed_when_its_neighbours_are_done(self):
         worker = self.start("--drain-timeout=1h")
-        neighbour, pid = self.running(gate="gate")
-        cancelled, _ = self.running(gate="never", deaf=True)
+        neighbour, pid = self.submit_and_wait_for_start(gate="gate")
+        cancelled, _ = self.submit_and_wait_for_start(gate="never", deaf=True)
         self.json("cancel", cancelled)
-        self.logged(worker, f"job {cancelled} (a) does not stop; its process gets no new jobs")
-        second_neighbour, second_pid = self.running(gate="gate")
+        self.wait_for_log_text(worker,
+                               f"job {cancelled} (a) does not stop; its process gets no new jobs")
+        second_neighbour, second_pid = self.submit_and_wait_for_start(gate="gate")
         self.assertNotEqual(second_pid, pid)
-        late, _ = self.running("--run-timeout=100ms", "--max-attempts=1", gate="never", deaf=True)
-        self.logged(worker, f"job {late} (a) does not stop")
+        late, _ = self.submit_and_wait_for_start("--run-timeout=100ms", "--max-attempts=1",
+                                                 gate="never", deaf=True)
+        self.wait_for_log_text(worker, f"job {late} (a) does not stop")
         self.assertEqual(self.show(late)["state"], "running")
         self.cluster.open_gate()
         self.assertEqual(self.error(late)[0], "timeout")
@@ -170,34 +180,36 @@ class Trouble(App):
             self.assertEqual([one["outcome"] for one in attempts], [outcome])
 
     def test_a_stuck_job_is_killed_before_the_broker_gives_it_up(self):
-        """However long the drain timeout is: it must not run twice at once."""
+        """A stuck job is killed in time however long the drain timeout is, because it must not run
+        twice at once."""
         self.start("--drain-timeout=1h")
-        self.running(gate="never")
-        late, pid = self.running("--run-timeout=100ms", gate="never", deaf=True)
+        self.submit_and_wait_for_start(gate="never")
+        late, pid = self.submit_and_wait_for_start("--run-timeout=100ms", gate="never", deaf=True)
         attempts = wait_for(lambda: self.show(late)["attempts"], "its end", timeout=90)
         self.assertFalse(os.path.exists(f"/proc/{pid}"))
         self.assertEqual(attempts[0]["code"], "process_ended")
 
     def test_a_crash_is_found_out(self):
         self.start()
-        others = [self.running("--max-attempts=1", gate="gate")[0]]
-        culprit = self.put("--max-attempts=2", "--backoff=fixed:1ms", crash=True)
+        others = [self.submit_and_wait_for_start("--max-attempts=1", gate="gate")[0]]
+        culprit = self.submit_with_args("--max-attempts=2", "--backoff=fixed:1ms", crash=True)
         self.assertEqual(self.error(culprit),
                          ("process_died", "its process ended (exit status 137)"))
         self.assertEqual(len(self.wait_handled("job", culprit)), 3)
         self.assertEqual(len(self.wait_handled("job", others[0], count=2)), 2)
-        self.result()  # while a suspect is still running
+        self.run_for_result()  # New jobs run while a suspect is still running.
         self.cluster.open_gate()
-        self.completed_at_no_cost(*others)
+        self.assert_completed_without_failures(*others)
         wait_for(lambda: sum(command.startswith(PYTHON[0])
                              for _, command in marked(self.cluster.marker)) == 1, "one process")
 
     def test_jobs_of_a_killed_process_run_again_at_once(self):
-        """In two halves, and before jobs that came later."""
+        """The jobs of a killed process run again in two halves, and before jobs that came later."""
         self.start("--slots=6")
-        jobs = [self.running("--max-attempts=1", gate=f"gate{i}")[0] for i in range(6)]
-        later = self.put(gate="gate")
-        self.hello(gate="hello")
+        jobs = [self.submit_and_wait_for_start("--max-attempts=1", gate=f"gate{i}")[0]
+                for i in range(6)]
+        later = self.submit_with_args(gate="gate")
+        self.write_hello_file(gate="hello")
         os.kill(int(self.wait_handled("job")[0][2]), signal.SIGKILL)
         wait_for(lambda: all(self.show(job)["attempts"] for job in jobs), "they are given back")
         self.wait_state(later, "ready")
@@ -208,12 +220,13 @@ class Trouble(App):
         self.assertEqual(len(ended), 2)
         for job in ended:
             self.cluster.open_gate(f"gate{jobs.index(job)}")
-        self.completed_at_no_cost(*ended)
-        os.kill(pids[last], signal.SIGKILL)  # as if by something that those have left behind
+        self.assert_completed_without_failures(*ended)
+        # It is as if the finished jobs had left something behind that kills the process.
+        os.kill(pids[last], signal.SIGKILL)
         self.wait_handled("job", last, count=3)
         for gate in ("", *range(6)):
             self.cluster.open_gate(f"gate{gate}")
-        self.completed_at_no_cost(later, *jobs)
+        self.assert_completed_without_failures(later, *jobs)
 
     def test_invalid_lines(self):
         worker = self.start("--slots=1")
@@ -225,14 +238,15 @@ class Trouble(App):
                 ('{"token":"TOKEN","log":5}\n', 1, '"log" is a string'),
                 ("x", (16 << 20) + 1, "the line is too long")):
             with self.subTest(told):
-                code, message = self.error(self.put("--max-attempts=1", write=line, times=times))
+                code, message = self.error(self.submit_with_args("--max-attempts=1", write=line,
+                                                                 times=times))
                 self.assertEqual(code, "bad_output")
                 self.assertIn(told, message)
                 self.assertIn(told, worker.log())
 
     def test_a_process_that_reads_nothing_gets_little(self):
         self.start(hello={"slots": 100})
-        self.running(block="gate")
+        self.submit_and_wait_for_start(block="gate")
         client = self.cluster.client()
         ids = [client.submit("a", [{"pad": "x" * 200000}])[0] for _ in range(10)]
 
@@ -245,8 +259,8 @@ class Trouble(App):
 
     def test_nothing_is_left_after_kill(self):
         worker = self.start()
-        self.result(daemon=True)
-        self.running(block="never")
+        self.run_for_result(daemon=True)
+        self.submit_and_wait_for_start(block="never")
         worker.kill()
         wait_for(lambda: [pid for pid, _ in marked(self.cluster.marker)]
                  == [self.cluster.broker.pid], "only the broker")
@@ -254,64 +268,65 @@ class Trouble(App):
 
 class Replacing(App):
     def test_new_code(self):
-        self.hello("a syntax error")
-        worker = self.launch(APP)
-        waiting = self.put()
-        self.logged(worker, "cannot be started: it ended (exit status 1) before it said hello")
+        self.write_hello_file("a syntax error")
+        worker = self.launch_worker(APP)
+        waiting = self.submit_with_args()
+        self.wait_for_log_text(worker,
+                               "cannot be started: it ended (exit status 1) before it said hello")
         self.wait_handled("start", count=2)
         self.assertEqual(worker.log().count("cannot be started"), 1)
-        self.hello()
+        self.write_hello_file()
         worker.signal(signal.SIGHUP)
-        self.completed_at_no_cost(waiting)
+        self.assert_completed_without_failures(waiting)
 
-        plain, old = self.running(gate="gate")
-        saved, _ = self.running(gate="gate", say=[{"checkpoint": {"page": 7}}])
-        self.hello(slots=0)
+        plain, old = self.submit_and_wait_for_start(gate="gate")
+        saved, _ = self.submit_and_wait_for_start(gate="gate", say=[{"checkpoint": {"page": 7}}])
+        self.write_hello_file(slots=0)
         worker.signal(signal.SIGHUP)
-        self.logged(worker, '"slots" is a number from 1 to 65536')
-        self.logged(worker, "the old code keeps running")
-        self.assertEqual(self.result()["pid"], old)
+        self.wait_for_log_text(worker, '"slots" is a number from 1 to 65536')
+        self.wait_for_log_text(worker, "the old code keeps running")
+        self.assertEqual(self.run_for_result()["pid"], old)
 
-        self.hello(slots=3, kinds=["b", "a"], queues=["default", "mail"])
+        self.write_hello_file(slots=3, kinds=["b", "a"], queues=["default", "mail"])
         worker.signal(signal.SIGHUP)
-        self.assertNotEqual(self.result("--queue=mail", kind="b")["pid"], old)
+        self.assertNotEqual(self.run_for_result("--queue=mail", kind="b")["pid"], old)
         self.assertEqual(worker.wait_ready(WORKER_READY, count=2).group(3), "3")
         self.wait_handled("job", saved, count=2)
         self.cluster.open_gate()
-        self.completed_at_no_cost(plain, saved)
+        self.assert_completed_without_failures(plain, saved)
         self.assertEqual(self.show(plain)["result"]["pid"], old)
         self.assertEqual(self.show(saved)["result"]["job"]["checkpoint"], {"page": 7})
         self.wait_handled("end", str(old))
 
     def test_a_process_that_asks_to_be_drained(self):
         self.start()
-        job, pid = self.running(gate="gate")
-        self.result(write='{"draining":1}\n{"token":"TOKEN","ok":1}\n')
-        self.assertEqual(self.result()["pid"], pid)
-        self.result(write='{"draining":true}\n{"token":"TOKEN","ok":1}\n')
-        self.assertNotEqual(self.result()["pid"], pid)
+        job, pid = self.submit_and_wait_for_start(gate="gate")
+        self.run_for_result(write='{"draining":1}\n{"token":"TOKEN","ok":1}\n')
+        self.assertEqual(self.run_for_result()["pid"], pid)
+        self.run_for_result(write='{"draining":true}\n{"token":"TOKEN","ok":1}\n')
+        self.assertNotEqual(self.run_for_result()["pid"], pid)
         self.cluster.open_gate()
         self.assertEqual(self.wait_state(job, "completed")["result"]["pid"], pid)
         self.wait_handled("end", str(pid))
 
     def test_sigterm_to_every_process_and_a_shell_in_between(self):
         worker = self.start()
-        job, _ = self.running(gate="gate")
+        job, _ = self.submit_and_wait_for_start(gate="gate")
         for pid in worker.tree()[1:]:
             os.kill(pid, signal.SIGTERM)
-        self.logged(worker, "a process wants no more jobs")
+        self.wait_for_log_text(worker, "a process wants no more jobs")
         worker.signal(signal.SIGTERM)
-        self.logged(worker, "waiting up to")
+        self.wait_for_log_text(worker, "waiting up to")
         self.cluster.open_gate()
         self.assertEqual(worker.wait(), 0)
         self.assertEqual([one["outcome"] for one in self.show(job)["attempts"]], ["completed"])
 
     def test_max_memory(self):
         worker = self.start("--max-memory=40MiB")
-        job, old = self.running(gate="gate")
-        self.assertEqual(self.result(keep=50 << 20)["pid"], old)
-        self.logged(worker, "MiB, more than --max-memory 40MiB")
-        self.assertNotEqual(self.result()["pid"], old)
+        job, old = self.submit_and_wait_for_start(gate="gate")
+        self.assertEqual(self.run_for_result(keep=50 << 20)["pid"], old)
+        self.wait_for_log_text(worker, "MiB, more than --max-memory 40MiB")
+        self.assertNotEqual(self.run_for_result()["pid"], old)
         self.cluster.open_gate()
         self.assertEqual(self.wait_state(job, "completed")["result"]["pid"], old)
         self.wait_handled("end", str(old))
@@ -325,14 +340,15 @@ class Replacing(App):
         self.assertEqual(worker.wait(), 0)
 
     def test_over_tcp(self):
-        self.hello()
-        worker = self.launch("--app-listen=127.0.0.1:0", environment={"MUSTER_CHANNEL_TOKEN": "ab"})
+        self.write_hello_file()
+        worker = self.launch_worker("--app-listen=127.0.0.1:0",
+                                    environment={"MUSTER_CHANNEL_TOKEN": "ab"})
         place = worker.wait_ready(r"^muster-worker: listening channel=(tcp://\S+)$").group(1)
 
         def connect(token):
             return self.cluster.start("app", PYTHON, {"MUSTER_CHANNEL": place,
                                                       "MUSTER_CHANNEL_TOKEN": token})
-        job = self.put(gate="gate")
+        job = self.submit_with_args(gate="gate")
         self.assertEqual(connect("abab").wait(), 0)
         self.wait_handled("refused", "the", "token")
         self.assertNotIn("abab", worker.log())
@@ -343,9 +359,9 @@ class Replacing(App):
         self.wait_handled("job", job, str(second.pid))
         third = connect("ab")
         self.wait_handled("draining", str(second.pid))
-        self.assertEqual(self.result()["pid"], third.pid)
+        self.assertEqual(self.run_for_result()["pid"], third.pid)
         self.cluster.open_gate()
-        self.completed_at_no_cost(job)
+        self.assert_completed_without_failures(job)
         self.assertEqual(second.wait(), 0)
 
 
@@ -355,7 +371,7 @@ class Usage(App):
                             (["--exec=a=x", "--processes=2"], "--processes is for --app"),
                             (["--exec=a=x", "--max-memory=1GiB"], "only for --app"),
                             (["--app-listen=127.0.0.1:0"], "needs a secret")):
-            worker = self.launch(*flags, environment={"MUSTER_CHANNEL_TOKEN": ""})
+            worker = self.launch_worker(*flags, environment={"MUSTER_CHANNEL_TOKEN": ""})
             self.assertEqual(worker.wait(), 2)
             self.assertIn(told, worker.log())
 

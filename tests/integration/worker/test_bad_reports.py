@@ -1,5 +1,6 @@
-"""What handlers say wrong of their jobs: the log tells it once, with what was expected, and no job
-is stopped, slowed down or failed by it. And `muster job`, which says it right."""
+"""When a handler sends malformed reports, the job's log says so once, with the expected form, and
+no job is stopped, slowed down or failed. Also tests `muster job`, which sends well-formed
+reports."""
 import json
 import os
 import shutil
@@ -41,7 +42,7 @@ for line in sys.stdin:
 
 class Reports(Case):
     def run_script(self, script, state="completed", **environment):
-        """The job, once it has ended; and what its log says."""
+        """Runs a script as a job, and returns the ended job and the lines of its log."""
         self.cluster.start_worker(kinds={"say": script}, slots=1,
                                   environment={"PATH": f"{bin_folder()}:/usr/bin:/bin",
                                                **environment})
@@ -49,7 +50,7 @@ class Reports(Case):
         return job, (job["attempts"][-1]["log"] or "").splitlines()
 
     def expect_rules(self, log, *names):
-        """Each said once, and nothing else."""
+        """Asserts that the log has exactly these complaints, each once."""
         self.assertEqual(len(log), len(names), log)
         for line, name in zip(log, names):
             self.assertEqual(line[:len(RULES[name])], RULES[name])
@@ -57,7 +58,7 @@ class Reports(Case):
 
 class Bad(Reports):
     def test_lines(self):
-        """What is right between them counts."""
+        """Valid lines between the malformed ones still take effect."""
         job, log = self.run_script(r"""
             say() { printf '%s\n' "$@" >&3; }
             say 'progres 1/2' 'progress much' 'progress 5/0' 'progress 7/10' 'progress 3/10 three'
@@ -81,7 +82,8 @@ class Bad(Reports):
         self.assertEqual(job["checkpoint"], 1)
 
     def test_while_it_runs(self):
-        """The log has it at once; the failure's message is the handler's own last line."""
+        """The complaint is in the log at once, but the failure's message is still the handler's own
+        last line."""
         self.cluster.start_worker(kinds={"say": """printf 'half a line' >&2
             echo 'checkpoint {page: 8}' >&3; sh "$HANDLERS/gate.sh" gate; exit 3"""})
         job = self.submit("say", "--max-attempts", "1")
@@ -94,7 +96,8 @@ class Bad(Reports):
         self.assertEqual(told["error"]["message"], "half a line")
 
     def test_before_a_long_log(self):
-        """It is there at the end, too."""
+        """A complaint also appears at the end of the log, so that a long log does not push it
+        out."""
         job, log = self.run_script("echo 'again soon' >&3; sleep 0.3; seq 20000 >&2; exit 65",
                                    "parked")
         self.assertEqual(log[-2:], ["20000", RULES["again"]])
@@ -110,7 +113,7 @@ class Bad(Reports):
                          (None, None, "ready"))
 
     def test_between_answers(self):
-        """A child that stays says them as JSON."""
+        """A handler of --serve sends its reports as JSON."""
         child = self.cluster.folder / "child.py"
         child.write_text(CHILD)
         self.cluster.start_worker(f"--serve=say=exec /usr/bin/python3 {child}", slots=1)
@@ -120,8 +123,8 @@ class Bad(Reports):
         self.assertEqual((job["result"], job["progress"]["percent"]), ("done", 42))
 
     def test_a_million_lines(self):
-        """Neither the job nor one beside it has to wait for them, and the broker hears about
-        one a second."""
+        """A flood of progress lines delays neither this job nor another, and the broker gets about
+        one report a second."""
         self.cluster.start_worker(kinds={
             "shout": 'yes "progress 1/2 again" | head -n 1000000 >&3; echo "progress 2/2" >&3',
             "quiet": "echo 1"}, slots=2)
@@ -139,7 +142,7 @@ class Bad(Reports):
 
 
 class Command(Reports):
-    """muster job"""
+    """Tests the command `muster job`."""
 
     def test_outside_a_job(self):
         for words in (("progress", "42%"), ("checkpoint", "1"), ("again", "0s")):
@@ -148,8 +151,8 @@ class Command(Reports):
             self.assertNotIn("broker", answer.err)
 
     def test_in_a_job(self):
-        """Without broker and key, and from a child that has not descriptor 3. A wrong word does not
-        end a careful script."""
+        """`muster job` works without a broker or key, and from a child without descriptor 3. A
+        wrong argument does not end a script that has `set -e`."""
         job, log = self.run_script("""set -eu
             exec 3>&-
             export MUSTER_BROKER=ipc:///nowhere MUSTER_KEY=/nowhere
@@ -171,7 +174,8 @@ class Command(Reports):
         self.assertEqual(job["progress"]["text"].split(), ["more", "text"])
 
     def test_lines_do_not_mix(self):
-        """Above 4,096 bytes a pipe takes them in pieces."""
+        """Long concurrent reports are not interleaved, although a pipe splits writes above 4,096
+        bytes."""
         _, log = self.run_script("""
             long=$(head -c 60000 /dev/zero | tr '\\0' x)
             for one in 1 2 3 4 5 6; do muster job checkpoint "\\"$long\\"" & done
@@ -184,7 +188,8 @@ class WithAKey(KeyCase):
     people = {"wendy": "worker"}
 
     def test_without_root(self):
-        """Nobody may look into a worker with a key; yet its handlers find the way."""
+        """Other processes may not inspect a worker that holds a key, but its handlers can still
+        open $MUSTER_CONTROL."""
         command = self.cluster.worker_command(name="w", kinds={
             "say": 'exec 3>&-; echo "progress 1/2" >"$MUSTER_CONTROL"'})
         key = self.cluster.folder / "w.key"

@@ -11,12 +11,13 @@ from lib.main import main
 from lib.programs import wait_for
 from lib.serve import SERVE, Served
 
-EMFILE = "(Too many open files|No file descriptors available)"  # glibc's words, and musl's
+EMFILE = "(Too many open files|No file descriptors available)"  # The wording of glibc, and of musl.
 
 
 class FewDescriptors(Served):
-    def leave_room(self, worker, room):
-        """Allows it `room` more descriptors than it has open now. Returns the former limits."""
+    def limit_descriptors(self, worker, room):
+        """Limits the worker to `room` more descriptors than it has open now. Returns the former
+        limits."""
         used = {int(path.name) for path in pathlib.Path(f"/proc/{worker.pid}/fd").iterdir()}
         before = resource.prlimit(worker.pid, resource.RLIMIT_NOFILE)
         limit = sorted(set(range(1000)) - used)[room]
@@ -58,7 +59,7 @@ class FewDescriptors(Served):
     def test_none_left(self):
         worker = self.start()
         child = self.pid()
-        before = self.leave_room(worker, 0)
+        before = self.limit_descriptors(worker, 0)
         os.kill(child, signal.SIGKILL)
         wait_for(lambda: re.search(EMFILE, worker.log()), "it is told")
         self.assertRegex(" ".join(self.failed("echo")[:2]),
@@ -68,12 +69,13 @@ class FewDescriptors(Served):
         self.assertEqual(worker.log().count("cannot be started here"), 1)
 
     def test_too_few_from_the_start(self):
-        """Idle children do not take those that the worker needs to connect and to run jobs."""
+        """Idle children do not use up the descriptors that the worker needs to connect and to run
+        jobs."""
         self.check_that_jobs_wait(self.start_limited(50, commands=1, slots=16))
 
     def test_too_few_for_the_jobs(self):
         worker = self.start_all(6)
-        self.leave_room(worker, 3)
+        self.limit_descriptors(worker, 3)
         self.check_that_jobs_wait(worker)
 
     def test_too_few_to_restart_the_children(self):
@@ -88,7 +90,7 @@ class FewDescriptors(Served):
     def test_too_few_for_commands_of_exec(self):
         worker = self.cluster.start_worker(kinds={"gate": 'exec sh "$HANDLERS/gate.sh" gate'},
                                            slots=8)
-        self.leave_room(worker, 24)
+        self.limit_descriptors(worker, 24)
         self.check_that_jobs_wait(worker)
 
 

@@ -21,18 +21,19 @@ with open(os.environ["MUSTER_DEV_SOURCES"], "a") as sources:
     sources.write("".join(os.path.abspath(name) + "\\n"
                           for name in ("generated.json", "texts.json", "../common/dist/lib.txt")))
 """
-# In a user namespace, the limit can be lowered without harm to others.
+# In a user namespace, the limit on inotify watches can be lowered without affecting other
+# processes.
 FEW_WATCHES = ["unshare", "--user", "--map-root-user", "sh", "-c",
                'echo 1 >/proc/sys/user/max_inotify_watches && exec "$@"', "sh"]
 
 
 class Dev(UpCase):
-    def soon(self, condition, what):
+    def assert_within_a_second(self, condition, what):
         began = quiet_time()
         wait_for(condition, what)
         self.assertLess(quiet_time() - began, 1, what)
 
-    def schedules(self):
+    def schedule_names(self):
         return [one["name"] for one in self.http("schedules")]
 
     def test_code_and_jobs(self):
@@ -61,7 +62,7 @@ class Dev(UpCase):
                      "env.d.ts"):
             self.save(name, "")
         self.save("app.py", APP % 2)
-        self.soon(lambda: self.result() == [2], "new code")
+        self.assert_within_a_second(lambda: self.result() == [2], "new code")
         self.save("src/new/deep.py", "")
         self.says(dev, "application 2 starts", 2)
         (self.folder / "src/new/deep.py").write_text("# in place")
@@ -78,7 +79,7 @@ class Dev(UpCase):
         wait_for((self.folder / "gate.reached").exists, "its start")
         began = quiet_time()
         dev.signal(signal.SIGINT)
-        self.says(dev, "1 running job was stopped")  # the rest of the stop waits for the disk
+        self.says(dev, "1 running job was stopped")  # The rest of the shutdown waits for the disk.
         self.assertLess(quiet_time() - began, 2.5)
         self.assertEqual(dev.wait(), 0)
         self.assertNothingRuns()
@@ -96,7 +97,8 @@ class Dev(UpCase):
         dev = self.start("dev", *ANY_PORT, *COMMAND, cwd=self.folder / "app")
 
         self.says(dev, "application 1 starts")
-        self.save("app/texts.json", "2")  # perhaps before dev has read the list
+        # This may happen before `muster dev` has read the list of files.
+        self.save("app/texts.json", "2")
         self.says(dev, "texts.json changed; reloading")
         self.says(dev, "application 1 starts", 2)
         self.save("common/dist/lib.txt", "2")
@@ -105,7 +107,7 @@ class Dev(UpCase):
         self.says(dev, "lib.txt changed; reloading", 2)
         self.save("common/dist/lib.txt", "3")
         self.says(dev, "lib.txt changed; reloading", 3)
-        # The first time, it may have the same time as the list.
+        # One reload is allowed, because the file may at first have the same timestamp as the list.
         self.assertLessEqual(dev.log().count("generated.json"), 1)
 
     def test_mistyped_kinds(self):
@@ -145,18 +147,19 @@ class Dev(UpCase):
         self.ready(dev)
         for name in "aba":
             self.save("muster.yaml", SCHEDULE % name)
-            self.soon(lambda name=name: self.schedules() == [name], f"schedule {name}")
+            self.assert_within_a_second(lambda name=name: self.schedule_names() == [name],
+                                        f"schedule {name}")
 
         self.save("muster.yaml", SCHEDULE % "c" + "worker: {\n")
         self.says(dev, "muster.yaml:4:1: ")
-        self.assertEqual(self.schedules(), ["a"])
+        self.assertEqual(self.schedule_names(), ["a"])
         self.save("muster.yaml", "worker:\n  exec: {work: echo 1}\n  slots: many\n")
         self.says(dev, "muster.yaml:3:10: ")
         self.save("muster.yaml", "worker: {exec: {work: echo 1}}\ndefaults:\n  kinds:\n"
                                  "    work: {priority: 1, max_attempts: 3}\n"
                                  "    other: {priority: 2}\n")
         self.assertEqual(self.result(), 1)
-        self.assertEqual(self.schedules(), [])
+        self.assertEqual(self.schedule_names(), [])
 
         def options(kind):
             job = self.http(f"jobs/{self.send(kind, delay='1h')}")
@@ -176,7 +179,7 @@ class Dev(UpCase):
         self.says(dev, "starts again in 1s600ms")
         self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
                   + SCHEDULE % "a")
-        self.soon(lambda: self.schedules() == ["a"], "the corrected file")
+        self.assert_within_a_second(lambda: self.schedule_names() == ["a"], "the corrected file")
         self.says(dev, "the defaults still apply")
         self.assertEqual(dev.stop(), 0)
 
@@ -188,7 +191,7 @@ class Dev(UpCase):
         dev = self.start("dev", *ANY_PORT, *COMMAND, before=FEW_WATCHES)
         self.says(dev, "the limit of inotify is reached")
         self.save("src/work.sh", "echo 2")
-        self.soon(lambda: "src/work.sh changed" in dev.log(), "the change")
+        self.assert_within_a_second(lambda: "src/work.sh changed" in dev.log(), "the change")
 
     def test_in_a_container_everything_needs_the_token(self):
         words = ("dev", "--listen", "0.0.0.0:0", "--app-listen", "127.0.0.1:0")

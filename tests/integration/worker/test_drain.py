@@ -1,4 +1,5 @@
-"""`muster workers drain` and `resume`: a worker is given nothing more, and nothing is stopped."""
+"""Tests `muster workers drain` and `resume`. A drained worker gets no new jobs, and its running
+jobs continue."""
 import json
 import signal
 
@@ -10,23 +11,26 @@ GATE = {"gate": 'exec sh "$HANDLERS/gate.sh" gate', "work": 'exec sh "$HANDLERS/
 
 
 class Drain(Case):
-    settings = {"heartbeat": "5s", "lease": "60s", "restart-grace": "60s"}  # nobody falls silent
+    # With these times, no worker counts as lost.
+    settings = {"heartbeat": "5s", "lease": "60s", "restart-grace": "60s"}
 
-    def worker(self, name="first"):
+    def find_worker(self, name="first"):
         return next(one for one in self.json("workers") if one["name"] == name)
 
-    def told(self, *words):
-        """What the order says of each worker: (name, state, drained, jobs that run)."""
+    def run_workers_command(self, *words):
+        """Runs `muster workers WORDS`, and returns (name, state, drained, running jobs) for each
+        worker."""
         return sorted((one["name"], one["state"], one["drained"], one["running"])
                       for one in self.json("workers", *words))
 
-    def ran_by(self, count=4):
-        """Who runs jobs that come now."""
+    def workers_that_get_new_jobs(self, count=4):
+        """Submits some jobs, and returns the names of the workers that ran them."""
         jobs = [self.submit("work") for _ in range(count)]
         return {job["worker"] for job in self.json("wait", *jobs)}
 
     def test_nothing_more(self):
-        """What runs goes on; the others do all that comes; then the worker can be stopped."""
+        """A drained worker finishes its running job, other workers get all new jobs, and then it
+        can be stopped."""
         monitor = self.cluster.start_muster("monitor", "monitor", "--json", "worker")
         wait_for(lambda: "snapshot" in monitor.out(), "the snapshot")
         first = self.cluster.start_worker(kinds=GATE, name="first")
@@ -35,8 +39,8 @@ class Drain(Case):
         self.cluster.start_worker(kinds=GATE, name="second")
         self.assertRegex(self.muster("workers", "drain", "first").out,
                          r"^first \(session [0-9a-f]{16}\) draining: 1 job still runs\n$")
-        self.assertEqual(self.ran_by(), {"second"})
-        shown = self.worker()
+        self.assertEqual(self.workers_that_get_new_jobs(), {"second"})
+        shown = self.find_worker()
         self.assertEqual((shown["state"], shown["drained"], shown["running"], shown["jobs"]),
                          ("draining", True, 1, [job]))
         self.assertRegex(self.muster("workers").out, r"(?m)^first +draining ")
@@ -45,56 +49,62 @@ class Drain(Case):
         self.assertEqual((ended["state"], ended["worker"], len(ended["attempts"])),
                          ("completed", "first", 1))
         wait_for(lambda: "worker.drained" in monitor.out(), monitor.out)
-        self.assertEqual(self.told("drain", "first"), [("first", "draining", True, 0)])
+        self.assertEqual(self.run_workers_command("drain", "first"),
+                         [("first", "draining", True, 0)])
         self.assertEqual(first.stop(), 0)
         wait_for(lambda: "worker.left" in monitor.out(), monitor.out)
         events = [json.loads(line) for line in monitor.out().splitlines()]
-        # On a busy machine it may be silent for a while, which is an event, too.
+        # On a busy machine the worker may be silent for a while, so worker.suspect is ignored.
         self.assertEqual([(one["topic"], one.get("text")) for one in events
                           if one.get("worker") == "first" and one["topic"] != "worker.suspect"],
                          [("worker.joined", None), ("worker.draining", "1 job still runs"),
                           ("worker.drained", None), ("worker.left", None)])
-        # Its next process is another one.
+        # A new process with the same name is not drained.
         self.cluster.start_worker(kinds=GATE, name="first")
-        self.assertFalse(self.worker()["drained"])
+        self.assertFalse(self.find_worker()["drained"])
 
     def test_over_restarts(self):
-        """Neither a broker that dies, nor a connection that does, ends it; a resume does."""
+        """A drain survives a broker restart and a lost connection. Only `resume` ends it."""
         worker = self.cluster.start_worker(kinds=GATE, name="first")
         job = self.submit("gate")
         self.wait_handled("start", job)
         self.muster("workers", "drain", "first")
         for _ in range(2):
             self.cluster.restart_broker()
-            wait_for(lambda: self.json("workers") and self.worker()["jobs"] == [job], "it is back")
-            self.assertEqual((self.worker()["state"], self.worker()["drained"]),
+            wait_for(lambda: self.json("workers") and self.find_worker()["jobs"] == [job],
+                     "it is back")
+            self.assertEqual((self.find_worker()["state"], self.find_worker()["drained"]),
                              ("draining", True))
         waiting = self.submit("work")
         shown = self.show(waiting)
         self.assertEqual((shown["state"], shown["waits"]["reason"]), ("ready", "drained"))
         self.cluster.restart_broker(heartbeat="1s", lease="4s")
-        wait_for(lambda: self.json("workers") and self.worker()["jobs"] == [job], "it is back")
-        worker.signal(signal.SIGSTOP)  # beyond its lease
+        wait_for(lambda: self.json("workers") and self.find_worker()["jobs"] == [job], "it is back")
+        worker.signal(signal.SIGSTOP)  # The worker is frozen for longer than its lease.
         wait_for(lambda: not self.json("workers"), "it is lost")
         worker.signal(signal.SIGCONT)
         wait_for(lambda: self.json("workers"), "it is back")
-        self.assertTrue(self.worker()["drained"])
+        self.assertTrue(self.find_worker()["drained"])
         self.assertEqual(self.show(waiting)["state"], "ready")
-        self.assertEqual(self.told("resume", "first"), [("first", "alive", False, 1)])
+        self.assertEqual(self.run_workers_command("resume", "first"),
+                         [("first", "alive", False, 1)])
         self.assertEqual(self.json("wait", waiting)[0]["worker"], "first")
         self.cluster.restart_broker()
-        self.assertEqual(self.ran_by(1), {"first"})
+        self.assertEqual(self.workers_that_get_new_jobs(1), {"first"})
 
     def test_which(self):
-        """A name means all that have it; digits choose a session; others may have been meant."""
+        """A name selects all workers that have it, digits select one session, and an unknown name
+        gets suggestions."""
         for _ in range(2):
             self.cluster.start_worker(kinds=GATE, name="twin")
         self.cluster.start_worker(kinds=GATE, name="other")
-        self.assertEqual(self.told("drain", "twin"), [("twin", "draining", True, 0)] * 2)
-        self.assertEqual(self.ran_by(), {"other"})
-        session = self.worker("twin")["session"]
+        self.assertEqual(self.run_workers_command("drain", "twin"),
+                         [("twin", "draining", True, 0)] * 2)
+        self.assertEqual(self.workers_that_get_new_jobs(), {"other"})
+        session = self.find_worker("twin")["session"]
         for digits in (session, session[:8]):
-            self.assertEqual(self.told("resume", digits), [("twin", "alive", False, 0)])
+            self.assertEqual(self.run_workers_command("resume", digits),
+                             [("twin", "alive", False, 0)])
         self.assertEqual({one["session"] for one in self.json("workers") if one["drained"]},
                          {one["session"] for one in self.json("workers")
                           if one["name"] == "twin" and one["session"] != session})
@@ -108,10 +118,10 @@ class Drain(Case):
                       self.muster("workers", "drian", "twin", status=2).err)
 
     def test_what_has_not_begun(self):
-        """Jobs that came along in advance go to others, at no cost."""
+        """Prefetched jobs that have not begun go to other workers, without counting as failures."""
         worker = self.cluster.start_worker(kinds=GATE, name="first", slots=1)
         for _ in range(20):
-            self.json("submit", "work", "--wait")  # short ones: it is given some in advance
+            self.json("submit", "work", "--wait")  # After short jobs, the worker prefetches some.
         gates = [self.submit("gate") for _ in range(4)]
         self.wait_handled("start", gates[0])
         self.muster("workers", "drain", "first")

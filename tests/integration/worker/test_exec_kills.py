@@ -1,5 +1,5 @@
-"""Whoever takes part in running a command is killed or stopped at random moments: no job is lost,
-none runs twice without a reason, and nothing is left."""
+"""Every process that takes part in running a command is killed or frozen at random moments. No job
+may be lost or run twice without a reason, and no process may be left behind."""
 import collections
 import os
 import pathlib
@@ -13,29 +13,30 @@ from lib.programs import wait_for
 JOBS_A_BLOW = 5
 PATIENT = {"max_attempts": 1000, "backoff_kind": 2, "backoff_base_ms": 200}
 KINDS = {"once": 'exec sh "$HANDLERS/once.sh"'}
-# How often each is hit, in any order within a phase: whoever kills a reaper and its supervisor at
-# once may leave something behind. A job that is lost with three workers is parked: two at most.
+# The victims of each phase, hit in random order. The phases are separate because killing a reaper
+# and its supervisor together may leave a process behind. At most two workers are hit, because a
+# third loss parks a job.
 PHASES = [["supervisor"] * 6 + ["command"] * 20,
           ["worker"] * 2 + ["reaper"] * 35 + ["command"] * 35]
 
 
-def children():
-    """{pid: its children}, of all processes."""
+def children_by_parent():
+    """Returns {process ID: IDs of its children} for all processes."""
     found = collections.defaultdict(list)
     for path in pathlib.Path("/proc").glob("[0-9]*"):
         try:
             parent = (path / "stat").read_text().rsplit(")", 1)[1].split()[1]
         except OSError:
-            continue  # it has ended
+            continue  # The process has ended.
         found[int(parent)].append(int(path.name))
     return found
 
 
-def send(pid, number):
+def send_signal_if_alive(pid, number):
     try:
         os.kill(pid, number)
     except ProcessLookupError:
-        pass  # it was quicker
+        pass  # The process has already ended.
 
 
 class Kills(Case):
@@ -44,7 +45,7 @@ class Kills(Case):
         self.workers, self.started = [], 0
 
     def start_workers(self):
-        """Two live ones, each with a name that no other has had."""
+        """Starts workers until two are alive, each with a name that was never used."""
         self.workers = [worker for worker in self.workers if worker.alive()]
         while len(self.workers) < 2:
             self.started += 1
@@ -52,7 +53,7 @@ class Kills(Case):
                                                           slots=3))
 
     def victims(self, part):
-        family, found = children(), [worker.pid for worker in self.workers]
+        family, found = children_by_parent(), [worker.pid for worker in self.workers]
         for _ in range(["worker", "supervisor", "reaper", "command"].index(part)):
             found = [child for pid in found for child in family[pid]]
         return found
@@ -60,8 +61,9 @@ class Kills(Case):
     def starts(self):
         return [words[1:] for words in self.cluster.handled() if words[0] == "start"]
 
-    def go_on_after(self, before):
-        """A worker may end later than it was hit: when it misses its supervisor."""
+    def has_new_start(self, before):
+        """Replaces dead workers, and returns whether a new job has started. A worker may exit some
+        time after the kill, when it misses its supervisor."""
         self.start_workers()
         return len(self.starts()) > before
 
@@ -76,19 +78,19 @@ class Kills(Case):
                 client.submit("once", [{}] * (JOBS_A_BLOW - 1), **PATIENT)
                 victim = chance.choice(self.victims(part) or [0])
                 if victim:
-                    send(victim, chance.choice((signal.SIGKILL, signal.SIGSTOP)))
+                    send_signal_if_alive(victim, chance.choice((signal.SIGKILL, signal.SIGSTOP)))
                 before = len(self.starts())
                 client.submit("once", [{}], **PATIENT)
-                wait_for(lambda before=before: self.go_on_after(before), "another job begins")
+                wait_for(lambda before=before: self.has_new_start(before), "another job begins")
                 if victim:
-                    send(victim, signal.SIGCONT)
+                    send_signal_if_alive(victim, signal.SIGCONT)
             self.expect_all_done(JOBS_A_BLOW * len(parts))
 
     def expect_all_done(self, count):
         wait_for(lambda: self.json("queues")[0]["completed"] == count,
                  lambda: f"{count} jobs completed: {self.json('queues')}")
         self.assertEqual([words for words in self.cluster.handled() if words[0] == "beside"], [])
-        # A second start has a failure before it, a lease, or the end of its worker.
+        # A job starts again only after a failure, an expired lease, or the death of its worker.
         again = [start for start, times in collections.Counter(map(tuple, self.starts())).items()
                  if times > 1]
         self.assertEqual(again, [])

@@ -1,4 +1,5 @@
-"""Hosts that cannot start their jobs: nobody's jobs suffer, and people are told."""
+"""When a host cannot start its jobs, the jobs run elsewhere without harm, and operators are
+told."""
 import json
 
 from lib import wire
@@ -11,7 +12,8 @@ MAIL = "exec ./mail"
 
 
 class Hosts(Case):
-    # A busy worker keeps its jobs. One that the raw worker gets for a trial runs elsewhere later.
+    # The lease is long enough for a busy worker to keep its jobs, and short enough that a trial job
+    # given to the silent raw worker soon runs elsewhere.
     settings = {"heartbeat": "2s", "lease": "10s"}
 
     def failing(self, name="bad"):
@@ -21,7 +23,8 @@ class Hosts(Case):
         return [id_text(job) for job in self.cluster.client().submit("mail", [{}] * count, **more)]
 
     def test_a_missing_program(self):
-        """One host lacks it, and is quicker than the other: all jobs run all the same."""
+        """One host lacks the program and fails faster than the other host works. All jobs still
+        complete."""
         monitor = self.cluster.start_muster("monitor", "monitor", "--json", "worker")
         text = self.cluster.start_muster("text", "monitor", "worker")
         wait_for(lambda: "snapshot" in monitor.out() and "0 workers" in text.out(), "snapshots")
@@ -36,7 +39,7 @@ class Hosts(Case):
         self.assertTrue(tried)
         self.assertEqual({(one["outcome"], one["worker"], one["code"], one["exit_status"])
                           for one in tried}, {("released", "bad", "not_executable", 127)})
-        # People are told; other kinds go on; the broker itself is well.
+        # The failure is reported, other kinds keep running, and the broker stays healthy.
         [told] = self.failing()
         self.assertEqual((told["kind"], told["code"]), ("mail", "not_executable"))
         self.assertIn("not found", told["message"])
@@ -47,7 +50,7 @@ class Hosts(Case):
                          "warn +worker.failing worker=bad kind=mail code=not_executable reason=")
         self.assertEqual(self.json("submit", "other", "--wait")["worker"], "bad")
         self.muster("health")
-        # Installed, it is found by the next trial; nothing has to be started anew.
+        # Once the program is installed, the next trial finds it without any restart.
         program = self.cluster.folder / "mail"
         program.write_text("#!/bin/sh\necho sent\n")
         program.chmod(0o755)
@@ -67,7 +70,7 @@ class Hosts(Case):
                           ("worker.recovered", "bad", "mail", None)])
 
     def test_no_other_host(self):
-        """The jobs wait, and say for what; who comes takes them."""
+        """Without a working host, the jobs wait and show why. A new worker then takes them."""
         bad = self.cluster.raw_worker(credit=3, name="bad")
         jobs = self.submit_many(5, max_attempts=1)
         runs = bad.jobs(3)
@@ -82,7 +85,7 @@ class Hosts(Case):
                          {("completed", 0)})
 
     def test_a_job_that_nobody_can_start(self):
-        """It is given back three times, then it fails as any other."""
+        """A job that no host can start is given back three times, and then fails like any other."""
         self.cluster.start_worker(kinds={"mail": MAIL}, name="bad")
         job = self.json("submit", "mail", "--wait", "--max-attempts", "2",
                         "--backoff", "fixed:50ms", status=1)

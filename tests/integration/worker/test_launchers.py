@@ -1,5 +1,5 @@
-"""Programs that were started by something that ignores or blocks signals: launchers, nohup, a
-shell's background. What a program inherits must not change what it does."""
+"""Launchers, nohup and a shell's background start programs with signals ignored or blocked. What a
+program inherits must not change its behavior."""
 import signal
 
 from lib.cluster import READY, WORKER_READY, Case
@@ -17,7 +17,7 @@ class Launched(Case):
     broker_first = False
 
     def launch(self, how, name, command):
-        """Starts it by way of env, which becomes the program."""
+        """Starts the command through `env`, whose flags `how` ignore or block signals."""
         return self.cluster.start(name, ["env", *how, *command])
 
     def start_broker(self, how=()):
@@ -32,8 +32,8 @@ class Launched(Case):
         worker.wait_ready(WORKER_READY)
         return worker
 
-    def waiting(self, how, job):
-        """`muster wait JOB`, once the broker knows of it."""
+    def start_wait_command(self, how, job):
+        """Starts `muster wait JOB`, and returns it once it has connected to the broker."""
         client = self.cluster.client()
         before = client.stats()["clients"]
         program = self.launch(how, "wait", self.cluster.muster_command("wait", job))
@@ -63,7 +63,7 @@ class Launched(Case):
         job = self.submit("nobody")
         for how in (IGNORED, BLOCKED, BOTH):
             with self.subTest(how):
-                self.assertEqual(self.waiting(how, job).stop(), -signal.SIGTERM)
+                self.assertEqual(self.start_wait_command(how, job).stop(), -signal.SIGTERM)
 
     def test_nohup_outlives_a_terminal(self):
         nohup = ["--ignore-signal=HUP"]
@@ -71,7 +71,7 @@ class Launched(Case):
         worker = self.start_worker(nohup, kinds={"see": SIGNALS, "gate": GATE})
         job = self.submit("gate")
         self.wait_handled("start", job)
-        wait = self.waiting(nohup, job)
+        wait = self.start_wait_command(nohup, job)
         for program in (broker, worker, wait):
             program.signal(signal.SIGHUP)
         self.cluster.open_gate("a")
@@ -81,13 +81,14 @@ class Launched(Case):
         self.assertEqual((worker.stop(), broker.stop()), (0, 0))
 
     def test_background_of_a_shell(self):
-        """SIGINT is ignored there: it stops those that say they stop by it, and no other."""
+        """In a shell's background, SIGINT is ignored. It still stops the programs that are
+        documented to stop on it, and no others."""
         background = ["--ignore-signal=INT,QUIT"]
         broker = self.start_broker(background)
         worker = self.start_worker(background, kinds={"gate": GATE})
         job = self.submit("gate")
         self.wait_handled("start", job)
-        wait = self.waiting(background, job)
+        wait = self.start_wait_command(background, job)
         wait.signal(signal.SIGINT)
         self.cluster.open_gate("a")
         self.assertEqual(wait.wait(), 0)

@@ -1,4 +1,4 @@
-"""A worker begins no job after its lease, with any sort of handler."""
+"""A worker starts no job after its lease has expired, with any type of handler."""
 import json
 import os
 import signal
@@ -7,7 +7,7 @@ from lib.cluster import WORKER_READY, Case
 from lib.main import main
 from lib.programs import Program, bin_folder, preloaded, wait_for
 
-# Each takes the kind of its name, and notes the ID of every job that it begins.
+# Each handler runs the kind that is its key here, and logs the ID of every job that it starts.
 HANDLERS = {"exec": '--exec=exec=exec sh "$HANDLERS/work.sh"',
             "echo": '--serve=echo=exec /usr/bin/python3 "$HANDLERS/serve.py"',
             "app": '--app=exec /usr/bin/python3 -IS "$HANDLERS/app.py"'}
@@ -25,14 +25,15 @@ class Workers(Case):
             self.json("submit", worker.name, "--wait")
         return workers
 
-    def begun(self, job: str) -> int:
+    def count_starts(self, job: str) -> int:
         return sum(line[0] in ("start", "job") and line[1] == job
                    for line in self.cluster.handled())
 
 
 class Suspended(Workers):
-    def hand_over(self, worker: Program) -> str | None:
-        """Stops it, and returns a job that lies in its socket; None if it was suspect by then."""
+    def send_job_to_frozen_worker(self, worker: Program) -> str | None:
+        """Freezes the worker, and returns a job that waits in its socket. Returns None if the
+        broker suspected the worker before it sent the job."""
         self.json("submit", worker.name, "--wait")
         worker.signal(signal.SIGSTOP)
         job = self.submit(worker.name)
@@ -45,18 +46,20 @@ class Suspended(Workers):
 
     def test_cancelled_meanwhile(self) -> None:
         workers = self.start({})
-        jobs = [wait_for(lambda worker=worker: self.hand_over(worker), "a job at the worker")
+        jobs = [wait_for(lambda worker=worker: self.send_job_to_frozen_worker(worker),
+                         "a job at the worker")
                 for worker in workers]
         wait_for(lambda: not self.json("workers"), "the end of the leases")
         self.json("cancel", *jobs)
         for worker in workers:
             worker.signal(signal.SIGCONT)
             self.json("submit", worker.name, "--wait")
-        self.assertEqual([self.begun(job) for job in jobs], [0, 0, 0])
+        self.assertEqual([self.count_starts(job) for job in jobs], [0, 0, 0])
 
 
 class MachineSleeps(Workers):
-    settings = {"heartbeat": "10m", "lease": "30m"}  # so it does not help to wait for a heartbeat
+    # With such long times, waiting for a heartbeat cannot make the test pass.
+    settings = {"heartbeat": "10m", "lease": "30m"}
 
     def test_jobs_are_returned_until_the_broker_answers(self) -> None:
         slept = self.cluster.folder / "slept"
@@ -67,7 +70,8 @@ class MachineSleeps(Workers):
         for worker in workers:
             job = self.json("submit", worker.name, "--wait")
             self.assertIn("returning jobs that had not begun", worker.log())
-            self.assertEqual((self.begun(job["id"]), job["failures"], job["losses"]), (1, 0, 0))
+            self.assertEqual((self.count_starts(job["id"]), job["failures"], job["losses"]),
+                             (1, 0, 0))
 
 
 if __name__ == "__main__":

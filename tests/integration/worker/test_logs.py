@@ -1,4 +1,5 @@
-"""What jobs log, read while they run: from any host, by several, through kills."""
+"""Tests reading a job's log while the job runs: from any host, by several readers, and across
+kills."""
 import itertools
 import json
 import re
@@ -8,7 +9,8 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import quiet_time, wait_for
 
-# Logs "line 1", "line 2" ... until there is a file `end`, and then all at once.
+# A handler that logs "line 1", "line 2" ... until the file `end` exists, and then 4,000 lines at
+# once.
 TALK = ('i=0; until [ -e "$GATES/end" ]; do i=$((i+1)); echo "line $i" >&2; sleep 0.05; done; '
         'seq 4000 >&2; echo the end >&2')
 CHILD = """import json, os, sys, time
@@ -31,7 +33,7 @@ sys.stdin.read()
 
 
 class Logs(Case):
-    def follow(self, job, *words, name="follower"):
+    def start_log_follower(self, job, *words, name="follower"):
         return self.cluster.start_muster(name, "logs", job, "--follow", *words)
 
     def wait_out(self, program, pattern, count=1):
@@ -39,7 +41,7 @@ class Logs(Case):
                  lambda: f"{pattern}: {program.out()[-500:]}\n{program.log()}")
 
     def assertWhole(self, text):
-        """Each line once, in order."""
+        """Asserts that the text has each line of TALK once, in order."""
         lines = text.splitlines()
         talked = lines.index("1")
         self.assertEqual(lines[:talked], [f"line {i}" for i in range(1, talked + 1)])
@@ -49,8 +51,10 @@ class Logs(Case):
 class Followed(Logs):
     def check(self):
         job = self.submit("talk")
-        self.wait_state(job, "running")  # else they say that they wait for it
-        first, second = self.follow(job, name="first"), self.follow(job, name="second")
+        # Otherwise the followers would print that they wait for the job.
+        self.wait_state(job, "running")
+        first = self.start_log_follower(job, name="first")
+        second = self.start_log_follower(job, name="second")
         self.wait_out(first, "^line", 5)
         self.wait_out(second, "^line", 5)
         self.assertRegex(self.muster("logs", job).out, r"^line 1\nline 2\n")
@@ -79,7 +83,7 @@ class Followed(Logs):
         self.cluster.start_worker(kinds={
             "say": 'echo "log by descriptor 3" >&3; exec sh "$HANDLERS/gate.sh" gate'})
         job = self.submit("say")
-        follower = self.follow(job)
+        follower = self.start_log_follower(job)
         self.wait_out(follower, "^by descriptor 3$")
         self.cluster.open_gate()
         self.assertEqual(follower.wait(), 0)
@@ -90,7 +94,8 @@ class Followed(Logs):
                      'seq 100000 >&2; touch "$GATES/flooded"; '
                      'until [ -e "$GATES/end" ]; do sleep 0.02; done; echo last >&2'})
         job = self.submit("flood")
-        slow, programs = self.follow(job, name="slow"), self.follow(job, "--json", name="programs")
+        slow = self.start_log_follower(job, name="slow")
+        programs = self.start_log_follower(job, "--json", name="programs")
         self.wait_out(slow, "^first$")
         self.wait_out(programs, "first")
         slow.signal(signal.SIGSTOP)
@@ -116,13 +121,14 @@ class Followed(Logs):
         self.assertEqual(sum(part["missed"] + len(part["log"]) for part in parts), everything)
 
     def test_gaps_are_told_as_one(self):
-        """As far as they follow each other; a reader that has caught up is told at once."""
+        """Consecutive gaps are reported as one. A reader that has caught up gets the report at
+        once."""
         self.cluster.start_worker(kinds={
             "flood": 'seq 1000000000 >&2 & until [ -e "$GATES/end" ]; do sleep 0.02; done;'
                      ' kill $!; wait $!; echo last >&2'})
         job = self.submit("flood")
         self.wait_state(job, "running")
-        follower = self.follow(job)
+        follower = self.start_log_follower(job)
 
         def gaps():
             numbers = [int(line) for line in follower.out().splitlines() if line.isdigit()]
@@ -135,10 +141,11 @@ class Followed(Logs):
         self.assertLess(len(told), gaps() / 3)
 
     def test_through_kills(self):
-        """Of the broker: nothing is lost or told twice. Of the worker: the next run is followed."""
+        """After a kill of the broker, no line is lost or repeated. After a kill of the worker, the
+        next run is followed."""
         worker = self.cluster.start_worker(name="first", kinds={"talk": TALK})
         job = self.submit("talk")
-        follower = self.follow(job)
+        follower = self.start_log_follower(job)
         self.wait_out(follower, "^line", 5)
         self.cluster.restart_broker()
         seen = follower.out().count("\n")
@@ -158,7 +165,7 @@ class Others(Logs):
     def test_a_job_that_waits(self):
         job = self.submit("fails", "--max-attempts=2", "--backoff=fixed:0s")
         self.assertIn("is ready and has logged nothing", self.muster("logs", job).err)
-        follower = self.follow(job)
+        follower = self.start_log_follower(job)
         wait_for(lambda: f"job {job} is ready; waiting for its next run" in follower.log(),
                  follower.log)
         self.cluster.start_worker(kinds={"fails": 'echo "run $MUSTER_ATTEMPT" >&2; exit 3'})
@@ -171,7 +178,7 @@ class Others(Logs):
         self.assertIn("there is no attempt 3", answer.err)
 
     def test_nothing_to_print(self):
-        """Says why."""
+        """When there is no log to print, `muster logs` says why."""
         worker = self.cluster.start_worker(kinds={
             "quiet": "true", "talk": 'echo words >&2; exec sh "$HANDLERS/gate.sh" gate',
             "wait": 'exec sh "$HANDLERS/gate.sh" gate'})
@@ -190,7 +197,8 @@ class Others(Logs):
         self.assertEqual((answer.out, answer.err), ("", f"muster: {why.format(job)}\n"))
 
     def test_of_a_cancelled_job(self):
-        """People cancel a job because it hangs, and then want to know where."""
+        """A cancelled job keeps its log, because people cancel a job that hangs and then want to
+        know where."""
         (self.cluster.folder / "hangs.py").write_text(HANGS)
         self.cluster.start_worker("--serve=served=exec /usr/bin/python3 hangs.py", kinds={
             "hangs": "echo begin work >&2; exec sleep 600",
@@ -209,8 +217,8 @@ class Others(Logs):
                 self.assertEqual((attempt["outcome"], attempt["log"]), ("cancelled", log))
 
     def test_what_was_cut(self):
-        """Is told, and the rest begins with a whole line. How much it was is known of jobs that
-        report."""
+        """`muster logs` says that a log was truncated, and the rest begins with a whole line. The
+        number of lost bytes is known only for jobs that report progress."""
         talk = 'seq 20000 >&2; [ "$MUSTER_ATTEMPT" = 2 ]'
         self.cluster.start_worker(kinds={"plain": talk, "long": f"echo progress 1% >&3; {talk}"})
         everything = sum(len(str(i)) + 1 for i in range(1, 20001))
@@ -239,7 +247,7 @@ class Others(Logs):
         self.muster_soon(f"job {job} has not ended", "logs", job, "--follow")
 
     def test_without_a_broker(self):
-        """It is waited for, as long as one wants."""
+        """`muster logs --follow` waits for a missing broker as long as --timeout says."""
         self.cluster.broker.kill()
         began = quiet_time()
         self.muster("logs", "6h9yp2z380000", "--follow", "--timeout=200ms", status=4)
@@ -247,7 +255,7 @@ class Others(Logs):
         self.cluster.start_broker()
 
     def test_what_terminals_obey(self):
-        """As with muster show."""
+        """Control characters in a log are replaced, as `muster show` does it."""
         self.cluster.start_worker(kinds={"red": r"printf '\033[31mred\377\n' >&2"})
         job = self.submit("red")
         self.wait_state(job, "completed")
@@ -255,7 +263,7 @@ class Others(Logs):
 
 
 class Asked(Logs):
-    settings = {"lease": "60s"}  # the worker is silent while commands run
+    settings = {"lease": "60s"}  # The raw worker sends no heartbeats.
 
     def test_an_older_worker(self):
         worker = self.cluster.raw_worker(credit=1)
@@ -266,7 +274,8 @@ class Asked(Logs):
                       answer.err)
 
     def test_questions_to_workers(self):
-        """Nothing is sent while nobody asks; each question is answered under its number."""
+        """A worker gets no log request while nobody reads, and each answer carries its request's
+        number."""
         client = self.cluster.client()
         worker = self.cluster.raw_worker(credit=1, capabilities=1)
         [job] = client.submit("work")

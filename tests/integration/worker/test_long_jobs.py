@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Jobs that take long: failures of one that gets further, where it goes on, and limits of time."""
+"""Tests long jobs: how failures count when a job makes progress, where it resumes, and time
+limits."""
 import signal
 import time
 
@@ -7,13 +8,14 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
 
-# Each run gets further. The log has a line for each.
+# A handler whose every run saves a higher checkpoint, and adds a line to the log.
 STEP = 'echo run >>"$HANDLER_LOG"; n=$(grep -c run "$HANDLER_LOG"); echo "checkpoint $n" >&3; '
 
 
 class Advances(Case):
     def test_failures_are_bounded(self):
-        """10 x max_attempts in all; who gets no further has max_attempts."""
+        """A job that makes progress may fail 10 x max_attempts times in all. One that makes none
+        gets max_attempts."""
         self.cluster.start_worker(kinds={"on": STEP + "exit 1", "stuck": "exit 1"})
         options = ("--max-attempts=2", "--backoff=fixed:1ms")
         for kind, attempts in (("on", 20), ("stuck", 2)):
@@ -26,7 +28,7 @@ class Advances(Case):
         self.assertEqual((len(job["attempts"]), job["checkpoint"]), (1, 1))
 
     def test_a_large_checkpoint(self):
-        """Above 32 KiB it comes as a file."""
+        """A checkpoint above 32 KiB reaches the handler as a file."""
         self.cluster.start_worker(kinds={"on": r"""
             if [ "$MUSTER_ATTEMPT" = 1 ]; then
                 printf 'checkpoint "%060000d"\n' 7 >&3
@@ -38,7 +40,7 @@ class Advances(Case):
         self.assertEqual(job["result"], "7".rjust(60000, "0"))
 
     def test_only_failures_are_bounded(self):
-        """A job may stop and go on as often as it likes."""
+        """A job may pause and resume any number of times; only failures are limited."""
         self.cluster.start_worker(kinds={"on": STEP + """echo again 0s >&3
             [ $n -gt 24 ] || exit 75
             [ $n -gt 27 ] || exit 1"""})
@@ -47,7 +49,8 @@ class Advances(Case):
         self.assertEqual((job["state"], len(job["attempts"])), ("completed", 28))
 
     def test_retry_from_start(self):
-        """Of a parked job, and of one that waits for its next attempt; else a retry goes on."""
+        """--from-start drops the checkpoint of a parked job, or of one that waits for its next
+        attempt. Without it, a retry resumes."""
         self.cluster.start_worker(kinds={
             "on": 'echo "from ${MUSTER_CHECKPOINT-start}" >>"$HANDLER_LOG"; '
                   'echo checkpoint 7 >&3; exit 1'})
@@ -61,7 +64,7 @@ class Advances(Case):
             self.wait_handled("from", "7", count=count)
 
     def test_parked_retry_from_start(self):
-        """It leaves alone what waits for its next attempt."""
+        """`muster parked retry` leaves alone the jobs that wait for their next attempt."""
         self.cluster.start_worker(kinds={
             "on": 'echo "from ${MUSTER_CHECKPOINT-start}" >>"$HANDLER_LOG"; '
                   'echo checkpoint 7 >&3; exit 1'})
@@ -88,7 +91,7 @@ class Stall(Case):
             "quiet": "exec sleep 1000", "dead": "echo begun >&2; exec sleep 1000"})
         job = self.submit("quiet", "--stall=300ms", "--max-attempts=1")
         self.assert_stalled(self.wait_state(job, "parked"), "300 ms", "it had logged nothing")
-        for limit in ("300 ms", "2 s", "9 s"):  # on a busy machine, a shell begins later
+        for limit in ("300 ms", "2 s", "9 s"):  # On a busy machine, the shell may be slow to start.
             job = self.submit("dead", f"--stall={limit.replace(' ', '')}", "--max-attempts=1")
             job = self.wait_state(job, "parked")
             if job["attempts"][-1]["log"]:
@@ -98,7 +101,8 @@ class Stall(Case):
         self.assertEqual(self.wait_state(job, "parked")["error"]["code"], "stalled")
 
     def test_signs_of_life(self):
-        """Each of them counts, and the run may take longer than the limit."""
+        """Progress, checkpoints and log lines each reset the stall timer, so the run may take
+        longer than the limit."""
         self.cluster.start_worker(kinds={"alive": """
             for word in 'progress 1/9' 'checkpoint 1' 'log here'; do
                 sleep 1.2; echo "$word" >&3
@@ -109,10 +113,11 @@ class Stall(Case):
 
 
 class OlderWorker(Case):
-    settings = {"lease": "1m"}  # workers here send no heartbeats
+    settings = {"lease": "1m"}  # The raw workers here send no heartbeats.
 
     def test_people_are_told(self):
-        """It runs jobs without the limit that it does not know."""
+        """An older worker runs jobs without the stall limit that it does not know, and the job
+        shows that."""
         for capabilities, unwatched in ((0, "stall"), (2, None)):
             kind = f"k{capabilities}"
             worker = self.cluster.raw_worker(credit=1, kinds=(kind,), capabilities=capabilities)
@@ -128,7 +133,8 @@ class TotalTimeout(Case):
         return self.submit(kind, f"--total-timeout={total}", "--backoff=fixed:1h", *words)
 
     def assert_over(self, job, *codes):
-        """The codes of its attempts, the last for its end."""
+        """Asserts that the job was parked by its total timeout, and that its attempts have these
+        error codes."""
         shown = self.wait_state(job, "parked")
         self.assertEqual([attempt["code"] for attempt in shown["attempts"]], list(codes))
         self.assertEqual(shown["error"]["code"], "total_timeout")
@@ -140,13 +146,14 @@ class TotalTimeout(Case):
         shown = self.assert_over(job, "total_timeout")
         self.assertRegex(shown["error"]["message"],
                          "^its total timeout expired: stopped after .*; it had logged nothing$")
-        self.muster("retry", job)  # from its next start
+        self.muster("retry", job)  # After a retry, the total timeout counts from the next start.
         self.assert_over(job, "total_timeout", "total_timeout")
 
     def test_waiting(self):
-        """Between attempts, and for a worker; whoever waits for the job is told."""
+        """The total timeout also expires between attempts and while waiting for a worker, and
+        clients that wait for the job are told."""
         worker = self.cluster.start_worker(kinds={"bad": "exit 3"})
-        for total in ("1s", "9s"):  # on a busy machine the first attempt may take a second
+        for total in ("1s", "9s"):  # On a busy machine, the first attempt may take a second.
             job = self.json("submit", "bad", "--backoff=fixed:1h", f"--total-timeout={total}",
                             "--wait", status=1)
             if len(job["attempts"]) > 1:
@@ -165,7 +172,7 @@ class TotalTimeout(Case):
         self.assertEqual(self.show(job)["state"], "ready")
 
     def test_after_restart(self):
-        """Of the broker, while it runs, and while it waits."""
+        """The total timeout survives a broker restart, for a running job and for a waiting one."""
         self.cluster.start_worker(kinds={"long": "exec sleep 1000", "bad": "exit 3"})
         runs, waits = self.submit_total("long", "10s"), self.submit_total("bad", "10s")
         self.wait_state(runs, "running")
@@ -175,7 +182,7 @@ class TotalTimeout(Case):
         self.assert_over(waits, "exit_3", "total_timeout")
 
 
-# It writes a checkpoint, and works until SIGTERM comes; the next attempt ends at once.
+# A handler that saves a checkpoint and works until SIGTERM. Its next attempt ends at once.
 RESUMES = """[ -z "$MUSTER_CHECKPOINT" ] || exit 0
     trap '%s' TERM
     echo 'checkpoint {"page": 3}' >&3
@@ -184,8 +191,9 @@ RESUMES = """[ -z "$MUSTER_CHECKPOINT" ] || exit 0
 
 
 class Drain(Case):
-    def drained(self, end, *options, drain="1h"):
-        """A job with a checkpoint, whose worker has been told to stop; and that worker."""
+    def start_resumable_job(self, end, *options, drain="1h"):
+        """Starts a job that saves a checkpoint, and returns it and its worker. `end` is the
+        handler's reaction to SIGTERM."""
         worker = self.cluster.start_worker(f"--drain-timeout={drain}", name="first", kinds={
             "resumes": RESUMES % end, "gate": 'exec sh "$HANDLERS/gate.sh" gate'})
         job = self.submit("resumes", *options)
@@ -194,8 +202,9 @@ class Drain(Case):
         return job, worker
 
     def test_goes_on_elsewhere(self):
-        """At once, while others have the time of the drain."""
-        job, worker = self.drained("echo again 0s >&3; exit 75", "--backoff=fixed:1h")
+        """When its worker stops, a job with a checkpoint resumes elsewhere at once, while other
+        jobs get the drain timeout to finish."""
+        job, worker = self.start_resumable_job("echo again 0s >&3; exit 75", "--backoff=fixed:1h")
         other = self.submit("gate")
         self.wait_handled("start", other)
         self.cluster.start_worker(name="second", kinds={"resumes": RESUMES % "exit 1"})
@@ -209,21 +218,23 @@ class Drain(Case):
         self.assertEqual(len(self.show(other)["attempts"]), 1)
 
     def test_75_keeps_its_meaning(self):
-        """After the backoff's base delay, at no cost."""
-        job, worker = self.drained("exit 75", "--backoff=fixed:1h")
+        """Exit status 75 during a drain still reschedules the job after the backoff's base delay,
+        without a failure."""
+        job, worker = self.start_resumable_job("exit 75", "--backoff=fixed:1h")
         self.assertEqual(worker.stop(), 0)
         shown = self.show(job)
         self.assertEqual((shown["state"], shown["failures"]), ("scheduled", 0))
 
     def test_other_ends_give_it_back(self):
-        """Killed by SIGTERM, or ended with another status than 0 or 75."""
-        job, worker = self.drained("exit 1", "--backoff=fixed:1h")
+        """A handler that dies of SIGTERM, or exits with a status other than 0 or 75, gives its job
+        back."""
+        job, worker = self.start_resumable_job("exit 1", "--backoff=fixed:1h")
         self.assertEqual(worker.stop(), 0)
         self.assertEqual(self.show(job)["state"], "ready")
 
     def test_not_killed_before_the_time(self):
-        """It has the whole time of the drain for its step."""
-        job, worker = self.drained('echo told >>"$HANDLER_LOG"', drain="2s")
+        """After SIGTERM, the handler has the whole drain timeout to finish its step."""
+        job, worker = self.start_resumable_job('echo told >>"$HANDLER_LOG"', drain="2s")
         began = time.monotonic()
         self.assertEqual(worker.stop(), 0)
         self.assertGreater(time.monotonic() - began, 2)

@@ -1,9 +1,7 @@
-"""Handlers that count, and workers and the broker, are killed by kill -9 at random moments: every
-step is done, no checkpoint runs backwards, and of what was done while worker and broker were
-connected no more than a second is done again.
-
-MUSTER_KILLS: how many kills; MUSTER_SEED: the moments of another run.
-"""
+"""Counting handlers, workers and the broker get kill -9 at random moments. Every step must be done,
+no checkpoint may go backwards, and at most a second of the work done while worker and broker were
+connected may be repeated. MUSTER_KILLS sets the number of kills, and MUSTER_SEED repeats an earlier
+run."""
 import collections
 import contextlib
 import dataclasses
@@ -21,7 +19,7 @@ from lib.programs import wait_for
 
 KILLS = 10
 JOBS, WORKERS = 3, 2
-STEP = 0.5    # seconds that one may take, and the commit of a checkpoint
+STEP = 0.5    # seconds allowed for one step and the commit of its checkpoint
 AGAIN = 1.0   # seconds of work that may be lost while all are connected
 PARTS = ("handler", "worker", "broker")
 KINDS = {"count": f"exec /usr/bin/python3 -B {shlex.quote(str(HANDLERS))}/count.py"}
@@ -30,16 +28,16 @@ KINDS = {"count": f"exec /usr/bin/python3 -B {shlex.quote(str(HANDLERS))}/count.
 @dataclasses.dataclass
 class Run:
     token: str
-    begun_at: int  # its checkpoint
+    begun_at: int  # the checkpoint from which the run started
     seconds: float
-    quiet: float  # the same without the time in which processes waited for a processor
+    quiet: float  # like `seconds`, but without the time that processes waited for a processor
     worker: str
     pid: int
-    steps: list = dataclasses.field(default_factory=list)  # (number, when it was done, quiet)
+    steps: list = dataclasses.field(default_factory=list)  # (number, time when done, quiet time)
 
     def again(self, checkpoint, connected):
-        """What a run from this checkpoint repeats: (steps, seconds of them while connected, and
-        quiet ones of all)."""
+        """Returns what a run from this checkpoint repeats of this run: the number of steps, their
+        seconds while connected, and their total quiet seconds."""
         count, seconds, quiet = 0, 0.0, 0.0
         before, quiet_before = self.seconds, self.quiet
         for number, after, quiet_after in self.steps:
@@ -53,7 +51,7 @@ class Run:
 
 
 class LongWork(Case):
-    # A worker that holds jobs is back within 2 s.
+    # A worker that holds jobs reconnects within 2 s.
     settings = {"restart-grace": "4s"}
 
     def setUp(self):
@@ -76,8 +74,8 @@ class LongWork(Case):
                                                       slots=JOBS - 1, wait=False))
 
     def runs(self):
-        """{job: its runs}, from what the handlers noted."""
-        for line in self.notes:  # what is new
+        """Returns {job: its runs}, from the handlers' log."""
+        for line in self.notes:  # This reads only the new lines.
             what, token, number, seconds, quiet, *more = line.split()
             if what == "start":
                 run = Run(token, int(number), float(seconds), float(quiet), more[0], int(more[1]))
@@ -88,7 +86,7 @@ class LongWork(Case):
         return self.found
 
     def wait_moving(self, since):
-        """Until each job has done a step since then."""
+        """Waits until each job has done a step after the time `since`."""
         def moving():
             runs = self.runs()
             late = [job for job in self.jobs
@@ -102,13 +100,14 @@ class LongWork(Case):
 
     def kill_handler(self, runs):
         run = runs[self.random.choice(self.jobs)][-1]
-        with contextlib.suppress(ProcessLookupError):  # its worker was killed just before
+        # The handler's worker may have been killed just before.
+        with contextlib.suppress(ProcessLookupError):
             os.kill(run.pid, signal.SIGKILL)
             self.hit.add(run.token)
             self.dead.add(run.token)
 
     def kill_worker(self, _):
-        self.hit.clear()  # what it had not told yet is lost with it
+        self.hit.clear()  # Checkpoints that the worker has not sent yet are lost with it.
         worker = self.workers.pop(self.random.randrange(WORKERS))
         self.dead.add(worker.name)
         worker.kill()
@@ -118,15 +117,15 @@ class LongWork(Case):
         self.outages.append(time.time())
         self.cluster.broker.kill()
         if self.random.random() < 0.3:
-            self.pause(0.5)
+            self.pause_randomly(0.5)
         self.cluster.start_broker()
 
-    def pause(self, most):
+    def pause_randomly(self, most):
         until = time.monotonic() + self.random.uniform(0, most)
         wait_for(lambda: time.monotonic() > until, "time")
 
-    def look(self):
-        """What people see never runs backwards either."""
+    def check_shown_checkpoints(self):
+        """Checks that the checkpoints that `muster show` prints never go backwards."""
         for job in self.jobs:
             stored = self.show(job)["checkpoint"] or 0
             self.assertGreaterEqual(stored, self.stored[job])
@@ -140,32 +139,32 @@ class LongWork(Case):
         counted = collections.Counter()
         while left:
             runs = self.wait_moving(time.time())
-            self.judge_hits(runs)
-            self.look()
-            self.pause(2)
+            self.check_handler_kills(runs)
+            self.check_shown_checkpoints()
+            self.pause_randomly(2)
             blow = self.random.sample(PARTS, min(left, self.random.choice((1, 1, 2))))
             for part in blow:
                 getattr(self, f"kill_{part}")(runs)
-                self.pause(0.2)
+                self.pause_randomly(0.2)
             counted.update(blow)
             left -= len(blow)
-        self.judge_hits(self.wait_moving(time.time()))
+        self.check_handler_kills(self.wait_moving(time.time()))
         self.cluster.open_gate()
         ends = {job: self.wait_state(job, "completed")["result"] for job in self.jobs}
-        self.judge(ends, counted)
+        self.check_all_runs(ends, counted)
 
-    # ---- judging ----
+    # ---- checks ----
 
-    def judge_hits(self, runs):
-        """A handler's end alone costs no step but the one that it was just doing."""
+    def check_handler_kills(self, runs):
+        """Checks that killing only a handler repeats at most the step that it was doing."""
         for job in self.jobs:
             for run, following in zip(runs[job], runs[job][1:]):
                 if run.token in self.hit:
                     self.assertLessEqual(run.again(following.begun_at, [])[0], 1, (run, following))
         self.hit.clear()
 
-    def connected(self, run):
-        """[from, to] of the times in which its worker was connected."""
+    def connected_intervals(self, run):
+        """Returns the intervals (from, to) in which this run's worker was connected."""
         log = (self.cluster.folder / f"{run.worker}.log").read_text()
         back = [datetime.datetime.fromisoformat(line.split()[0].replace("Z", "+00:00")).timestamp()
                 for line in log.splitlines() if " connected to " in line]
@@ -178,17 +177,17 @@ class LongWork(Case):
             begin = next((when for when in back if when > outage), None)
         return found + [(begin, float("inf"))] if begin is not None else found
 
-    def judge(self, ends, counted):
+    def check_all_runs(self, ends, counted):
         worst, steps = (0, 0), 0
         for job, runs in self.runs().items():
             done = [number for run in runs for number, *_ in run.steps]
-            # Killed runs may have been further than the last one was when the gate opened.
+            # A killed run may have got further than the last run had when the gate opened.
             self.assertLessEqual(set(range(1, ends[job] + 1)), set(done))
             begins = [run.begun_at for run in runs]
             self.assertEqual(begins, sorted(begins))
             steps += len(done) - len(set(done))
             for run, following in zip(runs, runs[1:]):
-                _, seconds, quiet = run.again(following.begun_at, self.connected(run))
+                _, seconds, quiet = run.again(following.begun_at, self.connected_intervals(run))
                 worst = max(worst, (seconds, quiet))
                 self.assertLess(min(seconds, quiet), AGAIN + STEP, (run, following))
         print(f"{dict(counted)} kills; {sum(ends.values())} steps, {steps} of them again; at most "

@@ -1,4 +1,4 @@
-"""Slots that queues have to themselves, with every way to run jobs."""
+"""Tests slots that are reserved for a queue, with every way to run jobs."""
 import collections
 import json
 import signal
@@ -11,7 +11,7 @@ APP = '--app=exec /usr/bin/python3 -IS "$HANDLERS/app.py"'
 
 
 class QueueSlots(Case):
-    def launch(self, *flags, **hello):
+    def launch_worker(self, *flags, **hello):
         self.write_hello(**hello)
         command = [bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"]]
         return self.cluster.start(f"worker{self.cluster.started}", [*command, *flags])
@@ -20,17 +20,17 @@ class QueueSlots(Case):
         line = {"hello": 1, "slots": 2, "kinds": ["a"], **more}
         (self.cluster.folder / "hello.json").write_text(json.dumps(line))
 
-    def offers(self, slots, queues, queue_slots):
+    def wait_for_offered_slots(self, slots, queues, queue_slots):
         def offered():
             return [(one["slots"], one["queues"], one["queue_slots"])
                     for one in self.json("workers")]
         wait_for(lambda: offered() == [(slots, queues, queue_slots)], offered)
 
-    def fill(self, *queues):
+    def fill_queues(self, *queues):
         for queue in queues:
             self.cluster.client().submit("a", [{"gate": "gate"}] * 6, queue=queue)
 
-    def runs(self, **expected):
+    def wait_for_running_counts(self, **expected):
         def running():
             return collections.Counter(job["queue"] for job in self.json("list", "--state=running"))
         wait_for(lambda: running() == expected, running)
@@ -39,28 +39,28 @@ class QueueSlots(Case):
         (self.cluster.folder / "worker.yaml").write_text(
             "slots: 2\nqueue-slots: {video: 1, mail: 3}\n"
             "exec: {a: 'until [ -e \"$GATES/gate\" ]; do sleep 0.05; done'}\n")
-        self.launch("--config=worker.yaml")
-        self.offers(6, ["default", "video", "mail"], {"video": 1, "mail": 3})
+        self.launch_worker("--config=worker.yaml")
+        self.wait_for_offered_slots(6, ["default", "video", "mail"], {"video": 1, "mail": 3})
         self.assertIn("default,video=1,mail=3", self.muster("workers").out.replace(", ", ","))
-        self.fill("video")
-        self.runs(video=1)
+        self.fill_queues("video")
+        self.wait_for_running_counts(video=1)
         waits = self.show(self.submit("a", "--queue=video"))["waits"]
         self.assertEqual(waits["reason"], "no_credit")
         self.assertIn("the slots that queue video may use are busy", waits["text"])
-        self.fill("default", "mail")
-        self.runs(video=1, default=2, mail=3)
+        self.fill_queues("default", "mail")
+        self.wait_for_running_counts(video=1, default=2, mail=3)
         self.cluster.open_gate()
         wait_for(lambda: len(self.json("list", "--state=completed")) == 19, "all jobs")
 
     def test_a_hello_with_processes_and_a_reload(self):
-        worker = self.launch(APP, "--processes=2", slots=1, queue_slots={"video": 1})
-        self.offers(4, ["default", "video"], {"video": 2})
-        self.fill("video", "default")
-        self.runs(video=2, default=2)
+        worker = self.launch_worker(APP, "--processes=2", slots=1, queue_slots={"video": 1})
+        self.wait_for_offered_slots(4, ["default", "video"], {"video": 2})
+        self.fill_queues("video", "default")
+        self.wait_for_running_counts(video=2, default=2)
         self.write_hello(slots=1, queue_slots={"video": 2})
         worker.signal(signal.SIGHUP)
-        self.offers(6, ["default", "video"], {"video": 4})
-        self.runs(video=4, default=2)
+        self.wait_for_offered_slots(6, ["default", "video"], {"video": 4})
+        self.wait_for_running_counts(video=4, default=2)
         self.wait_handled("job", count=6)
 
     def test_flags_replace_the_hello(self):
@@ -71,9 +71,9 @@ class QueueSlots(Case):
                 (["--queue=mail", "--queue-slots=x=4"], (6, ["mail", "x"], {"x": 4})),
                 (["--queue-slots=mail=4,x=1", "--queue-slots=y=1"],
                  (8, ["mail", "video", "x", "y"], {"mail": 4, "x": 1, "y": 1}))):
-            worker = self.launch(APP, *flags, **hello)
+            worker = self.launch_worker(APP, *flags, **hello)
             worker.wait_ready(WORKER_READY)
-            self.offers(*offer)
+            self.wait_for_offered_slots(*offer)
             result = self.json("submit", "a", f"--queue={offer[1][-1]}", "--wait")["result"]
             self.assertEqual(worker.stop(), 0)
         self.assertEqual(result["queue_slots"], "mail=4,x=1,y=1")
@@ -83,12 +83,12 @@ class QueueSlots(Case):
                            ("video=1x", "from 1 to 65536"), ("video", "not QUEUE=N"),
                            ("a=1,", "not QUEUE=N"), ("=1", "a name is"), ("a=1,a=2", "twice"),
                            ("a=65536,b=1", "add up to more than 65536")):
-            worker = self.launch("--exec=a=true", f"--queue-slots={value}")
+            worker = self.launch_worker("--exec=a=true", f"--queue-slots={value}")
             self.assertEqual(worker.wait(), 2)
             self.assertIn(why, worker.log())
         for value, why in (({"video": 0}, "1 to 65536 slots"), ([], "is like"),
                            ({"video": 40000}, "add up to more than 65536")):
-            worker = self.launch(APP, "--processes=2", queue_slots=value)
+            worker = self.launch_worker(APP, "--processes=2", queue_slots=value)
             wait_for(lambda worker=worker, why=why: why in worker.log(), worker.log)
             worker.kill()
 

@@ -1,5 +1,5 @@
-"""What the services do at `systemctl reload`: a file with a fault makes it fail, with the reason,
-and what runs goes on with the former one."""
+"""Tests `systemctl reload` of the services. A faulty file makes the reload fail with the reason,
+and the service keeps running with the old settings."""
 import os
 import re
 import shlex
@@ -13,7 +13,7 @@ from lib.programs import bin_folder, wait_for
 
 class Reload(KeyCase):
     def reload(self, unit, files, program):
-        """Runs the lines of a unit in order, up to the first that fails, as systemd does."""
+        """Runs a unit's ExecReload lines in order, up to the first that fails, as systemd does."""
         text = (wire.SOURCE / unit).read_text()
         for line in re.findall(r"^ExecReload=(.+)$", text, re.MULTILINE):
             for place, path in {**files, "/usr/bin": bin_folder()}.items():

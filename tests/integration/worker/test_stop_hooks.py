@@ -1,4 +1,4 @@
-"""The time that an application has to exit after its channel has closed."""
+"""Tests how long an application may take to exit after its channel has closed."""
 import json
 import shlex
 import signal
@@ -27,7 +27,7 @@ class StopHooks(UpCase):
         return worker
 
     def test_dev_waits_for_a_hook_until_it_is_killed(self):
-        """dev hurries its worker after a second."""
+        """The hook gets its full time, although `muster dev` hurries its worker after a second."""
         dev = self.start("dev", *ANY_PORT, "--", *COMMAND)
         self.result("a")
         dev.signal(signal.SIGINT)

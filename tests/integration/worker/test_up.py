@@ -1,4 +1,4 @@
-"""muster up: its parts as real processes, and muster.yaml."""
+"""Tests `muster up` with its parts as real processes, and muster.yaml."""
 import contextlib
 import os
 import pathlib
@@ -30,7 +30,7 @@ class Up(UpCase):
             os.kill(pid, signal.SIGKILL)
         wait_for(lambda: all(self.part(up, name) not in (None, *old) for name in parts), "restarts")
         self.assertEqual(up.log().count("was killed by signal 9; it starts again"), 4)
-        self.assertEqual(self.result()[0], 1)  # at the same URL
+        self.assertEqual(self.result()[0], 1)  # The URL has stayed the same.
         self.assertEqual(self.http("jobs/{id}?token={watch_token}".format(**watched))["state"],
                          "ready")
 
@@ -43,7 +43,8 @@ class Up(UpCase):
         wait_for(lambda: self.http(f"jobs/{self.send()}")["priority"] == 1, "its defaults")
 
         job = self.send(args={"gate": "gate", "submit": True})
-        # The broker calls it running before it has arrived, and a worker would then return it.
+        # The broker shows the job as running before the worker has it, and a worker that stops then
+        # would give it back.
         wait_for((self.folder / "gate.reached").exists, "its start")
         up.signal(signal.SIGTERM)
         self.says(up, "waiting up to 25s")
@@ -63,7 +64,8 @@ class Up(UpCase):
         job = self.send(args={"gate": "gate"})
         wait_for((self.folder / "gate.reached").exists, "its start")
         worker = self.part(up, "^muster-worker")
-        # In this order, the worker cannot take its own signal and that of up for one.
+        # In this order, the worker cannot mistake this signal and the one from `muster up` for a
+        # single signal.
         os.kill(worker, signal.SIGTERM)
         self.says(up, "waiting up to 25s")
         for pid in up.tree():
@@ -86,7 +88,7 @@ class Up(UpCase):
         self.send(queue="mial")
         self.says(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
         self.http(f"workers/{self.http('workers')[0]['name']}/drain", {})
-        self.send()  # its worker knows the kind
+        self.send()  # This is a kind that the worker handles.
         self.send("last")
         self.says(up, "jobs wait: last")
         self.assertEqual(up.log().count("jobs wait"), 3)
@@ -183,7 +185,8 @@ class Up(UpCase):
         file, hashes = self.folder / "data/token", self.folder / "data/tokens"
 
         def accepted(*tokens):
-            """Which of these tokens, and of a new one, are accepted after a start."""
+            """Starts `muster up`, and returns which of these tokens, and of any newly created one,
+            it accepts."""
             up = self.start("up", "--data", "data", "--listen", "0.0.0.0:0")
             found = set()
             for token in {*tokens, "", *(file.read_text().split() if file.exists() else ())}:
@@ -198,7 +201,8 @@ class Up(UpCase):
         [first] = accepted()
         self.assertEqual((file.read_text(), file.stat().st_mode & 0o777), (f"{first}\n", 0o600))
         self.assertEqual(accepted(first), {first})
-        hashes.write_text(re.sub("(?m)^admin .*\n", "", hashes.read_text()))  # revoked
+        # This revokes the token.
+        hashes.write_text(re.sub("(?m)^admin .*\n", "", hashes.read_text()))
         [second] = accepted(first)
         self.assertNotEqual(second, first)
         file.unlink()

@@ -1,5 +1,5 @@
-"""The cases, as data. An expected dict names only the keys that matter; an expected Has is a part
-of a text, and a Lacks is not."""
+"""The conformance cases, as data. An expected dict names only the keys that matter. Has(x) matches
+a text that contains x, and Lacks(x) one that does not."""
 
 
 class Has(str):
@@ -13,13 +13,14 @@ class Lacks(str):
 TEXT = "é \u2028 😀 \" \\ \n \u0000"
 TRACEPARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 VALUES = [None, True, -1, 2**53 - 1, 0.1, 1e300, "", TEXT, [[]], {"__proto__": {"": 1}}]
-WIDE = [2**53 + 1, -2**63, 2**64 - 1]  # not in commands: a subject reads these with plain JSON
+# Commands must not contain these integers, because a subject parses commands as plain JSON.
+WIDE = [2**53 + 1, -2**63, 2**64 - 1]
 
-# ---- the library's worker, and a scripted muster-worker ----
-# Steps: a dict with "send" is a line, or with "split" one write for each byte; "bytes" go as they
-# are; "expect" waits until what was said about a token fits; "open" makes the file "gate";
-# "terminate" sends SIGTERM, and waits until the process asks to be drained. At the
-# end, no job may have had a second answer, and the process must exit when the channel closes.
+# ---- the library's worker, against a scripted muster-worker ----
+# The steps: "send" writes a line, byte by byte if "split" is set. "bytes" writes raw bytes.
+# "expect" waits until the reports for a token match. "open" creates the file "gate". "terminate"
+# sends SIGTERM, and waits until the process asks to be drained. At the end, no job may have had a
+# second answer, and the process must exit when the channel closes.
 
 
 def run(token, kind, args=None, **more):
@@ -103,12 +104,12 @@ CHANNEL = {
         {"bytes": b'{"id":"6h'}],
 }
 
-# ---- the library's client, and a scripted muster web ----
-# "replies" says what happens to the requests in turn (see peers.Web); the last one holds for all
-# others. "submits" are the args, one submit after the other; a list is submitted as many. "told"
-# has what the caller learns of each job, and "stored" the args that the server has in the end.
-# "requests" is the most that may be made. In every case, each job must have a temporary key and no
-# option that was not set, a retry must send the same line, and the caller must learn the right ID.
+# ---- the library's client, against a scripted muster web ----
+# "replies" says what happens to each request in turn (see peers.Web); the last one repeats.
+# "submits" has the args of each submit; a list is one submit of many jobs. "told" is what the
+# caller learns about each job, and "stored" the args that the server has in the end. "requests" is
+# the most requests allowed. In every case, each job must have a temporary key and no option that
+# was not set, a retry must send the same line, and the caller must learn the right ID.
 
 STORED = {"duplicate": False, "watch_token": Has("watch-")}
 NOT_STORED = {"thrown": {"may_exist": False}}
@@ -116,35 +117,36 @@ UNSURE = {"thrown": {"may_exist": True}}
 INVALID = {"thrown": {"code": "invalid", "may_exist": False, "message": Has("refused on purpose")}}
 
 
-def recovers(*replies):
-    """The first submit meets this trouble, and so does one of many jobs."""
+def case_that_recovers(*replies):
+    """Returns a case in which a single submit and a bulk submit each get these bad replies, and
+    then succeed."""
     return {"replies": [*replies, "ok", *replies, "ok"], "submits": [0, [1, 2, 3]],
             "told": [STORED] * 4, "stored": [0, 1, 2, 3]}
 
 
-def gives_up(replies, told, stored):
+def case_that_gives_up(replies, told, stored):
     return {"replies": replies, "submits": [0], "told": [told], "stored": stored,
             "timeout": "1s", "requests": 20}
 
 
 WEB = {
-    "one connection": {**recovers(), "requests": 2, "connections": 1},
-    "503": recovers("busy", "busy"),
-    "a lost answer": recovers("lose"),
-    "an answer that is cut off": recovers("cut"),
-    "the broker did not answer": recovers("unconfirmed"),
-    "a proxy's error page": recovers("proxy"),
-    "a connection that is closed when it is used": recovers("ok", "drop"),
-    "a connection that was closed meanwhile": recovers("ok_and_close"),
+    "one connection": {**case_that_recovers(), "requests": 2, "connections": 1},
+    "503": case_that_recovers("busy", "busy"),
+    "a lost answer": case_that_recovers("lose"),
+    "an answer that is cut off": case_that_recovers("cut"),
+    "the broker did not answer": case_that_recovers("unconfirmed"),
+    "a proxy's error page": case_that_recovers("proxy"),
+    "a connection that is closed when it is used": case_that_recovers("ok", "drop"),
+    "a connection that was closed meanwhile": case_that_recovers("ok_and_close"),
     "a connection that has died in silence": {
         "replies": ["ok", "silent", "ok"], "submits": [0, 1], "told": [STORED] * 2,
         "stored": [0, 1], "timeout": "6s"},
     "the token's first name wins": {
-        **recovers(), "environment": {"MUSTER_API_TOKEN": "secret", "MUSTER_TOKEN": A}},
+        **case_that_recovers(), "environment": {"MUSTER_API_TOKEN": "secret", "MUSTER_TOKEN": A}},
     "an empty token is none": {
-        **recovers(), "environment": {"MUSTER_API_TOKEN": "", "MUSTER_TOKEN": "secret"}},
-    "chunks of one byte": {**recovers(), "replies": ["chunks"], "requests": 2},
-    "a dead address before a good one": {**recovers(), "dead_first": True},
+        **case_that_recovers(), "environment": {"MUSTER_API_TOKEN": "", "MUSTER_TOKEN": "secret"}},
+    "chunks of one byte": {**case_that_recovers(), "replies": ["chunks"], "requests": 2},
+    "a dead address before a good one": {**case_that_recovers(), "dead_first": True},
     "a refused job is not sent again": {
         "replies": ["ok"], "submits": ["invalid"], "told": [INVALID], "stored": [], "requests": 1},
     "a refused line harms no other": {
@@ -153,14 +155,15 @@ WEB = {
     "the rest of a bulk was not taken": {
         "replies": ["only_first", "ok"], "submits": [[1, 2, 3]], "told": [STORED] * 3,
         "stored": [1, 2, 3]},
-    "a wrong token": {**gives_up(["denied"], {"thrown": {"code": "denied"}}, []), "requests": 1},
+    "a wrong token": {**case_that_gives_up(["denied"], {"thrown": {"code": "denied"}}, []),
+                      "requests": 1},
     "many jobs take few small requests": {
         "replies": ["ok"], "submits": [[f"{n:600}" for n in range(2500)]], "told": [STORED] * 2500,
         "stored": [f"{n:600}" for n in range(2500)], "requests": 10},
-    "nobody listens": gives_up([], NOT_STORED, []),
-    "503 until the timeout": gives_up(["busy"], NOT_STORED, []),
-    "a lost answer, then 503": gives_up(["lose", "busy"], UNSURE, [0]),
-    "silence": gives_up(["silent"], UNSURE, [0]),
+    "nobody listens": case_that_gives_up([], NOT_STORED, []),
+    "503 until the timeout": case_that_gives_up(["busy"], NOT_STORED, []),
+    "a lost answer, then 503": case_that_gives_up(["lose", "busy"], UNSURE, [0]),
+    "silence": case_that_gives_up(["silent"], UNSURE, [0]),
 }
 
 # ---- outcomes, with the real programs and with the fake ----
@@ -217,7 +220,7 @@ SUPERVISED = [
     ("ignore_stop", {}, {**ONCE, "run_timeout": "50ms"},
      {"state": "parked", "error": {"code": "timeout"}}),
     ("crash", {}, ONCE, {"state": "parked", "failures": 1, "error": {"code": "process_died"}}),
-    # longer than the lease
+    # This job blocks for longer than the lease.
     ("block", {"ms": 2500}, ONCE, {"state": "completed", "attempts": [{"outcome": "completed"}]}),
 ]
 
@@ -226,7 +229,7 @@ OPTION_VALUES = {"NAME": "other", "NUMBER": 7, "DURATION": "90s", "TIME": "2090-
                  "BACKOFF": "linear:5s:10m", "KEY": "order-é", "META": "a note",
                  "TRACE": TRACEPARENT, "FLAG": True, "UNTIL": "ended", "RUN_IF": "ended",
                  "BATCH": "options", "BATCHES": ["full"], "HANDLER": "idle:failed"}
-# What some options need beside them.
+# The other options that some options require.
 BESIDE = {"ordered": {"group_key": "g"}, "skip_parked": {"group_key": "g", "ordered": True},
           "unique_until": {"unique_key": "until"}, "debounce": {"unique_key": "debounce"},
           "debounce_max": {"unique_key": "max", "debounce": "1m"},
@@ -266,7 +269,7 @@ NIGHTLY = {"job": "report", "cron": "0 3 1 1 *", "timezone": "Europe/Berlin", "a
 YEARLY = {"job": "report", "cron": "0 0 1 1 *", "args": {}, "priority": 7}
 STORED_NIGHTLY = {"kind": "report", "queue": "reports", "priority": 2, "max_attempts": 3,
                   "cron": "0 3 1 1 *", "timezone": "Europe/Berlin", "args": {"days": 14}}
-# An entry that muster refuses, and a word of the message.
+# Schedule entries that muster refuses, each with a word of the error message.
 WRONG_ENTRIES = [({**NIGHTLY, "cron": "61 * * * *"}, "cron"),
                  ({**NIGHTLY, "timezone": "Mars/Olympus"}, "timezone")]
 

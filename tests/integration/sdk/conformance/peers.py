@@ -1,4 +1,5 @@
-"""The driver's ends of a subject: its commands, a scripted worker, and a scripted muster web."""
+"""The peers through which the driver talks to a subject, which is a library's test program: a
+sender of commands, a scripted muster-worker, and a scripted muster web."""
 import contextlib
 import functools
 import http.server
@@ -36,7 +37,7 @@ class Lines:
             self.socket.sendall(data)
         for byte in data if split else ():
             self.socket.sendall(bytes([byte]))
-            time.sleep(0.001)  # so that it is read by itself
+            time.sleep(0.001)  # The pause makes the subject read each byte separately.
 
     def receive(self):
         line = self.reader.readline()
@@ -49,7 +50,7 @@ class Lines:
 
 
 class Client(Lines):
-    """`subject client` or `subject fake`."""
+    """Sends commands to `subject client` or `subject fake`."""
 
     def __init__(self, cluster, command, **environment):
         super().__init__(cluster, command, ">&0", environment)
@@ -76,7 +77,8 @@ class Client(Lines):
 
 
 class Worker(Lines):
-    """Plays muster-worker for `subject work`. `said` has all about each token, up to its answer."""
+    """Plays muster-worker for `subject work`. `said` collects all reports about each token, up to
+    its answer."""
 
     def __init__(self, cluster, command, **environment):
         super().__init__(cluster, command, "3<&0 </dev/null",
@@ -95,15 +97,16 @@ class Worker(Lines):
             said.update(line, answered=bool(answers), log=said.get("log", "") + line.get("log", ""))
 
     def hang_up(self):
-        """Returns when the subject has closed its end, too."""
+        """Closes the channel, and reads until the subject has closed its end too."""
         self.socket.shutdown(socket.SHUT_WR)
         for line in self.reader:
             self.take(json.loads(line))
 
 
 class Web(http.server.ThreadingHTTPServer):
-    """Stores jobs by their keys, as muster does, and refuses the args "invalid". A reply is the
-    name of a method of Request. Without replies, nobody listens at its address."""
+    """A fake muster web. It stores jobs by their keys, as muster does, and refuses the args
+    "invalid". Each reply names a method of Request. Without replies, nothing listens at its
+    address."""
 
     def __init__(self, replies, handler=None):
         super().__init__(("127.0.0.1", 0), handler or Request, bind_and_activate=False)
@@ -129,7 +132,7 @@ class Web(http.server.ThreadingHTTPServer):
         self.server_close()
 
     def handle_error(self, *_):
-        """A client may hang up at any time."""
+        """Ignores errors, because a client may hang up at any time."""
 
 
 class Request(http.server.BaseHTTPRequestHandler):
@@ -139,7 +142,7 @@ class Request(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
-    def demand(self, holds, what):
+    def record_fault_unless(self, holds, what):
         if not holds:
             self.server.faults.append(what)
 
@@ -147,31 +150,34 @@ class Request(http.server.BaseHTTPRequestHandler):
         web = self.server
         path, _, query = self.path.partition("?")
         size = int(self.headers.get("Content-Length", 0))
-        self.demand(0 < size <= SMALL_BULK_BYTES, f"Content-Length is {size}")
-        self.demand(path in ("/v1/jobs", "/v1/jobs/bulk"), f"the path is {path}")
-        self.demand("temporary_key=true" in query.split("&"), f"the query is {query}")
-        self.demand(self.headers["Authorization"] == "Bearer secret", "no token")
+        self.record_fault_unless(0 < size <= SMALL_BULK_BYTES, f"Content-Length is {size}")
+        self.record_fault_unless(path in ("/v1/jobs", "/v1/jobs/bulk"), f"the path is {path}")
+        self.record_fault_unless("temporary_key=true" in query.split("&"), f"the query is {query}")
+        self.record_fault_unless(self.headers["Authorization"] == "Bearer secret", "no token")
         self.bulk = path.endswith("bulk")
-        self.demand(self.bulk == ("watch_tokens=true" in query), f"{path} has the query {query}")
+        self.record_fault_unless(self.bulk == ("watch_tokens=true" in query),
+                                 f"{path} has the query {query}")
         lines = self.rfile.read(size).splitlines()
         with web.lock:
-            self.jobs = [self.job_of(number, line) for number, line in enumerate(lines, 1)]
+            self.jobs = [self.parse_job_line(number, line) for number, line in enumerate(lines, 1)]
             web.requests += 1
             reply = web.replies.pop(0) if len(web.replies) > 1 else web.replies[0]
         getattr(self, reply)()
 
-    def job_of(self, number, line):
-        """(key, args)"""
+    def parse_job_line(self, number, line):
+        """Checks one line of a request, and returns its job's (idempotency key, args)."""
         job = json.loads(line)
         header = self.headers.get("Idempotency-Key", "").strip('"')
         key = job.pop("idempotency_key", header and header + f"/{number}" * self.bulk)
-        self.demand(key, "a job has no key")
-        self.demand(job.keys() == {"kind", "args"}, f"options that nobody set: {list(job)}")
-        self.demand(self.server.lines.setdefault(key, line) == line, f"{key} has two lines")
+        self.record_fault_unless(key, "a job has no key")
+        self.record_fault_unless(job.keys() == {"kind", "args"},
+                                 f"options that nobody set: {list(job)}")
+        self.record_fault_unless(self.server.lines.setdefault(key, line) == line,
+                                 f"{key} has two lines")
         return key, job["args"]
 
     def store(self):
-        """The lines of the answer."""
+        """Stores the request's jobs, and returns the lines of the answer."""
         lines, stored = [], self.server.stored
         for number, (key, args) in enumerate(self.jobs, 1):
             if args == "invalid":
@@ -198,17 +204,17 @@ class Request(http.server.BaseHTTPRequestHandler):
     def text(lines):
         return "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines).encode()
 
-    def problem(self, status, code):
+    def write_problem(self, status, code):
         self.write(status, self.text([{"status": status, "code": code,
                                        "detail": "refused on purpose"}]))
 
     # ---- replies after which nothing is stored ----
 
     def busy(self):
-        self.problem(503, "busy")
+        self.write_problem(503, "busy")
 
     def denied(self):
-        self.problem(403, "denied")
+        self.write_problem(403, "denied")
 
     def drop(self):
         self.close_connection = True
@@ -220,7 +226,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         if self.bulk or "id" in lines[0]:
             self.write(200 if self.bulk or lines[0]["duplicate"] else 201, self.text(lines))
         else:
-            self.problem(400, "invalid")
+            self.write_problem(400, "invalid")
 
     def ok_and_close(self):
         self.ok()
@@ -235,15 +241,18 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.wfile.write(b"0\r\n\r\n")
 
     def only_first(self):
-        """As when the broker goes away: one error ends the answer, and holds for the rest."""
+        """Stores only the first job, as when the broker goes away. One error then ends the answer,
+        and applies to all other jobs."""
         del self.jobs[1:]
         self.write(200, self.text([*self.store(), self.refusal(2, "busy")]))
 
     def lose(self):
+        """Stores the jobs, and hangs up without an answer."""
         self.store()
         self.drop()
 
     def cut(self):
+        """Stores the jobs, and hangs up in the middle of the answer."""
         body = self.text(self.store())
         self.write(200, body[:len(body) // 2], len(body))
         self.drop()
@@ -253,20 +262,22 @@ class Request(http.server.BaseHTTPRequestHandler):
         if self.bulk:
             self.write(200, self.text(self.refusal(line["line"], "timeout") for line in lines))
         else:
-            self.problem(504, "timeout")
+            self.write_problem(504, "timeout")
 
     def proxy(self):
+        """Stores the jobs, and answers with a proxy's HTML error page."""
         self.store()
         self.write(502, b"<html><h1>Bad Gateway</h1></html>")
 
     def silent(self):
+        """Stores the jobs, and does not answer until the client gives up."""
         self.store()
         self.rfile.read(1)
         self.drop()
 
 
 class Recorded(Request):
-    """Any route: notes the request in `seen`. The reply is (status, JSON), or None to hang up."""
+    """Records a request to any route in `seen`. The reply is (status, JSON), or None to hang up."""
 
     def record(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()

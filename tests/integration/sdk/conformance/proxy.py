@@ -1,4 +1,4 @@
-"""A proxy before a real muster web, which makes trouble at the writes of a job's steps."""
+"""A proxy in front of a real muster web, which interrupts the writes of a job's steps."""
 import collections
 import http.client
 import json
@@ -8,13 +8,13 @@ from conformance import peers
 
 
 class Proxy(peers.Web):
-    """The first time that a write comes, it calls `trouble` and hangs up. The second time it does
-    so after muster web has answered. `writes` counts how often each has come."""
+    """When a write first arrives, the proxy calls `trouble` and hangs up. The second time, it does
+    so after muster web has answered. `writes` counts how often each write has arrived."""
 
     def __init__(self, host: str, port: int, trouble: Callable[[], object] | None = None) -> None:
         self.target, self.trouble = (host, port), trouble
         self.writes: collections.Counter[str] = collections.Counter()
-        self.replaced: dict[bytes, bytes] = {}  # in the bodies of requests
+        self.replaced: dict[bytes, bytes] = {}  # replacements to make in the bodies of requests
         super().__init__(["forward"], Forwarded)
 
 
@@ -22,7 +22,8 @@ class Forwarded(peers.Request):
     server: Proxy
 
     def count(self, body: bytes) -> int:
-        """How often this write has come; 0 for a read."""
+        """Counts this request, and returns how often the same write has arrived. Returns 0 for a
+        read."""
         if self.command == "GET" or self.path.endswith("/replay"):
             return 0
         line = json.loads(body.splitlines()[0])

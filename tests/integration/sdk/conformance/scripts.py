@@ -1,4 +1,4 @@
-"""Scripts for the kind `steps` (see README.md), and what becomes of their jobs."""
+"""Scripts for the kind `steps` (see README.md), and the expected outcomes of their jobs."""
 from typing import Any, NamedTuple
 
 from conformance.cases import VALUES, Has
@@ -12,7 +12,8 @@ def value(what: Any) -> Action:
 
 
 def run(name: str, work: Action | None = None, **more: Any) -> Action:
-    """Without `work`, the step's value is its name."""
+    """Returns the action for a step that runs `work`. Without `work`, the step's value is its
+    name."""
     return {"do": "run", "name": name, "work": work or value(name), **more}
 
 
@@ -50,10 +51,10 @@ def hold(file: object) -> Action:
 
 class Case(NamedTuple):
     script: list[Action]
-    job: dict[str, Any]  # when it has ended
+    job: dict[str, Any]  # the expected job when it has ended
     begun: list[str]  # the steps whose work has begun, in order
-    signal: dict[str, Any] | None = None  # is sent when the job waits for it
-    caught: bool | None = False  # whether a `try` has caught anything; None: it may have
+    signal: dict[str, Any] | None = None  # a signal to send when the job waits for it
+    caught: bool | None = False  # whether a `try` catches anything; None if both are allowed
     options: dict[str, Any] = {}
 
 
@@ -62,7 +63,7 @@ def completed(*result: Any, **more: Any) -> dict[str, Any]:
 
 
 def refused(word: str) -> dict[str, Any]:
-    """A misuse parks the job at once."""
+    """Returns the expected outcome of a misuse of steps, which parks the job at once."""
     return {"state": "parked", "error": {"code": "invalid_step", "message": Has(word)}}
 
 
@@ -154,7 +155,7 @@ CASES = {
         [call("ship", "echo", 1, group_key="other", ordered=True)], completed(1), [],
         options={**ORDERED, "group_key": "caller"}),
 
-    # Misuse. No `try` can hide it.
+    # Misuses of steps, which no `try` can hide.
     "a call into the caller's own ordered group": Case(
         [catch(call("ship", "echo", 1, **ORDERED))], refused("ship"), [], options=ORDERED),
     "a name used twice": Case(

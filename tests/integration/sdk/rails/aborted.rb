@@ -24,7 +24,7 @@ class AbortedTest < Minitest::Test
     nil
   end
 
-  # The rows that were committed, and the args that were sent.
+  # Returns the number of committed rows, and the args of the jobs that were sent.
   def outcome(savepoint:)
     Entry.delete_all
     Muster.fake do |jobs|

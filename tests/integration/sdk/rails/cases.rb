@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
-# Runs in the test environment, beside a `muster dev` of the same application.
+# Tests of the Active Job adapter. They run in Rails' test environment, beside a `muster dev` of the
+# same application.
 require_relative "config/environment"
 require "minitest/autorun"
 require "puma"
@@ -8,7 +9,7 @@ require "puma/configuration"
 require "puma/events"
 require "puma/launcher"
 
-# With nothing but queue_adapter = :muster.
+# Active Job's test helpers work with no setup other than queue_adapter = :muster.
 class HelpersTest < ActiveJob::TestCase
   ADAPTER_AT_BOOT = ActiveJob::Base.queue_adapter_name
 
@@ -22,7 +23,7 @@ class HelpersTest < ActiveJob::TestCase
   end
 end
 
-# With a real muster.
+# The base class for tests with a real muster.
 class MusterTest < ActiveSupport::TestCase
   include Shop
 
@@ -37,7 +38,7 @@ class MusterTest < ActiveSupport::TestCase
   def lines(file) = File.exist?(file) ? File.readlines(file, chomp: true) : []
   def later(job) = job.set(wait: 1.hour).perform_later
 
-  # Waits for the state, and checks which error the trackers have got, if any.
+  # Waits for the job's state, and checks which error the error trackers have received, if any.
   def check(id, name, state, error = nil)
     await { Muster.find(id).then { _1.state == state && _1.attempts.last&.fetch(:outcome) } }
     events = lines("sentry").map { JSON.parse(_1) }.select { _1.dig("tags", "muster.job_id") == id }
@@ -45,7 +46,7 @@ class MusterTest < ActiveSupport::TestCase
     assert_equal [*error].size, lines("reported").grep(/#{name}/).size, name if Rails.try(:error)
   end
 
-  # The number of jobs in each request of the block.
+  # Returns the number of jobs in each request that the block makes.
   def requests(&block)
     sizes = []
     TracePoint.new(:call) { sizes << _1.binding.local_variable_get(:entries).size }
@@ -54,7 +55,7 @@ class MusterTest < ActiveSupport::TestCase
   end
 end
 
-# What goes in, and what arrives.
+# Tests that what is enqueued arrives in the job.
 class EnqueueTest < MusterTest
   test "the kind is the class, and records, locale and zone arrive" do
     user = User.create!(name: "Ada")
@@ -169,7 +170,7 @@ class EnqueueTest < MusterTest
   end
 end
 
-# Enqueuing after the commit.
+# Tests that jobs are enqueued only after the transaction commits.
 class TransactionTest < MusterTest
   test "jobs wait for the commit, and go together without those of a savepoint" do
     jobs = []
@@ -233,7 +234,7 @@ class TransactionTest < MusterTest
   end
 end
 
-# A submit that waits raises at once what the broker would refuse, and nothing else.
+# A submit that waits for a commit raises at once if the broker would refuse it, and only then.
 class RefusalTest < MusterTest
   SEED = Integer(ENV.fetch("MUSTER_SEED") { rand(1_000_000) })
   OPTIONS = {
@@ -250,7 +251,7 @@ class RefusalTest < MusterTest
     Muster.submit("unserved", ...)
     nil
   rescue Muster::SubmitError => e
-    e.code if %w[invalid too_big].include?(e.code) # others depend on the jobs that exist
+    e.code if %w[invalid too_big].include?(e.code) # Other errors depend on existing jobs.
   end
 
   def early_refusal(...)
@@ -293,9 +294,9 @@ class RefusalTest < MusterTest
   end
 end
 
-# How jobs end, and what error trackers hear of it.
+# Tests how jobs end, and what error trackers receive.
 class OutcomeTest < MusterTest
-  # What is raised, and then: the job's state, and the error that is reported.
+  # For each exception: the job's final state, and the error that is reported.
   OUTCOMES = { "Snooze" => ["scheduled"], "Hold" => ["scheduled"], "nested" => ["scheduled"],
                "Discard" => ["cancelled"], "Stopped" => ["cancelled"],
                "Park" => %w[parked Muster::Park], "TypeError" => %w[parked TypeError],
@@ -320,7 +321,7 @@ class OutcomeTest < MusterTest
   end
 end
 
-# Who retries what.
+# Tests which errors Active Job retries, and which muster does.
 class RetryTest < MusterTest
   test "each error is retried by one side only" do
     { ["IOError", 3] => ["completed", 4], ["IOError", 9] => ["parked", 4],
@@ -360,7 +361,7 @@ end
 
 # Durable steps in an Active Job.
 class StepsTest < MusterTest
-  # What goes wrong, and then: the job's state, and the error that is reported.
+  # For each way in which a step goes wrong: the job's final state, and the reported error.
   WRONG = { "KeyError" => ["cancelled"], "TypeError" => %w[parked TypeError],
             "attempts" => %w[parked Muster::StepError], "record" => %w[parked Muster::Park],
             "transaction" => %w[parked Muster::Park] }.freeze
@@ -416,7 +417,7 @@ class HandlerTest < MusterTest
     %w[TypeError IOError ZeroDivisionError].each.with_index(1) do |error, count|
       I18n.with_locale(:de) { Time.use_zone("Hawaii") { GuardedJob.perform_later(user, error:) } }
       await { handlers(GuardedJob).size == count }
-      locale = error == "ZeroDivisionError" ? "en" : "de" # Rails drops it from a job's retry
+      locale = error == "ZeroDivisionError" ? "en" : "de" # Rails drops the locale on a retry.
       assert_equal [GuardedJob.name, error, "Grace", error, locale, "Hawaii", true],
                    Muster.wait(handlers(GuardedJob).first.id, timeout: 30).checkpoint
     end

@@ -25,12 +25,13 @@ MODELS = %w[First Second].map do |name|
   end
 end
 
-# From Rails 7.2 on, Rails itself would postpone this one.
+# A job that Rails 7.2 and later would itself postpone until the commit.
 class AlwaysJob < ActiveJob::Base
   try(:enqueue_after_transaction_commit=, :always)
 end
 
-# One random program. A submit leaves a row in each open transaction, which shares its fate.
+# One random program. Each submit writes a row in each open transaction, so the rows show whether
+# those transactions committed.
 class Program
   Failure = Class.new(StandardError)
   Submit = Struct.new(:number, :models, :bulks, :in_callback)
@@ -76,7 +77,7 @@ class Program
 
   def transaction = pick(MODELS).transaction(requires_new: pick([true, false])) { block }
 
-  # The missing parent makes the COMMIT fail.
+  # Fails a transaction: by an exception, or by a row whose missing parent makes the COMMIT fail.
   def crash
     error = pick([Failure, ActiveRecord::Rollback, nil])
     error ? raise(error) : pick(MODELS).create!(parent: -1)
@@ -122,7 +123,7 @@ class Program
   end
 end
 
-# MUSTER_SEED repeats a run.
+# Checks the rule with many random programs. MUSTER_SEED repeats a run.
 class RuleTest < Minitest::Test
   SEED = Integer(ENV.fetch("MUSTER_SEED") { rand(1_000_000) })
   PROGRAMS = 100

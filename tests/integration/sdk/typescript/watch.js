@@ -1,4 +1,4 @@
-// Many progress bars in many tabs: node watch.js FOLDER-OF-THE-MODULES JOBS-AS-JSON
+// Tests many progress bars in many tabs: node watch.js FOLDER-OF-THE-MODULES JOBS-AS-JSON
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -26,7 +26,7 @@ const address = `http://127.0.0.1:${site.address().port}/`;
 
 await browse(address, async (first, more) => {
   const tabs = [first, await more(), await more(), await more()];
-  // As on a page without HTTPS.
+  // This tab has no Web Locks, like a page that is served without HTTPS.
   await tabs[3].addInitScript("delete Navigator.prototype.locks");
   for (const tab of tabs.slice(1)) await open(tab, address);
   for (const tab of tabs)

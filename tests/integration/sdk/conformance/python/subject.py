@@ -1,4 +1,5 @@
-"""The subject of the Python library: see ../README.md. It mixes `def` and `async def`."""
+"""The program through which the conformance suite drives the Python library: see ../README.md. It
+mixes `def` and `async def`."""
 import asyncio
 import contextvars
 import dataclasses
@@ -63,7 +64,7 @@ def discard():
     raise muster.Discard
 
 
-def at_first(exception):
+def raise_on_first_run(exception):
     if not muster.current().checkpoint:
         muster.current().save_checkpoint(True)
         raise exception
@@ -71,13 +72,13 @@ def at_first(exception):
 
 @muster.job("snooze")
 def snooze(delay: str):
-    at_first(muster.Snooze(delay))
+    raise_on_first_run(muster.Snooze(delay))
     return "awake"
 
 
 @muster.job("throttled")
 def throttled(delay: str, scope: str = "group"):
-    at_first(muster.Hold(delay, scope))
+    raise_on_first_run(muster.Hold(delay, scope))
     return "let through"
 
 
@@ -172,7 +173,7 @@ def remind(args, /):
 
 @dataclasses.dataclass
 class Script:
-    """The actions of the kind `steps`: a method for each."""
+    """Runs the script of a `steps` job, with one method for each type of action."""
 
     run: muster.Run
     file: Path
@@ -206,7 +207,8 @@ class Script:
         return self.run.steps.call_many(name, jobs)
 
     def do_together(self, actions, **_):
-        pool = ThreadPoolExecutor(len(actions))  # no `with`: the library has to wait for the steps
+        # There is no `with` here, because the library itself has to wait for the steps.
+        pool = ThreadPoolExecutor(len(actions))
         futures = [pool.submit(contextvars.copy_context().run, self.perform, action)
                    for action in actions]
         return [future.result() for future in futures]
@@ -273,12 +275,12 @@ class ScriptedHook(muster.Hook):
         self.obey("stop")
 
 
-def definition(kind):
+def find_job_definition(kind):
     return next((job for job in muster.registered_jobs() if job.kind == kind), None)
 
 
 def schedule_of(entry):
-    return {**entry, "job": definition(entry["job"]), "args": [entry["args"]]}
+    return {**entry, "job": find_job_definition(entry["job"]), "args": [entry["args"]]}
 
 
 def page(method, path, headers, body, user):
@@ -291,12 +293,13 @@ def page(method, path, headers, body, user):
 def application_call(do, options, name=None, entry=None, entries=None, **request):
     calls = {
         "put_schedule": lambda: muster.put_schedule(name, schedule_of(entry)),
-        "sync_schedules": lambda: told(muster.sync_schedules(
+        "sync_schedules": lambda: outcome_as_dict(muster.sync_schedules(
             name, {key: schedule_of(one) for key, one in entries.items()}, **options)),
         "delete_schedule": lambda: muster.delete_schedule(name),
-        "list_jobs": lambda: [*map(told, muster.list_jobs(definition(options.pop("job", None)),
-                                                          **options))],
-        "list_queues": lambda: [*map(told, muster.list_queues())],
+        "list_jobs": lambda: [*map(outcome_as_dict,
+                                   muster.list_jobs(find_job_definition(options.pop("job", None)),
+                                                    **options))],
+        "list_queues": lambda: [*map(outcome_as_dict, muster.list_queues())],
         "api": lambda: muster.api(**request, **options),
         "page": lambda: page(**request),
         "schedules": lambda: fake.schedules,
@@ -306,7 +309,7 @@ def application_call(do, options, name=None, entry=None, entries=None, **request
     return calls[do]()
 
 
-def told(outcome):
+def outcome_as_dict(outcome):
     if isinstance(outcome, muster.MusterError):
         return {"thrown": {"code": outcome.code, "message": str(outcome),
                            "may_exist": getattr(outcome, "may_exist", None)}}
@@ -318,28 +321,29 @@ def told(outcome):
 def answer_to(do, options, kind=None, args=None, id=None, name=None, **more):
     try:
         if do == "submit":
-            return told(muster.prepare(kind, args, **options).submit())
+            return outcome_as_dict(muster.prepare(kind, args, **options).submit())
         if do == "result":
             return {"result": muster.prepare(kind, args, **options).submit().result()}
         if do == "submit_many":
             key = options.pop("idempotency_key", None)
             jobs = [muster.prepare(kind, one, **options) for one in args]
-            return [*map(told, muster.submit_many(jobs, idempotency_key=key))]
+            return [*map(outcome_as_dict, muster.submit_many(jobs, idempotency_key=key))]
         if do == "submit_mixed":
             jobs = [muster.prepare(kind, one, **own) for one, own in args]
-            return [*map(told, muster.submit_many(jobs))]
+            return [*map(outcome_as_dict, muster.submit_many(jobs))]
         if do == "signal":
-            return told(muster.send_signal(id, name, **more))
+            return outcome_as_dict(muster.send_signal(id, name, **more))
         if do == "batch":
             results = [result for _, result in muster.batch_results(name)]
-            return {**told(muster.get_batch(name)), "results": results}
+            return {**outcome_as_dict(muster.get_batch(name)), "results": results}
         calls = {"get": muster.get_job, "wait": muster.wait_for, "cancel": muster.cancel}
-        return told(calls[do](id)) if do in calls else application_call(do, options, name, **more)
+        return outcome_as_dict(calls[do](id)) if do in calls else application_call(do, options,
+                                                                                   name, **more)
     except muster.SubmitManyError as error:
-        return [*map(told, error.results)]
+        return [*map(outcome_as_dict, error.results)]
     except muster.MusterError as error:
-        return told(error)
-    except RuntimeError as error:  # of a job that has run inline
+        return outcome_as_dict(error)
+    except RuntimeError as error:  # A job that ran inline has raised this.
         return {"thrown": {"message": str(error)}}
 
 
@@ -349,7 +353,7 @@ def obey(n, **command):
         print(line, flush=True)
 
 
-def take_commands():
+def read_commands():
     for line in sys.stdin.buffer:
         threading.Thread(target=obey, kwargs=json.loads(line), daemon=True).start()
 
@@ -362,7 +366,7 @@ if ROLE == "work":
     muster.work(slots=int(sys.argv[2]), queue_slots=settings.get("queue_slots"))
 elif ROLE == "fake":
     with Fake() as fake:
-        take_commands()
+        read_commands()
 else:
     muster.configure(timeout=sys.argv[2])
-    take_commands()
+    read_commands()

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# The subject of the Ruby library: see ../README.md.
+# The program through which the conformance suite drives the Ruby library: see ../README.md.
 require "muster"
 require "stringio"
 require_relative "script"
@@ -90,7 +90,7 @@ Muster.register("steps") do |args, run|
   args["script"].map { script.perform(_1) }
 end
 
-# Its failure handler says what it got.
+# A job whose failure handler reports the failure that it received.
 class Guarded
   include Muster::Job
   muster_options kind: "guarded"
@@ -108,7 +108,7 @@ class Guarded
   end
 end
 
-# Has options for schedules to take over.
+# A job with options that its schedules inherit.
 class Report
   include Muster::Job
   muster_options kind: "report", queue: "reports", priority: 2, max_attempts: 3
@@ -116,7 +116,7 @@ class Report
   def perform(args = {}) = args
 end
 
-# Has a key by which to find it.
+# A job with a key by which tests can find it.
 class Remind
   include Muster::Job
   muster_options kind: "remind", queue: "reports", unique_key: -> { _1["order"] },
@@ -176,7 +176,7 @@ def control_fake(action)
   end
 end
 
-def told(outcome)
+def outcome_as_hash(outcome)
   return outcome.to_h unless outcome.is_a?(Muster::Error)
 
   may_exist = outcome.is_a?(Muster::SubmitError) && outcome.may_exist?
@@ -189,14 +189,14 @@ def submit_mixed(kind, jobs)
   end
 end
 
-def obey(command)
+def run_command(command)
   kind, args, id, name = command.values_at("kind", "args", "id", "name")
   options = command["options"].transform_keys(&:to_sym)
   case command["do"]
-  when "submit" then told(Muster.submit(kind, args, **options))
+  when "submit" then outcome_as_hash(Muster.submit(kind, args, **options))
   when "result" then { result: Muster.submit(kind, args, **options).result }
-  when "submit_many" then Muster.submit_many(kind, args, **options).map { told(_1) }
-  when "submit_mixed" then submit_mixed(kind, args).map { told(_1) }
+  when "submit_many" then Muster.submit_many(kind, args, **options).map { outcome_as_hash(_1) }
+  when "submit_mixed" then submit_mixed(kind, args).map { outcome_as_hash(_1) }
   when "batch" then { **Muster.batch(name).to_h, results: Muster.batch_results(name).map(&:result) }
   when "get" then Muster.find(id).to_h
   when "wait", "cancel" then Muster.public_send(command["do"], id).to_h
@@ -205,10 +205,10 @@ def obey(command)
 end
 
 def answer_to(command)
-  obey(command)
+  run_command(command)
 rescue Muster::Error => e
-  e.is_a?(Muster::SubmitManyError) ? e.results.map { told(_1) } : told(e)
-rescue RuntimeError => e # from a job that runs inline
+  e.is_a?(Muster::SubmitManyError) ? e.results.map { outcome_as_hash(_1) } : outcome_as_hash(e)
+rescue RuntimeError => e # A job that ran inline has raised this.
   { thrown: { message: e.message } }
 end
 

@@ -1,4 +1,4 @@
-// The subject of the TypeScript library: see ../README.md.
+// The program through which the conformance suite drives the TypeScript library: see ../README.md.
 import { appendFileSync, existsSync, readFileSync, writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -177,7 +177,7 @@ function mapValues(object, change) {
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, change(value)]));
 }
 
-/** An entry or a filter, with the definition in place of its kind. */
+/** Returns a schedule entry or a filter with the job's definition in place of its kind. */
 const withJob = (options) => ({
   ...camelCase(options),
   job: jobs.find(({ kind }) => kind === options.job),
@@ -185,7 +185,7 @@ const withJob = (options) => ({
 
 function hook(file, number, name, action) {
   return async () => {
-    await sleep(1); // a hook that is not awaited writes its line too late
+    await sleep(1); // If the library does not await the hook, the line comes too late.
     appendFileSync(file, `${name} ${number}\n`);
     if (action === "throw") throw new Error("failed on purpose");
     if (action === "hang") await new Promise(() => {});

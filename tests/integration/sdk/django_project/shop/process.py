@@ -1,4 +1,4 @@
-"""Jobs that look at the process which runs them, or that end in every possible way."""
+"""Jobs that inspect the process that runs them, or that end in every possible way."""
 import asyncio
 import contextvars
 import multiprocessing
@@ -65,7 +65,8 @@ async def alook():
 
 @task
 def fork():
-    """Returns the statuses of children that return, exit, raise, and are told to end."""
+    """Forks children that return, exit, raise or are terminated, and returns their exit
+    statuses."""
     statuses = []
     for leave in lambda: None, lambda: sys.exit(3), lambda: 1 / 0:
         if not (child := os.fork()):

@@ -19,7 +19,7 @@ opened, heard, used_caches = [], [], set()
 
 
 class SoldOut(Exception):
-    def __len__(self):  # makes it false, as an empty list of errors is
+    def __len__(self):  # This makes the exception falsy, as an empty list of errors is.
         return 0
 
 
@@ -30,7 +30,7 @@ def note_connection(connection, **_):
 
 @receiver([task_started, task_finished])
 def note_signal(task_result, **_):
-    connections["default"].cursor()  # refused on the event loop
+    connections["default"].cursor()  # Django would refuse this call on the event loop.
     heard.append([task_result.id, task_result.status])
 
 

@@ -1,4 +1,4 @@
-"""Tests that have not asked for muster. test_django.py checks that it gets none of their jobs."""
+"""Tests that do not enable muster. test_django.py checks that muster gets none of their jobs."""
 from django.db import transaction
 from django.test import TransactionTestCase
 

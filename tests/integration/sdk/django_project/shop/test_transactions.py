@@ -27,8 +27,8 @@ def sent(fake):
 
 
 class Program:
-    """Random steps. Each submit writes a row in each transaction around it, so that the databases
-    themselves say what has committed."""
+    """A random program of transactions and submits. Each submit writes a row in every transaction
+    around it, so that the databases themselves show what has committed."""
 
     def __init__(self, seed, fake):
         self.random, self.fake = random.Random(seed), fake
@@ -79,7 +79,8 @@ class Program:
         transaction.set_autocommit(False, database)
         try:
             for _ in range(2):
-                connections[database].cursor().execute("BEGIN")  # SQLite's driver leaves it out
+                # SQLite's driver does not send BEGIN itself.
+                connections[database].cursor().execute("BEGIN")
                 with transaction.atomic(database):
                     self.run(depth)
                 self.random.choice([transaction.commit, transaction.rollback])(database)
@@ -101,7 +102,8 @@ class Transactions(TransactionTestCase):
 
     def test_random_programs(self):
         print(f"MUSTER_SEED={SEED}", flush=True)
-        self.enterContext(self.assertLogs("django.db.backends.base"))  # of robust callbacks
+        # Django logs the errors of robust callbacks.
+        self.enterContext(self.assertLogs("django.db.backends.base"))
         for seed in range(SEED, SEED + 300):
             with Fake() as fake:
                 program = Program(seed, fake)

@@ -1,4 +1,4 @@
-"""With muster and the worker running."""
+"""Tests of the Django backend that need muster and a worker running."""
 import contextlib
 import json
 import os
@@ -36,7 +36,7 @@ OPTIONS = {
 
 
 class Requests(muster.Hook):
-    """Notes the args of the jobs that go together."""
+    """A hook that records the args of the jobs that are sent in one request."""
 
     made = []
 
@@ -53,7 +53,7 @@ def rows():
     yield
 
 
-def ended(result):
+def wait_for_result(result):
     muster.wait_for(get_job(result.id).id, "60s")
     result.refresh()
     return result
@@ -63,7 +63,7 @@ def with_options(**options):
     return mock.patch.object(tasks.echo.func, "muster_options", options, create=True)
 
 
-def stored(result):
+def fetch_stored_job(result):
     url = f"{os.environ['MUSTER_URL']}/v1/jobs/{get_job(result.id).id}"
     with urllib.request.urlopen(url) as answer:
         return json.load(answer)
@@ -77,7 +77,7 @@ class Tasks(TransactionTestCase):
     def test_result(self):
         result = tasks.echo.using(queue_name="mail").enqueue((1, "ü"), size=2)
         self.assertEqual(result.status, "READY")
-        self.assertEqual(ended(result).return_value, [[1, "ü"], {"size": 2}])
+        self.assertEqual(wait_for_result(result).return_value, [[1, "ü"], {"size": 2}])
         again = tasks.echo.get_result(result.id)
         self.assertEqual((again.args, again.kwargs, again.attempts), ([[1, "ü"]], {"size": 2}, 1))
         self.assertTrue(again.enqueued_at <= again.started_at <= again.finished_at)
@@ -86,7 +86,7 @@ class Tasks(TransactionTestCase):
         self.assertEqual(tasks.signals_of.submit(result.id).result(), ["RUNNING", "SUCCESSFUL"])
 
     def test_retry_with_context(self):
-        result = ended(tasks.flaky.enqueue())
+        result = wait_for_result(tasks.flaky.enqueue())
         self.assertEqual((result.return_value, result.attempts), (2, 2))
         [error] = result.errors
         self.assertIs(error.exception_class, tasks.SoldOut)
@@ -98,7 +98,7 @@ class Tasks(TransactionTestCase):
         for task in tasks.fulfil, tasks.afulfil:
             result = task.enqueue(task.name)
             muster.send_signal(result.id, "approved", "ada")
-            self.assertEqual(ended(result).return_value, ["ada", task.name])
+            self.assertEqual(wait_for_result(result).return_value, ["ada", task.name])
             self.assertEqual((result.attempts, result.errors), (1, []))
             self.assertEqual(Order.objects.filter(item=task.name).count(), 1)
             *runs, last = tasks.signals_of.submit(result.id).result()
@@ -108,14 +108,14 @@ class Tasks(TransactionTestCase):
     def test_a_failed_step_fails_its_task_even_if_it_is_swallowed(self):
         for how, attempts, code in (("sold out", 2, "SoldOut"), ("unknown", 1, "KeyError"),
                                     ("in a transaction", 1, "invalid_step")):
-            result = ended(tasks.reserve.enqueue(how))
+            result = wait_for_result(tasks.reserve.enqueue(how))
             self.assertEqual((result.status, result.attempts), ("FAILED", attempts))
             self.assertEqual(tasks.signals_of.submit(result.id).result(),
                              ["RUNNING", "FAILED"] * attempts)
             self.assertEqual(get_job(result.id).error["code"], code)
 
     def test_failure_and_options(self):
-        result = ended(tasks.broken.enqueue(7))
+        result = wait_for_result(tasks.broken.enqueue(7))
         self.assertEqual((result.status, result.attempts), ("FAILED", 1))
         self.assertIs(result.errors[0].exception_class, KeyError)
         self.assertEqual(get_job(result.id).group_key, "7")
@@ -124,7 +124,8 @@ class Tasks(TransactionTestCase):
         for result, attempts, noted in (
                 (tasks.ship.delay(1), 1, "1: KeyError"), (tasks.aship.delay(2), 1, "2: closed"),
                 (tasks.ship.delay(order=3, sold_out=True), 2, "3: SoldOut")):
-            self.assertEqual((ended(result).status, result.attempts), ("FAILED", attempts))
+            self.assertEqual((wait_for_result(result).status, result.attempts),
+                             ("FAILED", attempts))
             [handler] = [job for job in muster.list_jobs(kind=f"{result.task.module_path}:failed")
                          if result.id in job.meta]
             self.assertEqual(muster.wait_for(handler.id, "60s").result, noted)
@@ -134,10 +135,11 @@ class Tasks(TransactionTestCase):
         with transaction.atomic():
             first = tasks.echo.apply_async([1], {"a": 2}, countdown=60, expires=90, queue="mail")
         second = tasks.echo.apply_async(eta=later)
-        job = stored(first)
+        job = fetch_stored_job(first)
         created, *times = (datetime.fromisoformat(job[key])
                            for key in ("created_at", "run_at", "expires_at"))
-        seconds = [round((at - created).total_seconds()) for at in times]  # of two clocks
+        # Round, because the times come from two clocks.
+        seconds = [round((at - created).total_seconds()) for at in times]
         self.assertEqual([job["queue"], job["args"], *seconds],
                          ["mail", {"args": [1], "kwargs": {"a": 2}}, 60, 90])
         [job] = muster.list_jobs(tasks.echo, state="scheduled", limit=1)
@@ -155,7 +157,7 @@ class Tasks(TransactionTestCase):
 
     def test_result_that_cannot_be_stored_fails_only_its_reader(self):
         for what in "circle", "set", "nan", "lazy", "long":
-            result = ended(tasks.unstorable.enqueue(what))
+            result = wait_for_result(tasks.unstorable.enqueue(what))
             self.assertEqual((result.status, result.attempts), ("SUCCESSFUL", 1))
             with self.assertRaises(muster.MusterError) as raised:
                 result.return_value
@@ -164,24 +166,25 @@ class Tasks(TransactionTestCase):
 
     def test_a_receiver_that_raises_does_not_repeat_the_task(self):
         for task in tasks.charge, tasks.aorder:
-            result = ended(task.enqueue(order="breaks the audit"))
+            result = wait_for_result(task.enqueue(order="breaks the audit"))
             self.assertEqual((result.status, result.attempts), ("SUCCESSFUL", 1))
 
     def test_an_async_task_under_a_plain_decorator_is_cancelled(self):
-        self.assertIn("CancelledError", ended(tasks.wait_forever.enqueue()).errors[0].traceback)
+        self.assertIn("CancelledError",
+                      wait_for_result(tasks.wait_forever.enqueue()).errors[0].traceback)
 
     def test_accepts_what_djangos_backends_accept(self):
-        self.assertEqual(ended(tasks.counts_by_id.enqueue({7: 3})).return_value, {"7": 3})
+        self.assertEqual(wait_for_result(tasks.counts_by_id.enqueue({7: 3})).return_value, {"7": 3})
         value = {None: b"bytes", 1.5: range(2), True: UserDict(a=deque([1])), b"key": 0}
-        self.assertEqual(ended(tasks.echo.enqueue(value)).return_value[0],
+        self.assertEqual(wait_for_result(tasks.echo.enqueue(value)).return_value[0],
                          {"null": "bytes", "1.5": [0, 1], "true": {"a": [1]}, "key": 0})
         for task in tasks.charge, tasks.acharge:
             for result in task.enqueue(7), task.enqueue(order=7):
-                self.assertEqual(ended(result).return_value, ["client", 7])
+                self.assertEqual(wait_for_result(result).return_value, ["client", 7])
 
     def test_tasks_outside_of_the_tasks_module(self):
         for task in reminders.remind, reminders.elsewhere.using(backend="default"):
-            self.assertEqual(ended(task.enqueue()).status, "SUCCESSFUL")
+            self.assertEqual(wait_for_result(task.enqueue()).status, "SUCCESSFUL")
 
     def test_result_keeps_queue_priority_and_time(self):
         at = timezone.now()
@@ -190,7 +193,7 @@ class Tasks(TransactionTestCase):
                 task = tasks.placement.using(**changes)
                 with block():
                     result = task.enqueue()
-                self.assertEqual(ended(result).return_value, [
+                self.assertEqual(wait_for_result(result).return_value, [
                     task.queue_name, task.priority, task.run_after and at.isoformat()])
                 self.assertEqual(task.get_result(result.id).task, task)
 
@@ -202,23 +205,23 @@ class Tasks(TransactionTestCase):
         self.assertEqual((get_job(result.id).meta, task.priority, task.run_after), ("ours", 60, at))
 
     def test_a_cache_serves_many_tasks(self):
-        counts = [ended(tasks.count_caches.enqueue()).return_value for _ in range(6)]
-        self.assertLessEqual(counts[-1], 3)  # the slots
+        counts = [wait_for_result(tasks.count_caches.enqueue()).return_value for _ in range(6)]
+        self.assertLessEqual(counts[-1], 3)  # There is at most one cache for each slot.
 
     def test_priorities_and_run_after(self):
         at = timezone.now().replace(microsecond=0) + timedelta(days=1)
         for theirs, ours in {100: 0, 81: 0, 80: 1, 1: 4, 0: 5, -1: 6, -76: 9, -100: 9}.items():
             result = tasks.echo.using(priority=theirs, run_after=at).enqueue()
-            job = stored(result)
+            job = fetch_stored_job(result)
             self.assertEqual((job["priority"], datetime.fromisoformat(job["run_at"])), (ours, at))
         muster.cancel(result.id)
-        self.assertEqual(ended(result).status, "FAILED")
+        self.assertEqual(wait_for_result(result).status, "FAILED")
         self.assertIs(result.errors[-1].exception_class, muster.JobFailedError)
 
     @override_settings(USE_TZ=False, TIME_ZONE="Asia/Tokyo")
     def test_without_time_zones(self):
         result = tasks.echo.using(run_after=datetime(2030, 1, 1, 9)).enqueue()
-        self.assertRegex(stored(result)["run_at"], "^2030-01-01T00:00:00")
+        self.assertRegex(fetch_stored_job(result)["run_at"], "^2030-01-01T00:00:00")
         result.refresh()
         self.assertLess(abs(result.enqueued_at - datetime.now()), timedelta(minutes=5))
 
@@ -233,7 +236,7 @@ class Tasks(TransactionTestCase):
         order = Order.objects.create(item="tea")
         for task in tasks.item_of, tasks.aitem_of:
             for pk in order.pk, 0:
-                ended(task.enqueue(pk))
+                wait_for_result(task.enqueue(pk))
         self.assertEqual(tasks.acount_orders.submit().result(), 1)
         opened, still_open = tasks.open_connections.submit().result()
         self.assertGreaterEqual(opened, 7)
@@ -244,8 +247,8 @@ class Tasks(TransactionTestCase):
             result = tasks.aitem_of.enqueue(Order.objects.create(item="tea").pk)
             early_id = result.id
             self.assertRaises(TaskResultDoesNotExist, result.refresh)
-        ended(tasks.echo.enqueue(early_id))  # a search finds this one first
-        self.assertEqual(ended(result).return_value, ["tea", early_id, True])
+        wait_for_result(tasks.echo.enqueue(early_id))  # A search for the ID finds this job first.
+        self.assertEqual(wait_for_result(result).return_value, ["tea", early_id, True])
         self.assertEqual(tasks.aitem_of.get_result(early_id).status, "SUCCESSFUL")
 
     def test_rollbacks_and_savepoints(self):
@@ -265,7 +268,7 @@ class Tasks(TransactionTestCase):
                 raise KeyError
             self.assertEqual(Requests.made, [])
         self.assertEqual(Requests.made, [[[1], [2], [3], [4]], [[5]]])
-        self.assertEqual([ended(one).return_value[0] for one in results], [1, 2, 3, 4, 5])
+        self.assertEqual([wait_for_result(one).return_value[0] for one in results], [1, 2, 3, 4, 5])
 
     def test_mistakes_raise_before_the_commit(self):
         with transaction.atomic():
@@ -275,7 +278,8 @@ class Tasks(TransactionTestCase):
         self.assertEqual(Requests.made, [])
 
     def check_refused_before_the_commit(self, enqueue):
-        """Exactly if muster refuses it without a transaction. Returns whether it does."""
+        """Checks that a task is refused before the commit exactly if muster refuses it outside a
+        transaction. Returns whether it is refused."""
         codes = []
         for block in contextlib.nullcontext, transaction.atomic:
             with block():
@@ -295,7 +299,7 @@ class Tasks(TransactionTestCase):
             chosen = {name: chance.choice(OPTIONS[name]) for name in names}
             if chance.random() < 0.3:
                 chosen["unique_key"] = "key"
-            if chosen.get("after"):  # nothing may depend on what the broker has stored
+            if chosen.get("after"):  # The outcome must not depend on what the broker has stored.
                 chosen |= {"expect": 0}
             if "batch" in chosen:
                 chosen["batch"] = f"batch-{number}"
@@ -364,7 +368,7 @@ class WithTheFake(TestCase):
                           jobs.run()[2].error["message"])
             for result in results:
                 muster.send_signal(get_job(result.id).id, "approved")
-            self.assertEqual([ended(result).return_value for result in results],
+            self.assertEqual([wait_for_result(result).return_value for result in results],
                              [[True, "tea"], [True, "milk"]])
 
     def enqueue_reader_and_writer(self):

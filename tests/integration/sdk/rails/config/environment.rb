@@ -10,7 +10,7 @@ require "muster-jobs"
 require_relative "../gem/finder"
 require "sentry-rails" if ENV["SENTRY_DSN"]
 
-# As small as an application can be.
+# The smallest possible Rails application.
 class Application < Rails::Application
   config.load_defaults Rails.version.to_f
   config.root = File.dirname(__dir__)
@@ -21,14 +21,15 @@ class Application < Rails::Application
   config.action_mailer.delivery_method = :file
   config.action_mailer.deliver_later_queue_name = "letters"
   config.active_job.queue_adapter = :muster
-  # As a file in config/initializers would, with a value from the environment.
+  # Sets the adapter as a file in config/initializers would: as a string, like a value from the
+  # environment.
   initializer("adapter") { config.active_job.queue_adapter = "muster" } if Rails.version >= "7"
 end
 
 # Sentry sends before the job ends, so that a test can tell when no event comes.
 Sentry.init { _1.background_worker_threads = 0 } if ENV["SENTRY_DSN"]
 
-# Stands for the error trackers that listen to Rails 7.
+# A stand-in for the error trackers that subscribe to Rails 7's error reporter.
 module Subscriber
   def self.report(error, **) = File.write("reported", "#{error.message}\n", mode: "a")
 end

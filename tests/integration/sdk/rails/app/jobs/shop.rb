@@ -6,17 +6,17 @@ module Shop
 
   class User < ActiveRecord::Base; end
 
-  # What a request would leave behind without the executor.
+  # State that would leak from one job to the next without Rails' executor.
   class Current < ActiveSupport::CurrentAttributes
     attribute :user
   end
 
-  # Writes to tmp/mails.
+  # A mailer that delivers into tmp/mails.
   class Mailer < ActionMailer::Base
     def hello(user) = mail(from: "shop@example.org", to: "#{user.name}@example.org", body: "Hello")
   end
 
-  # Tells what arrives.
+  # A job that saves the arguments that it received as its checkpoint.
   class EchoJob < ActiveJob::Base
     queue_as :echoes
     muster_options run_timeout: 2.minutes
@@ -24,11 +24,11 @@ module Shop
     def perform(*args, **named)
       Muster.current_run.save_checkpoint([args.map { _1.try(:name) || _1.inspect }, named.inspect,
                                           I18n.locale.to_s, Time.zone.name, provider_job_id])
-      raise Muster::Park # which keeps the checkpoint
+      raise Muster::Park # A parked job keeps its checkpoint.
     end
   end
 
-  # Fails as often as it is told to, and leaves a user for each try.
+  # A job that fails a given number of times, and creates a user row for each try.
   class FlakyJob < ActiveJob::Base
     muster_options max_attempts: 2, backoff: "fixed:1ms", group_key: ->(name, *) { name }
     retry_on IOError, wait: 0, attempts: 4, jitter: 0
@@ -42,7 +42,7 @@ module Shop
     end
   end
 
-  # Ends as it is told to, while it handles an error that it has a handler for.
+  # Ends a job in a given way, while rescuing an error for which the job has a handler.
   module Ending
     def perform(how, name)
       User.create!(name:)
@@ -61,7 +61,7 @@ module Shop
     end
   end
 
-  # Its handlers would take every outcome, as itself or by its cause.
+  # A job whose error handlers would match every outcome, directly or through its cause.
   class EndingJob < ActiveJob::Base
     include Ending
     discard_on KeyError, Muster::Park
@@ -71,13 +71,13 @@ module Shop
     try(:after_discard) { |job| User.create!(name: "discarded #{job.arguments.last}") }
   end
 
-  # The same without Active Job.
+  # Like EndingJob, but without Active Job.
   class PlainEndingJob
     include Muster::Job
     include Ending
   end
 
-  # Says how its arguments have arrived, after a retry.
+  # A job that reports how its arguments arrive after a retry.
   class LiteralJob < ActiveJob::Base
     retry_on IOError, wait: 0, jitter: 0
 
@@ -90,7 +90,7 @@ module Shop
     end
   end
 
-  # Does what a continuation of Rails 8 does.
+  # A job that reacts to a stop as a continuation of Rails 8 does.
   class StoppingJob < ActiveJob::Base
     muster_options run_timeout: 0.2, backoff: "fixed:1ms"
 
@@ -102,7 +102,7 @@ module Shop
     end
   end
 
-  # Its handler tells what arrives.
+  # A job whose failure handler saves what it received as its checkpoint.
   class GuardedJob < ActiveJob::Base
     muster_options max_attempts: 1
     retry_on IOError, wait: 0, attempts: 2, jitter: 0
@@ -114,24 +114,24 @@ module Shop
       Muster.current_run.save_checkpoint([self.class.name, failure.code, user.name, error,
                                           I18n.locale.to_s, Time.zone.name,
                                           provider_job_id == failure.id])
-      raise Muster::Park # which keeps the checkpoint
+      raise Muster::Park # A parked job keeps its checkpoint.
     end
 
     def perform(_user, error:) = raise(error.constantize)
   end
 
-  # Inherits the handler, and has a queue with a prefix.
+  # A job that inherits the failure handler, and whose queue has a prefix.
   class HeirJob < GuardedJob
     self.queue_name_prefix = "shop"
     queue_as :heirs
   end
 
-  # Tells its ID for Active Job.
+  # A job that parks itself with its Active Job ID as the message.
   class IdJob < ActiveJob::Base
     def perform = raise(Muster::Park, job_id)
   end
 
-  # Has each type of step, fails once, and leaves a user for whatever happens to it.
+  # A job with each type of step. It fails once, and creates a user row for each event.
   class OrderJob < ActiveJob::Base
     rescue_from(Exception) { note("rescued #{_1.class}") }
     retry_on IOError, wait: 0, attempts: 2, jitter: 0, priority: 8
@@ -158,14 +158,14 @@ module Shop
     end
   end
 
-  # Is called by OrderJob.
+  # The job that OrderJob calls in a step.
   class ShipJob < ActiveJob::Base
     queue_as :echoes
 
     def perform(user, by:) = user.update!(name: "shipped by #{by}")
   end
 
-  # Has one step, which goes wrong as it is told to.
+  # A job with one step, which goes wrong in a given way.
   class WrongStepJob < ActiveJob::Base
     muster_options max_attempts: 1
     discard_on KeyError
@@ -181,7 +181,7 @@ module Shop
     end
   end
 
-  # Tells whether it runs within the executor.
+  # A job that returns whether it runs within Rails' executor.
   class PlainJob
     include Muster::Job
 

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 module Finder
-  # Its entries exist only once it is loaded itself.
+  # This module's autoload entries exist only after the module itself is loaded.
   module Jobs
     autoload :Reindex, "#{__dir__}/jobs/reindex"
   end
