@@ -1,5 +1,4 @@
-"""What compose/ makes of its variables: the file is read, and nothing started: no Docker engine is
-needed."""
+"""Tests how compose/ uses its variables. The file is only read, so no Docker engine is needed."""
 import os
 import pathlib
 import re
@@ -17,8 +16,8 @@ def setUpModule():
 
 
 class Variables(unittest.TestCase):
-    def replicas(self, settings):
-        """Of the worker, with this file `.env`."""
+    def worker_replicas(self, settings):
+        """Returns the workers' replica counts that Compose derives from this content of `.env`."""
         with tempfile.TemporaryDirectory(prefix="muster-compose-") as folder:
             for name in ("docker-compose.yml", "common.yml"):
                 shutil.copy(FOLDER / name, folder)
@@ -31,8 +30,8 @@ class Variables(unittest.TestCase):
         return re.findall(r"replicas: (\d+)", done.stdout)
 
     def test_workers(self):
-        self.assertEqual(self.replicas(""), ["1"])
-        self.assertEqual(self.replicas("MUSTER_WORKERS=5\n"), ["5"])
+        self.assertEqual(self.worker_replicas(""), ["1"])
+        self.assertEqual(self.worker_replicas("MUSTER_WORKERS=5\n"), ["5"])
 
     def test_every_client_knows_the_standby(self):
         plain, pair = ((FOLDER / name).read_text()

@@ -1,7 +1,5 @@
-"""The image, by the commands of docs/containers.md, under names and ports of the test's own.
-
-Needs a Docker engine on this machine.
-"""
+"""Tests the image with the commands of docs/containers.md, under the test's own names and ports.
+Needs a Docker engine on this machine."""
 import json
 import re
 import unittest
@@ -28,7 +26,7 @@ class Image(unittest.TestCase):
             docker rm -fv {self.name} $(docker ps -aq --filter network={self.name})
             for what in volume network image; do docker $what rm {self.name}; done; true""")
 
-    def follow(self, block):
+    def run_page_block(self, block):
         """Runs a block of the page, and returns what it printed."""
         text = re.sub(r"(--name |exec |cp |restart |-v |tcp://)muster\b", rf"\g<1>{self.name}",
                       BLOCKS[block])
@@ -44,7 +42,7 @@ class Image(unittest.TestCase):
         wait_for(lambda: self.docker("logs", self.name).count("muster up: ready") == times, "ready")
 
     def http(self, token, path, body=None):
-        """The answer, or the status of a refusal."""
+        """Calls the HTTP API, and returns the answer, or the status code if the call is refused."""
         request = urllib.request.Request(f"http://127.0.0.1:{self.port}/v1/{path}",
                                          body and json.dumps(body).encode(),
                                          {"Authorization": f"Bearer {token}"} if token else {})
@@ -55,49 +53,49 @@ class Image(unittest.TestCase):
             return error.code
 
     def test_token_and_jobs_outlive_the_container(self):
-        self.follow("alone")
+        self.run_page_block("alone")
         self.wait_ready()
         self.assertEqual(self.docker("exec", self.name, "stat", "-c", "%u", "/proc/1"), "990")
         self.assertEqual(self.http(None, "queues"), 401)
-        admin, shop = self.follow("token"), self.follow("more tokens")
+        admin, shop = self.run_page_block("token"), self.run_page_block("more tokens")
         wait_for(lambda: self.http(shop, "queues") != 401, "the second token")
         job = self.http(shop, "jobs", {"kind": "later"})["id"]
         self.docker("stop", self.name)
         self.assertEqual(self.cluster.inspect(self.name)["State"]["ExitCode"], 0)
         self.docker("rm", self.name)
 
-        self.follow("alone")
+        self.run_page_block("alone")
         self.wait_ready()
         for token in admin, shop:
             self.assertEqual(self.http(token, f"jobs/{job}")["state"], "ready")
 
-        self.follow("new token")
+        self.run_page_block("new token")
         self.wait_ready(times=2)
         self.assertEqual(self.http(admin, "queues"), 401)
-        for token in self.follow("token"), shop:
+        for token in self.run_page_block("token"), shop:
             self.assertEqual(self.http(token, f"jobs/{job}")["state"], "ready")
 
     def test_a_backup_outlives_the_volume(self):
-        self.follow("alone")
+        self.run_page_block("alone")
         self.wait_ready()
-        self.follow("backup")
-        job = self.http(self.follow("token"), "jobs", {"kind": "later"})["id"]
-        self.follow("backup")
+        self.run_page_block("backup")
+        job = self.http(self.run_page_block("token"), "jobs", {"kind": "later"})["id"]
+        self.run_page_block("backup")
         self.docker("rm", "-f", self.name)
         self.docker("volume", "rm", self.name)
 
-        self.follow("restore")
-        self.follow("alone")
+        self.run_page_block("restore")
+        self.run_page_block("alone")
         self.wait_ready()
-        self.assertEqual(self.http(self.follow("token"), f"jobs/{job}")["state"], "ready")
+        self.assertEqual(self.http(self.run_page_block("token"), f"jobs/{job}")["state"], "ready")
 
     def test_another_image_gets_the_worker_by_one_line(self):
         copy = BLOCKS["copy"].replace("=muster ", f"={IMAGE} ")
         (self.cluster.folder / "Dockerfile").write_text(f"FROM debian:bookworm-slim\n{copy}")
         self.docker("build", "-t", self.name, self.cluster.folder)
-        self.follow("workers")
+        self.run_page_block("workers")
         self.wait_ready()
-        token = self.follow("token")
+        token = self.run_page_block("token")
         job = self.http(token, "jobs", {"kind": "word.count", "args": "to be or not to be"})["id"]
         wait_for(lambda: self.http(token, f"jobs/{job}").get("result") == 6, "the result")
 

@@ -20,7 +20,8 @@ from lib.programs import wait_for
 Object = dict[str, Any]
 SERVICE_LINKS = [f"--env={name}_PORT=tcp://10.0.0.1:7670"
                  for name in ("MUSTER", "MUSTERD", "MUSTER_WEB", "MUSTER_BROKER_0")]
-# As the kubelet does: the files belong to root and fsGroup, and lie behind two symbolic links.
+# Fills a volume as the kubelet does: the files belong to root and fsGroup, behind two symbolic
+# links.
 FILL = """cd /volume; chown 0:$1 .; chmod 2775 .; [ -d /files ] || exit 0
 mkdir ..1; cp /files/* ..1; chmod $2 ..1/*; ln -s ..1 ..data; ln -s ..data/* ."""
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -35,7 +36,7 @@ def run(*words: object, text: str = "") -> str:
 
 
 class Pods(unittest.TestCase):
-    uncomment = ""  # the beginnings of lines, as a pattern
+    uncomment = ""  # a pattern for the starts of the manifests' lines to uncomment
 
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="muster-")))
@@ -47,9 +48,9 @@ class Pods(unittest.TestCase):
                      if kind == "ConfigMap"}
         self.data["muster-keys"] = self.make_keys()
         run("docker", "network", "create", "--internal", self.name)
-        self.addCleanup(self.remove)
+        self.addCleanup(self.remove_docker_objects)
 
-    def remove(self) -> None:
+    def remove_docker_objects(self) -> None:
         ours = f"--filter=label=muster-test={self.name}"
         result = self._outcome.result
         for container in run("docker", "ps", "-aq", ours).split():
@@ -81,7 +82,8 @@ class Pods(unittest.TestCase):
                 for key, value in json.loads(secret)["data"].items()}
 
     def volume(self, pod: str, spec: Object, name: str) -> str:
-        """It outlives the pod, as that of a claim does."""
+        """Returns a Docker volume for the pod. It outlives the pod, as a persistent volume claim
+        does."""
         volume, files = f"{self.name}-{pod}-{name}", self.folder / f"{pod}-{name}"
         if files.exists():
             return volume
@@ -117,7 +119,8 @@ class Pods(unittest.TestCase):
                 IMAGE, *container["command"], *container.get("args", [])]
 
     def start(self, pod: str) -> None:
-        """Others reach it by the names of the Services that select it."""
+        """Starts a pod as a container, which others reach by the names of the Services that select
+        it."""
         workload = self.objects.get(("Deployment", pod)) or self.objects["StatefulSet", pod[:-2]]
         template = workload["spec"]["template"]
         labels = {**template["metadata"]["labels"], "statefulset.kubernetes.io/pod-name": pod}
@@ -142,7 +145,7 @@ class Pods(unittest.TestCase):
         with HTTP.open(request, timeout=30) as answer:
             return bytes(answer.read())
 
-    def passes(self, pod: str, kind: str) -> bool:
+    def probe_passes(self, pod: str, kind: str) -> bool:
         probe = self.pods[pod]["containers"][0][f"{kind}Probe"]
         if "exec" in probe:
             return answers(["docker", "exec", f"{self.name}-{pod}", *probe["exec"]["command"]])
@@ -153,7 +156,7 @@ class Pods(unittest.TestCase):
         return True
 
     def wait_probes(self, pod: str, **wanted: bool) -> None:
-        wait_for(lambda: all(self.passes(pod, kind) == wanted[kind] for kind in wanted),
+        wait_for(lambda: all(self.probe_passes(pod, kind) == wanted[kind] for kind in wanted),
                  f"{pod}: {wanted}")
 
     def muster(self, *words: str) -> Any:
@@ -169,7 +172,7 @@ class OneBroker(Pods):
     uncomment = "- scaling|daily:"
 
     def scaling_figure(self) -> float:
-        """Asks as KEDA does."""
+        """Returns the figure that KEDA would scale by, fetched as KEDA does it."""
         [trigger] = self.objects["ScaledObject", "muster-worker"]["spec"]["triggers"]
         access = self.objects["TriggerAuthentication", trigger["authenticationRef"]["name"]]
         [secret] = access["spec"]["secretTargetRef"]
@@ -190,7 +193,7 @@ class OneBroker(Pods):
         job = self.muster("submit", "nap")["id"]
         wait_for(lambda: self.scaling_figure() > 0, "a job that waits for a worker")
         self.stop("muster-broker-0")
-        self.start("muster-broker-0")  # with the job on its volume
+        self.start("muster-broker-0")  # The job is still on the broker's volume.
         self.start("muster-worker")
         self.wait_state(job, "running")
         self.stop("muster-worker")
@@ -200,7 +203,7 @@ class OneBroker(Pods):
         [drain] = re.findall(r"--drain-timeout=(\d+)s", str(worker["containers"]))
         self.assertGreaterEqual(worker["terminationGracePeriodSeconds"], int(drain) + 15)
 
-        self.muster("pause", "default")  # more workers would not help
+        self.muster("pause", "default")  # More workers would not help a paused queue.
         self.muster("submit", "nap")
         self.assertEqual(self.scaling_figure(), 0)
         for pod in ("muster-alerts", "muster-scheduler", "muster-web"):
@@ -224,7 +227,7 @@ class Pair(Pods):
         self.start("muster-worker")
         job = self.wait_state(self.muster("submit", "nap")["id"], "running")["id"]
 
-        self.stop("muster-broker-0")  # as in a rolling update
+        self.stop("muster-broker-0")  # This imitates a rolling update.
         self.start("muster-broker-0")
         self.wait_probes("muster-broker-0", liveness=True, readiness=True)
         self.assertEqual(len(self.wait_state(job, "completed")["attempts"]), 1)
@@ -236,12 +239,14 @@ class Pair(Pods):
         self.wait_state(self.muster("submit", "nap")["id"], "running")
         self.wait_probes("muster-web", readiness=True)
 
-        run("docker", "kill", database)  # restarting the broker would not help
+        # The broker stays live, because restarting it would not help.
+        run("docker", "kill", database)
         self.wait_probes("muster-broker-0", liveness=True, readiness=False)
 
 
 if __name__ == "__main__":
-    os.environ.update(KUBECONFIG=os.devnull, KUBERNETES_MASTER="http://127.0.0.1:0")  # no cluster
+    # kubectl must not reach any real cluster.
+    os.environ.update(KUBECONFIG=os.devnull, KUBERNETES_MASTER="http://127.0.0.1:0")
     if not answers(["sh", "-c", "kubectl version --client --output=json | grep kustomizeVersion"]):
         print("skipped: this test needs kubectl 1.24 or newer")
         sys.exit(77)

@@ -36,8 +36,8 @@ class FirstJob(unittest.TestCase):
         self.addCleanup(self.cluster.run, "sh", "-c",
                         "docker rm -f $0; docker volume rm $0; true", self.cluster.project)
         self.addCleanup(lambda: [program.stop() for program in reversed(self.cluster.programs)])
-        self.cluster.folder.chmod(0o755)  # for the container's user
-        # A program of muster that is found all the same would end with an error.
+        self.cluster.folder.chmod(0o755)  # The container's user must be able to read the folder.
+        # MUSTER_BIN has no programs, so any use of a local muster program fails.
         self.cluster.environment.update(MUSTER_BIN=str(self.cluster.folder),
                                         npm_config_prefer_offline="true", npm_config_audit="false",
                                         BUNDLE_PATH="vendor/bundle")
@@ -56,7 +56,7 @@ class FirstJob(unittest.TestCase):
             (self.cluster.folder / part["file"]).write_text(part["text"], encoding="utf-8")
 
     def start_container(self) -> None:
-        """Sets the variables that it prints."""
+        """Starts the page's container, and sets the environment variables that it prints."""
         name, (web, channel) = self.cluster.project, free_ports(2)
         command = BLOCKS["dev"]
         for written, ours in (("-it", f"--name {name}"), ("muster-dev", name),

@@ -1,5 +1,5 @@
-"""Hosts by their names: every address is tried, from all programs alike, and a name server that
-does not answer holds up nothing but what needs that answer."""
+"""Tests brokers that are known by host name. All programs try every address of a name, and a name
+server that does not answer delays only what needs its answer."""
 import os
 import sys
 
@@ -24,7 +24,7 @@ input()
 """
 GATE = {"gate": 'exec sh "$HANDLERS/gate.sh" gate'}
 ALL = {"only4": [V4], "only6": [V6], "dual": [V6, V4]}
-SECOND = 1.5  # what starting sanitized programs may cost besides
+SECOND = 1.5  # extra seconds allowed for starting programs with sanitizers
 
 
 class NamesCase(Case):
@@ -39,26 +39,28 @@ class NamesCase(Case):
         return self.cluster.endpoints[side].rsplit(":", 1)[1]
 
     def start_at(self, host):
-        """A broker that is bound there."""
+        """Starts a broker that listens on this address."""
         self.cluster.endpoints = dict.fromkeys(("frontend", "backend", "feed"), f"tcp://{host}:*")
         self.cluster.start_broker(name=f"broker-{len(self.cluster.programs)}", insecure="true")
 
 
 class Addresses(NamesCase):
-    def queues(self, name, timeout="5s"):
-        """The status of a client that knows the broker by this name."""
+    def queues_exit_status(self, name, timeout="5s"):
+        """Runs `muster queues` against the broker of this host name, and returns its exit
+        status."""
         return self.cluster.muster("--broker", f"tcp://{name}:{self.port('frontend')}",
                                    "--timeout", timeout, "queues").status
 
-    def reached(self, name):
-        """By a client, a worker and a monitor."""
+    def is_reachable_by_name(self, name):
+        """Returns whether a client, a worker and a monitor reach the broker by this name."""
         for side in ("frontend", "backend"):
             self.cluster.endpoints[side] = f"tcp://{name}:{self.port(side)}"
         worker = self.cluster.start_worker(kinds={"k": "true"}, wait=False)
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "job")
         wait_for(lambda: worker.out() or "not connected" in worker.log(), "news of the worker")
         wait_for(lambda: "snapshot" in monitor.out() or not monitor.alive(), "news of the monitor")
-        found = (self.queues(name) == 0, "ready" in worker.out(), "snapshot" in monitor.out())
+        found = (self.queues_exit_status(name) == 0, "ready" in worker.out(),
+                 "snapshot" in monitor.out())
         worker.kill()
         monitor.kill()
         return found
@@ -71,19 +73,19 @@ class Addresses(NamesCase):
             for name, own in {"only4": "4", "only6": "6", "dual": "46"}.items():
                 with self.subTest(bound=host, name=name):
                     if set(families) & set(own):
-                        self.assertEqual(self.reached(name), (True, True, True))
+                        self.assertEqual(self.is_reachable_by_name(name), (True, True, True))
                     else:
-                        self.assertEqual(self.queues(name, "300ms"), 4)
+                        self.assertEqual(self.queues_exit_status(name, "300ms"), 4)
             self.cluster.broker.stop()
 
     def test_an_address_that_leads_nowhere(self):
-        """It costs half a second, and not each time."""
-        self.names.lead_nowhere(NOWHERE)
+        """An unreachable address delays a connection by half a second, and not every time."""
+        self.names.make_unreachable(NOWHERE)
         self.names.tell(half=[NOWHERE, V4])
         self.assertTrue(run("getent", "ahosts", "half").startswith(NOWHERE))
         self.start_at(V4)
         begun = quiet_time()
-        self.assertEqual(self.queues("half"), 0)
+        self.assertEqual(self.queues_exit_status("half"), 0)
         self.assertLess(quiet_time() - begun, 0.5 + SECOND)
 
 
@@ -95,8 +97,8 @@ class Servers(NamesCase):
         type(self).server = getattr(type(self), "server", None) or Server()
         self.server.addresses, self.server.delay = None, 0
 
-    def start_both(self):
-        """A broker, and a worker that knows it by its name alone, and runs a job."""
+    def start_broker_and_worker(self):
+        """Starts a broker, and a worker that knows it only by name and runs a job."""
         self.cluster.settings.update({"restart-grace": "60s", "lease": "60s"})
         self.start_at(V4)
         by_number = self.cluster.endpoints["backend"]
@@ -106,7 +108,8 @@ class Servers(NamesCase):
         return worker, self.submit("gate")
 
     def wait_questions(self, count):
-        """Until the name server was asked so often again: two questions a time, one a family."""
+        """Waits for `count` more lookups at the name server. Each sends two queries, for IPv4 and
+        IPv6."""
         count += self.server.questions
         wait_for(lambda: self.server.questions >= count, "questions to the name server")
 
@@ -120,8 +123,10 @@ class Servers(NamesCase):
         self.assertEqual(len(self.json("wait", job)[0]["attempts"]), 1)
 
     def test_a_silent_one_cuts_off_nobody(self):
-        """A worker and a client of two brokers, of which one has a name that cannot be found."""
-        self.cluster.start_broker(lease="4s")  # less than the 5 s for which a name server is waited
+        """A worker and a client keep working with one broker while the other broker's name cannot
+        be resolved."""
+        # The lease is shorter than the 5 s timeout of a lookup.
+        self.cluster.start_broker(lease="4s")
         self.cluster.start_worker("--broker=tcp://lost.example:7671", kinds={"long": "sleep 8"})
         both = f"{self.cluster.endpoints['frontend']},tcp://lost.example:7670"
         job = self.muster("--broker", both, "submit", "long").out.strip()
@@ -135,7 +140,8 @@ class Servers(NamesCase):
                          ("completed", 0, 1))
 
     def test_a_library_that_is_unloaded_meanwhile(self):
-        """Who has closed its handle may close the library: what is answered then harms nobody."""
+        """A program may unload the library after closing its handle. A lookup that is answered
+        later does no harm."""
         asan = run("gcc", "-print-file-name=libasan.so").strip()
         reads, writes = os.pipe()
         self.addCleanup(os.close, writes)
@@ -153,16 +159,17 @@ class Servers(NamesCase):
         self.assertEqual(program.wait(), 0, program.log())
 
     def test_it_answers_late(self):
-        self.start_both()
+        self.start_broker_and_worker()
         self.wait_questions(6)
         self.assertEqual(self.json("workers"), [])
         self.server.addresses = {"broker.example": V4}
         self.wait_worker(2)
 
     def test_a_name_that_is_gone_and_back(self):
-        """Whoever has lost its broker, and cannot find it, is there again soon after it can."""
+        """A worker that has lost its broker and cannot resolve its name reconnects soon after the
+        name is back."""
         self.server.addresses = {"broker.example": V4}
-        worker, job = self.start_both()
+        worker, job = self.start_broker_and_worker()
         self.wait_handled("start")
         self.server.addresses = {}
         self.cluster.restart_broker(insecure="true")
@@ -175,9 +182,9 @@ class Servers(NamesCase):
         self.assertEqual(worker.log().count("unknown host"), 1)
 
     def test_a_broker_is_looked_for_where_it_was(self):
-        """While nobody can tell where it is now."""
+        """While the name server does not answer, the broker's last known address is tried."""
         self.server.addresses = {"broker.example": V4}
-        _, job = self.start_both()
+        _, job = self.start_broker_and_worker()
         self.wait_handled("start")
         self.server.addresses = None
         self.cluster.restart_broker(insecure="true")
@@ -185,9 +192,9 @@ class Servers(NamesCase):
         self.finish(job)
 
     def test_a_slow_one_tells_where_it_is_now(self):
-        """And not only where it was."""
+        """A slow name server's answer is still used, so a broker that has moved is found."""
         self.server.addresses = {"broker.example": V4}
-        _, job = self.start_both()
+        _, job = self.start_broker_and_worker()
         self.wait_handled("start")
         self.server.addresses, self.server.delay = {"broker.example": MOVED}, 1.5
         self.cluster.broker.kill()

@@ -1,4 +1,4 @@
-// A job once more, with other args: node again.js URL PARKED LARGE DELAYED
+// Tests running a job again with other args: node again.js URL PARKED LARGE DELAYED
 import assert from "node:assert/strict";
 import { browse, faults, open } from "./browser.js";
 
@@ -9,7 +9,7 @@ await browse(address, async page => {
     const shown = () => new URL(page.url()).searchParams.get("id");
     const field = page.getByRole("textbox", { name: "Args" });
 
-    // Its args are there, whole numbers that JavaScript would round as well.
+    // The form has the job's args, including integers that JavaScript would round.
     await open(page, new URL(`job?id=${parked}`, address).href);
     await page.getByRole("button", { name: "Run again…" }).click();
     assert.match(await field.inputValue(), /"number": 1234567890123456789,/);
@@ -23,11 +23,11 @@ await browse(address, async page => {
     const result = page.getByRole("region", { name: "Result" });
     assert.match(await result.textContent(), /1234567890123456789/);
 
-    // A job that has finished still has them.
+    // A finished job still has its args.
     await page.getByRole("button", { name: "Run again…" }).click();
     assert.match(await field.inputValue(), /"number": 1234567890123456789,/);
 
-    // A delayed one is run now, but waits for all else.
+    // "Run now" lifts a job's delay, but the job still waits for everything else.
     await open(page, new URL(`job?id=${delayed}`, address).href);
     await page.getByRole("button", { name: "Run now" }).click();
     await heading("echo is waiting: queue reports is paused");
@@ -39,11 +39,11 @@ await browse(address, async page => {
     await page.getByText("1 job is waiting. Worker worker handles echo, but only in default.")
         .waitFor();
 
-    // Of this one they were too large to be kept, and the button says so.
+    // This job's args were too large to be kept, and the page says so.
     await open(page, new URL(`job?id=${completed}`, address).href);
     await page.getByText("not kept after the job finished").waitFor();
     const again = page.getByRole("button", { name: "Run again with new args…" });
-    // The field has the very next key, however busy the browser is.
+    // The field gets the focus before the next keystroke, however busy the browser is.
     assert.equal(await again.evaluate(async button => {
         button.click();
         await null;
@@ -51,7 +51,7 @@ await browse(address, async page => {
     }), "Args");
     await page.keyboard.press("Escape");
     await field.waitFor({ state: "detached" });
-    await page.keyboard.press("Enter");  // on the button that had opened it
+    await page.keyboard.press("Enter");  // The focus is back on the button that opened the form.
     await page.getByRole("button", { name: "Run echo with these args" }).click();
     await page.getByRole("alert").filter({ hasText: "Enter the args first" }).waitFor();
     await field.fill('"once more"');
@@ -59,7 +59,7 @@ await browse(address, async page => {
     await page.getByText("once more").first().waitFor();
     assert.notEqual(shown(), completed);
 
-    // And one from nothing.
+    // A new job can also be created from scratch.
     await page.keyboard.press("j");
     await page.getByRole("button", { name: "New job…" }).click();
     assert.deepEqual(await faults(page), []);

@@ -1,4 +1,4 @@
-// The broker goes away and comes back: node away.js URL JOB
+// Tests the page while the broker goes down and comes back: node away.js URL JOB
 import assert from "node:assert/strict";
 import { ask, browse, end, open } from "./browser.js";
 
@@ -12,17 +12,17 @@ await browse(address, async (page, more) => {
     await head(/^Live/).waitFor();
     await ask("kill the broker");
 
-    // The head does not wait until the broker is given up, which disables its button.
+    // The header shows the data's age before the page gives the broker up and disables the button.
     await head(/^As of/).waitFor();
 
-    // What was known stays, and says since when it is old; nothing can be pressed that would fail.
+    // The last known data stays, with its age, and the buttons that would fail are disabled.
     const alert = page.getByRole("alert").filter({ hasText: "No answer since" });
     await alert.waitFor();
     await heading(page, /^hold is running/);
     assert.ok(await page.getByRole("button", { name: "Cancel" }).isDisabled());
     await page.waitForFunction(() => document.title === "No answer · muster");
 
-    // Whoever opens the page now is told the same, without a time, and need not open it again.
+    // A page that is opened now shows the same alert without a time, and recovers without a reload.
     const late = await more();
     await open(late, new URL("jobs", address).href);
     await late.getByRole("alert").getByText("No answer", { exact: true }).waitFor();

@@ -1,4 +1,4 @@
-// From the list of batches through the graph to the job that holds one up: node batches.js URL
+// Goes from the list of batches through the graph to the job that blocks one: node batches.js URL
 import assert from "node:assert/strict";
 import { browse, faults } from "./browser.js";
 
@@ -40,7 +40,7 @@ await browse(`${process.argv[2]}/batches`, async page => {
     await follow("1 job");
     await heading("1 job of batch order/ship");
 
-    // Of a million, 1,000 are left, and ten go with each answer.
+    // Fake a batch with 1,000 of a million jobs left, of which ten end with each answer.
     let pending = 1000;
     await page.route("**/v1/batches/big", route => route.fulfill({ json: {
         name: "big", queue: "default", state: "running", members: 1e6, pending: pending -= 10,

@@ -1,20 +1,21 @@
-// A browser that looks at muster web, for tests. Whatever the page complains about is a failure.
+// Helpers for tests that drive muster web in a browser. Any error that the page logs fails the
+// test.
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
 import { chromium } from "playwright-core";
 
-// The first has no windows or toolbars, and needs about half the processor time.
+// The headless shell comes first: it has no windows or toolbars, and needs half the processor time.
 const BROWSERS = ["/usr/bin/chromium-headless-shell", "/usr/bin/chromium",
     "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
-// Other tests set up networks, and then Chromium drops what it was loading: but not if this one has
-// a network of its own (tests/integration/lib/main.py).
+// Chromium drops its requests with this error when another test sets up a network. That does not
+// happen if this test has a network of its own (tests/integration/lib/main.py).
 const OTHERS = "net::ERR_NETWORK_CHANGED";
 
-/** Loads the page, again if it was dropped. `shows`: what is there when all has come. */
+/** Loads the page until the selector `shows` appears, and retries if Chromium dropped the load. */
 export async function open(page, address, shows = "h1") {
     for (const begun = Date.now();;) {
         try {
@@ -30,12 +31,12 @@ export async function open(page, address, shows = "h1") {
 }
 
 /**
- * Calls `test` with a page at the address, then ends the browser. `more` makes further pages of the
- * same browser, which are listened to as well; `expected`: what the page may complain about.
+ * Calls `test` with a page at the address, and then closes the browser. The test's second argument
+ * opens more pages, whose errors count too. `expected` matches the errors that are allowed.
  */
 export async function browse(address, test, { expected = /^$/, ...options } = {}) {
     const executablePath = BROWSERS.find(existsSync);
-    // It must not load a dropped page itself while open() does.
+    // Chromium must not reload a dropped page by itself while open() does.
     const args = ["--no-sandbox", "--disable-auto-reload"];
     const browser = await chromium.launch({ executablePath, args });
     const context = await browser.newContext({ viewport: { width: 1440, height: 900 },
@@ -65,7 +66,7 @@ export async function browse(address, test, { expected = /^$/, ...options } = {}
     }
 }
 
-/** Has the test in Python do something (lib/page.py), and waits until it is done. */
+/** Asks the Python test (lib/page.py) to do a step, and waits until it is done. */
 export async function ask(step) {
     lines ??= createInterface({ input: process.stdin })[Symbol.asyncIterator]();
     console.log(`do ${step}`);
@@ -73,16 +74,16 @@ export async function ask(step) {
 }
 let lines = null;
 
-/** Stops listening to the test: else this process would not end. */
+/** Closes the input from the Python test, which would otherwise keep this process alive. */
 export const end = () => process.stdin.destroy();
 
-/** What axe finds that keeps somebody from using the page: by all its rules, or by these. */
+/** Returns the accessibility violations that axe finds, by all its rules or only by `rules`. */
 export async function faults(page, rules) {
     if (!await page.evaluate("Boolean(window.axe)")) {
         const { readFileSync } = await import("node:fs");
         await page.evaluate(readFileSync(AXE, "utf8"));
     }
-    // Describing all that passed, and sending it here, would take longer than the checks.
+    // Only violations are requested, because reporting the passed checks takes longer than they do.
     const violations = await page.evaluate(async runOnly =>
         (await window.axe.run({ resultTypes: ["violations"], runOnly })).violations, rules);
     return violations.filter(({ impact }) => ["serious", "critical"].includes(impact))

@@ -1,4 +1,4 @@
-// The broker's database goes away and comes back: node database.js URL
+// Tests the page while the broker's database goes down and comes back: node database.js URL
 import { ask, browse, end } from "./browser.js";
 
 await browse(process.argv[2], async page => {

@@ -1,4 +1,4 @@
-// The second half of find.js: fields and where they match, what is asked first, and what stays put.
+// The second half of find.js: matches in fields, confirmations, and keeping the focus in place.
 import assert from "node:assert/strict";
 import { faults, open } from "./browser.js";
 
@@ -42,7 +42,7 @@ export async function fields(page) {
     await find(page, "state:parked kind:bad", "3 parked bad jobs");
     assert.match((await details())[0], /refused.*userId 17/);
 
-    // j and k stay in the list.
+    // The keys j and k move within the list.
     const address = page.url(), focused = () => page.evaluate(
         "document.activeElement.closest('tr')?.sectionRowIndex");
     for (const [key, row] of [["j", 0], ["j", 1], ["j", 2], ["k", 1]]) {
@@ -90,7 +90,9 @@ export async function questions(page) {
     });
 }
 
-/** Two slots had long jobs for three minutes, which have ended; then one had short ones. */
+/**
+ * Fakes a history in which two slots ran long jobs for three minutes, and then one ran short jobs.
+ */
 export async function longJobs(page, address) {
     const steps = (first, then) => [...Array(18).fill(first), ...Array(6).fill(then)];
     const [worker] = await (await page.request.get(`${address}/v1/workers`)).json();

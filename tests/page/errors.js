@@ -10,7 +10,7 @@ await browse(`${address}/errors`, async page => {
     const button = name => page.getByRole("button", { name, exact: true });
     const row = text => page.getByRole("row").filter({ hasText: text }).first();
 
-    // Nobody knows how many errors there are while older ones were not read.
+    // The page gives no total of errors while older ones have not been read.
     await page.route("**/v1/errors?*", async route => {
         const response = await route.fetch(), told = await response.json();
         await route.fulfill({ response, json: { ...told, next: "0000000000001" } });
@@ -23,7 +23,7 @@ await browse(`${address}/errors`, async page => {
     await row("connection refused").getByText("only worker", { exact: true }).waitFor();
     await row("vips: not found").getByText("only worker-2").waitFor();
 
-    // One is tried before all are.
+    // The operator retries one job before retrying all.
     const away = { status: 503, json: { code: "no_broker", detail: "the broker is away" } };
     await page.route("**/v1/errors?*group=*", route => route.fulfill(away), { times: 1 });
     await row("connection refused").getByText("exit_65").click();
@@ -37,7 +37,7 @@ await browse(`${address}/errors`, async page => {
     await row("connection refused").getByText("none left").waitFor();
     await button("Close").click();
 
-    // What is gone for good is asked before, and can be kept as a file.
+    // Deleting asks for confirmation, and the jobs can be saved to a file first.
     await button("Retry 2…").click();
     await button("Delete 2…").click();
     const [file] = await Promise.all([page.waitForEvent("download"), button("Export 2").click()]);
@@ -49,7 +49,8 @@ await browse(`${address}/errors`, async page => {
     await page.getByText("2 deleted").waitFor();
     await heading("No failed jobs");
 
-    // Jobs with attempts left are here too. A status keeps groups apart, a user's number does not.
+    // Jobs with attempts left are listed too. An HTTP status splits groups, and a user's number
+    // does not.
     await ask("fail");
     await heading("6 failed jobs, 2 different errors");
     await row("CRM answered 401").getByText("will be tried again").waitFor();
@@ -68,7 +69,8 @@ await browse(`${address}/errors`, async page => {
     assert.ok(Math.abs(Date.now() - Date.parse(since) - 3600000) < 120000, since);
     await heading("6 failed jobs, 2 different errors, since");
 
-    // They are on Home and in their queue, and have a tab with error and next time.
+    // Failing jobs show on Home and in their queue, and have a tab with the error and the next
+    // attempt.
     await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Home" })
         .click();
     await row("4 crm.sync jobs are failing").getByText("CRM answered 503").waitFor();

@@ -1,4 +1,4 @@
-// Names that are not there are found by tsc.
+// ESLint's rules for the page. Undefined names are left to tsc.
 import js from "@eslint/js";
 
 export default [
@@ -15,7 +15,7 @@ export default [
             "prefer-const": "error",
             "semi": "error",
             "quotes": ["error", "double", { avoidEscape: true, allowTemplateLiterals: true }],
-            // What users wrote stays text.
+            // Text from users must never be inserted as HTML.
             "no-restricted-properties": ["error",
                 ...["innerHTML", "outerHTML", "insertAdjacentHTML", "dangerouslySetInnerHTML"]
                     .map(property => ({ property }))],

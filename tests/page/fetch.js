@@ -1,13 +1,13 @@
-// Sends requests by fetch, from a page of muster web's or one of another site: node fetch.js URL
-// It reads them, one a line, and prints a line for each:
-// {"from": "here" or "elsewhere", "path": ..., "options": of fetch, "begun": its first bytes do}
+// Sends requests with fetch(), from muster web's page or from another site's: node fetch.js URL
+// It reads one request per line, and prints one line for each answer. A request has "from" ("here"
+// or "elsewhere"), "path", "options" for fetch(), and "begun" to read only the first bytes.
 import { createServer } from "node:http";
 import { createInterface } from "node:readline";
 import { browse, open } from "./browser.js";
 
 const [, , address] = process.argv;
 
-/** In the page. */
+/** Runs in the page: sends one request, and returns the answer. */
 async function ask([url, options, begun]) {
     try {
         const answer = await fetch(url, options);
@@ -29,7 +29,7 @@ await new Promise(ready => other.listen(0, "127.0.0.1", ready));
 const site = `http://127.0.0.1:${other.address().port}/`;
 
 await browse(site, async first => {
-    // Pages of their own: here errors are what is asked for, and the console tells of each.
+    // These pages are separate, because errors are expected here and the console logs each.
     const made = async url => {
         const page = await first.context().browser().newPage();
         await open(page, url, "body");

@@ -1,5 +1,5 @@
-// Finds jobs from the one field, in every way: node find.js URL ID, where ID is a job's whose args
-// have ada and 4711.
+// Tests every way to find jobs with the search field: node find.js URL ID. ID is a job whose args
+// contain ada and 4711.
 import assert from "node:assert/strict";
 import { ask, browse, end } from "./browser.js";
 import { fields, longJobs, questions } from "./details.js";
@@ -16,7 +16,7 @@ await browse(address, async page => {
     };
     await heading("1 thing needs attention");
 
-    // What is known is suggested.
+    // The field suggests known values.
     await page.keyboard.press("/");
     await page.keyboard.type("kind:mail");
     await page.getByRole("option", { name: "kind:mail.send" }).waitFor();
@@ -41,7 +41,7 @@ await browse(address, async page => {
     await heading(/^mail.send/);
     assert.equal(new URL(page.url()).searchParams.get("id"), id);
 
-    // An answer that does not come in time is said to be late, and asked for again.
+    // The page reports an answer that times out, and asks again.
     await page.route("**/v1/jobs?*text=late*", route => route.fulfill({ status: 504, json: {} }));
     await find("late");
     await page.getByText("The broker is taking longer than usual").waitFor();
@@ -63,7 +63,7 @@ await browse(address, async page => {
     await find("state:scheduled none");
     await heading("The newest 100 scheduled jobs with none");
 
-    // Who comes back from a job finds the list as it was.
+    // Going back from a job restores the list as it was.
     await find("state:scheduled");
     await page.getByRole("button", { name: "Show older" }).click();
     await heading("The newest 200 of 250 scheduled jobs");
@@ -72,7 +72,7 @@ await browse(address, async page => {
     await page.goBack();
     await heading("The newest 200 of 250 scheduled jobs");
 
-    // What was done is not offered again.
+    // An action that was done is not offered again.
     await find("state:scheduled kind:none");
     await heading("The newest 100 scheduled none jobs");
     await page.getByRole("checkbox", { name: "Select all" }).check();
@@ -82,7 +82,7 @@ await browse(address, async page => {
     await page.getByRole("button", { name: "Cancel 0…", disabled: true }).waitFor();
     await page.getByRole("row", { name: /cancelled/ }).nth(99).waitFor();
 
-    // Also those that are not shown.
+    // The action also applies to the matching jobs that are not shown.
     await find("kind:none state:scheduled");
     await heading("The newest 100 scheduled none jobs");
     await page.getByRole("checkbox", { name: "Select all" }).check();
@@ -100,7 +100,7 @@ await browse(address, async page => {
     await page.getByText("150 cancelled").waitFor();
     await heading("No scheduled jobs in default");
 
-    // Each request looks at some: the page goes on by itself, until there is an end to patience.
+    // Each request scans only some jobs. The page continues by itself for a while, and then stops.
     const words = "**/v1/jobs?*text=nowhere*", late = [];
     let asked = 0;
     const answer = route => route.fulfill({ json: {
@@ -114,7 +114,8 @@ await browse(address, async page => {
     await Promise.all(late.splice(0).map(answer));
     await page.unroute(words);
 
-    // Whoever wants it to look further back is not asked again, however long it takes.
+    // Once the user asks to search further back, the page does not ask again, however long it
+    // takes.
     let left = 4;
     await page.route(words, async route => {
         if (!route.request().url().includes("before=")) return answer(route);

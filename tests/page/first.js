@@ -1,9 +1,9 @@
-// The calls that come with the page, so that nobody waits for its scripts first: node first.js URL
+// Tests the API calls that start with the document, before its scripts load: node first.js URL
 import assert from "node:assert/strict";
 import { browse, open } from "./browser.js";
 
 const [, , address] = process.argv;
-const LATER = ["v1/stats", "v1/events", "v1/history"];  // are not needed for the first screen
+const LATER = ["v1/stats", "v1/events", "v1/history"];  // The first screen does not need these.
 const ONCE = ["v1/session", "v1/workers/history"];
 
 await browse(address, async (_, more) => {
@@ -19,6 +19,6 @@ await browse(address, async (_, more) => {
     const announced = (await answer.allHeaders()).link.match(/(?<=<).+?(?=>)/g);
     assert.deepEqual(asked.filter(path => !announced.includes(path) &&
         !LATER.includes(path.split("?")[0])), []);
-    // What came with the page is not asked for again.
+    // The scripts do not repeat the calls that started with the document.
     assert.deepEqual(asked.filter(path => ONCE.includes(path)).sort(), ONCE);
 });

@@ -1,4 +1,4 @@
-// Jobs are deleted while somebody looks at them: node gone.js URL JOB
+// Tests jobs that are deleted while the page shows them: node gone.js URL JOB
 import assert from "node:assert/strict";
 import { ask, browse, end, open } from "./browser.js";
 
@@ -12,7 +12,7 @@ await browse(address, async page => {
     await page.getByRole("heading", { level: 1, name: `Job ${job} was not found` }).waitFor();
     assert.equal(await retry.count(), 0);
 
-    // One that was tried to see whether the others would work.
+    // Now delete a job that was retried as a trial for its group.
     await open(page, new URL("errors", address).href);
     await page.getByRole("button", { name: "Retry 2…" }).click();
     await page.getByRole("button", { name: "Retry one" }).click();

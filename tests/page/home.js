@@ -1,4 +1,4 @@
-// Home with several things that need attention, and how each is settled there: node home.js URL
+// Tests the problems that Home lists, and how each is resolved there: node home.js URL
 import assert from "node:assert/strict";
 import { ask, browse, end, open } from "./browser.js";
 
@@ -9,7 +9,7 @@ await browse(process.argv[2], async (page, more) => {
     await row(/^No free slot for low .* 1 job is waiting\. The only slot is taken by 1 long job \(/)
         .waitFor();
 
-    // Short jobs that have ended since the worker listed them also had slots.
+    // Fake slots for short jobs that have ended since the worker listed them.
     await page.route("**/v1/workers", async route => {
         const workers = await (await route.fetch()).json();
         const small = workers.find(one => one.name === "small");
@@ -31,10 +31,10 @@ await browse(process.argv[2], async (page, more) => {
     await again.click();
     await retried;
     await page.unrouteAll({ behavior: "wait" });
-    await again.waitFor();  // it has failed again
+    await again.waitFor();  // The job has failed again.
     await row("3 worse jobs failed").getByRole("button", { name: "Retry 3…" }).click();
 
-    // What is open stays until it is closed, and says what was done.
+    // An open panel stays until it is closed, and says what was done.
     await page.getByRole("button", { name: "Retry all 3" }).click();
     await page.getByText("3 retried").waitFor();
     await heading("2 things need attention");
@@ -52,7 +52,7 @@ await browse(process.argv[2], async (page, more) => {
     await page.getByRole("button", { name: "Done" }).click();
     assert.equal(await queues.locator("tbody svg").count(), 4);
 
-    // Many queues that are backed up are told as one thing.
+    // Many backed-up queues are reported as one problem.
     const names = [1, 2, 3, 4].map(number => `full-${number}`);
     const change = (what, turn) => page.route(`**/v1/${what}`, async route => {
         const response = await route.fetch();
@@ -64,7 +64,7 @@ await browse(process.argv[2], async (page, more) => {
             parked: 0 }))]);
     await row(/^4 queues are backed up .* full-1, full-2 and 2 more/).waitFor();
 
-    // Things whose names are numbers are not the same.
+    // Names that are numbers must not be merged into one entry.
     const last = { nominal_time: new Date().toISOString(), verdict: "missed", reason: "window",
         job: null, judged_at: null, first_time: null, count: null };
     let schedules = ["1", "2"];
@@ -77,7 +77,7 @@ await browse(process.argv[2], async (page, more) => {
     await row("1 missed a run").waitFor({ state: "detached" });
     await row("2 missed a run").getByRole("button", { name: "Run now" }).waitFor();
 
-    // What muster web has kept is asked for again when there was no answer.
+    // The page asks again for muster web's stored events if it got no answer.
     const late = await more(), event = { topic: "worker.lost", worker: "w-9", time: new Date() };
     let away = true;
     await late.route("**/v1/workers/history", route => away ? route.abort()
@@ -87,7 +87,7 @@ await browse(process.argv[2], async (page, more) => {
     away = false;
     await late.getByRole("row", { name: /^w-9 was lost/ }).waitFor();
 
-    // Nothing is said of workers before it is known who asks: then all is said at once.
+    // Problems of workers appear only once the session is known, and then all at once.
     const slow = await more();
     const harmless = [{ ...event, worker: "w-idle", code: "idle" },
         { ...event, worker: "w-old", time: new Date(Date.now() - 20 * 60000) }];
@@ -102,7 +102,7 @@ await browse(process.argv[2], async (page, more) => {
     assert.equal(await slow.getByRole("row", { name: /^w-9 was lost/ }).count(), 1);
     assert.equal(await slow.getByRole("row", { name: /^w-(idle|old) was lost/ }).count(), 0);
 
-    // Of several brokers, each tells what is wrong with it.
+    // With several brokers, the page reports each one's problems.
     const both = await more();
     const told = (shard, host, code) => `data: ${JSON.stringify({ topic: "broker.stats", shard,
         host, epoch: 1, time: new Date(), ready: 0, running: 0, scheduled: 0, parked: 0, workers: 1,

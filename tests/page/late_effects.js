@@ -1,10 +1,10 @@
-// On a busy machine, effects run long after their render. A view that loads in between is shown:
-// node late_effects.js URL
+// On a busy machine, effects run long after their render. A view that loads in between must still
+// be shown: node late_effects.js URL
 import { browse, end, open } from "./browser.js";
 
 const [, , address] = process.argv;
 
-/** Preact runs effects at the next frame, or after a short timeout. Here they need release(). */
+/** Holds Preact's effects back until release(). Normally they run at the next frame or timeout. */
 function holdEffects() {
     const held = [], { requestAnimationFrame: frame, setTimeout: timeout } = globalThis;
     let holding = true;
@@ -24,7 +24,7 @@ await browse(address, async (_, more) => {
     await page.addInitScript(holdEffects);
     await page.route("**/schedules.js", route => clicked.then(() => route.continue()));
     const [first] = await Promise.all([page.waitForRequest("**/schedules.js"),
-        open(page, address, "nav")]);  // the page asks for all views after a second
+        open(page, address, "nav")]);  // The page loads all views after a second.
     await page.evaluate(() => globalThis.release(true));
     await page.getByText("Role: operate").waitFor();
     await page.getByRole("link", { name: "Schedules" }).first().dispatchEvent("click");

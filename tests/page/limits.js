@@ -13,7 +13,7 @@ await browse(address, async page => {
     const row = text => page.getByRole("row").filter({ hasText: text });
     const shown = () => new URL(page.url()).searchParams.get("id");
 
-    // The failed job and its group need somebody; a limit does not, however long it has applied.
+    // The failed job and its group need attention. A limit does not, however long it has applied.
     await page.route("**/v1/queues", async route => {
         const response = await route.fetch(), queues = await response.json();
         await route.fulfill({ response, json: queues.map(one =>
@@ -65,7 +65,7 @@ await browse(address, async page => {
     await press("Remove limit", row("at most 20 waiting"));
     await row("at most 20 waiting").waitFor({ state: "detached" });
 
-    // Limits of kinds are listed where such jobs are, and after one was set here.
+    // A kind's limit is listed in a queue that has such jobs, or after it was set on this page.
     await row("kind good").waitFor();
     assert.equal(await row("kind none").count(), 0);
     await press("New limit…");
@@ -78,7 +78,7 @@ await browse(address, async page => {
     await press("Lift hold", row("kind none"));
     await row("kind none").waitFor({ state: "detached" });
 
-    // A group leads to its jobs. Blocked ones are not scheduled ones.
+    // A group links to its jobs. Blocked jobs are not shown as scheduled.
     await link(ODD).click();
     await heading(`2 jobs of group ${ODD} in default`);
     await page.getByRole("banner").getByRole("link", { name: "Jobs" }).click();

@@ -1,5 +1,5 @@
-// A job's log while it runs: each run has its own, and nothing moves while the page is paused:
-// node log.js URL JOB
+// Tests a running job's log: each run has its own, and nothing changes while the page is paused.
+// usage: node log.js URL JOB
 import assert from "node:assert/strict";
 import { ask, browse, end, open } from "./browser.js";
 
@@ -11,7 +11,7 @@ await browse(address, async page => {
     await live.waitFor();
     await log.getByText("run 1 begins").waitFor();
 
-    // The second run says nothing yet: what the first one said is not live.
+    // The second run has logged nothing yet, and the first run's log is not shown as live.
     await ask("end the first run");
     await page.getByRole("cell", { name: "failed" }).waitFor();
     await page.getByRole("cell", { name: "running" }).waitFor();

@@ -1,4 +1,4 @@
-// Connections that are lost without a word, as when a router forgets them: node lost.js URL
+// Tests connections that die silently, as when a router forgets them: node lost.js URL
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
@@ -6,7 +6,7 @@ import { ask, browse, end, open } from "./browser.js";
 
 const [, , address] = process.argv;
 
-/** Between the browser and muster web. What comes on a line that is lost goes nowhere. */
+/** A proxy between the browser and muster web, which discards the data of lost connections. */
 const { hostname, port } = new URL(address), lines = new Set();
 let away = false;
 const router = createServer(near => {
@@ -32,14 +32,14 @@ await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more
     };
     await lives(1);
 
-    // The page finds out by itself that new ones work.
+    // The page finds out by itself that new connections work.
     loseAll();
     await alert.waitFor();
     away = false;
     await alert.waitFor({ state: "detached" });
     await lives(2);
 
-    // Or somebody presses the button.
+    // The user can also reconnect with the button.
     loseAll();
     await alert.waitFor();
     away = false;
@@ -47,7 +47,7 @@ await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more
     await alert.waitFor({ state: "detached" });
     await lives(3);
 
-    // A slow one is not given up again and again.
+    // A slow connection is not given up again and again.
     const slow = await more(), failed = [];
     slow.on("requestfailed", one => one.url().includes("/v1/stats") && failed.push(one));
     await slow.route("**/v1/events?*", route => route.abort());
@@ -59,7 +59,7 @@ await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more
     await open(slow, new URL("jobs", address).href);
     const answers = answer().then(answer);
 
-    // Only the stream's line is lost, while nothing happens: nobody notices, but it begins anew.
+    // Only the event stream is lost, while nothing happens. It restarts without the user noticing.
     [...lines].filter(line => line.streams).forEach(lose);
     await page.waitForRequest("**/v1/events?*");
     assert.equal(await alert.count(), 0);
@@ -68,8 +68,8 @@ await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more
     await slow.unrouteAll({ behavior: "ignoreErrors" });
     await slow.close();
 
-    // One answer that never comes, while all others do, is asked for again after a time; but an
-    // order is waited for, as it may have been done.
+    // If one answer never comes while all others do, the page asks again after a while. It keeps
+    // waiting for an order, though, because that may have been carried out.
     const late = await more(), held = [];
     await late.addInitScript(() => {
         const { setTimeout } = window;

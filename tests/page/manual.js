@@ -1,5 +1,5 @@
-// The manual's example for events, on a page of the proxy's site; and a watch token on another
-// site: node manual.js PROXY_SOCKET EXAMPLE TOKEN
+// Runs the manual's example for events on a page of the proxy's site, and uses a watch token on
+// another site: node manual.js PROXY_SOCKET EXAMPLE TOKEN
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";

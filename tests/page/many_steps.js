@@ -1,4 +1,4 @@
-// A job with a thousand steps, also on a phone and in the dark: node many_steps.js URL JOB TOKEN
+// Tests a job with 1,000 steps, also on a phone and in dark mode: node many_steps.js URL JOB TOKEN
 import assert from "node:assert/strict";
 import { ask, browse, end, faults } from "./browser.js";
 
@@ -7,7 +7,7 @@ const [, , address, job, token] = process.argv;
 await browse(`${address}/job?id=${job}`, async page => {
     const rows = page.locator(".steps tbody tr");
 
-    // The last ones, and an older one that is still open.
+    // The page shows the last steps, and an older one that is still open.
     await page.getByText("21 of 1,000").waitFor();
     assert.match(await rows.first().textContent(), /^failingfirst.*still failing$/);
 

@@ -1,4 +1,5 @@
-// Inside an application, behind a proxy that holds no stream: node mounted.js URL TOKEN JOB
+// Tests the page inside an application, behind a proxy that keeps no stream open:
+// node mounted.js URL TOKEN JOB
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -9,7 +10,7 @@ const MOUNT = "/admin/jobs", USER = "Zoë <b>";
 const application = { signedIn: true, fault: "" };
 const outside = [];
 
-// It has the habits of frameworks: WSGI decodes %2F, and Next.js drops a final slash.
+// This proxy has the quirks of frameworks: WSGI decodes %2F, and Next.js drops a final slash.
 async function forward(request) {
     const url = new URL(request.url.replaceAll("%2F", "/"), web);
     if (url.pathname.replace(/\/$/, "") === MOUNT) return [308, { location: `${MOUNT}/home` }];

@@ -1,4 +1,4 @@
-// Through a proxy, under a path of its own, with a token: node prefix.js URL TOKEN JOB
+// Tests the page behind a proxy, under a base path and with a token: node prefix.js URL TOKEN JOB
 import assert from "node:assert/strict";
 import { ask, browse, end, faults, open } from "./browser.js";
 
@@ -19,7 +19,7 @@ await browse(address, async page => {
     await page.keyboard.press("Enter");
     await heading("Nothing needs attention");
 
-    // By keyboard alone: the list, its first row, and what can be done there.
+    // The keyboard alone reaches the list, its first row, and that job's actions.
     await page.keyboard.press("j");
     await heading("1 job");
     await page.keyboard.press("n");
@@ -35,7 +35,7 @@ await browse(address, async page => {
     await heading("Nothing needs attention");
     assert.equal(page.url(), address);
 
-    // A reader is offered nothing that he may not do.
+    // A token that may only read is offered no buttons that it may not use.
     assert.equal(await page.getByRole("button", { name: "Pause" }).count(), 0);
     await open(page, new URL(`job?id=${job}`, address).href);
     assert.deepEqual(await page.locator("main .head").first().getByRole("button").allTextContents(),

@@ -1,4 +1,4 @@
-// From home to a queue: why its jobs wait, its charts, pause and resume: node queue.js URL
+// Tests a queue's page: why its jobs wait, its charts, pause and resume: node queue.js URL
 import assert from "node:assert/strict";
 import { browse, open } from "./browser.js";
 
@@ -9,7 +9,7 @@ await browse(process.argv[2], async page => {
 
     await page.getByRole("link", { name: "default", exact: true }).waitFor();
     assert.equal(await loaded(), 0, "charts cost nothing until they are shown");
-    // So many older jobs are elsewhere that the first answer has none of this queue.
+    // Fake so many older jobs in other queues that the first answer has none of this queue.
     await page.route("**/v1/jobs?*after=0000000000000*", route => route.fulfill({ json:
         { jobs: [], next: "0000000000001", looked_to: new Date() } }));
     await page.getByRole("link", { name: "default", exact: true }).click();

@@ -1,5 +1,4 @@
-// Runs a schedule, looks what a backfill would run and runs it, drains a worker:
-// node recurring.js URL
+// Triggers a schedule, previews and runs a backfill, and drains a worker: node recurring.js URL
 import assert from "node:assert/strict";
 import { ask, browse, end, open } from "./browser.js";
 
@@ -27,7 +26,7 @@ await browse(address, async (page, more) => {
     await page.getByText("3 submitted").waitFor();
     await page.getByText("backfilled", { exact: true }).first().waitFor();
 
-    // The last run that was due leads to its job.
+    // The last run that was due links to its job.
     const last = { nominal_time: new Date().toISOString(), verdict: "fired", reason: "due",
         job: "0000000000001", judged_at: null, first_time: null, count: null };
     await page.route("**/v1/schedules", async route => {
@@ -38,7 +37,7 @@ await browse(address, async (page, more) => {
     assert.match(await row.getByRole("link").getAttribute("href"), /^job\?id=0000000000001$/);
     await page.unrouteAll({ behavior: "wait" });
 
-    // What Home calls late is late here.
+    // A schedule that Home calls late is shown as late here too.
     const owed = new Date(Date.now() - 120000).toISOString();
     await page.route("**/v1/schedules", async route => {
         const response = await route.fetch(), [one] = await response.json();
@@ -65,7 +64,7 @@ await browse(address, async (page, more) => {
     await page.getByRole("heading", { level: 1, name: "1 worker connected" }).waitFor();
     await button("worker").waitFor();
 
-    // A schedule that is deleted while its gaps are read does not take the whole view along.
+    // Deleting a schedule while the page loads its gaps does not break the whole view.
     const late = await more(), date = new Date().toISOString().slice(0, 10);
     await late.route("**/v1/calendar?*", async route => {
         const response = await route.fetch(), told = await response.json();
@@ -78,7 +77,7 @@ await browse(address, async (page, more) => {
     await late.getByRole("heading", { level: 1, name: "1 schedule missed runs today" }).waitFor();
     await late.close();
 
-    // A run's mark is the state of its job.
+    // A run's mark shows the state of its job.
     await ask("trouble");
     await go("Schedules");
     const mark = (name, state) => page.getByRole("row", { name: new RegExp(`^${name}`) })

@@ -1,4 +1,5 @@
-// Three shards look like one system, and say when one is missing: node shards.js URL ENDPOINT...
+// The page shows three shards as one system, and reports a missing one:
+// node shards.js URL ENDPOINT...
 import assert from "node:assert/strict";
 import { ask, browse, end, faults, open } from "./browser.js";
 
@@ -30,7 +31,7 @@ await browse(address, async (page, more) => {
     await heading("6 jobs are scheduled in mail");
     await visit("");
 
-    // A page that is open notices it, and every view says it.
+    // An open page notices the missing shard, and every view reports it.
     await ask("kill 1");
     await heading("1 thing needs attention");
     await first(`Shard 1 is not respondingThe jobs of shard 1 (${endpoints[1]})`).waitFor();
@@ -42,7 +43,7 @@ await browse(address, async (page, more) => {
     await ask("start 1");
     await page.getByRole("alert").waitFor({ state: "detached" });
 
-    // The worst broker's health counts, also in a window that gets no events.
+    // The page shows the worst broker's health, even in a window that gets no events.
     await ask("fill a queue of shard 2");
     const polling = await more();
     await polling.route("**/v1/events?*", route => route.abort());
@@ -50,7 +51,7 @@ await browse(address, async (page, more) => {
     await first(/A queue is full.*Shard 2 on /, polling).waitFor();
     await polling.close();
 
-    // Home does not wait for the schedules, which are at shard 0.
+    // Home does not wait for the schedules, which are stored in shard 0.
     await ask("kill 0");
     await visit("");
     await heading("2 things need attention");

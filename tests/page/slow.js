@@ -1,4 +1,4 @@
-// A slow connection, as in a train: node slow.js URL JOB
+// Tests the page on a slow connection, as in a train: node slow.js URL JOB
 import assert from "node:assert/strict";
 import { browse, open } from "./browser.js";
 
@@ -15,13 +15,13 @@ await browse(address, async (_, more) => {
 
     await open(page, address);
     await page.getByRole("heading", { level: 1, name: "1 thing needs attention" }).waitFor();
-    // The view comes with the click: until then its place is kept, and the address is right.
+    // A view loads on the click. Until it arrives, it has a placeholder, and the address is right.
     await page.getByRole("link", { name: "Jobs", exact: true }).click();
     await page.getByRole("link", { name: "bad" }).click();
     await page.getByRole("heading", { level: 1, name: /^bad failed/ }).waitFor();
     assert.equal(new URL(page.url()).searchParams.get("id"), job);
 
-    // Whoever presses twice has pressed once.
+    // Pressing a button twice sends only one request.
     const button = page.getByRole("button", { name: "Retry", exact: true });
     const answered = page.waitForResponse(answer => answer.url().endsWith("/retry"));
     await button.dblclick();
@@ -29,7 +29,7 @@ await browse(address, async (_, more) => {
     await page.getByRole("heading", { level: 1, name: /^bad failed/ }).waitFor();
     assert.equal(retries, 1);
 
-    // The line is gone for longer than the page tries at first.
+    // The connection is down for longer than the page's first retries last.
     const cut = await more();
     await cut.route("**/workers.js", route => route.abort("connectionreset"));
     await open(cut, new URL("workers", address).href);

@@ -1,4 +1,5 @@
-// A job through a sleep, three waits and a call: node steps.js URL JOB READ SUBMIT OPERATE (tokens)
+// Follows a job through a sleep, three waits and a call. The last three arguments are tokens:
+// node steps.js URL JOB READ SUBMIT OPERATE
 import assert from "node:assert/strict";
 import { ask, browse, end, faults, open } from "./browser.js";
 
@@ -23,13 +24,13 @@ await browse(`${address}/jobs`, async page => {
     await row(/^done invoice run .* 2,003 bytes, not shown$/).waitFor();
     assert.equal(await button("Skip sleep").count(), 0);
 
-    // 20 ms can be seen beside a week, and are shorter.
+    // A bar for 20 ms is still visible beside one for a week, and is shorter.
     const bar = name => row(name).locator("rect").first().boundingBox();
     const short = await bar(/invoice/), long = await bar(/cool-off/);
     assert.ok(short.width > 8 && long.width > 2 * short.width && long.x > short.x,
         JSON.stringify([short, long]));
 
-    // Of its attempts, only the one that failed is listed at first.
+    // Of the job's attempts, only the failed one is listed at first.
     await page.getByRole("cell", { name: "failed" }).waitFor();
     assert.equal(await page.getByRole("cell", { name: "snoozed" }).count(), 0);
     await button("Show 1 that ended to wait").click();
@@ -44,7 +45,7 @@ await browse(`${address}/jobs`, async page => {
     await heading(/^order is waiting for the signal “approved” until /);
     await row(/^skipped cool-off sleep/).waitFor();
 
-    // What was typed for one wait never goes to the next.
+    // A value that was typed for one wait is never sent to the next.
     await button("Send signal…").click();
     await value.fill("{");
     await button("Send signal").click();
@@ -57,7 +58,7 @@ await browse(`${address}/jobs`, async page => {
     await alert(/approved.*another value/);
     await value.press("Escape");
 
-    // By keyboard, from the button that had opened it.
+    // The keyboard reopens the form, because the focus is back on its button.
     await page.keyboard.press("Enter");
     await page.keyboard.type("1234567890123456789");
     await page.keyboard.press("Tab");

@@ -1,4 +1,4 @@
-// A job that takes its time to stop: node stopping.js URL JOB
+// Tests a cancelled job that is slow to stop: node stopping.js URL JOB
 import { ask, browse, end, open } from "./browser.js";
 
 const [, , address, job] = process.argv;
@@ -10,7 +10,7 @@ await browse(address, async page => {
     await page.getByRole("button", { name: "Cancel 1 job" }).click();
     await heading("stubborn is stopping").waitFor();
     await ask("open the gate");
-    // It looks each second, and not each half a minute as with jobs that have ended.
+    // The page polls every second here, and not every 30 s as for jobs that have ended.
     await heading("stubborn was cancelled").waitFor({ timeout: 15000 });
 });
 end();

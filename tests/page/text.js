@@ -1,4 +1,5 @@
-// How the page writes numbers and times, beside what Intl writes: node text.js, in the zone of TZ
+// Compares the page's formats for numbers and times with those of Intl, in the time zone TZ:
+// node text.js
 import assert from "node:assert/strict";
 import { count, day, dayOfMonth, howFar, matches, minutes, seconds, setUtc, weekday }
     from "../../client/web/page/text.js";

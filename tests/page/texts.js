@@ -1,4 +1,4 @@
-// What users wrote stays text, whatever it is: node texts.js URL JOB ARGS...
+// Text from users is shown as text, whatever it contains: node texts.js URL JOB ARGS...
 import assert from "node:assert/strict";
 import { browse, open } from "./browser.js";
 
@@ -12,7 +12,7 @@ await browse(address, async page => {
     assert.equal(await page.locator("main :is(script, img, iframe, style, b i)").count(), 0);
     assert.match(text, /<img src=x onerror=hacked=1>/);
     assert.match(text, /שלום עולם/);
-    // What turns the line around, or ends it, or rings, is shown instead.
+    // Control characters, such as a right-to-left override or a bell, are shown as escapes.
     assert.match(text, /abc\\u202egnp\.exe/);
     assert.match(text, /bell\\u0007, escape\\u001b\[31m, nothing\\u0000/);
     assert.doesNotMatch(text, /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e]/);
@@ -23,7 +23,7 @@ await browse(address, async page => {
     const high = await args.evaluate(one => one.getBoundingClientRect().height);
     assert.ok(high < 900, `long args scroll in their place: ${high} pixels`);
 
-    // In a list, too, and as a word that is looked for.
+    // The same holds in a list, and for a search term.
     await open(page, new URL("jobs?q=<img%20src=x%20onerror=hacked=1>", address).href);
     assert.equal(await page.locator("main img").count(), 0);
     assert.equal(await page.evaluate("typeof hacked"), "undefined");

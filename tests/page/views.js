@@ -1,11 +1,11 @@
-// Each view, wide and narrow, light and dark: nobody is kept from using it, and nothing stands out
-// at the side: node views.js URL VIEW...
+// Checks each view, wide and narrow, light and dark, for accessibility faults and horizontal
+// overflow: node views.js URL VIEW...
 import assert from "node:assert/strict";
 import { browse, faults, open } from "./browser.js";
 
 const [, , address, ...views] = process.argv;
 const found = [];
-// Dark differs from light in nothing but its colours.
+// Dark mode differs only in its colors, so only the rules for color are repeated.
 const RULES = { light: undefined, dark: ["color-contrast", "link-in-text-block"] };
 
 await browse(address, async page => {

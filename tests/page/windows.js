@@ -1,9 +1,9 @@
-// Several windows of one browser, which has six connections for all: node windows.js URL JOB
+// Tests several windows that share one browser's six connections: node windows.js URL JOB
 import { ask, browse, end, open } from "./browser.js";
 
 const [, , address, job] = process.argv;
 const shown = new URL(`job?id=${job}`, address).href;
-const WINDOWS = 4;  // each wants two connections that stay, and more to read
+const WINDOWS = 4;  // Each window wants two lasting connections, and more for reads.
 
 await browse(shown, async (first, more) => {
     const pages = [first];
@@ -14,7 +14,7 @@ await browse(shown, async (first, more) => {
     }
     for (const page of pages)
         await page.getByRole("heading", { level: 1, name: /^hold is running/ }).waitFor();
-    // What is done in one is seen in all.
+    // An action in one window shows in all of them.
     await first.getByRole("button", { name: "Cancel…" }).click();
     await first.getByRole("button", { name: "Cancel 1 job" }).click();
     for (const page of pages)

@@ -1,5 +1,5 @@
-"""What names mean on this machine, as a test says: /etc/hosts, a name server, and addresses to
-which nothing leads. Only after lib.network.enter()."""
+"""Lets a test control name resolution: /etc/hosts, a name server, and unreachable addresses. Use
+this only after lib.network.enter()."""
 import pathlib
 import socket
 import struct
@@ -12,7 +12,8 @@ SERVER = "127.0.0.53"
 
 
 class Server:
-    """Knows the IPv4 addresses of some names; while they are None, it answers nothing."""
+    """A DNS server that knows the IPv4 addresses of some names. While `addresses` is None, it does
+    not answer."""
 
     def __init__(self, addresses=None):
         self.addresses, self.delay, self.questions = addresses, 0, 0
@@ -44,7 +45,8 @@ class Server:
 
 
 class Names:
-    """`local` are addresses of this machine, on an interface `net0`."""
+    """Sets up the test's own name resolution. The addresses `local` are added to an interface
+    `net0`."""
 
     def __init__(self, *local):
         self.folder = pathlib.Path(tempfile.mkdtemp(dir="/run"))
@@ -62,20 +64,20 @@ class Names:
         place = pathlib.Path(path).resolve()
         own = self.folder / place.name
         own.write_text(text)
-        if not place.exists():  # a link into /run, which is empty here
+        if not place.exists():  # The path is a link into /run, which is empty in this namespace.
             place.parent.mkdir(parents=True, exist_ok=True)
             place.touch()
         run("mount", "--bind", str(own), str(place))
 
     def tell(self, **addresses):
-        """From now on these are the names: {name: [address...]}."""
+        """Rewrites /etc/hosts with these names: {name: [address...]}."""
         lines = [f"{address} {name}\n" for name, all_of_it in addresses.items()
                  for address in all_of_it]
         (self.folder / "hosts").write_text("".join(["127.0.0.1 localhost\n::1 localhost\n",
                                                     *lines]))
 
-    def lead_nowhere(self, address):
-        """What is sent there is lost, and programs try it before others."""
+    def make_unreachable(self, address):
+        """Makes packets to this address get lost, and makes programs try the address first."""
         run("ip", "neigh", "add", address, "lladdr", "02:00:00:00:00:07", "dev", "net0")
         self._replace("/etc/gai.conf", f"precedence ::ffff:{address}/128 100\n"
                                        "precedence ::ffff:0:0/96 10\n")
