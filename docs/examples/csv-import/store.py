@@ -20,7 +20,7 @@ def main() -> None:
                 rejected.append({"line": line, "error": "not a mail address"})
                 continue
             db.execute("INSERT OR IGNORE INTO user VALUES (?, ?, ?)", (email, row["name"], origin))
-            # By its origin, a second attempt counts a row as the first did.
+            # The origin shows who inserted the row, so a second attempt counts as the first did.
             [first] = db.execute("SELECT origin FROM user WHERE email = ?", (email,)).fetchone()
             added += first == origin
             duplicates += first != origin

@@ -28,7 +28,7 @@ async function sync() {
   return sql(RECORD)[0];
 }
 
-// The checkpoint, if it belongs to this table. Another machine may have another table.
+// Returns the checkpoint if it belongs to this table. Another machine may have another table.
 function begin() {
   let state = JSON.parse(env.MUSTER_CHECKPOINT ?? "null");
   if (!state || !sql(`SELECT 1 FROM run WHERE job = ${job} AND walk = ${state.walk}`).length) {
@@ -57,8 +57,8 @@ function write(items) {
       name = excluded.name, price = excluded.price, walk = excluded.walk`);
 }
 
-// The rows that a transaction gives. SIGTERM is for all processes of the job's group; setsid takes
-// this one out of it, so that the page is finished.
+// Runs SQL as one transaction, and returns its rows. setsid takes sqlite3 out of the job's process
+// group, so that the worker's SIGTERM does not interrupt the page.
 function sql(text) {
   const command = ["sqlite3", "-bail", "-json", "-cmd", ".timeout 30000", args.table];
   const input = `BEGIN IMMEDIATE; ${text}; COMMIT;`;
@@ -69,7 +69,7 @@ function quote(text) {
   return `'${text.replaceAll("'", "''")}'`;
 }
 
-// Tells the worker; without one, whoever runs this by hand.
+// Reports to the worker, or to the terminal if this was started by hand.
 function tell(line) {
   if (env.MUSTER_CONTROL) fs.appendFileSync(env.MUSTER_CONTROL, `${line}\n`);
   else console.error(line);
@@ -92,7 +92,7 @@ FROM run WHERE job = ${job}`;
 async function main() {
   if (!args.url || !args.table) {
     console.error('args need "url" and "table"');
-    process.exit(65); // it can never work
+    process.exit(65); // retrying cannot help
   }
   sql(TABLES);
   try {
@@ -106,6 +106,6 @@ async function main() {
 
 main().catch((error) => {
   console.error(error);         // with its stack, for the log
-  console.error(error.message); // the last line is what muster show tells of the attempt
+  console.error(error.message); // the last line becomes the attempt's error message
   process.exitCode = 1;
 });

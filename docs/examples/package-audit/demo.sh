@@ -11,9 +11,9 @@ cd "$(dirname "$0")" || exit 1 # the workers' folder, which has the handlers
 top=$(cd ../../.. && pwd)
 bin=${MUSTER_BIN:-$top/build/bin}
 LIMIT_KIB=524288 # 512 MiB of packages are enough for a demo
-QUEUE=audit      # and the batch
+QUEUE=audit      # also the name of the batch
 RATE=10/s        # the limit for the first eighth of the jobs
-SCHEDULE=recheck # and its queue
+SCHEDULE=recheck # also the name of its queue
 
 all='' keep=''
 for option in "$@"; do
@@ -194,7 +194,7 @@ typed() {
 echo
 typed import packages.csv --kind package.verify --each --queue "$QUEUE" --batch "$QUEUE" \
     --keep-result --max-attempts 3 --backoff fixed:1s
-# Not --then: that waits until all have completed, and the planted job will be parked.
+# --then would wait until all jobs have completed, but the planted job will be parked.
 typed submit package.report --after "$QUEUE" --run-if ended --max-attempts 1
 report=$(cat "$work/said")
 typed limit set --queue "$QUEUE" --rate "$RATE"
@@ -202,11 +202,11 @@ echo
 pages list --queue "$QUEUE" |
     sed 's/^[^:]*: *"\([^"]*\)".*"package": *"\([^"]*\)".*/\1 \2/' >"$work/names"
 
-# Not with the function above: $! would be the shell, not the program.
+# The function above is not used here: $! would be its shell, not the program.
 "$bin/muster" --broker "$frontend" --no-color monitor job.started job.completed job.failed \
     job.lost job.parked worker schedule.fired >"$work/events" 2>"$work/monitor.log" </dev/null &
 monitor=$!
-# It begins with the current state, and sees everything from then on.
+# The monitor prints the current state first, and sees every event from then on.
 patience=100
 until [ -s "$work/events" ]; do
     kill -0 "$monitor" 2>/dev/null || fail "the monitor ended"
@@ -310,7 +310,7 @@ undraw() {
 
 # ---- lifting the limit ----
 
-# pace JOBS MILLISECONDS
+# pace JOBS MILLISECONDS: prints the rate of jobs
 pace() {
     awk -v jobs="$1" -v ms="$2" 'BEGIN {
         printf "%d jobs in %.1f s, %.1f a second", jobs, ms / 1000, jobs * 1000 / ms }'
@@ -325,13 +325,13 @@ lift_limit() {
 
 # ---- killing a worker: halfway, while it holds a job ----
 
-# held_by WORKER: the IDs of its jobs
+# held_by WORKER: prints the IDs of the worker's jobs
 held_by() {
     muster workers --json | objects name | grep "\"name\": *\"$1\"" |
         sed 's/.*"jobs": *\[//; s/\].*//' | grep -o '[0-9a-z]\{13\}'
 }
 
-# name_of ID: its package
+# name_of ID: prints the package of this job
 name_of() {
     sed -n "s/^$1 //p" "$work/names" | grep . || echo "$SCHEDULE"
 }
@@ -405,7 +405,7 @@ echo
 
 muster show "$report" --json >"$work/report" || fail "muster show failed"
 pages parked list --queue "$QUEUE" >"$work/parked"
-# sum NAME: a figure of the report
+# sum NAME: prints this figure of the report
 sum() {
     grep -o "\"$1\": *[0-9]*" "$work/report" | tr -cd 0-9
 }

@@ -61,7 +61,7 @@ rules() {
     done | sed "s/[[:space:]]*\$//; s/^\([^ ]*\) [\"']\(.*\)[\"']\$/\1 \2/; s/\[^/[!/g"
 }
 
-# excluded PATH: the last rule that matches decides
+# excluded PATH: true if dpkg leaves this file out; the last rule that matches decides
 excluded() {
     [ -e "$work/rules" ] || rules >"$work/rules" # only now, as most packages do not need them
     verdict=include

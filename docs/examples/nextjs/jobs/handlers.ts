@@ -60,7 +60,7 @@ export const updateTiers = jobs.updateTiers.handle(async (_, run) => {
     const tiers = rows.map(({ id, spent }) => ({ id, tier: spent >= 500 ? "gold" : "basic" }));
     writeAll("UPDATE customers SET tier = :tier WHERE id = :id", tiers);
     done += rows.length;
-    // After the work, so that a page may be repeated, but is never skipped.
+    // The checkpoint comes after the work, so a page may be repeated, but is never skipped.
     run.saveCheckpoint({ after: rows[rows.length - 1].id, done });
     run.progress({ done, total });
     await sleep(200, null, { signal: run.signal }); // slow enough to watch, and to kill
@@ -89,7 +89,7 @@ export const importSlice = jobs.importSlice.handle(async ({ rows }, { id, batch 
   await sleep(200, null, { signal }); // slow enough to watch
 });
 
-// It runs once all slices have completed. A parked slice holds it back until somebody retries that.
+// The report runs once all slices have completed. A parked slice holds it back until it is retried.
 export const reportImport = jobs.reportImport.handle(async ({ notify }, { id, after }) => {
   const { added, skipped } = importTotals(after[0]);
   const text = `Customers added: ${added}. Duplicates skipped: ${skipped}.`;

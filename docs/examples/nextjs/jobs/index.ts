@@ -10,7 +10,7 @@ export const sendMail = job("mail.send", {
   args: z.object({ to: z.email(), subject: z.string(), text: z.string() }),
 });
 
-// muster.yaml limits how often it starts.
+// muster.yaml limits how often this job starts.
 export const syncCustomers = job("customers.sync", {
   args: z.object({ notify: z.email() }),
   // One sync per user at a time, in order. One that is parked does not hold up the next.
@@ -37,5 +37,5 @@ export const fulfilOrder = job("order.fulfil", {
   args: z.object({ yen: z.int() }),
 }).returns<string>();
 
-// muster.yaml says when it runs.
+// muster.yaml has this job's schedule.
 export const dailyReport = job("report.daily");

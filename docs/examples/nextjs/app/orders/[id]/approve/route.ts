@@ -6,7 +6,7 @@ const REFUSALS = ["invalid", "not_found", "gone", "wrong_state", "too_late", "ke
 
 export async function POST(_: Request, { params }: RouteContext<"/orders/[id]/approve">) {
   try {
-    // It also counts if the job has not reached its wait yet, and is safe to repeat.
+    // The signal also counts if the job has not reached its wait yet, and is safe to repeat.
     return Response.json(await sendSignal((await params).id, "approved", { by: "ada" }));
   } catch (error) {
     if (!(error instanceof MusterError && REFUSALS.includes(error.code))) throw error;
