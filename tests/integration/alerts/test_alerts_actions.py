@@ -152,8 +152,8 @@ class Actions(UpCase):
         park(self.cluster)
         program = alerts.start()
         for name, (_, seconds) in waits.items():
-            self.says(program, f"rule {name}: .* 429; next attempt in {seconds} s$")
-        self.says(program, "rule words: .* next attempt in 2 s$")
+            self.wait_printed(program, f"rule {name}: .* 429; next attempt in {seconds} s$")
+        self.wait_printed(program, "rule words: .* next attempt in 2 s$")
         self.assertEqual(sum("/seconds/" in path for path, _, _ in self.got), 1)
 
     def test_a_refused_message_is_shortened_and_later_ones_follow(self) -> None:
@@ -176,9 +176,9 @@ class Actions(UpCase):
         for number in range(20):
             park(self.cluster, kind=f"report.{number}", error="DROP TABLE failed. " * 52)
         program = alerts.start()
-        self.says(program, "was delivered, count=20", 7)
+        self.wait_printed(program, "was delivered, count=20", 7)
         park(self.cluster, error="declined")
-        self.says(program, "was delivered, count=1$", 7)
+        self.wait_printed(program, "was delivered, count=1$", 7)
         self.assertEqual(sum("/large/" in path for path, _, _ in self.got), 3)
         self.assertEqual([len(one["blocks"]) for one in got.pop("slack")], [21, 2])
         for name, (first, second) in got.items():
@@ -192,7 +192,7 @@ class Actions(UpCase):
         alerts = self.prepare_alerts(mail={"job": "mailer"})
         for number in range(20):
             park(self.cluster, kind=f"report.{number}", error="it failed. " * 50)
-        self.says(alerts.start(), "was delivered, count=20")
+        self.wait_printed(alerts.start(), "was delivered, count=20")
         job, = self.cluster.client().all_jobs(kind="mailer")
         self.assertTrue(job["args"]["data"]["shortened"] and job["args"]["data"]["groups"])
 
@@ -272,7 +272,7 @@ class Actions(UpCase):
         self.save("muster.yaml", rule % "old")
         up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
         reload(rule % "new")
-        self.says(up, "was reloaded, rules=1")
+        self.wait_printed(up, "was reloaded, rules=1")
         self.send(args={"error": "boom"}, max_attempts=1)
         _, _, body = wait_for(lambda: self.got, up.log)[0]
         self.assertEqual(json.loads(body)["data"]["rule"], "new")

@@ -10,7 +10,7 @@ import sys
 import unittest
 
 from lib.main import main
-from lib.pages import Reader, agrees
+from lib.pages import Reader, matches_page
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 PAGES = ("docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security.md",
@@ -33,7 +33,7 @@ def follow(page):
 def write(page):
     text = (TOP / page).read_text(encoding="utf-8")
     for command, expected, output in follow(page):
-        if not agrees(expected, output):
+        if not matches_page(expected, output):
             text = text.replace(f"$ {command}\n{expected}", f"$ {command}\n{output}", 1)
     (TOP / page).write_text(text, encoding="utf-8")
 
@@ -45,7 +45,7 @@ class Pages(unittest.TestCase):
             with self.subTest(page):
                 for command, expected, output in follow(page):
                     count += 1
-                    if not agrees(expected, output):
+                    if not matches_page(expected, output):
                         self.assertEqual(output, expected, f"{page}: {command}")
                 self.assertGreaterEqual(count, 1, page)
 

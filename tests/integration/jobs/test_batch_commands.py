@@ -7,7 +7,7 @@ from lib.cluster import Case
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import bin_folder, wait_for
-from lib.terminal import seen
+from lib.terminal import run_in_terminal
 
 KINDS = {"user.import": 'read -r user; [ "$user" != 2 ] || [ -e "$GATES/fixed" ] || exit 65; '
                         'echo "$user"',
@@ -80,7 +80,7 @@ class Commands(Case):
         self.muster("cancel", "--batch=order-17/*")
         self.assertIn("was cancelled", self.muster("wait", "--batch=order-17/ship", status=1).err)
         self.assertEqual([job["id"] for job in self.json("list", "--state=ready")], [other])
-        _, lines = seen(self.cluster, 100, "batch", "list", "order-17/")
+        _, lines = run_in_terminal(self.cluster, 100, "batch", "list", "order-17/")
         self.assertEqual([line.split()[:7] for line in lines[1:]],
                          [[f"order-17/{step}", "failed", "1", "0", "0", "0", "1"]
                           for step in ("pay", "ship")])

@@ -9,7 +9,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import bin_folder, marked, wait_for
-from lib.terminal import seen
+from lib.terminal import run_in_terminal
 
 WORK = {"work": 'exec sh "$HANDLERS/work.sh"', "gate": 'exec sh "$HANDLERS/gate.sh" gate',
         "bad": 'exec sh "$HANDLERS/exit.sh" 65'}
@@ -502,8 +502,8 @@ class Terminal(Case):
         self.assertIn("\ttab", self.muster("show", job).out)
 
     def test_notes_quote_no_control_characters(self):
-        shown, _ = seen(self.cluster, 80, "keygen", "eve", "--out", "\x1b[31meve",
-                        stderr=subprocess.STDOUT)
+        shown, _ = run_in_terminal(self.cluster, 80, "keygen", "eve", "--out", "\x1b[31meve",
+                                   stderr=subprocess.STDOUT)
         self.assertIn("the secret key is in ?[31meve", shown)
 
 

@@ -5,7 +5,7 @@ import signal
 from lib.cluster import ANYWHERE, READY, Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.terminal import seen
+from lib.terminal import run_in_terminal
 from lib.up import ANY_PORT, APP, COMMAND, UpCase
 
 GATED = {"k": 'exec sh "$HANDLERS/gate.sh" gate'}
@@ -73,8 +73,9 @@ class Commands(Case):
                              (["--after", "a b", "--limit=1"], ["z"])):
             self.assertEqual([one["group_key"] for one in self.json("groups", "default", *words)],
                              names)
-        self.assertLessEqual(max(map(len, seen(self.cluster, 80, "groups", "default")[1])), 80)
-        listed = seen(self.cluster, 100, "list")[1]
+        self.assertLessEqual(max(map(len, run_in_terminal(self.cluster, 80, "groups",
+                                                          "default")[1])), 80)
+        listed = run_in_terminal(self.cluster, 100, "list")[1]
         self.assertRegex(listed[0], "GROUP +STATE +WAITS")
         self.assertLessEqual(max(map(len, listed)), 100)
         self.assertRegex(self.muster("show", jobs["a b"][1]).out,
@@ -199,20 +200,20 @@ class File(UpCase):
                                                  ("q", True): (None, "5/1s", None)})
         self.save("muster.yaml", "limits: {queues: {q: {rate: 1/1h}}}\n")
         up.signal(signal.SIGHUP)
-        self.reaches(job, "completed")
+        self.wait_job_state(job, "completed")
         wait_for(lambda: self.current_limits() == {("q", False): (None, "1/1h", None)},
                  self.current_limits)
-        self.says(up, "removed the limit of kind work, which is not in the file")
+        self.wait_printed(up, "removed the limit of kind work, which is not in the file")
 
     def test_dev_waits_for_a_correction_and_follows_the_file(self):
         self.save("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
         dev = self.launch("dev", *ANY_PORT)
-        self.says(dev, "muster.yaml:1:24: burst needs a rate")
+        self.wait_printed(dev, "muster.yaml:1:24: burst needs a rate")
         self.save("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
         self.ready(dev)
         self.assertEqual(self.current_limits(), {("work", False): (5, None, None)})
         self.save("muster.yaml", "")
-        self.says(dev, "the limits still apply; to remove them, write `limits: {}`")
+        self.wait_printed(dev, "the limits still apply; to remove them, write `limits: {}`")
         self.save("muster.yaml", "limits: {}\n")
         wait_for(lambda: not self.current_limits(), self.current_limits)
 

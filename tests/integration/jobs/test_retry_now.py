@@ -4,7 +4,7 @@ from lib.cluster import Case
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.terminal import seen
+from lib.terminal import run_in_terminal
 
 BAD = {"bad": "echo oh >&2; exit 3", "hold": 'exec sh "$HANDLERS/gate.sh" gate'}
 
@@ -96,11 +96,11 @@ class Retry(Orders):
         each job."""
         self.make_parked_job()
         waits = self.make_failed_job()
-        self.assertEqual(seen(self.cluster, 80, "retry", "--all")[1], ["retried 2 jobs"])
+        self.assertEqual(run_in_terminal(self.cluster, 80, "retry", "--all")[1], ["retried 2 jobs"])
         self.wait_for_attempts(waits, 2, failures=2)
         self.make_parked_job()
         wait_for(lambda: len(self.json("parked", "list")) == 2, "both are parked again")
-        self.assertEqual(seen(self.cluster, 80, "parked", "delete", "--all")[1],
+        self.assertEqual(run_in_terminal(self.cluster, 80, "parked", "delete", "--all")[1],
                          ["deleted 2 jobs"])
 
     def test_by_words(self):

@@ -27,12 +27,12 @@ class AddedUp(ShardsCase):
         self.submit("k", "--queue=a", "--delay=1h", *self.at(2))
         self.muster(*self.at(1), "pause", "default")
         self.assertEqual(sorted((row["QUEUE"], row["PAUSED"], row["READY"], row["SCHEDULED"])
-                                for row in parse_table(self.whole("queues").out)),
+                                for row in parse_table(self.ask_all_shards("queues").out)),
                          [("a", "no", "0", "1"), ("default", "partly", "6", "0")])
-        self.assertEqual([row["ready"] for row in self.whole("--json", "queues").json()
+        self.assertEqual([row["ready"] for row in self.ask_all_shards("--json", "queues").json()
                           if row["queue"] == "default"], [1, 2, 3])
         self.muster(*self.at(), "pause", "default")
-        self.assertRegex(self.whole("queues").out, r"default +yes +6 ")
+        self.assertRegex(self.ask_all_shards("queues").out, r"default +yes +6 ")
 
     def test_workers(self):
         """Two workers with the same name are shown as two."""
@@ -41,20 +41,21 @@ class AddedUp(ShardsCase):
                                                  name="w", slots=6,
                                                  kinds={"k": 'exec sh "$HANDLERS/gate.sh" gate'})
             self.cluster.start("worker", worker)
-        wait_for(lambda: len(self.whole("--json", "workers").json()) == 6, "a row for each broker")
+        wait_for(lambda: len(self.ask_all_shards("--json", "workers").json()) == 6,
+                 "a row for each broker")
         jobs = [self.submit("k", *self.at(shard)) for shard in range(3)]
         for job in jobs:
             wait_for(lambda: self.json(*self.at(), "show", job)["state"] == "running", "it runs")
-        shown = self.whole("workers").out
+        shown = self.ask_all_shards("workers").out
         self.assertEqual([(row["WORKER"], row["SLOTS"], row["KINDS"])
                           for row in parse_table(shown)],
                          [("w", "6", "k")] * 2)
         self.assertEqual(sum(int(row["BUSY"]) for row in parse_table(shown)), 3)
         self.assertEqual(sorted(re.findall("|".join(jobs), shown)), sorted(jobs))
         self.muster(*self.at(1), "workers", "drain", "w")
-        wait_for(lambda: [row["STATE"] for row in parse_table(self.whole("workers").out)]
+        wait_for(lambda: [row["STATE"] for row in parse_table(self.ask_all_shards("workers").out)]
                  == ["draining"] * 2, "the worst state")
-        drained = self.whole("workers", "drain", "w").out
+        drained = self.ask_all_shards("workers", "drain", "w").out
         self.assertEqual(len(drained.splitlines()), 2)
         self.assertEqual(sum(map(int, re.findall(r"draining: (\d)", drained))), 3)
 
@@ -63,16 +64,16 @@ class AddedUp(ShardsCase):
         self.assertNotIn("BROKERS", told.out)  # All brokers agree, so one row stands for them all.
         self.muster(*self.at(1), "limit", "set", "--kind=k", "--concurrency=7")
         self.assertEqual([(row["CONCURRENCY"], row["BROKERS"])
-                          for row in parse_table(self.whole("limit", "list").out)],
+                          for row in parse_table(self.ask_all_shards("limit", "list").out)],
                          [("5", "2"), ("7", "1")])
-        self.assertEqual(len(self.whole("--json", "limit", "list").json()), 3)
+        self.assertEqual(len(self.ask_all_shards("--json", "limit", "list").json()), 3)
         self.assertNotIn("BROKERS", self.muster("limit", "list").out)
 
     def test_a_hold_at_one_broker_shows(self):
         self.muster(*self.at(), "limit", "set", "--kind=k", "--concurrency=5")
         for shard in range(3):
             self.muster(*self.at(shard), "limit", "set", "--kind=k", "--hold=1h")
-            self.assertIn("HOLD", self.whole("limit", "list").out, f"at shard {shard}")
+            self.assertIn("HOLD", self.ask_all_shards("limit", "list").out, f"at shard {shard}")
             self.muster(*self.at(shard), "limit", "set", "--kind=k", "--hold=0s")
 
     def test_a_kind_that_cannot_start_has_one_row(self):
@@ -81,9 +82,10 @@ class AddedUp(ShardsCase):
         self.cluster.start("worker", worker)
         for shard in range(3):
             self.submit("k", *self.at(shard))
-        wait_for(lambda: sum(len(row["failing"]) for row in self.whole("--json", "workers").json())
+        wait_for(lambda: sum(len(row["failing"])
+                             for row in self.ask_all_shards("--json", "workers").json())
                  == 3, "each broker knows")
-        self.assertEqual(self.whole("workers").out.count("not_executable"), 1)
+        self.assertEqual(self.ask_all_shards("workers").out.count("not_executable"), 1)
 
     def test_health_is_that_of_the_worst(self):
         self.assertEqual(self.muster(*self.at(), "health").out, "healthy\n")

@@ -6,7 +6,7 @@ import msgpack
 from lib import wire
 from lib.cluster import Case
 from lib.main import main
-from lib.terminal import seen
+from lib.terminal import run_in_terminal
 
 RUN, SLEEP, WAIT, CALL = range(4)
 OPEN, DONE, FAILED = range(3)
@@ -85,7 +85,7 @@ class Signal(Case):
                      r"approved +wait +open +\S+Z +- +-  until \S+Z"):
             self.assertRegex(shown, re.compile(f"^{line}$", re.M))
         for width in 80, 120:
-            lines = seen(self.cluster, width, "show", self.job)[1]
+            lines = run_in_terminal(self.cluster, width, "show", self.job)[1]
             first = next(at for at, line in enumerate(lines) if line.startswith("STEP"))
             self.assertEqual(max(map(len, lines[first:first + 7])), width, lines)
 

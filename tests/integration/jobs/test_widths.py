@@ -2,7 +2,7 @@
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.terminal import seen
+from lib.terminal import run_in_terminal
 
 TELLS = ('while [ ! -e "$GATES/end" ]; do echo "progress 420/1000 reading the märz.csv of the '
          'warehouse in Rotterdam, sheet four of seven, for the second time" >&3; sleep 0.2; done')
@@ -27,7 +27,7 @@ class Widths(Case):
     def test_workers(self):
         titles = {}
         for width in (80, 120, 400):
-            lines = seen(self.cluster, width, "workers")[1]
+            lines = run_in_terminal(self.cluster, width, "workers")[1]
             self.assertLessEqual(max(map(len, lines)), width, "\n".join(lines))
             titles[width] = lines[0].split()
             [told] = [line for line in lines if line.startswith(self.jobs[0])]
@@ -43,13 +43,13 @@ class Widths(Case):
         endpoint = self.cluster.endpoints["frontend"]
         pair = ",".join([endpoint] + [endpoint.removeprefix("tcp://")] * 2)
         for width in (80, 100):
-            lines = seen(self.cluster, width, "--broker", pair, "brokers")[1]
+            lines = run_in_terminal(self.cluster, width, "--broker", pair, "brokers")[1]
             self.assertLessEqual(max(map(len, lines)), width, "\n".join(lines))
             self.assertEqual(lines[0].split()[-2:], ["VERSION", "COMMIT"])
 
     def test_progress(self):
         for width in (80, 120):
-            lines = seen(self.cluster, width, "monitor", "progress", "--count=5")[1][-5:]
+            lines = run_in_terminal(self.cluster, width, "monitor", "progress", "--count=5")[1][-5:]
             self.assertLessEqual(max(map(len, lines)), width, "\n".join(lines))
             for line in lines:
                 self.assertRegex(line, r"^[\d:.]{12} \w{13} \[[#.]{20}\] 42 %  420/1000  reading")

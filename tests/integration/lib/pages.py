@@ -68,7 +68,7 @@ def pattern(expected):
     return "".join(parts) + re.escape(expected[end:])
 
 
-def agrees(expected, output):
+def matches_page(expected, output):
     """Returns whether the output matches what the page shows. A line `...` matches any number of
     lines."""
     lines = [r"(.*\n)*?" if line == "..." else pattern(line.rstrip()) + r"\s*\n"
@@ -140,7 +140,7 @@ class Reader:
         self.cluster.programs.append(program)
         if command.startswith("muster dev"):  # Other lines may surround the ready line.
             program.wait_ready("muster dev: ready")
-        wait_for(lambda: not program.alive() or (agrees(expected, program.out()) if expected
+        wait_for(lambda: not program.alive() or (matches_page(expected, program.out()) if expected
                                                  else program.out()),
                  lambda: f"{command}: {program.out()}\n{program.tail()}")
         return program.out() if expected else ""

@@ -51,7 +51,7 @@ class ShardsCase(WebCase):
         """Returns the flag that makes `muster` connect to these shards, or to all."""
         return "--broker", self.listed(*shards)
 
-    def whole(self, *words, **more):
+    def ask_all_shards(self, *words, **more):
         """Runs `muster` on all shards, and repeats it while its result lacks a broker that did not
         answer in the first second."""
         def asked():

@@ -8,7 +8,7 @@ import subprocess
 import termios
 
 
-def seen(cluster, width, *words, stderr=subprocess.DEVNULL):
+def run_in_terminal(cluster, width, *words, stderr=subprocess.DEVNULL):
     """Runs a `muster` command that must succeed. Returns its raw output, and its lines without
     colors."""
     parent, child = pty.openpty()

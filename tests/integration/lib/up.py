@@ -77,7 +77,7 @@ class UpCase(Case):
     def send(self, kind="work", args=None, **options):
         return self.http("jobs", {"kind": kind, "args": args or {}, **options})["id"]
 
-    def reaches(self, job, state):
+    def wait_job_state(self, job, state):
         """Waits until the job is in this state, and returns the job."""
         def look():
             found = self.http(f"jobs/{job}")
@@ -85,9 +85,9 @@ class UpCase(Case):
         return wait_for(look, lambda: f"{state}: {self.http(f'jobs/{job}')}")
 
     def result(self, *job, **options):
-        return self.reaches(self.send(*job, **options), "completed")["result"]
+        return self.wait_job_state(self.send(*job, **options), "completed")["result"]
 
-    def says(self, program, pattern, count=1):
+    def wait_printed(self, program, pattern, count=1):
         """Waits until the program has printed `pattern` `count` times, on stdout or stderr."""
         wait_for(lambda: len(re.findall(pattern, program.out() + program.log(), re.M)) >= count,
                  lambda: f"{pattern}\n{program.out()}{program.log()}")

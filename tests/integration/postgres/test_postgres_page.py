@@ -8,7 +8,7 @@ import subprocess
 from test_pair import PairCase
 
 from lib.main import main
-from lib.pages import COMMAND, agrees
+from lib.pages import COMMAND, matches_page
 from lib.programs import bin_folder, wait_for
 
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
@@ -33,7 +33,7 @@ class Page(PairCase):
         for command, expected in COMMAND.findall(block):
             done = subprocess.run(command, shell=True, check=True, text=True, timeout=60,
                                   stdout=subprocess.PIPE, env=environment)
-            self.assertTrue(agrees(expected, done.stdout), done.stdout)
+            self.assertTrue(matches_page(expected, done.stdout), done.stdout)
 
     def test_sql(self):
         """The test server already has a role called muster, so the page's role is renamed."""

@@ -97,7 +97,7 @@ class Npm(Installed):
         self.serve("node_modules/.bin/muster", "dev", "jobs.ts")
         self.assertEqual(self.sh("node --import tsx submit.mts"), "Hello, Ada\n")
         endless = self.send("slow", run_timeout="200ms", max_attempts=1)
-        self.assertIn("timeout", json.dumps(self.reaches(endless, "parked")["error"]))
+        self.assertIn("timeout", json.dumps(self.wait_job_state(endless, "parked")["error"]))
         self.assertEqual(self.result("word"), "old")
         self.save("jobs.ts", self.jobs.replace('"old"', '"new"'))
         wait_for(lambda: self.result("word") == "new", "the new code runs")
@@ -112,7 +112,7 @@ class Npm(Installed):
         self.assertNothingRuns()
         self.serve(*command)
         self.http(f"jobs/{job}/run-now", {})
-        self.assertEqual(self.reaches(job, "completed")["result"], "old")
+        self.assertEqual(self.wait_job_state(job, "completed")["result"], "old")
 
     def test_each_system_gets_its_programs(self):
         for options, programs in [("--os=linux --cpu=arm64 --libc=glibc", ["aarch64 static"]),

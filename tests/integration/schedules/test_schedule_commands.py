@@ -13,7 +13,7 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
 from lib.schedule_broker import FIRED
-from lib.terminal import seen
+from lib.terminal import run_in_terminal
 
 UTC = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ"
 SEE = "echo \"[\\\"$MUSTER_SCHEDULE\\\",\\\"$MUSTER_NOMINAL_TIME\\\"]\""
@@ -222,7 +222,8 @@ class Told(Schedules):
                          rf"(?m)^tick +every 1s +{UTC} +{UTC} +skipped +work +default +cli$")
         self.muster("pause", "default")
         self.assertIn(f"last run of tick waits in a paused queue: muster show {last['job']}",
-                      seen(self.cluster, 100, "schedule", "list", stderr=subprocess.STDOUT)[0])
+                      run_in_terminal(self.cluster, 100, "schedule", "list",
+                                      stderr=subprocess.STDOUT)[0])
         self.muster("resume", "default")
         self.assertRegex(self.muster("schedule", "show", "tick").out,
                          rf"(?m)^last +\S+ skipped \(overlap\) job {last['job']}$")
@@ -462,7 +463,7 @@ class Terminal(Schedules):
         self.put("cleanup", "--paused")
         titles = {}
         for width in (80, 100, 120, 200):
-            coloured, lines = seen(self.cluster, width, "schedule", "list")
+            coloured, lines = run_in_terminal(self.cluster, width, "schedule", "list")
             self.assertLessEqual(max(map(len, lines)), width)
             self.assertIn("\x1b[33mpaused\x1b[0m", coloured)
             titles[width] = lines[0].split()
@@ -471,25 +472,27 @@ class Terminal(Schedules):
         self.assertEqual(titles[100], ["NAME", "SCHEDULE", "NEXT", "LAST", "VERDICT", "KIND"])
         self.assertEqual(titles[200][-2:], ["QUEUE", "SOURCE"])
         self.put("a" * 60 + "-z", "--cron", "1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17 1-9 * * *")
-        lines = seen(self.cluster, 80, "schedule", "list")[1]
+        lines = run_in_terminal(self.cluster, 80, "schedule", "list")[1]
         self.assertLessEqual(max(map(len, lines)), 80)
         self.assertRegex("\n".join(lines), r"(?m)^a+…a+-z  1,2,3,.*….* \* \* ")
-        lines = seen(self.cluster, 80, "schedule", "next", "30 2 * * *", "--timezone",
-                     "Europe/Berlin", "--from", "2026-03-28T00:00:00Z")[1]
+        lines = run_in_terminal(self.cluster, 80, "schedule", "next", "30 2 * * *", "--timezone",
+                                "Europe/Berlin", "--from", "2026-03-28T00:00:00Z")[1]
         self.assertLessEqual(max(map(len, lines)), 80)
         self.assertTrue(lines[2].endswith("  after gap"))
         path = self.cluster.folder / "long.yaml"
         path.write_text(f"schedules: {{{'b' * 60}: {{cron: '30 2 * * *', kind: k, timezone: "
                         "Europe/Berlin}}\n")
-        lines = seen(self.cluster, 80, "schedule", "check", str(path), "--count", "2", "--from",
-                     "2026-10-24T00:00:00Z")[1]
+        lines = run_in_terminal(self.cluster, 80, "schedule", "check", str(path), "--count", "2",
+                                "--from",
+                                "2026-10-24T00:00:00Z")[1]
         self.assertLessEqual(max(map(len, lines)), 80)
         self.assertTrue(lines[2].endswith("  repeats"), lines)
         self.muster("schedule", "trigger", "cleanup")
-        coloured, lines = seen(self.cluster, 80, "schedule", "history", "cleanup")
+        coloured, lines = run_in_terminal(self.cluster, 80, "schedule", "history", "cleanup")
         self.assertLessEqual(max(map(len, lines)), 80)
         self.assertIn("\x1b[31mno_worker\x1b[0m", coloured)
-        self.assertNotIn("\x1b[", seen(self.cluster, 80, "--no-color", "schedule", "list")[0])
+        self.assertNotIn("\x1b[",
+                         run_in_terminal(self.cluster, 80, "--no-color", "schedule", "list")[0])
 
 
 if __name__ == "__main__":

@@ -219,7 +219,7 @@ class Dev(UpCase):
         self.save("app.py", APP)
         dev = self.start("dev", *ANY_PORT, *COMMAND)
         job = self.send()
-        self.says(dev, rf" waiting +work: .*approved.*/job\?id={job}$")
+        self.wait_printed(dev, rf" waiting +work: .*approved.*/job\?id={job}$")
 
 
 if __name__ == "__main__":

@@ -41,21 +41,22 @@ class Dev(UpCase):
         dev = self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual((self.folder / ".muster/.gitignore").read_text(), "*\n")
         job = self.send()
-        self.says(dev, "^tries$", 3)
+        self.wait_printed(dev, "^tries$", 3)
         self.assertEqual(dev.log().count("SyntaxError"), 1)
-        self.says(dev, r":\d\d your code did not start; jobs wait")
+        self.wait_printed(dev, r":\d\d your code did not start; jobs wait")
         self.save("app.py", APP % 1)
-        done = self.reaches(job, "completed")
+        done = self.wait_job_state(job, "completed")
         self.assertEqual((len(done["attempts"]), done["args"]), (1, {}))
         link = re.escape(f"{self.url}/job?id=")
-        self.says(dev, rf"^\d\d:\d\d:\d\d completed work( in \S+)?  {link}{job}$")
+        self.wait_printed(dev, rf"^\d\d:\d\d:\d\d completed work( in \S+)?  {link}{job}$")
 
         job = self.send(args={"error": "no \x1b[2Jluck"}, max_attempts=2, backoff="fixed:10ms")
-        self.says(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")
+        self.wait_printed(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")
         self.assertRegex(dev.out(), r" failed +work, attempt 1.*luck")
         self.assertEqual((dev.out() + dev.log()).count("luck"), 2)
         job = self.send(args={"snooze": "first\nretry: \x1b[2JTimeout\n"})
-        self.says(dev, rf" snoozed +work, attempt 1.*: retry: .{{0,5}}Timeout  {link}{job}$")
+        self.wait_printed(dev,
+                          rf" snoozed +work, attempt 1.*: retry: .{{0,5}}Timeout  {link}{job}$")
         self.assertNotIn("\x1b", dev.out())
 
         for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes",
@@ -64,13 +65,13 @@ class Dev(UpCase):
         self.save("app.py", APP % 2)
         self.assert_within_a_second(lambda: self.result() == [2], "new code")
         self.save("src/new/deep.py", "")
-        self.says(dev, "application 2 starts", 2)
+        self.wait_printed(dev, "application 2 starts", 2)
         (self.folder / "src/new/deep.py").write_text("# in place")
-        self.says(dev, "application 2 starts", 3)
+        self.wait_printed(dev, "application 2 starts", 3)
         errors = dev.log().count("SyntaxError")
         self.save("app.py", "nor is this, either:")
-        self.says(dev, "SyntaxError", errors + 1)
-        self.says(dev, r":\d\d your new code did not start; the previous version runs")
+        self.wait_printed(dev, "SyntaxError", errors + 1)
+        self.wait_printed(dev, r":\d\d your new code did not start; the previous version runs")
         self.assertEqual(self.result(), [2])
         self.assertEqual(re.findall(r"(\S+) changed; reloading", dev.log()),
                          ["app.py", "app.py", "src/new/deep.py", "src/new/deep.py", "app.py"])
@@ -79,7 +80,8 @@ class Dev(UpCase):
         wait_for((self.folder / "gate.reached").exists, "its start")
         began = quiet_time()
         dev.signal(signal.SIGINT)
-        self.says(dev, "1 running job was stopped")  # The rest of the shutdown waits for the disk.
+        # The rest of the shutdown waits for the disk.
+        self.wait_printed(dev, "1 running job was stopped")
         self.assertLess(quiet_time() - began, 2.5)
         self.assertEqual(dev.wait(), 0)
         self.assertNothingRuns()
@@ -88,7 +90,7 @@ class Dev(UpCase):
         self.save("app.py", APP % 3)
         self.save("gate", "")
         self.start("dev", *ANY_PORT, *COMMAND)
-        self.assertEqual(self.reaches(job, "completed")["failures"], 0)
+        self.assertEqual(self.wait_job_state(job, "completed")["failures"], 0)
 
     def test_files_that_the_application_has_loaded(self):
         self.save("app/app.py", LISTS_ITS_FILES + APP % 1)
@@ -96,17 +98,17 @@ class Dev(UpCase):
         self.save("common/dist/lib.txt", "1")
         dev = self.start("dev", *ANY_PORT, *COMMAND, cwd=self.folder / "app")
 
-        self.says(dev, "application 1 starts")
+        self.wait_printed(dev, "application 1 starts")
         # This may happen before `muster dev` has read the list of files.
         self.save("app/texts.json", "2")
-        self.says(dev, "texts.json changed; reloading")
-        self.says(dev, "application 1 starts", 2)
+        self.wait_printed(dev, "texts.json changed; reloading")
+        self.wait_printed(dev, "application 1 starts", 2)
         self.save("common/dist/lib.txt", "2")
-        self.says(dev, "lib.txt changed; reloading")
+        self.wait_printed(dev, "lib.txt changed; reloading")
         shutil.rmtree(self.folder / "common/dist")
-        self.says(dev, "lib.txt changed; reloading", 2)
+        self.wait_printed(dev, "lib.txt changed; reloading", 2)
         self.save("common/dist/lib.txt", "3")
-        self.says(dev, "lib.txt changed; reloading", 3)
+        self.wait_printed(dev, "lib.txt changed; reloading", 3)
         # One reload is allowed, because the file may at first have the same timestamp as the list.
         self.assertLessEqual(dev.log().count("generated.json"), 1)
 
@@ -117,32 +119,33 @@ class Dev(UpCase):
         self.send()
         stray = self.send("stray")
         self.send("stray")
-        self.says(dev, r" skipped +schedule tick: .* earlier job \(wrok\) .*cancel")
+        self.wait_printed(dev, r" skipped +schedule tick: .* earlier job \(wrok\) .*cancel")
         wait_for(lambda: self.http("stats")["schedule_skipped"] >= 2, "time for two looks")
         self.assertNotIn(" waiting ", dev.out())
 
         self.save("app.py", APP % 1)
-        self.says(dev, rf" waiting +stray: no worker runs this kind .*the queue.*id={stray}$")
-        self.says(dev, r" waiting +wrok: .*id=\w+$")
+        self.wait_printed(dev,
+                          rf" waiting +stray: no worker runs this kind .*the queue.*id={stray}$")
+        self.wait_printed(dev, r" waiting +wrok: .*id=\w+$")
         skipped, blocker = re.findall(r"wrok.*id=(\w+)$", dev.out(), re.M)
         self.assertEqual(skipped, blocker)
         self.save("muster.yaml", "schedules:\n  tick: {every: 1s, kind: work}\n")
-        self.says(dev, "1 new or changed", 2)
+        self.wait_printed(dev, "1 new or changed", 2)
         self.http(f"jobs/{blocker}/cancel", {})
         self.save("app.py", "nor is this, either:")
-        self.says(dev, "your new code did not start")
+        self.wait_printed(dev, "your new code did not start")
         self.send("unfinished")
-        self.says(dev, " completed work", dev.out().count(" completed work") + 3)
+        self.wait_printed(dev, " completed work", dev.out().count(" completed work") + 3)
         self.assertEqual(dev.out().count(" waiting "), 2)
         self.save("app.py", APP % 2)
-        self.says(dev, " waiting +unfinished")
+        self.wait_printed(dev, " waiting +unfinished")
 
     def test_muster_yaml(self):
         self.save("muster.yaml", "worker: [")
         dev = self.launch("dev", *ANY_PORT)
-        self.says(dev, r"muster.yaml:\d:\d: (.|\n)*waiting for muster.yaml")
+        self.wait_printed(dev, r"muster.yaml:\d:\d: (.|\n)*waiting for muster.yaml")
         self.save("muster.yaml", f"broker: {{store: 'postgresql:///jobs?host={self.folder}'}}")
-        self.says(dev, "dev does not use the `store`")
+        self.wait_printed(dev, "dev does not use the `store`")
         (self.folder / "muster.yaml").unlink()
         self.ready(dev)
         for name in "aba":
@@ -151,10 +154,10 @@ class Dev(UpCase):
                                         f"schedule {name}")
 
         self.save("muster.yaml", SCHEDULE % "c" + "worker: {\n")
-        self.says(dev, "muster.yaml:4:1: ")
+        self.wait_printed(dev, "muster.yaml:4:1: ")
         self.assertEqual(self.schedule_names(), ["a"])
         self.save("muster.yaml", "worker:\n  exec: {work: echo 1}\n  slots: many\n")
-        self.says(dev, "muster.yaml:3:10: ")
+        self.wait_printed(dev, "muster.yaml:3:10: ")
         self.save("muster.yaml", "worker: {exec: {work: echo 1}}\ndefaults:\n  kinds:\n"
                                  "    work: {priority: 1, max_attempts: 3}\n"
                                  "    other: {priority: 2}\n")
@@ -174,13 +177,13 @@ class Dev(UpCase):
         self.assertEqual(dev.log().count("muster.yaml:4:1: "), 1)
 
         self.save("muster.yaml", "worker: {\n")
-        self.says(dev, "muster.yaml:2:1: ")
+        self.wait_printed(dev, "muster.yaml:2:1: ")
         os.kill(self.part(dev, " scheduler"), signal.SIGKILL)
-        self.says(dev, "starts again in 1s600ms")
+        self.wait_printed(dev, "starts again in 1s600ms")
         self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
                   + SCHEDULE % "a")
         self.assert_within_a_second(lambda: self.schedule_names() == ["a"], "the corrected file")
-        self.says(dev, "the defaults still apply")
+        self.wait_printed(dev, "the defaults still apply")
         self.assertEqual(dev.stop(), 0)
 
     def test_beyond_the_limit_of_inotify(self):
@@ -189,14 +192,14 @@ class Dev(UpCase):
         self.save("src/work.sh", "echo 1")
         self.save("app.py", APP % 1)
         dev = self.start("dev", *ANY_PORT, *COMMAND, before=FEW_WATCHES)
-        self.says(dev, "the limit of inotify is reached")
+        self.wait_printed(dev, "the limit of inotify is reached")
         self.save("src/work.sh", "echo 2")
         self.assert_within_a_second(lambda: "src/work.sh changed" in dev.log(), "the change")
 
     def test_in_a_container_everything_needs_the_token(self):
         words = ("dev", "--listen", "0.0.0.0:0", "--app-listen", "127.0.0.1:0")
         dev = self.start(*words)
-        self.says(dev, "MUSTER_CHANNEL_TOKEN=")
+        self.wait_printed(dev, "MUSTER_CHANNEL_TOKEN=")
         told = dict(re.findall(r"^  (MUSTER_\w+)=(.*)$", dev.out(), re.M))
         with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
             self.send()
@@ -209,7 +212,7 @@ class Dev(UpCase):
             with channel.makefile() as lines:
                 self.assertEqual(json.loads(lines.readline())["id"], job["id"])
         self.assertEqual(dev.stop(), 0)
-        self.says(self.start(*words), f"MUSTER_TOKEN={told['MUSTER_TOKEN']}")
+        self.wait_printed(self.start(*words), f"MUSTER_TOKEN={told['MUSTER_TOKEN']}")
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ import msgpack
 from lib import wire
 from lib.cluster import Case
 from lib.main import main
-from lib.pages import agrees
+from lib.pages import matches_page
 from lib.programs import bin_folder, wait_for
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
@@ -510,9 +510,11 @@ class Examples(Case):
         # tee passes a line on before it writes it to its file.
         wait_for(lambda: self.read("read") and '"ok"' in self.read("written"), "both lines")
         read, written = self.example("job").split("\n\n")
-        self.assertTrue(agrees(re.sub("\n *", "", read), self.read("read")), self.read("read"))
+        self.assertTrue(matches_page(re.sub("\n *", "", read), self.read("read")),
+                        self.read("read"))
         answer = json.loads(self.read("written").splitlines()[-1])
-        self.assertTrue(agrees(written, json.dumps(answer, separators=(",", ":")) + "\n"), answer)
+        self.assertTrue(matches_page(written, json.dumps(answer, separators=(",", ":")) + "\n"),
+                        answer)
 
     def test_reports_of_processes_that_stay(self):
         lines = re.sub('"id":"[^"]*"', '"id":"%s"', self.example("reports"))

@@ -47,7 +47,7 @@ class Up(UpCase):
         # would give it back.
         wait_for((self.folder / "gate.reached").exists, "its start")
         up.signal(signal.SIGTERM)
-        self.says(up, "waiting up to 25s")
+        self.wait_printed(up, "waiting up to 25s")
         self.save("gate", "")
         self.assertEqual(up.wait(), 0)
         self.assertNothingRuns()
@@ -67,11 +67,11 @@ class Up(UpCase):
         # In this order, the worker cannot mistake this signal and the one from `muster up` for a
         # single signal.
         os.kill(worker, signal.SIGTERM)
-        self.says(up, "waiting up to 25s")
+        self.wait_printed(up, "waiting up to 25s")
         for pid in up.tree():
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, 0 if pid == worker else signal.SIGTERM)
-        self.says(up, " stopping signal=15")
+        self.wait_printed(up, " stopping signal=15")
         self.save("gate", "")
         self.assertEqual(up.wait(), 0)
         self.assertNotIn("starts again", up.log())
@@ -83,17 +83,17 @@ class Up(UpCase):
         self.save("app.py", APP % 1)
         up = self.start("up", *ANY_PORT, *COMMAND)
         self.send("wrok")
-        self.says(up, "warn +jobs wait: wrok: no worker runs this kind in queue default;")
+        self.wait_printed(up, "warn +jobs wait: wrok: no worker runs this kind in queue default;")
         self.send("wrok")
         self.send(queue="mial")
-        self.says(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
+        self.wait_printed(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
         self.http(f"workers/{self.http('workers')[0]['name']}/drain", {})
         self.send()  # This is a kind that the worker handles.
         self.send("last")
-        self.says(up, "jobs wait: last")
+        self.wait_printed(up, "jobs wait: last")
         self.assertEqual(up.log().count("jobs wait"), 3)
         self.assertEqual(up.stop(), 0)
-        self.says(self.start("up", *ANY_PORT), "jobs wait: wrok")
+        self.wait_printed(self.start("up", *ANY_PORT), "jobs wait: wrok")
 
     def test_jobs_that_name_no_queue(self):
         self.save("app.py", APP.replace('["default"]', '["mail"]') % 1)
@@ -105,8 +105,8 @@ class Up(UpCase):
                          (["mail", "default"], 5, {"mail": 1}))
         self.assertEqual(up.stop(), 0)
         up = self.start("up", *ANY_PORT, "--queue", "mail", "--queue", "bulk", *COMMAND)
-        self.says(up, 'warn +no worker handles this kind .* kind=work queue=default '
-                      'served_in="mail, bulk"')
+        self.wait_printed(up, 'warn +no worker handles this kind .* kind=work queue=default '
+                              'served_in="mail, bulk"')
         self.assertRegex(self.http(f"jobs/{self.send()}")["waits"]["text"], "served in mail, bulk$")
 
     def test_each_section_applies_and_nothing_survives_kill_9(self):
@@ -114,7 +114,7 @@ class Up(UpCase):
         self.save("report.sh", "#!/bin/sh\nsetsid sleep 1000 & touch begun; sleep 1000\n")
         (self.folder / "report.sh").chmod(0o755)
         up = self.start("up", *ANY_PORT)
-        job = self.reaches(self.send("report.daily", {"password": "secret"}), "running")
+        job = self.wait_job_state(self.send("report.daily", {"password": "secret"}), "running")
         self.assertEqual(job["max_attempts"], 5)
         self.assertNotEqual(job["args"]["password"], "secret")
         self.assertEqual(self.http("schedules/daily-report")["source"], "muster.yaml")
@@ -173,7 +173,8 @@ class Up(UpCase):
         self.assertEqual(dev.wait(), 2)
         self.assertIn("running a file of jobs comes with the libraries", dev.log())
         self.save("muster.yaml", "worker: {command: ./work}")
-        self.says(self.start("up", *ANY_PORT), "no worker runs: `worker` in muster.yaml has no")
+        self.wait_printed(self.start("up", *ANY_PORT),
+                          "no worker runs: `worker` in muster.yaml has no")
 
     def test_the_broker_is_closed_to_other_hosts(self):
         self.save("open.yaml", "broker: {frontend: 'tcp://0.0.0.0:*'}")
@@ -243,7 +244,7 @@ defaults: {{}}
         self.assertEqual(self.url, "http://127.0.0.1:7680")
         submit = self.cluster.start("submit", [bin_folder() / "muster", "submit", "a"])
         self.assertEqual(submit.wait(), 0)
-        self.reaches(submit.out().strip(), "ready")
+        self.wait_job_state(submit.out().strip(), "ready")
         second = self.launch("up")
         self.assertEqual(second.wait(), 1)
         way_out = re.search(r"port 7680 is in use.* with (--listen \S+)$", second.log())[1]
