@@ -9,7 +9,7 @@ from ._client import async_twin
 from ._config import config
 from ._errors import InvalidError
 from ._http import request
-from ._info import JobInfo, QueueInfo, State, read_job
+from ._info import JobInfo, QueueInfo, State, parse_job
 from ._job import Job
 from ._options import Key, check_options
 from ._values import dump
@@ -18,11 +18,14 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _PAGE_MAX = 1000
-_COUNTED = "ready", "running", "scheduled", "parked", "completed", "cancelled", "expired"
+_COUNTED_STATES = "ready", "running", "scheduled", "parked", "completed", "cancelled", "expired"
 
 
 class JobFilter(TypedDict, total=False):
-    """`unique_key` needs a kind and a queue. `before` is the ID of a job, for the next page."""
+    """The filters of list_jobs().
+
+    `unique_key` needs a kind and a queue. `before` is the ID of a job, to get the next page.
+    """
 
     kind: str | None
     queue: str | None
@@ -36,7 +39,10 @@ class JobFilter(TypedDict, total=False):
 
 def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object = None, *,
         token: str | None = None) -> Any:
-    """Calls a route behind /v1/, and returns its JSON. It never repeats a POST that has arrived."""
+    """Calls a route under /v1/, and returns its JSON.
+
+    A POST that may have arrived is not repeated.
+    """
     if config.fake:
         raise InvalidError(f"the fake cannot answer {method} {path}; mock muster.api in this test")
     if ".." in unquote(path.partition("?")[0]).split("/"):
@@ -49,7 +55,7 @@ def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object
 def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter]) -> list[JobInfo]:
     """The jobs that match, newest first. A job or a Django task stands for its kind and queue."""
     query = check_options("list_jobs", filter, JobFilter.__annotations__)
-    # A key that is missing must not select every job.
+    # A filter that is None by mistake must not select every job.
     if unset := filter.keys() - query.keys() - {"kind", "queue", "state", "before"}:
         raise InvalidError(f"list_jobs: {min(unset)} is None; leave it out to list all")
     if limit < 1:
@@ -61,13 +67,13 @@ def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter])
     elif job is not None:
         raise InvalidError(f"list_jobs: {job!r} is not a job or a task; for a name, use kind=")
     if config.fake:
-        return config.fake._list(query)[:limit]
+        return config.fake._list_jobs(query)[:limit]
     jobs: list[JobInfo] = []
     while len(jobs) < limit and query.get("before", "") is not None:  # a page may even be empty
         query["limit"] = min(limit - len(jobs), _PAGE_MAX)
         page, query["before"] = request(
             "GET", f"/v1/jobs?{urlencode(query, quote_via=quote)}",
-            lambda answer: ([*map(read_job, answer["jobs"])], answer["next"]))
+            lambda answer: ([*map(parse_job, answer["jobs"])], answer["next"]))
         jobs += page
     return jobs
 
@@ -76,14 +82,15 @@ def _sum_by_queue(rows: list[dict[str, Any]]) -> list[QueueInfo]:
     parts: dict[str, list[dict[str, Any]]] = {}
     for row in rows:
         parts.setdefault(row["queue"], []).append(row)
-    return [QueueInfo(name, all(row.get("paused") for row in own),
-                      **{state: sum(row.get(state, 0) for row in own) for state in _COUNTED},
-                      oldest_waiting_s=max(row.get("oldest_waiting_s", 0.0) for row in own))
-            for name, own in sorted(parts.items())]
+    return [QueueInfo(name, all(row.get("paused") for row in queue_rows),
+                      **{state: sum(row.get(state, 0) for row in queue_rows)
+                         for state in _COUNTED_STATES},
+                      oldest_waiting_s=max(row.get("oldest_waiting_s", 0.0) for row in queue_rows))
+            for name, queue_rows in sorted(parts.items())]
 
 
 def list_queues() -> list[QueueInfo]:
-    """One entry for each queue, also with several brokers."""
+    """Returns one entry for each queue, summed over all brokers."""
     if config.fake:
         return _sum_by_queue([{"queue": job.queue, job.state: 1} for job in config.fake.all])
     return request("GET", "/v1/queues", _sum_by_queue)

@@ -4,7 +4,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from ._client import Submission, _submit_to, batch_results, get_batch, submit_many
+from ._client import Submission, _submit_to_fake, batch_results, get_batch, submit_many
 from ._config import config
 from ._errors import InvalidError, MusterError, Snooze
 from ._http import request
@@ -73,7 +73,7 @@ def _submit_children(batch: str, children: list[Submission[Any]]) -> list[str]:
         "batch": batch, "keep_result": True, "idempotency_key": f"{batch}/{number}"})
         for number, child in enumerate(children, 1)]
     # An inline fake must not run them here, where their errors would become the caller's.
-    sent = _submit_to(config.fake, members, False)[0] if config.fake else submit_many(members)
+    sent = _submit_to_fake(config.fake, members, False)[0] if config.fake else submit_many(members)
     return [each.id for each in sent]
 
 

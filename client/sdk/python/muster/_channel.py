@@ -33,10 +33,10 @@ def _connect(address: str, name: str | None) -> socket.socket:
 
 
 class Channel:
-    """One thread reads it, and all may write."""
+    """The socket to the worker. One thread reads from it, and any thread may write to it."""
 
     def __init__(self) -> None:
-        # Programs that a job starts must not take the channel for theirs.
+        # The variables are removed, so that programs that a job starts do not use this channel.
         address = os.environ.pop("MUSTER_CHANNEL", "")
         if not address:
             raise InvalidError("work() needs a worker: use `muster work MODULE`")
@@ -48,7 +48,8 @@ class Channel:
         self._socket.settimeout(None)
         self._pid = os.getpid()
         self._unsent: deque[bytes] = deque()
-        self._held: dict[str, Line] | None = None  # progress by token, during a pause
+        # The latest progress by token; None outside of a pause.
+        self._held_progress: dict[str, Line] | None = None
         self._lock = threading.RLock()
         self.is_local = not address.startswith("tcp://")
         os.register_at_fork(after_in_child=self._socket.close)
@@ -57,9 +58,9 @@ class Channel:
     def is_forked(self) -> bool:
         return os.getpid() != self._pid
 
-    def greet(self, hello: Line) -> None:
+    def send_hello(self, hello: Line) -> None:
         secret = {} if self.is_local else {"token": os.environ.get("MUSTER_CHANNEL_TOKEN")}
-        self._add(hello | secret)
+        self._buffer(hello | secret)
         self.flush()
 
     def __iter__(self) -> Iterator[list[Line]]:
@@ -73,43 +74,49 @@ class Channel:
                     yield json.loads(b"[%b]" % b",".join(filter(None, lines)))
 
     def report(self, line: Line) -> None:
-        """Sends at once, since the job may go on to crash. Only progress may be held back."""
-        if self.is_forked:  # a job's child would write into the middle of other lines
+        """Sends a running job's report at once, since the job may crash next.
+
+        Only progress may be held back.
+        """
+        if self.is_forked:  # a forked child would write into its parent's lines
             return
         with self._lock:
             if "progress" in line:
-                if self._held is not None:
-                    self._held[line["token"]] = line
+                if self._held_progress is not None:
+                    self._held_progress[line["token"]] = line
                     return
-                self._held = {}
-                timer = threading.Timer(_PROGRESS_PAUSE, self._end_pause)
+                self._held_progress = {}
+                timer = threading.Timer(_PROGRESS_PAUSE, self._send_held_progress)
                 timer.daemon = True
                 timer.start()
-            self._add(line)
+            self._buffer(line)
             self.flush()
 
-    def _end_pause(self) -> None:
+    def _send_held_progress(self) -> None:
         with self._lock:
-            held, self._held = self._held or {}, None
+            held, self._held_progress = self._held_progress or {}, None
             for line in held.values():
-                self._add(line)
+                self._buffer(line)
             self.flush()
 
     def answer(self, line: Line) -> None:
-        """Adds a job's last line, for the next flush()."""
-        if self._held is not None:
+        """Buffers a job's last line, with any progress that was held back, until flush()."""
+        if self._held_progress is not None:
             with self._lock:
-                line = {**(self._held or {}).pop(line["token"], {}), **line}
-        self._add(line)
+                line = {**(self._held_progress or {}).pop(line["token"], {}), **line}
+        self._buffer(line)
 
     def drain(self) -> None:
-        """Asks for no more jobs, with the next flush(). A signal handler may call this."""
-        self._add({"draining": True})
+        """Tells the worker, at the next flush(), to send no more jobs.
 
-    def _add(self, line: Line) -> None:
+        A signal handler may call this.
+        """
+        self._buffer({"draining": True})
+
+    def _buffer(self, line: Line) -> None:
         self._unsent.append(f"{to_json(line)}\n".encode(errors="replace"))
 
     def flush(self) -> None:
-        with self._lock, suppress(ConnectionError):  # the reader sees that, too
+        with self._lock, suppress(ConnectionError):  # the reading thread notices a closed socket
             if count := len(self._unsent):
                 self._socket.sendall(b"".join([self._unsent.popleft() for _ in range(count)]))

@@ -15,7 +15,7 @@ from urllib.parse import quote
 from ._config import config
 from ._errors import InvalidError, JobFailedError, MusterError, SubmitError, SubmitManyError
 from ._http import request
-from ._info import BatchInfo, JobInfo, read_batch, read_job
+from ._info import BatchInfo, JobInfo, parse_batch, parse_job
 from ._options import Duration, Options, check_name, check_options, milliseconds
 from ._outbox import Entry, outbox
 from ._run import running
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 R = TypeVar("R", covariant=True)
 
-_POLL = 30  # seconds
-_SLOT_PATIENCE = 10  # seconds
-_CUT = re.compile(r"\[cut: the \w+ had \d+ bytes\]$")
-_NOT_STORED = re.compile(r"\[not stored: (.*)\]", re.DOTALL)
+_LONG_POLL = 30  # seconds
+_SLOT_WARNING_AFTER = 10  # seconds
+_CUT_NOTE = re.compile(r"\[cut: the \w+ had \d+ bytes\]$")
+_NOT_STORED_NOTE = re.compile(r"\[not stored: (.*)\]", re.DOTALL)
 
 
 @dataclass
@@ -43,7 +43,8 @@ class Submission(Generic[R]):
     args: Any
     options: dict[str, Any]
     result_type: Any = field(default=Any, repr=False)
-    _defaults: dict[str, Any] = field(default_factory=dict, repr=False)  # hooks win over them
+    # Options that apply unless the caller or a hook sets them.
+    _defaults: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def submit(self) -> Submitted[R]:
         """Returns when the job is on the broker's disk, or raises SubmitError."""
@@ -65,10 +66,10 @@ class Submitted(Generic[R]):
 
     def result(self, timeout: Duration = None) -> R:
         """Waits through all retries. Raises JobFailedError unless the job completes."""
-        return self._result_of(wait_for(self.id, timeout))
+        return self._load_result(wait_for(self.id, timeout))
 
     async def aresult(self, timeout: Duration = None) -> R:
-        return self._result_of(await await_for(self.id, timeout))
+        return self._load_result(await await_for(self.id, timeout))
 
     def get(self) -> JobInfo:
         return get_job(self.id)
@@ -76,7 +77,7 @@ class Submitted(Generic[R]):
     def cancel(self) -> JobInfo:
         return cancel(self.id)
 
-    def _result_of(self, job: JobInfo) -> R:
+    def _load_result(self, job: JobInfo) -> R:
         if job.state != "completed":
             raise JobFailedError(job)
         where = f"the result of job {job.id}"
@@ -85,21 +86,25 @@ class Submitted(Generic[R]):
 
 
 def check_result(id: str, result: Any) -> Any:
-    """Raises if the job has only a note in place of its result."""
-    if isinstance(result, str) and (note := _NOT_STORED.fullmatch(result)):
+    """Returns the result, or raises if muster kept only a note that it was cut or not stored."""
+    if isinstance(result, str) and (note := _NOT_STORED_NOTE.fullmatch(result)):
         raise MusterError(f"the result of job {id} was not stored: {note[1]}", "invalid_result")
-    if isinstance(result, str) and _CUT.search(result):
+    if isinstance(result, str) and _CUT_NOTE.search(result):
         raise MusterError(f"the result of job {id} was cut at the broker's max-payload", "too_big")
     return result
 
 
 def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[Any]:
-    """A job of any kind, such as one that another language runs. `args` is plain JSON."""
+    """Builds a submission of any kind, such as one that another language runs.
+
+    `args` is plain JSON.
+    """
     check_name(kind, "the kind")
-    return Submission(kind, carry(args, Any, f"{kind}: args"), resolve(kind, options, lambda: args))
+    data = carry(args, Any, f"{kind}: args")
+    return Submission(kind, data, resolve_options(kind, options, lambda: args))
 
 
-def resolve(kind: str, options: Any, arguments: Callable[[], Any]) -> dict[str, Any]:
+def resolve_options(kind: str, options: Any, arguments: Callable[[], Any]) -> dict[str, Any]:
     """Checks the options, and calls those that are functions of the arguments."""
     return check_options(kind, {name: value(arguments()) if callable(value) else value
                                 for name, value in options.items()})
@@ -107,9 +112,9 @@ def resolve(kind: str, options: Any, arguments: Callable[[], Any]) -> dict[str, 
 
 @contextmanager
 def submitting(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
-    """Enters the hooks, and gives the jobs as muster's JSON has them."""
+    """Enters the submit hooks, and yields the jobs in the JSON form of muster's API."""
     with ExitStack() as hooks:
-        if config.hooks:  # what they set must not stay for another submit of the same object
+        if config.hooks:  # hooks change copies, since a submission may be submitted again
             submissions = [replace(each, options=dict(each.options)) for each in submissions]
             for hook in config.hooks:
                 hooks.enter_context(hook.submit(submissions))
@@ -121,42 +126,44 @@ def submitting(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]
 
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
     if fake := config.fake:
-        sent, due = _submit_to(fake, submissions, alone)
+        sent, due = _submit_to_fake(fake, submissions, alone)
         for job in due:
             fake._attempt(job)
         return sent
     with submitting(submissions) as jobs:
         entries, settled = outbox().post(jobs, block=True)
         settled.result()
-        return _results(submissions, entries, alone)
+        return _collect_results(submissions, entries, alone)
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
     if fake := config.fake:
-        sent, due = _submit_to(fake, submissions, alone)
+        sent, due = _submit_to_fake(fake, submissions, alone)
         for job in due:
             await fake._aattempt(job)
         return sent
     with submitting(submissions) as jobs:
         entries, settled = outbox().post(jobs, block=False)
         await asyncio.wrap_future(settled)
-        return _results(submissions, entries, alone)
+        return _collect_results(submissions, entries, alone)
 
 
-def _submit_to(fake: Fake, submissions: list[Submission[R]],
-               alone: bool) -> tuple[list[Submitted[R]], Iterable[FakeJob]]:
-    """Also returns the jobs to run inline."""
-    due = fake._inline(set(fake._jobs)) if fake.inline else ()
+def _submit_to_fake(fake: Fake, submissions: list[Submission[R]],
+                    alone: bool) -> tuple[list[Submitted[R]], Iterable[FakeJob]]:
+    """Stores the jobs in the fake. Also returns the jobs that must now run inline."""
+    due = fake._inline_jobs(set(fake._jobs)) if fake.inline else ()
     with submitting(submissions) as jobs:
-        return _results(submissions, fake._store(jobs), alone), due
+        return _collect_results(submissions, fake._store(jobs), alone), due
 
 
-def _results(submissions: list[Submission[R]], entries: list[Entry],
-             alone: bool) -> list[Submitted[R]]:
+def _collect_results(submissions: list[Submission[R]], entries: list[Entry],
+                     alone: bool) -> list[Submitted[R]]:
+    """Turns outcomes into results, or raises SubmitError (if `alone`) or SubmitManyError."""
     results: list[Submitted[R] | SubmitError] = []
     for submission, entry in zip(submissions, entries):
         if isinstance(outcome := entry.outcome, MusterError):
-            results.append(error := SubmitError(outcome, entry.may_exist, entry.key))
+            error = SubmitError(outcome, entry.may_exist, entry.key)
+            results.append(error)
             if alone:
                 raise error from outcome.__cause__
         else:
@@ -168,7 +175,8 @@ def _results(submissions: list[Submission[R]], entries: list[Entry],
     return stored
 
 
-def _numbered(submissions: Iterable[Submission[R]], key: str | None) -> list[Submission[R]]:
+def _add_numbered_keys(submissions: Iterable[Submission[R]],
+                       key: str | None) -> list[Submission[R]]:
     if key is None:
         return list(submissions)
     check_options("submit_many", {"idempotency_key": key})
@@ -179,16 +187,19 @@ def _numbered(submissions: Iterable[Submission[R]], key: str | None) -> list[Sub
 def submit_many(submissions: Iterable[Submission[R]], *,
                 idempotency_key: str | None = None) -> list[Submitted[R]]:
     """Submits jobs of any kinds, in order. Job n gets the key KEY/n. Raises SubmitManyError."""
-    return _submit(_numbered(submissions, idempotency_key))
+    return _submit(_add_numbered_keys(submissions, idempotency_key))
 
 
 async def asubmit_many(submissions: Iterable[Submission[R]], *,
                        idempotency_key: str | None = None) -> list[Submitted[R]]:
-    return await _asubmit(_numbered(submissions, idempotency_key))
+    return await _asubmit(_add_numbered_keys(submissions, idempotency_key))
 
 
 async def _in_thread(function: Callable[..., R], *args: object) -> R:
-    """Not in the loop's own executor, which an outage of muster would fill."""
+    """Runs a blocking call in the library's threads.
+
+    An outage of muster would fill the event loop's own executor.
+    """
     return await asyncio.wrap_future(outbox().threads.submit(function, *args))
 
 
@@ -199,26 +210,32 @@ def async_twin(function: Callable[P, R]) -> Callable[P, Coroutine[Any, Any, R]]:
 
 
 def _job_path(id: str) -> str:
-    """IDs often come from an application's users, and must not lead to another route."""
+    """Checks the ID, since it may come from an end user and must not lead to another route."""
     if isinstance(id, str) and re.fullmatch("[0-9a-zA-Z]{13}", id):
         return f"/v1/jobs/{id}"
     raise InvalidError(f"{id!r} is not the ID of a job, which has 13 letters and digits")
 
 
 def get_job(id: str) -> JobInfo:
-    """Raises MusterError with the code `not_found`, or `gone` if the job is no longer kept."""
-    return config.fake._get(id) if config.fake else request("GET", _job_path(id), read_job)
+    """Returns the job.
+
+    Raises MusterError with the code `not_found`, or `gone` if the job is no longer kept.
+    """
+    return config.fake._get_job(id) if config.fake else request("GET", _job_path(id), parse_job)
 
 
 def cancel(id: str) -> JobInfo:
-    """Also stops the job if it is running. The code is `wrong_state` if it has completed."""
+    """Cancels the job, and stops it if it is running.
+
+    Raises MusterError with the code `wrong_state` if it has completed.
+    """
     if config.fake:
         return config.fake._cancel(id)
-    return request("POST", f"{_job_path(id)}/cancel", read_job)
+    return request("POST", f"{_job_path(id)}/cancel", parse_job)
 
 
 def _countdown(id: str, timeout: Duration) -> Iterator[float]:
-    """Yields the seconds that are left, at last 0, and then raises."""
+    """Yields the seconds left until the timeout, then 0 once, and then raises."""
     left = math.inf if timeout is None else milliseconds(timeout, "timeout") / 1000
     end = time.monotonic() + left
     while (left := end - time.monotonic()) > 0:
@@ -227,52 +244,62 @@ def _countdown(id: str, timeout: Duration) -> Iterator[float]:
     raise MusterError(f"job {id} has not ended after {timeout}", "timeout")
 
 
-def _poll(id: str, wait: float, left: float) -> JobInfo:
-    return request("GET", _job_path(id), read_job, wait, limit=left + 1)  # for the last answer
+def _poll_job(id: str, wait: float, left: float) -> JobInfo:
+    # 1 s more, so that the last answer can arrive.
+    return request("GET", _job_path(id), parse_job, wait, limit=left + 1)
 
 
-class _SlotWatch:
-    """Warns once if a handler waits for a job that gets no slot, since handlers may hold all."""
+class _SlotWarning:
+    """Warns once if a handler waits for a job that gets no slot.
+
+    Waiting handlers may hold all slots, which is a deadlock.
+    """
 
     def __init__(self) -> None:
         self._ready_since = time.monotonic()
 
-    def see(self, job: JobInfo) -> None:
+    def check(self, job: JobInfo) -> None:
         if job.state != "ready":
             self._ready_since = max(self._ready_since, time.monotonic())
-        elif time.monotonic() - self._ready_since >= _SLOT_PATIENCE and (run := running.get(None)):
+            return
+        run = running.get(None)
+        if run and time.monotonic() - self._ready_since >= _SLOT_WARNING_AFTER:
             self._ready_since = math.inf
             logging.getLogger("muster").warning(
                 "job %s (%s) waits for job %s (%s), which has been ready in the queue %s for %d s. "
                 "If waiting jobs hold all slots, give those that they wait for another queue with "
                 "slots of its own: --queue-slots QUEUE=N, or queue_slots",
-                run.id, run.kind, job.id, job.kind, job.queue, _SLOT_PATIENCE)
+                run.id, run.kind, job.id, job.kind, job.queue, _SLOT_WARNING_AFTER)
 
 
 def wait_for(id: str, timeout: Duration = None) -> JobInfo:
-    """Returns the job when it has ended or is parked. After the code `timeout`, it goes on."""
+    """Returns the job when it has ended or is parked.
+
+    A timeout raises MusterError with the code `timeout`, and does not affect the job.
+    """
     if config.fake:
-        return config.fake._finish(id)
-    countdown, watch = _countdown(id, timeout), _SlotWatch()
-    wait = _SLOT_PATIENCE / 5 if running.get(None) else _POLL
+        return config.fake._run_to_end(id)
+    countdown, warning = _countdown(id, timeout), _SlotWarning()
+    wait = _SLOT_WARNING_AFTER / 5 if running.get(None) else _LONG_POLL
     while True:
         left = next(countdown)
-        if (job := _poll(id, min(left, wait), left)).ended:
+        if (job := _poll_job(id, min(left, wait), left)).ended:
             return job
-        watch.see(job)
+        warning.check(job)
 
 
 async def await_for(id: str, timeout: Duration = None) -> JobInfo:
-    """Asks again and again, so that any number of tasks can wait without a thread for each."""
+    """As wait_for(), but polls, so that waiting tasks do not need a thread each."""
     if config.fake:
-        return await config.fake._afinish(id)
-    countdown, watch, pause = _countdown(id, timeout), _SlotWatch(), 0.005
+        return await config.fake._arun_to_end(id)
+    countdown, warning, pause = _countdown(id, timeout), _SlotWarning(), 0.005
     while True:
         left = next(countdown)
-        if (job := await _in_thread(_poll, id, 0, left)).ended:
+        if (job := await _in_thread(_poll_job, id, 0, left)).ended:
             return job
-        watch.see(job)
-        await asyncio.sleep(min(left, pause := min(1.5 * pause, 1)))
+        warning.check(job)
+        pause = min(1.5 * pause, 1)
+        await asyncio.sleep(min(left, pause))
 
 
 def _batch_path(name: str) -> str:
@@ -280,10 +307,10 @@ def _batch_path(name: str) -> str:
 
 
 def get_batch(name: str) -> BatchInfo:
-    """Raises MusterError with the code `not_found`."""
+    """Returns the batch, or raises MusterError with the code `not_found`."""
     if config.fake:
-        return config.fake._batch(name)
-    return request("GET", _batch_path(name), read_batch)
+        return config.fake._get_batch(name)
+    return request("GET", _batch_path(name), parse_batch)
 
 
 aget_job, acancel, aget_batch = async_twin(get_job), async_twin(cancel), async_twin(get_batch)
@@ -295,7 +322,7 @@ def _result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:
         return
     after = ""
     while after is not None:
-        query = after and f"?after={after}"
+        query = f"?after={after}" if after else ""
         page, after = request("GET", f"{_batch_path(name)}/results{query}", lambda answer: (
             [(kept["id"], kept["result"]) for kept in answer["results"]], answer["next"]))
         yield page

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 class Hook:
-    """Override any of these; `submit` and `run` with @contextmanager."""
+    """Code that runs around submits and jobs.
+
+    Override any of its methods; write `submit` and `run` with @contextmanager.
+    """
 
     def start(self) -> Awaitable[None] | None:
         """Called in a worker's process before its first job. It may be an `async def`."""
@@ -27,11 +30,11 @@ class Hook:
         """Called after the last job, within `stop-timeout` (5 s). It may be an `async def`."""
 
     def submit(self, submissions: Sequence[Submission[Any]]) -> AbstractContextManager[object]:
-        """Entered where the jobs are submitted. It may change their `options`."""
+        """Entered around each submit, in the caller's context. It may change the `options`."""
         return nullcontext()
 
     def run(self, run: Run) -> AbstractContextManager[object]:
-        """Entered in the job's thread or task."""
+        """Entered around each attempt, in the job's thread or task."""
         return nullcontext()
 
 
@@ -59,7 +62,7 @@ class Config:
 
     @property
     def fake(self) -> Fake | None:
-        """What takes the place of muster in a test."""
+        """The fake that takes the place of muster in a test, or None."""
         if self.entered_fake or not _is_offline_django_test():
             return self.entered_fake
         from .testing import _sink
@@ -67,7 +70,11 @@ class Config:
 
 
 def _is_offline_django_test() -> bool:
-    """Django's public sign of a test, mail.outbox, can also exist in production."""
+    """Whether a Django test runs that must not reach muster.
+
+    This reads Django's private state, because its public sign, mail.outbox, can also exist in
+    production.
+    """
     state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
     return hasattr(state, "saved_data") and not getattr(
         sys.modules["django.conf"].settings, "MUSTER_SEND_IN_TESTS", False)
@@ -89,5 +96,5 @@ def configure(*, url: str | None = None, token: str | None = None,
 
 
 def add_hook(hook: Hook) -> None:
-    """The first hook is the outermost."""
+    """Adds a hook to this process. The hook that is added first is the outermost."""
     config.hooks.append(hook)

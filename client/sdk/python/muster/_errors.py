@@ -17,7 +17,7 @@ class MusterError(Exception):
         self.code = code
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Lets it cross a process pool, whatever the parameters of a subclass."""
+        """Lets pickle copy the error between processes, whatever a subclass's parameters are."""
         return Exception.__new__, (type(self), *self.args), vars(self)
 
 
@@ -86,7 +86,10 @@ class Snooze(Exception):
 
 
 class Hold(Snooze):
-    """Snooze, and for as long start no job of `scope`. A job without a group holds its kind."""
+    """Snoozes the job, and starts no other job of `scope` during the delay.
+
+    For a job without a group, the scope "group" means its kind.
+    """
 
     def __init__(self, delay: Duration, scope: Literal["group", "kind", "queue"] = "group") -> None:
         if scope not in ("group", "kind", "queue"):
@@ -96,7 +99,7 @@ class Hold(Snooze):
 
 
 class Release(Snooze):
-    """Run again at once, in another process."""
+    """Hands the job back, so that it runs again at once in another process."""
 
 
 class Discard(Exception):
@@ -112,7 +115,10 @@ class EndOfRun(BaseException):
 
 
 def unwrap(error: BaseException) -> BaseException:
-    """A Park, Hold, Snooze or Discard in an exception group speaks for the group, in this order."""
+    """Returns the Park, Hold, Snooze or Discard in an exception group, in this order of precedence.
+
+    Without one, it returns the error itself.
+    """
     members = getattr(error, "exceptions", None)  # Python 3.10 has groups only from a package
     inner = [*map(unwrap, members)] if isinstance(members, tuple) else []
     return next((one for cls in (Park, Hold, Snooze, Discard) for one in inner

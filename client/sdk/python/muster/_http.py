@@ -1,4 +1,4 @@
-"""Requests to `muster web`: kept connections, its errors, and retries."""
+"""Requests to `muster web`, with a pool of connections, failover and retries."""
 import functools
 import json
 import math
@@ -21,66 +21,73 @@ from ._values import to_json
 T = TypeVar("T")
 
 DEFAULT_URL = "http://127.0.0.1:7680"
-MALFORMED = ValueError, LookupError, TypeError, AttributeError  # from reading a foreign answer
+MALFORMED = ValueError, LookupError, TypeError, AttributeError  # raised by an unexpected body
 _URL = re.compile(r"https?://([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?(/[\w.~%/-]*)?", re.ASCII)
-_IDLE_MAX = 2  # seconds; after that, a firewall or a lost host may have dropped it silently
-_PERMANENT = {"invalid", "too_big", "denied", "key_conflict", "too_many_lanes", "queue_full"}
-# muster says this about one request; a SubmitError says it about all tries together.
-_FATE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
+_IDLE_MAX = 2  # seconds; a firewall may silently drop a connection that idles longer
+_PERMANENT_CODES = {"invalid", "too_big", "denied", "key_conflict", "too_many_lanes", "queue_full"}
+# The part of muster's message that says whether one request stored the job. It is removed, because
+# a SubmitError says that about all tries together.
+_STORED_CLAUSE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
 
 
 class Failure(MusterError):
-    """Of one request. If it is `unsure`, the request may have had its effect."""
+    """The failure of one request. If it is `in_doubt`, the request may have taken effect."""
 
-    def __init__(self, message: str, code: str, temporary: bool, unsure: bool,
+    def __init__(self, message: str, code: str, temporary: bool, in_doubt: bool,
                  status: int | None = None) -> None:
         super().__init__(message, code)
         self.temporary = temporary
-        self.unsure = unsure
-        self.status = status  # only if muster web itself has answered
+        self.in_doubt = in_doubt
+        self.status = status  # None unless muster web itself has answered
 
 
-def reported(code: str, message: str, status: int = 500) -> Failure:
+def failure_from_error(code: str, message: str, status: int = 500) -> Failure:
+    """Builds the Failure for an error that muster web has reported."""
     if code == "too_big" and "max-" not in message and not message.startswith("step "):
         message = "its args exceed the broker's max-payload"
-    temporary = status >= 500 and code not in _PERMANENT
-    return Failure(_FATE.sub("", message), code, temporary, code == "timeout", status)
+    temporary = status >= 500 and code not in _PERMANENT_CODES
+    return Failure(_STORED_CLAUSE.sub("", message), code, temporary, code == "timeout", status)
 
 
-def foreign(url: str, status: int = 200) -> Failure:
-    unsure = not 300 <= status < 500
+def unexpected_answer(url: str, status: int = 200) -> Failure:
+    """Builds the Failure for an answer that is not muster web's, such as a proxy's error page."""
+    in_doubt = not 300 <= status < 500
     return Failure(f"{url} answered with status {status}, but not as muster web does",
-                   "bad_answer", unsure or status in (408, 429), unsure)
+                   "bad_answer", in_doubt or status in (408, 429), in_doubt)
 
 
 @functools.lru_cache(maxsize=1)
-def _idle(pid: int) -> defaultdict[str, list[tuple[HTTPConnection, float]]]:
-    """The kept connections by URL, and since when. A forked child drops those of its parent."""
+def _idle_connections(pid: int) -> defaultdict[str, list[tuple[HTTPConnection, float]]]:
+    """The idle connections by URL, each with the time of its last use.
+
+    The cache is keyed by the process ID, so a forked child does not share its parent's sockets.
+    """
     return defaultdict(list)
 
 
-def _kept_connection(url: str) -> HTTPConnection | None:
-    idle = _idle(os.getpid())[url]
+def _pop_idle_connection(url: str) -> HTTPConnection | None:
+    """Removes an idle connection that is still open from the pool, and closes stale ones."""
+    idle = _idle_connections(os.getpid())[url]
     with suppress(IndexError):
         while True:
-            kept, since = idle.pop()
+            reused, since = idle.pop()
             try:
-                if abs(time.time() - since) <= _IDLE_MAX:  # this clock also counts a suspend
-                    kept.sock.settimeout(0)
-                    kept.sock.recv(1)
+                if abs(time.time() - since) <= _IDLE_MAX:  # this clock runs on in a suspend
+                    reused.sock.settimeout(0)
+                    reused.sock.recv(1)
             except (BlockingIOError, ssl.SSLWantReadError):
-                return kept  # the server has not closed it
+                return reused  # the server has not closed it
             except OSError:
                 pass
-            kept.close()
+            reused.close()
     return None
 
 
-def _exchange(url: str, kept: HTTPConnection | None, method: str, path: str, body: bytes | None,
+def _exchange(url: str, reused: HTTPConnection | None, method: str, path: str, body: bytes | None,
               headers: dict[str, str], timeout: float) -> tuple[HTTPResponse, bytes]:
     parts, sent = urlsplit(url), False
     connect = HTTPSConnection if parts.scheme == "https" else HTTPConnection
-    connection = kept or connect(parts.netloc)
+    connection = reused or connect(parts.netloc)
     try:
         if not connection.sock:
             connection.timeout = timeout
@@ -97,7 +104,7 @@ def _exchange(url: str, kept: HTTPConnection | None, method: str, path: str, bod
         hint = "; start `muster dev`, or set MUSTER_URL" if url == DEFAULT_URL else ""
         raise Failure(f"no answer from {url} ({error}){hint}", "unreachable", True, sent) from error
     if connection.sock:
-        _idle(os.getpid())[url].append((connection, time.time()))
+        _idle_connections(os.getpid())[url].append((connection, time.time()))
     return response, answer
 
 
@@ -123,7 +130,9 @@ class Call:
                                    "no token has")
             self._headers["Authorization"] = f"Bearer {token}"
         self._limit = min(config.timeout + wait, limit)
-        self._share = wait + (self._limit - wait) / len(self._urls)  # a silent server gets no more
+        # One request gets only its share of the time, so that a silent server leaves time for the
+        # others.
+        self._request_timeout = wait + (self._limit - wait) / len(self._urls)
         self._began = time.time(), time.monotonic()
         self._first, self._failures = Call._failovers, 0
         self._wait, self._may_reuse = wait, True
@@ -134,71 +143,81 @@ class Call:
         return self._urls[(self._first + self._failures) % len(self._urls)]
 
     @property
-    def _left(self) -> float:
-        """The wall clock may be set back, and the other stops while the machine is suspended."""
+    def _seconds_left(self) -> float:
+        """The seconds left.
+
+        It reads both clocks, because the wall clock may be set back, and the monotonic one stops
+        while the machine is suspended.
+        """
         return self._limit - max(time.time() - self._began[0], time.monotonic() - self._began[1])
 
     def exchange(self, method: str, path: str, body: bytes | None,
                  headers: dict[str, str]) -> tuple[HTTPResponse, bytes]:
         """Makes one request, and returns its answer or raises a Failure."""
-        kept, left = _kept_connection(self.url) if self._may_reuse else None, self._left
-        if kept:  # if it is dead, a new one gets the other half of the time
+        reused = _pop_idle_connection(self.url) if self._may_reuse else None
+        left = self._seconds_left
+        if reused:  # a reused connection may be dead, so leave half of the time for a new one
             left = min(left, (left + self._wait) / 2)
         self._may_reuse = False
-        reply = _exchange(self.url, kept, method, path, body, self._headers | headers,
-                          max(0.001, min(self._share, left)))
+        reply = _exchange(self.url, reused, method, path, body, self._headers | headers,
+                          max(0.001, min(self._request_timeout, left)))
         self._may_reuse = True
         return reply
 
     def send(self, method: str, path: str, read: Callable[[bytes], T],
              body: bytes | None = None) -> T:
-        """As exchange(), but reads the answer, and also raises for a refusal."""
+        """As exchange(), but parses the body with `read`, and raises a Failure for an error."""
         response, answer = self.exchange(method, path, body, {})
         status, self._content_type = response.status, response.headers.get("content-type")
         with suppress(*MALFORMED):
             if 200 <= status < 300:
                 return read(answer)
             problem = json.loads(answer)
-            raise reported(problem["code"], problem["detail"], status)
-        raise foreign(self.url, status)
+            raise failure_from_error(problem["code"], problem["detail"], status)
+        raise unexpected_answer(self.url, status)
 
     def parse(self, answer: bytes) -> Any:
-        """Lines of JSON become a list."""
+        """Parses the body of the last answer. Newline-delimited JSON becomes a list."""
         is_lines = self._content_type == "application/x-ndjson"
         return [*map(json.loads, answer.splitlines())] if is_lines else json.loads(answer)
 
     def fail_over(self) -> bool:
-        """Goes on to the next URL. False: all have failed."""
+        """Switches to the next URL. Returns False if every URL has failed in this round."""
         self._failures += 1
         Call._failovers = self._first + self._failures
         return self._failures % len(self._urls) > 0
 
     def retry(self) -> bool:
-        """Fails over, and pauses when all have failed. False: the time is up."""
+        """Switches to the next URL, and pauses after each round. Returns whether time is left."""
         if not self.fail_over():
             rounds = self._failures // len(self._urls)
             pause = min(0.025 * 2**rounds, 1) * random.uniform(0.5, 1)
-            time.sleep(max(0, min(pause, self._left)))
+            time.sleep(max(0, min(pause, self._seconds_left)))
         return self.has_time()
 
     def has_time(self) -> bool:
-        """A request without time for its answer would only leave its outcome in doubt."""
-        return self._left > min(0.25, self._limit / 4)
+        """Whether another request fits. One without time for its answer would end in doubt."""
+        return self._seconds_left > min(0.25, self._limit / 4)
 
 
 def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
             limit: float = math.inf, *, body: object = None, token: str | None = None,
             once: bool = False) -> T:
-    """Calls a route that answers with JSON. With `once`, what may have arrived is not repeated."""
-    call, data = Call(wait, limit, token), None if body is None else to_json(body).encode()
+    """Calls a route that answers with JSON, and retries temporary failures.
+
+    With `once`, a request that may have arrived is not repeated.
+    """
+    call = Call(wait, limit, token)
+    data = None if body is None else to_json(body).encode()
     query = f"?wait={math.ceil(wait * 1000)}ms" if wait else ""
     while True:
         try:
             return call.send(method, path + query, lambda answer: read(call.parse(answer)), data)
         except Failure as failure:
-            if once and failure.unsure:
+            if once and failure.in_doubt:
                 raise MusterError(f"{method} {path} may have been carried out: {failure}",
                                   failure.code) from failure.__cause__
             if not failure.temporary or not call.retry():
                 raise MusterError(str(failure), failure.code) from failure.__cause__
-        query = ""  # or the call would run out of time although muster is back
+        # A retry does not wait again, or the call would time out although muster is back.
+        query = ""

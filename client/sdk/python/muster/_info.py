@@ -1,4 +1,4 @@
-"""What muster tells about jobs and batches."""
+"""The data classes for jobs, batches and queues, and their parsers."""
 import json
 from dataclasses import dataclass, field, fields
 from datetime import datetime
@@ -22,7 +22,7 @@ class Attempt:
 
 @dataclass
 class StepInfo:
-    """`result` is plain JSON, and None if it is over 1 KiB. `until` is the deadline."""
+    """A step of a job. `result` is plain JSON, or None above 1 KiB. `until` is the deadline."""
 
     name: str
     type: Literal["run", "sleep", "wait", "call"]
@@ -38,7 +38,11 @@ class StepInfo:
 
 @dataclass
 class JobInfo:
-    """`args` and `result` are plain JSON. Ended jobs have `args` only with `retain-args`."""
+    """A job as muster has stored it.
+
+    `args` and `result` are plain JSON. An ended job has `args` only with the broker's
+    `retain-args`.
+    """
 
     id: str
     kind: str
@@ -65,13 +69,16 @@ class JobInfo:
 
     @property
     def ended(self) -> bool:
-        """A parked job counts: nothing happens to it until somebody retries it."""
+        """Whether the job has ended. A parked job counts, since it rests until it is retried."""
         return self.state not in ("scheduled", "ready", "running")
 
 
 @dataclass
 class BatchInfo:
-    """`pending` members wait or run; `lost` ones were cancelled, expired or deleted."""
+    """A batch's counts.
+
+    `pending` members wait or run; `lost` ones were cancelled, expired or deleted.
+    """
 
     name: str
     state: Literal["open", "running", "parked", "failed", "completed"]
@@ -84,7 +91,7 @@ class BatchInfo:
 
 @dataclass
 class QueueInfo:
-    """How many of its jobs are in each state. It is `paused` if every broker has paused it."""
+    """A queue's jobs, counted by state. The queue is `paused` if every broker has paused it."""
 
     queue: str
     paused: bool
@@ -107,25 +114,25 @@ class JobFailure:
     message: str
 
 
-def _known(cls: Any, answer: dict[str, Any]) -> dict[str, Any]:
+def _known_fields(cls: Any, answer: dict[str, Any]) -> dict[str, Any]:
     return {f.name: answer[f.name] for f in fields(cls) if f.name in answer}
 
 
-def read_batch(answer: dict[str, Any]) -> BatchInfo:
-    return BatchInfo(**_known(BatchInfo, answer))
+def parse_batch(answer: dict[str, Any]) -> BatchInfo:
+    return BatchInfo(**_known_fields(BatchInfo, answer))
 
 
-def read_failure(meta: str | None) -> JobFailure:
+def parse_failure(meta: str | None) -> JobFailure:
     try:
-        return JobFailure(**_known(JobFailure, json.loads(meta or "{}")))
+        return JobFailure(**_known_fields(JobFailure, json.loads(meta or "{}")))
     except (TypeError, ValueError):
         raise Park("the job's meta names no failure; only muster submits a handler") from None
 
 
-def read_job(answer: dict[str, Any]) -> JobInfo:
-    attempts = [_known(Attempt, attempt) for attempt in answer["attempts"]]
-    known = {**_known(JobInfo, answer), "attempts": attempts}
+def parse_job(answer: dict[str, Any]) -> JobInfo:
+    attempts = [_known_fields(Attempt, attempt) for attempt in answer["attempts"]]
+    known = {**_known_fields(JobInfo, answer), "attempts": attempts}
     if "steps" in known:
-        known["steps"] = [_known(StepInfo, step) for step in known["steps"]]
+        known["steps"] = [_known_fields(StepInfo, step) for step in known["steps"]]
     job: JobInfo = load(known, JobInfo, "the job")
     return job

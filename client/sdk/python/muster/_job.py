@@ -12,11 +12,12 @@ from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
-from ._client import Submission, Submitted, resolve
+from ._client import Submission, Submitted, resolve_options
 from ._errors import ArgsError, InvalidError, Park
-from ._info import read_failure
+from ._info import parse_failure
 from ._options import (
-    ExceptionClasses, JobOptions, Options, check_name, check_options, check_retry_only, from_celery,
+    ExceptionClasses, JobOptions, Options, check_name, check_options, check_retry_only,
+    options_from_celery,
 )
 from ._run import current
 from ._values import carry, hints_of, load, signature_of
@@ -30,7 +31,8 @@ F = TypeVar("F", bound=Callable[..., Any])
 J = TypeVar("J", bound="Job[..., Any]")
 
 registry: dict[str, Job[..., Any]] = {}
-_UNNAMED = "*"  # in args: the positional arguments for a decorator, whose parameters are unknown
+# The key in a job's args for the positional arguments of a decorator whose parameters are unknown.
+_UNNAMED = "*"
 
 
 class Job(Generic[P, R]):
@@ -54,9 +56,9 @@ class Job(Generic[P, R]):
         self._is_decorated = hasattr(function, "__wrapped__")
         self._signature = signature_of(function)
         parameters = self._signature.parameters.values()
-        self._whole = [p.kind for p in parameters] == [inspect.Parameter.POSITIONAL_ONLY]
-        self._rest = next((p.name for p in parameters if p.kind is p.VAR_KEYWORD), None)
-        self._plain = all(p.kind is p.POSITIONAL_OR_KEYWORD for p in parameters)
+        self._takes_raw_args = [p.kind for p in parameters] == [inspect.Parameter.POSITIONAL_ONLY]
+        self._kwargs_name = next((p.name for p in parameters if p.kind is p.VAR_KEYWORD), None)
+        self._has_plain_parameters = all(p.kind is p.POSITIONAL_OR_KEYWORD for p in parameters)
         self._required = {p.name for p in parameters if p.default is p.empty
                           and p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)}
 
@@ -68,7 +70,7 @@ class Job(Generic[P, R]):
         return result
 
     def using(self: J, **options: Unpack[Options]) -> J:
-        """A copy with these options. A time also replaces a delay."""
+        """Returns a copy of the job with these options. `at` also removes an earlier `delay`."""
         other = copy.copy(self)
         replaced = {"delay": None} if options.get("at") else {}
         other.options = check_options(self.kind, {**self.options, **replaced})
@@ -86,7 +88,7 @@ class Job(Generic[P, R]):
                     eta: datetime | None = None, expires: float | datetime | None = None,
                     queue: str | None = None) -> Submitted[R]:
         """As in Celery. Other options go into using()."""
-        job: Job[..., R] = self.using(queue=queue, **from_celery(countdown, eta, expires))
+        job: Job[..., R] = self.using(queue=queue, **options_from_celery(countdown, eta, expires))
         return job.submit(*args or (), **kwargs or {})
 
     async def asubmit(self, /, *args: P.args, **kwargs: P.kwargs) -> Submitted[R]:
@@ -97,7 +99,7 @@ class Job(Generic[P, R]):
         """Checks and copies the arguments, for submit_many() or submit_sql()."""
         named: dict[str, Any] = kwargs
         if bound := bind(self.function, self._signature, args, named):
-            data = self._dump(bound.arguments)
+            data = self._dump_arguments(bound.arguments)
         else:
             data = {name: carry(value, self._hints.get(name, Any), f"{self.kind}: {name}", depth=1)
                     for name, value in {_UNNAMED: args, **named}.items()}
@@ -106,36 +108,38 @@ class Job(Generic[P, R]):
             if bound:
                 bound.apply_defaults()
             return bound.arguments if bound else named
-        options = resolve(self.kind, self.options, arguments) if self.options else {}
-        return Submission(self.kind, data, self._with_handler(options), self._hints["return"])
+        options = resolve_options(self.kind, self.options, arguments) if self.options else {}
+        return Submission(self.kind, data, self._add_on_failure(options), self._hints["return"])
 
     def on_failure(self, handler: F) -> F:
         """Runs `handler(failure, *arguments)` as a job when one of these has failed for good."""
-        refuse_generator(handler, kind := check_name(f"{self.kind}:failed", "the handler's kind"))
+        kind = check_name(f"{self.kind}:failed", "the handler's kind")
+        refuse_generator(handler, kind)
         other: Job[..., Any] = copy.copy(self)
         other.kind, other.is_async = kind, inspect.iscoroutinefunction(handler)
         other.function = functools.wraps(self.function)(  # for the annotations of the arguments
-            lambda *args, **kwargs: handler(read_failure(current().meta), *args, **kwargs))
+            lambda *args, **kwargs: handler(parse_failure(current().meta), *args, **kwargs))
         other._retry_only, other._failure_jobs = (BaseException,), []
         self._failure_jobs[:] = [other]
         return handler
 
-    def _with_handler(self, options: dict[str, Any]) -> dict[str, Any]:
+    def _add_on_failure(self, options: dict[str, Any]) -> dict[str, Any]:
         return {"on_failure": job.kind for job in self._failure_jobs} | options
 
-    def _dump(self, arguments: Mapping[str, Any]) -> Any:
-        data: Any = {name: carry(value, self._hints[name], f"{self.kind}: {name}",
-                                 depth=0 if self._whole or name == self._rest else 1)
-                     for name, value in arguments.items()}
-        if self._whole:
+    def _dump_arguments(self, arguments: Mapping[str, Any]) -> Any:
+        data: Any = {}
+        for name, value in arguments.items():
+            depth = 0 if self._takes_raw_args or name == self._kwargs_name else 1
+            data[name] = carry(value, self._hints[name], f"{self.kind}: {name}", depth)
+        if self._takes_raw_args:
             return next(iter(data.values()), {})
-        if self._rest in data:
-            data |= data.pop(self._rest)
+        if self._kwargs_name in data:
+            data |= data.pop(self._kwargs_name)
         return data
 
     @functools.cached_property
     def _hints(self) -> dict[str, Any]:
-        """Read on first use, when the classes that they name are defined."""
+        """The function's annotations, read on first use so that their classes are defined."""
         hints = {"return": Any, **hints_of(self.function)}
         for name, parameter in self._signature.parameters.items():
             hint = hints.setdefault(name, Any)
@@ -148,11 +152,13 @@ class Job(Generic[P, R]):
     def _call(self, data: Any) -> Any:
         """Calls the function with a job's args."""
         if self._is_decorated and isinstance(data, dict) and (
-                _UNNAMED in data or not self._whole and self._required - data.keys()):
-            arguments = self._load(data)  # the decorator supplies the others
+                _UNNAMED in data or not self._takes_raw_args and self._required - data.keys()):
+            arguments = self._load_arguments(data)  # the decorator supplies the others
             return self.function(*arguments.pop(_UNNAMED, ()), **arguments)
-        arguments, names = self._load(self._by_parameter(data)), self._signature.parameters
-        if self._plain and len(arguments) == len(names):  # binding costs more than an empty job
+        arguments = self._load_arguments(self._match_parameters(data))
+        names = self._signature.parameters
+        # This shortcut avoids binding, which costs more than an empty job.
+        if self._has_plain_parameters and len(arguments) == len(names):
             return self.function(*[arguments[name] for name in names])
         bound = self._signature.bind_partial()
         bound.arguments.update(arguments)
@@ -160,28 +166,31 @@ class Job(Generic[P, R]):
             bound.apply_defaults()
         return self.function(*bound.args, **bound.kwargs)
 
-    def _load(self, data: dict[str, Any]) -> dict[str, Any]:
+    def _load_arguments(self, data: dict[str, Any]) -> dict[str, Any]:
         try:
             return {name: load(value, self._hints.get(name, Any), name)
                     for name, value in data.items()}
         except InvalidError as error:
             raise ArgsError(str(error), "invalid_args") from None
 
-    def _by_parameter(self, data: Any) -> dict[str, Any]:
+    def _match_parameters(self, data: Any) -> dict[str, Any]:
         names = self._signature.parameters
-        if self._whole:
+        if self._takes_raw_args:
             return dict.fromkeys(names, data)
-        if not isinstance(data := {} if data is None else data, dict):
+        if data is None:
+            data = {}
+        if not isinstance(data, dict):
             raise Park(f"the args must be an object with the keys of ({', '.join(names)})",
                        "invalid_args")
         if missing := self._required - data.keys():
             raise ArgsError(f"the args lack {', '.join(sorted(missing))}", "invalid_args")
-        known = {key: value for key, value in data.items() if key in names and key != self._rest}
+        known = {key: value for key, value in data.items()
+                 if key in names and key != self._kwargs_name}
         rest = {key: value for key, value in data.items() if key not in known}
-        if rest and not self._rest:
+        if rest and not self._kwargs_name:
             raise ArgsError(f"the function has no parameter {', '.join(rest)}; use the keys of "
                             f"({', '.join(names)})", "invalid_args")
-        return {**known, self._rest: rest} if self._rest else known
+        return {**known, self._kwargs_name: rest} if self._kwargs_name else known
 
 
 def refuse_generator(function: Callable[..., Any], kind: str) -> None:
@@ -191,7 +200,10 @@ def refuse_generator(function: Callable[..., Any], kind: str) -> None:
 
 def bind(function: Callable[..., Any], signature: inspect.Signature, args: Sequence[Any],
          kwargs: Mapping[str, Any]) -> inspect.BoundArguments | None:
-    """None if the arguments fit only the function's decorator, which may add or remove some."""
+    """Binds the arguments to the function's parameters.
+
+    Returns None if they fit only the function's decorator, which may add or remove some.
+    """
     try:
         return signature.bind(*args, **kwargs)
     except TypeError:
@@ -244,19 +256,20 @@ def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None, **op
         cls: type[Job[..., Any]] = Job
         if inspect.iscoroutinefunction(function):
             cls = AsyncJob
-        new = cls(function, kind or f"{_module_of(function)}.{function.__name__}", options,
+        new = cls(function, kind or f"{_module_name(function)}.{function.__name__}", options,
                   retry_only)
         old = registry.get(new.kind)
-        if old and _origin(old.function) != _origin(function):  # a module may be loaded again
-            raise InvalidError(f"{new.kind} is already the kind of {_origin(old.function)}; give "
-                               f'{_origin(function)} another with @muster.job("KIND")')
+        # The same function may be registered again, when its module is reloaded.
+        if old and _full_name(old.function) != _full_name(function):
+            raise InvalidError(f"{new.kind} is already the kind of {_full_name(old.function)}; "
+                               f'give {_full_name(function)} another with @muster.job("KIND")')
         registry[new.kind] = new
         return new
     return register
 
 
-def _module_of(function: Callable[..., Any]) -> str:
-    """As the worker will import it."""
+def _module_name(function: Callable[..., Any]) -> str:
+    """The name under which the worker will import the function's module."""
     module = function.__module__
     if module == "__main__":
         spec = getattr(sys.modules[module], "__spec__", None)
@@ -264,24 +277,27 @@ def _module_of(function: Callable[..., Any]) -> str:
     return module
 
 
-def _origin(function: Callable[..., Any]) -> str:
-    """Also names what it encloses: without functools.wraps, a decorator gives all one name."""
+def _full_name(function: Callable[..., Any]) -> str:
+    """The function's qualified name, with those of the functions that it wraps.
+
+    Without functools.wraps, a decorator gives all functions the same name.
+    """
     found = [function]
     for outer in found:
         for cell in getattr(outer, "__closure__", None) or ():
             with suppress(ValueError):  # the cell is empty
                 if inspect.isfunction(inner := cell.cell_contents) and inner not in found:
                     found.append(inner)
-    names = (f"{_module_of(one)}.{one.__qualname__.rpartition('<locals>.')[2]}" for one in found
+    names = (f"{_module_name(one)}.{one.__qualname__.rpartition('<locals>.')[2]}" for one in found
              if one is function or "<locals>" not in one.__qualname__)
     return " around ".join(dict.fromkeys(names))
 
 
 def registered_jobs() -> list[Job[..., Any]]:
-    """All that @job has registered in this process."""
+    """Returns the jobs that @job has registered in this process."""
     return list(registry.values())
 
 
 def by_kind(jobs: Iterable[Job[..., Any]]) -> dict[str, Job[..., Any]]:
-    """These jobs and their failure handlers."""
+    """Returns these jobs and their failure handlers, by kind."""
     return {each.kind: each for job in jobs for each in (job, *job._failure_jobs)}

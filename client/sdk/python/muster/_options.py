@@ -60,7 +60,7 @@ _UNITS_MS = 86_400_000, 3_600_000, 60_000, 1000, 1
 
 def milliseconds(duration: object, what: str) -> int:
     if isinstance(duration, timedelta) and duration >= timedelta():
-        return -(-duration // timedelta(milliseconds=1))
+        return -(-duration // timedelta(milliseconds=1))  # rounds up
     if isinstance(duration, str) and (match := _DURATION.fullmatch(duration)):
         return sum(int(count) * unit for count, unit in zip(match.groups("0"), _UNITS_MS))
     raise InvalidError(f"{what} is {duration!r}; use a timedelta that is not negative, or whole "
@@ -76,14 +76,14 @@ def check_name(name: object, what: str) -> str:
 
 def check_options(kind: str, options: Mapping[str, Any],
                   known: Mapping[str, object] = Options.__annotations__) -> dict[str, Any]:
-    """Returns the options that are set, as muster's JSON has them. Functions stay."""
+    """Returns the options that are set, in the API's JSON form. Functions are left uncalled."""
     if unknown := options.keys() - known.keys():
         raise TypeError(f"{kind}: {min(unknown)} is not an option here; use {', '.join(known)}")
-    return {name: _check(name, value, f"{kind}: {name}")
+    return {name: _check_option(name, value, f"{kind}: {name}")
             for name, value in options.items() if value is not None}
 
 
-def _check(name: str, value: Any, what: str) -> Any:
+def _check_option(name: str, value: Any, what: str) -> Any:
     if name in ("group_key", "unique_key", "batch", "after") and callable(value):
         return value
     if name in DURATIONS or isinstance(value, timedelta):
@@ -110,9 +110,9 @@ def check_retry_only(kind: str, given: ExceptionClasses | None) -> tuple[type[Ba
     return classes
 
 
-def from_celery(countdown: float | None, eta: datetime | None,
-                expires: float | datetime | None) -> dict[str, Any]:
-    """The times of apply_async() as options. Numbers are seconds."""
+def options_from_celery(countdown: float | None, eta: datetime | None,
+                        expires: float | datetime | None) -> dict[str, Any]:
+    """Converts the times of Celery's apply_async() to options. Numbers are seconds."""
     if countdown is not None and eta is not None:
         raise InvalidError("apply_async() has both countdown and eta; use one of them")
     options: dict[str, Any] = {"at": eta} if eta else {}

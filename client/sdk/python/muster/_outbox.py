@@ -10,7 +10,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
 from ._errors import MusterError
-from ._http import Call, Failure, reported
+from ._http import Call, Failure, failure_from_error
 from ._values import to_json
 
 _LINES_MAX = 1000
@@ -21,44 +21,48 @@ _INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io
 
 
 class Entry:
-    """A job on its way. Its `outcome` becomes muster's answer, or an error."""
+    """A job that is being submitted. Its `outcome` becomes muster's answer, or an error."""
 
     def __init__(self, job: dict[str, Any], key: str) -> None:
         self.key = key
         self.line = to_json({**job, "idempotency_key": key}).encode()
-        self.temporary = "idempotency_key" not in job
-        self.can_merge = not self.temporary or "unique_key" in job
-        self.grouped = any(map(job.get, _GROUPING))  # it belongs to the lowest of several shards
+        self.has_generated_key = "idempotency_key" not in job
+        self.can_merge = not self.has_generated_key or "unique_key" in job
+        # A grouped job always goes to the lowest shard, whatever its key is.
+        self.grouped = any(map(job.get, _GROUPING))
         self.may_exist = False
         self.given_up = False
         self.outcome: dict[str, Any] | MusterError = _INTERRUPTED
 
-    def is_open(self) -> bool:
+    def is_pending(self) -> bool:
         outcome = self.outcome
         return outcome is _INTERRUPTED or (
             isinstance(outcome, Failure) and outcome.temporary and not self.given_up)
 
     def waits_for_shard(self) -> bool:
-        """Whether its broker is away, and has never been sent it."""
+        """Whether the job's broker is unreachable, and has certainly not received the job."""
         return getattr(self.outcome, "code", None) == "shard_away" and not self.may_exist
 
     def renew_key(self, key: str) -> None:
-        """Another generated key may lead to another broker."""
+        """Replaces the generated key, since another key may lead to a broker that is up."""
         self.line = self.line.replace(self.key.encode(), key.encode())
         self.key = key
 
 
-Post = tuple[list[Entry], Future[None]]  # the jobs of one caller, and what it waits for
+Post = tuple[list[Entry], Future[None]]  # one caller's jobs, and the future that it waits for
 
 
-def _requests(entries: list[Entry]) -> Iterator[list[Entry]]:
-    """Keeps the order. The keys of a request are all temporary, or none is."""
+def _split_into_requests(entries: list[Entry]) -> Iterator[list[Entry]]:
+    """Splits the entries into requests, in order.
+
+    One request never mixes generated keys with the caller's own.
+    """
     part: list[Entry] = []
     size = 0
     for entry in entries:
         size += len(entry.line) + 1
         if part and (len(part) == _LINES_MAX or size > _BYTES_MAX
-                     or entry.temporary != part[0].temporary):
+                     or entry.has_generated_key != part[0].has_generated_key):
             yield part
             part, size = [], len(entry.line) + 1
         part.append(entry)
@@ -66,13 +70,15 @@ def _requests(entries: list[Entry]) -> Iterator[list[Entry]]:
         yield part
 
 
-def _read_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
-    answers = [line if "id" in line else reported(line["error"]["code"], line["error"]["message"])
+def _parse_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
+    answers = [line if "id" in line
+               else failure_from_error(line["error"]["code"], line["error"]["message"])
                for line in json.loads(b"[%b]" % b",".join(body.splitlines()))]
     last = answers[-1]
     if isinstance(last, Failure) and last.code != "shard_away" and (
             last.temporary or last.code == "denied"):
-        answers += [last] * (count - len(answers))  # it has ended the answer, and holds for all
+        # Such an error ends the response, and applies to the remaining jobs.
+        answers += [last] * (count - len(answers))
     if len(answers) != count:
         raise ValueError("not an answer for each job")
     return answers
@@ -81,9 +87,9 @@ def _read_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
 def _send(call: Call, entries: list[Entry]) -> list[Entry]:
     """Makes one request. Returns the entries to try again."""
     path = "/v1/jobs/bulk?watch_tokens=true&" if len(entries) > 1 else "/v1/jobs?"
-    path += f"temporary_key={to_json(entries[0].temporary)}"
+    path += f"temporary_key={to_json(entries[0].has_generated_key)}"
     try:
-        answers = call.send("POST", path, functools.partial(_read_answers, len(entries)),
+        answers = call.send("POST", path, functools.partial(_parse_answers, len(entries)),
                             b"\n".join(entry.line for entry in entries))
     except Failure as failure:
         answers = [failure] * len(entries)
@@ -95,17 +101,19 @@ def _send(call: Call, entries: list[Entry]) -> list[Entry]:
     for entry, answer in zip(entries, answers):
         entry.outcome = answer
         if isinstance(answer, Failure):
-            entry.may_exist |= answer.unsure
-            again += [entry] * answer.temporary
+            entry.may_exist |= answer.in_doubt
+            if answer.temporary:
+                again.append(entry)
         elif not entry.can_merge:
-            answer["duplicate"] = False  # it can only repeat our own earlier try
+            answer["duplicate"] = False  # the original can only be our own earlier try
     return again
 
 
-def _deliver(entries: list[Entry], keys: Iterator[str], patient: bool) -> None:
-    """Unless `patient`, leaves entries open that only wait for a shard.
+def _deliver(entries: list[Entry], keys: Iterator[str], wait_for_shards: bool) -> None:
+    """Sends the entries until each has a final outcome.
 
-    Raises if the time runs out, or if the settings are wrong.
+    Without `wait_for_shards`, it returns when all that remain wait for a shard. Raises if the time
+    runs out, or if the settings are wrong.
     """
     call, count = Call(), len(entries)
     while entries:
@@ -113,35 +121,39 @@ def _deliver(entries: list[Entry], keys: Iterator[str], patient: bool) -> None:
         entries = again + entries[count:]
         count = len(entries)
         away = [entry for entry in again if entry.waits_for_shard()]
-        movable = [entry for entry in away if entry.temporary and not entry.grouped]
+        movable = [entry for entry in away if entry.has_generated_key and not entry.grouped]
         for entry in movable:
             entry.renew_key(next(keys))
-        if not patient and not movable and len(away) == count:
+        if not wait_for_shards and not movable and len(away) == count:
             return
-        if again and isinstance(trouble := again[0].outcome, Failure):
-            if not (call.has_time() if movable else call.retry()):
-                raise trouble
-            if trouble.code == "no_broker":
-                count = 1  # one job is refused at once; many would wait, and end in doubt
+        if again and isinstance(failure := again[0].outcome, Failure):
+            may_retry = call.has_time() if movable else call.retry()  # new keys need no pause
+            if not may_retry:
+                raise failure
+            if failure.code == "no_broker":
+                # Probe with one job, which is refused at once; a bulk request would wait, and end
+                # in doubt.
+                count = 1
 
 
-def _others_are_up(part: list[Entry], trouble: MusterError) -> bool:
-    """Whether a request has run out of time although other brokers take jobs."""
-    return trouble.code == "shard_away" or (
-        trouble.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
+def _other_brokers_are_up(part: list[Entry], failure: MusterError) -> bool:
+    """Whether a request ran out of time because of one broker, while others accept jobs."""
+    return failure.code == "shard_away" or (
+        failure.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
 
 
-def _deliver_all(posts: list[Post], keys: Iterator[str], patient: bool) -> list[Post]:
-    """Returns the posts with entries that wait for a shard."""
-    entries = [entry for own, _ in posts for entry in own if entry.is_open()]
-    held = False  # later jobs of groups must not overtake one that waits or is in doubt
-    for request in _requests(entries):
-        part = [entry for entry in request if entry.is_open() and not (held and entry.grouped)]
+def _deliver_all(posts: list[Post], keys: Iterator[str], wait_for_shards: bool) -> list[Post]:
+    """Sends the entries of all posts. Returns the posts that still wait for a shard."""
+    entries = [entry for own, _ in posts for entry in own if entry.is_pending()]
+    hold_groups = False  # later jobs of groups must not overtake one that waits or is in doubt
+    for request in _split_into_requests(entries):
+        part = [entry for entry in request
+                if entry.is_pending() and not (hold_groups and entry.grouped)]
         try:
-            _deliver(part, keys, patient)
+            _deliver(part, keys, wait_for_shards)
         except MusterError as error:
-            ends_all = patient or not _others_are_up(part, error)
-            if any(entry.grouped and entry.is_open() for entry in part):
+            ends_all = wait_for_shards or not _other_brokers_are_up(part, error)
+            if any(entry.grouped and entry.is_pending() for entry in part):
                 part += [entry for entry in entries if entry.grouped]
             for entry in entries if ends_all else part:
                 entry.given_up = True
@@ -149,8 +161,8 @@ def _deliver_all(posts: list[Post], keys: Iterator[str], patient: bool) -> list[
                     entry.outcome = error
             if ends_all:
                 break
-        held = held or any(entry.grouped and entry.is_open() for entry in part)
-    return [post for post in posts if any(map(Entry.is_open, post[0]))]
+        hold_groups = hold_groups or any(entry.grouped and entry.is_pending() for entry in part)
+    return [post for post in posts if any(map(Entry.is_pending, post[0]))]
 
 
 class Outbox:
@@ -162,15 +174,16 @@ class Outbox:
         self._keys = map(f"{prefix}{{:09x}}".format, itertools.count())
         self._waiting: list[Post] = []
         self._lock = threading.Lock()
-        self._turn = threading.Lock()
+        self._send_lock = threading.Lock()
         self.threads = ThreadPoolExecutor(32, "muster-http")
         # Steps wait for submits, so they must not fill the threads that send those.
         self.step_threads = ThreadPoolExecutor(32, "muster-steps")
 
     def post(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
-        """The future is done when the entries have their outcomes.
+        """Queues the jobs. The returned future is done when their entries have outcomes.
 
-        Whoever finds the outbox empty sends all that gathers there, in this thread if it may block.
+        The caller that finds the outbox empty sends all that gathers there: in its own thread with
+        `block`, and otherwise in one of the pool.
         """
         entries = [Entry(job, job.get("idempotency_key") or next(self._keys)) for job in jobs]
         settled: Future[None] = Future()
@@ -185,30 +198,30 @@ class Outbox:
         return entries, settled
 
     def _flush(self) -> None:
-        has_turn = False
+        has_lock = False
         posts: list[Post] = []
         waiting: list[Post] = []
         try:
             try:
-                has_turn = self._turn.acquire(timeout=_COLLECT_MAX)
+                has_lock = self._send_lock.acquire(timeout=_COLLECT_MAX)
             finally:
                 with self._lock:
                     posts, self._waiting = self._waiting, []
-            if left := _deliver_all(posts, self._keys, patient=False):
-                # Jobs of a shard that is away are retried where they hold up no other caller.
-                threading.Thread(target=self._retry, args=(left,), daemon=True).start()
+            if left := _deliver_all(posts, self._keys, wait_for_shards=False):
+                # Jobs for an unreachable shard are retried in a thread, so other callers go on.
+                threading.Thread(target=self._retry_for_shards, args=(left,), daemon=True).start()
                 waiting = left
         finally:
-            if has_turn:
-                self._turn.release()
+            if has_lock:
+                self._send_lock.release()
             later = {future for _, future in waiting}
             for _, future in posts:
                 if future not in later:
                     future.set_result(None)
 
-    def _retry(self, posts: list[Post]) -> None:
+    def _retry_for_shards(self, posts: list[Post]) -> None:
         try:
-            _deliver_all(posts, self._keys, patient=True)
+            _deliver_all(posts, self._keys, wait_for_shards=True)
         finally:
             for _, future in posts:
                 future.set_result(None)
@@ -220,5 +233,5 @@ def _outbox_of(pid: int) -> Outbox:
 
 
 def outbox() -> Outbox:
-    """A forked process needs keys, locks and threads of its own."""
+    """Returns this process's outbox. A forked child needs keys, locks and threads of its own."""
     return _outbox_of(os.getpid())

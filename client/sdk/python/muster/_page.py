@@ -11,48 +11,55 @@ from ._values import to_json
 Reply = tuple[int, dict[str, str], bytes]
 
 _BODY_MAX = 2 << 20
-_READS = "GET", "HEAD"
+_READ_METHODS = "GET", "HEAD"
 _TO_MUSTER = "accept", "accept-encoding", "content-type", "idempotency-key", "last-event-id"
 _TO_BROWSER = ("cache-control", "content-disposition", "content-encoding", "content-type",
                "content-security-policy", "muster-missing-shards", "referrer-policy",
                "retry-after", "vary", "x-content-type-options")
 
 
-def _problem(status: int, code: str, detail: str) -> Reply:
+def _problem_reply(status: int, code: str, detail: str) -> Reply:
     headers = {"content-type": "application/problem+json", "cache-control": "no-store"}
     return status, headers, to_json({"status": status, "code": code, "detail": detail}).encode()
 
 
-def _comes_from_us(headers: Mapping[str, str]) -> bool:
-    """The application's login is a cookie, which browsers also send for pages of other sites."""
+def _is_same_origin(headers: Mapping[str, str]) -> bool:
+    """Whether the request comes from a page of this site.
+
+    The application's login is a cookie, which browsers also send for pages of other sites.
+    """
     site, origin = headers.get("sec-fetch-site"), headers.get("origin", "null").lower()
     if site not in (None, "same-origin", "none"):
         return False
-    if origin == "null":  # also from a page that keeps its address secret
+    if origin == "null":  # browsers also send "null" under a strict referrer policy
         return site is not None
     return origin.partition("://")[2] == headers["host"].lower()
 
 
 def forward(user: object, token: str | None, method: str, path: str, query: str,
             headers: Mapping[str, str], read: Callable[[int], bytes]) -> Reply:
-    """`path` is decoded, and begins behind the mount. The names of `headers` are in lower case."""
+    """Checks a browser's request, and forwards it to muster web.
+
+    `path` is decoded, and relative to the mount point. The names of `headers` are in lower case.
+    """
     if not user:
-        return _problem(404, "not_found", "not found")
+        return _problem_reply(404, "not_found", "not found")
     if not isinstance(user, str):  # such as True, or Django's AnonymousUser
         raise TypeError(f"the page's user() returned {type(user).__name__}; return a name or None")
-    if method not in _READS and not _comes_from_us(headers):
-        return _problem(403, "denied", "pages of other sites cannot change anything here")
-    if method not in _READS and path == "/v1/session":
-        return _problem(403, "denied", "sign in and out through the application")
+    if method not in _READ_METHODS and not _is_same_origin(headers):
+        return _problem_reply(403, "denied", "pages of other sites cannot change anything here")
+    if method not in _READ_METHODS and path == "/v1/session":
+        return _problem_reply(403, "denied", "sign in and out through the application")
     if ".." in re.split(r"[/\\]", path):
-        return _problem(400, "invalid", "a path cannot contain ..")
+        return _problem_reply(400, "invalid", "a path cannot contain ..")
     parameters = [pair for pair in parse_qsl(query, keep_blank_values=True) if pair[0] != "brief"]
     if "wait" in dict(parameters) or path == "/v1/jobs/bulk":
-        return _problem(400, "invalid", "waits and bulk submits must go to muster web itself")
-    if path == "/v1/events":  # the page then polls
+        return _problem_reply(400, "invalid", "waits and bulk submits must go to muster web itself")
+    if path == "/v1/events":  # without a stream of events, the page polls
         return 204, {"cache-control": "no-store"}, b""
-    if len(body := read(_BODY_MAX + 1)) > _BODY_MAX:
-        return _problem(413, "too_big", "the body is larger than 2 MiB")
+    body = read(_BODY_MAX + 1)
+    if len(body) > _BODY_MAX:
+        return _problem_reply(413, "too_big", "the body is larger than 2 MiB")
     if re.fullmatch("/v1/jobs/[^/]+/events", path):
         parameters.append(("brief", "true"))
     target = f"{quote(path)}?{urlencode(parameters, quote_via=quote)}".removesuffix("?")
@@ -60,12 +67,12 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
     try:
         return _relay(token, method, target, body, {**passed, "Muster-User": quote(user, safe="")})
     except MusterError as error:
-        return _problem(502, error.code, f"the application cannot use muster web: {error}")
+        return _problem_reply(502, error.code, f"the application cannot use muster web: {error}")
 
 
 def _relay(token: str | None, method: str, target: str, body: bytes,
            headers: dict[str, str]) -> Reply:
-    """Tries each URL once, since the page asks again by itself."""
+    """Sends the request to muster web. Each URL gets one try, since the page retries itself."""
     if config.fake:
         raise MusterError("the fake takes its place in this test")
     call = Call(token=token)
@@ -74,7 +81,7 @@ def _relay(token: str | None, method: str, target: str, body: bytes,
             response, answer = call.exchange(method, target, body or None, headers)
             break
         except Failure as failure:
-            if not call.fail_over() or failure.unsure:
+            if not call.fail_over() or failure.in_doubt:
                 raise
     if response.status in (401, 421):
         raise MusterError("it refused the request; give page() a valid token", "denied")

@@ -14,9 +14,9 @@ _INSTALLED = {"site-packages", "dist-packages"}
 
 @contextmanager
 def event_loop() -> Iterator[asyncio.AbstractEventLoop]:
-    """A new loop, which ends as that of asyncio.run() does."""
+    """Yields a new event loop, and afterwards shuts it down as asyncio.run() does."""
     if (monkey := sys.modules.get("gevent.monkey")) and monkey.is_module_patched("threading"):
-        _keep_loops_to_their_greenlets(sys.modules["greenlet"])
+        _isolate_loops_by_greenlet(sys.modules["greenlet"])
     loop = asyncio.new_event_loop()
     try:
         yield loop
@@ -30,19 +30,26 @@ def event_loop() -> Iterator[asyncio.AbstractEventLoop]:
         loop.close()
 
 
-def _keep_loops_to_their_greenlets(greenlet: Any) -> None:
-    """gevent's threads share a real one, so each would seem to be running the event loop."""
-    def switch(event: str, greenlets: tuple[Any, Any]) -> None:
+def _isolate_loops_by_greenlet(greenlet: Any) -> None:
+    """Gives each greenlet its own running loop.
+
+    gevent's threads share one real thread, so all of them would otherwise seem to be running the
+    event loop.
+    """
+    def on_switch(event: str, greenlets: tuple[Any, Any]) -> None:
         origin, target = greenlets
         origin.muster_loop = asyncio._get_running_loop()
         asyncio._set_running_loop(getattr(target, "muster_loop", None))
         if earlier:
             earlier(event, greenlets)
-    earlier = greenlet.settrace(switch)
+    earlier = greenlet.settrace(on_switch)
 
 
 def handle_sigterm(handler: Callable[[], None]) -> None:
-    """Only in this process: a forked child can still be ended, even right after the fork."""
+    """Installs the handler in this process only.
+
+    SIGTERM still ends a forked child, even right after the fork.
+    """
     try:
         earlier = signal.signal(signal.SIGTERM, lambda *_: handler())
     except ValueError:  # this is not the main thread
@@ -55,24 +62,27 @@ def handle_sigterm(handler: Callable[[], None]) -> None:
 
 
 def report_sources() -> None:
-    """Names the application's files to `muster dev`: those loaded so far, and each later one."""
+    """Reports the application's source files to `muster dev`, which watches them.
+
+    It reports those that are loaded now, and each one that is loaded later.
+    """
     if not (listing := os.environ.get("MUSTER_DEV_SOURCES", "")):
         return
-    foreign = {Path(os.__file__).parent, Path(__file__).parent}
+    library_folders = {Path(os.__file__).parent, Path(__file__).parent}
 
     def report(name: object) -> None:
         if not isinstance(name, str) or not name.endswith(".py"):
             return
         path = Path(os.path.abspath(name))
-        if foreign.isdisjoint(path.parents) and _INSTALLED.isdisjoint(path.parts):
+        if library_folders.isdisjoint(path.parents) and _INSTALLED.isdisjoint(path.parts):
             with suppress(OSError), open(listing, "ab", buffering=0) as file:
                 file.write(os.fsencode(path) + b"\n")
 
-    def audit(event: str, args: tuple[Any, ...]) -> None:
-        if event == "compile":  # a file with a syntax error gets no further
+    def on_audit_event(event: str, args: tuple[Any, ...]) -> None:
+        if event == "compile":  # a file with a syntax error never reaches "exec"
             report(args[1])
         elif event == "exec":
             report(getattr(args[0], "co_filename", None))
     for module in [*sys.modules.values()]:
         report(getattr(module, "__dict__", {}).get("__file__"))
-    sys.addaudithook(audit)
+    sys.addaudithook(on_audit_event)

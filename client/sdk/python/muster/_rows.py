@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 _NAME_MAX = 128  # bytes
 _NAME = re.compile("[^\0-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]+")
-_TOO_OLD = 404, 501, 502  # the statuses of a muster web or a broker without steps
+_NO_STEPS_STATUSES = 404, 501, 502  # the statuses of a muster web or a broker without steps
 
 
 @dataclass(frozen=True)
@@ -37,26 +37,29 @@ def check_step_name(name: object) -> str:
 
 def read_rows(run: Run) -> list[Row]:
     rows: list[Row] = (config.fake._steps.read(run.id) if config.fake
-                       else _post(run, "replay", {})["steps"])
+                       else _post_for_run(run, "replay", {})["steps"])
     return rows
 
 
 def write_row(run: Run, change: Row) -> Row:
     """Returns the stored row, which is the old one if the step was closed before."""
-    return config.fake._steps.write(run.id, change) if config.fake else _post(run, "steps", change)
+    if config.fake:
+        return config.fake._steps.write(run.id, change)
+    return _post_for_run(run, "steps", change)
 
 
-def _post(run: Run, route: str, body: dict[str, Any]) -> dict[str, Any]:
-    """Tries again while muster is away, until the run is stopped."""
+def _post_for_run(run: Run, route: str, body: dict[str, Any]) -> dict[str, Any]:
+    """Posts to a route of the running job, and retries until muster answers or the run stops."""
     call, data = Call(), to_json({"token": run.token, **body}).encode(errors="replace")
     while True:
         try:
             return call.send("POST", f"/v1/jobs/{run.id}/{route}", json.loads, data)
         except Failure as failure:
-            if failure.code == "wrong_state":  # the worker will hear of that, too
+            # The run has lost its job, which the worker will learn too.
+            if failure.code == "wrong_state":
                 run._stop(run._stop_reason or "abandon")
             run.raise_if_stopped()
-            if failure.status in _TOO_OLD:
+            if failure.status in _NO_STEPS_STATUSES:
                 raise MusterError(f"to use steps, upgrade muster web and the broker: {failure}",
                                   failure.code) from None
             if not failure.temporary or failure.status == 500:
@@ -77,7 +80,7 @@ def send_signal(id: str, name: str, value: object = True) -> Signalled:
 
 
 def post_signal(id: str, signal: dict[str, Any]) -> Signalled:
-    """`signal` has the step's `name`, and a `value` or an `error`."""
+    """Sends a signal, which has the step's `name`, and a `value` or an `error`."""
     if config.fake:
         return Signalled(config.fake._steps.signal(id, signal))
     return request("POST", f"{_job_path(id)}/signals",

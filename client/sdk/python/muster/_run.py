@@ -30,7 +30,7 @@ Line = dict[str, Any]
 
 COLLECTOR_KIND = "muster.collect"
 _TEXT_MAX = 1 << 16  # muster keeps no more of a log
-_REASON_MAX = 240  # characters, so that no max-payload cuts them
+_REASON_MAX = 240  # characters; this fits the smallest max-payload
 VALUE_MAX = 15 << 20  # the worker would end the process for a much longer line
 _OWN_FILES = os.path.dirname(__file__) + os.sep, contextlib.__file__  # left out of tracebacks
 
@@ -82,22 +82,22 @@ class Run:
         """May be called for every row: of reports in quick succession, only the last is sent."""
         report = {"done": done, "total": total, "percent": percent,
                   "text": text and text[:_TEXT_MAX]}
-        self._send(progress={key: dump(value, key) for key, value in report.items()
-                             if value is not None})
+        self._send_report(progress={key: dump(value, key) for key, value in report.items()
+                                    if value is not None})
 
     def save_checkpoint(self, value: object) -> None:
-        """Says that all up to here is done. The next attempt has this JSON as `checkpoint`."""
+        """Records how far the job has got. The next attempt gets this JSON as `checkpoint`."""
         if value is None:
             raise InvalidError("the checkpoint is None; save a value that says what is done")
-        self._send(checkpoint=_small(carry(value, Any, "checkpoint"), "the checkpoint"))
+        self._send_report(checkpoint=_check_size(carry(value, Any, "checkpoint"), "the checkpoint"))
 
     def log(self, text: str) -> None:
         """Writes a line to the job's log, as `logging` does."""
-        self._send(log=f"{text}\n"[-_TEXT_MAX:])
+        self._send_report(log=f"{text}\n"[-_TEXT_MAX:])
 
     @property
     def stopping(self) -> bool:
-        """Whether the job has to stop. Once it has seen True, its result is dropped."""
+        """Whether the job has to stop. Once this has been True, the job's result is dropped."""
         self._has_seen_stop = self._stop_reason is not None
         return self._has_seen_stop
 
@@ -107,7 +107,7 @@ class Run:
             raise Stopped(self._stop_reason)
 
     def sleep(self, seconds: float) -> None:
-        """Waits so long, but raises Stopped as soon as the job has to stop."""
+        """Sleeps for `seconds`, but raises Stopped as soon as the job has to stop."""
         woken = Event()
         with self._on_stop(woken.set):
             woken.wait(seconds)
@@ -116,7 +116,7 @@ class Run:
     @property
     def steps(self) -> Steps:
         """The job's durable steps."""
-        from ._steps import Steps  # it imports this module
+        from ._steps import Steps  # _steps imports this module
         return Steps(self, self._open_journal())
 
     @property
@@ -131,7 +131,8 @@ class Run:
     def _close_journal(self, journal: Journal) -> None:
         """Waits until the running steps are stored. If one has ended the run, raises its reason."""
         journal.is_closed = True
-        if not self._stop_reason and not asyncio._get_running_loop():  # _wait() does it for a loop
+        # On an event loop, _await_handler() has waited.
+        if not self._stop_reason and not asyncio._get_running_loop():
             journal.idle.result()
         if (ending := journal.ending) is not None:
             context = ending.__context__
@@ -140,7 +141,7 @@ class Run:
             finally:
                 ending.__context__ = context  # not the EndOfRun that the handler has raised
 
-    def _send(self, **report: object) -> None:
+    def _send_report(self, **report: object) -> None:
         if not self._answer:
             self._report({"token": self.token, **report})
 
@@ -161,26 +162,31 @@ class Run:
 
     def _perform(self) -> Line:
         """Runs the job in this thread, and returns the answer."""
-        with self._attempt():
-            self._result = self._resolve(self._call())
+        with self._attempt_scope():
+            self._result = self._run_if_coroutine(self._call_handler())
         return self._answer
 
-    def _resolve(self, value: Any) -> Any:
-        """Runs a coroutine from this thread, as for an `async def` under a plain decorator."""
-        return config.async_to_sync(self._wait)(value) if inspect.iscoroutine(value) else value
+    def _run_if_coroutine(self, value: Any) -> Any:
+        """Returns the value, or runs it to its end if it is a coroutine.
+
+        An `async def` under a plain decorator returns one.
+        """
+        if inspect.iscoroutine(value):
+            return config.async_to_sync(self._await_handler)(value)
+        return value
 
     async def _aperform(self) -> Line:
         """Runs the job in this task, which a stop cancels."""
-        with self._attempt():
-            self._result = await self._wait(self._call())
+        with self._attempt_scope():
+            self._result = await self._await_handler(self._call_handler())
         return self._answer
 
-    def _call(self) -> Any:
+    def _call_handler(self) -> Any:
         if not self._job:
             raise LookupError(f"this process has no handler for {self.kind}")
         return self._job._call(self._args)
 
-    async def _wait(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+    async def _await_handler(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
         assert task
         with closing(coroutine), self._on_stop(partial(loop.call_soon_threadsafe, task.cancel)):
@@ -188,13 +194,13 @@ class Run:
                 try:
                     return await coroutine
                 finally:
-                    if self._journal and not self._stop_reason:  # its steps need this event loop
+                    if self._journal and not self._stop_reason:  # running steps need this loop
                         self._journal.is_closed = True
                         await asyncio.wrap_future(self._journal.idle)
 
     @contextmanager
-    def _attempt(self) -> Iterator[None]:
-        """Enters the hooks, and turns whatever happens into the answer."""
+    def _attempt_scope(self) -> Iterator[None]:
+        """Enters the run hooks, and turns the handler's result or exception into the answer."""
         before = running.set(self)
         try:
             with ExitStack() as hooks:
@@ -210,20 +216,23 @@ class Run:
                 finally:
                     if self._journal:
                         self._close_journal(self._journal)
-                # It may have left a loop with its work half done, and no result undoes a timeout.
+                # A handler that has seen `stopping` may have left its work half done, and a result
+                # does not undo a timeout.
                 if self._has_seen_stop or self._stop_reason == "timeout":
                     self.raise_if_stopped()
-            answer = self._answer_to_result()
+            answer = self._answer_for_result()
         except BaseException as error:  # sys.exit() in a job ends only that job
             if type(error) is KeyboardInterrupt and current_thread() is main_thread():
                 raise  # Ctrl-C
-            answer = self._answer_to(error)
+            answer = self._answer_for_error(error)
         finally:
             running.reset(before)
         self._answer = {"token": self.token, **answer}
 
     def _exit_if_forked(self, error: BaseException | None) -> None:
-        """A forked child that leaves the handler must not clean up or answer for its parent."""
+        """Ends a forked child that leaves the handler, before it cleans up or answers for its
+        parent.
+        """
         if os.getpid() == self._pid:
             return
         status = error.code if isinstance(error, SystemExit) else error
@@ -232,34 +241,36 @@ class Run:
                 traceback.print_exception(error)
             sys.stdout.flush()
         finally:
-            os._exit(status if isinstance(status, int) else int(status is not None))
+            if not isinstance(status, int):
+                status = 0 if status is None else 1
+            os._exit(status)
 
     def _is_failure(self, error: BaseException) -> bool:
         error = unwrap(error)
         return isinstance(error, Park) or (not isinstance(error, (Snooze, Discard))
                                            and self._stop_reason in (None, "timeout"))
 
-    def _answer_to_result(self) -> Line:
+    def _answer_for_result(self) -> Line:
         try:
-            return {"ok": _small(dump(self._result, "result"), "the result")}
+            return {"ok": _check_size(dump(self._result, "result"), "the result")}
         except BaseException as error:  # the work is done, and must not be repeated for this
-            return {"ok": self._not_stored(error)}
+            return {"ok": self._note_result_not_stored(error)}
 
-    def _not_stored(self, error: BaseException) -> str:
+    def _note_result_not_stored(self, error: BaseException) -> str:
         """Logs why the result cannot be stored, and returns the note that takes its place."""
-        reason = _message(error, type(error).__name__)[:_REASON_MAX]
+        reason = _error_message(error, type(error).__name__)[:_REASON_MAX]
         self.log(f"the result was not stored: {reason}")
         return f"[not stored: {reason}]"
 
-    def _answer_to(self, raised: BaseException) -> Line:
+    def _answer_for_error(self, raised: BaseException) -> Line:
         error = unwrap(raised)
-        if error is not raised:  # the group may also have errors
+        if error is not raised:  # the exception group may also hold real errors
             self._log_traceback(raised)
         if isinstance(error, Discard):
             return {"discard": True}
         if isinstance(error, Snooze):
             try:
-                return _snooze(error)
+                return _answer_for_snooze(error)
             except InvalidError as invalid:
                 error = raised = invalid
         if self._stop_reason == "drain" and not isinstance(error, Park):
@@ -268,7 +279,8 @@ class Run:
             self._log_traceback(error)
         self._failure = raised if self._is_failure(error) else None
         is_retried = self._stop_reason or isinstance(error, (ArgsError, self._retry_only))
-        return {"error" if is_retried and not isinstance(error, Park) else "park": fault_of(error)}
+        outcome = "error" if is_retried and not isinstance(error, Park) else "park"
+        return {outcome: fault_of(error)}
 
     def _log_traceback(self, error: BaseException) -> None:
         trace = traceback.TracebackException.from_exception(error)
@@ -279,16 +291,16 @@ class Run:
 
 def fault_of(error: BaseException) -> Line:
     code = str(error.code) if isinstance(error, (Park, ArgsError)) else type(error).__name__
-    return {"code": code[:256], "message": _message(error, code)[:_TEXT_MAX]}
+    return {"code": code[:256], "message": _error_message(error, code)[:_TEXT_MAX]}
 
 
-def _message(error: BaseException, default: str) -> str:
+def _error_message(error: BaseException, default: str) -> str:
     with suppress(Exception):
         return str(error) or default
     return default
 
 
-def _snooze(snooze: Snooze) -> Line:
+def _answer_for_snooze(snooze: Snooze) -> Line:
     if isinstance(snooze, Release):
         return {"release": True}
     if not isinstance(snooze, Hold) and snooze.delay is None:
@@ -299,7 +311,7 @@ def _snooze(snooze: Snooze) -> Line:
     return {"hold": delay} if snooze.scope == "group" else {"hold": delay, "scope": snooze.scope}
 
 
-def _small(data: Any, what: str) -> Any:
+def _check_size(data: Any, what: str) -> Any:
     if isinstance(data, (str, list, dict)) and len(to_json(data).encode()) > VALUE_MAX:
         raise InvalidError(f"{what} is too large; keep the data in a file, and pass on its name")
     return data

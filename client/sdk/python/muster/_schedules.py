@@ -12,13 +12,17 @@ from ._http import request
 from ._job import Job
 from ._options import Duration, JobOptions, check_name, check_options
 
-_KEYS = "group_key", "unique_key", "idempotency_key", "batch", "after"
-_NEED_A_KEY = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max", "keep_result",
-               "run_if", "expect"}
+_FORBIDDEN_OPTIONS = "group_key", "unique_key", "idempotency_key", "batch", "after"
+_DEPENDENT_OPTIONS = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max",
+                      "keep_result", "run_if", "expect"}
 
 
 class Schedule(JobOptions, total=False):
-    """`job` is a job or a Django task, and needs `cron` or `every`. None removes an option."""
+    """A schedule's definition.
+
+    It needs `cron` or `every`, and `job`, which is a job or a Django task. None removes one of the
+    job's options.
+    """
 
     job: Any
     args: Sequence[Any]
@@ -41,13 +45,13 @@ class Schedule(JobOptions, total=False):
 
 @dataclass
 class Synced:
-    """The names of the set's schedules, and of those that are no longer in it."""
+    """The names of the schedules in the set, and of those that the sync has deleted."""
 
     schedules: list[str]
     deleted: list[str]
 
 
-def _prepare(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> Submission[Any]:
+def _prepare_job(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> Submission[Any]:
     if not isinstance(args, (list, tuple)):
         raise InvalidError(f"{what}: args must be a list or a tuple; put names into kwargs")
     try:
@@ -60,40 +64,40 @@ def _prepare(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> Submi
     raise InvalidError(f"{what}: job is {job!r}; use a @muster.job or a task of Django")
 
 
-def _entry(name: str, schedule: Schedule) -> dict[str, Any]:
+def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
     what, own = f"schedule {check_name(name, 'the schedule')}", dict[str, Any](schedule)
-    job = _prepare(what, own.pop("job", None), own.pop("args", ()), own.pop("kwargs", {}))
+    job = _prepare_job(what, own.pop("job", None), own.pop("args", ()), own.pop("kwargs", {}))
     own |= {key: at.replace(microsecond=0) for key, at in own.items() if isinstance(at, datetime)}
-    entry = {key: job.options[key] for key in job.options.keys() - own.keys() - _NEED_A_KEY}
+    entry = {key: job.options[key] for key in job.options.keys() - own.keys() - _DEPENDENT_OPTIONS}
     entry |= check_options(what, own, Schedule.__annotations__)
-    if key := next((key for key in _KEYS if key in entry), None):
+    if key := next((key for key in _FORBIDDEN_OPTIONS if key in entry), None):
         raise InvalidError(f"{what} cannot have a {key}; set it to None in the schedule")
     if ("cron" in entry) == ("every" in entry):
         raise InvalidError(f"{what} needs either cron or every")
     return {**entry, "kind": job.kind, "args": job.args}
 
 
-def _path(name: str) -> str:
+def _schedule_path(name: str) -> str:
     return f"/v1/schedules/{quote(check_name(name, 'the schedule'), safe='')}"
 
 
 def put_schedule(name: str, schedule: Schedule) -> None:
     """Creates or replaces one schedule. If it was paused, it stays so."""
-    entry = _entry(name, schedule)
+    entry = _schedule_to_json(name, schedule)
     if config.fake:
-        config.fake._put("app", {name: entry})
+        config.fake._put_schedules("app", {name: entry})
     else:
-        request("PUT", _path(name), lambda answer: str(answer["name"]), body=entry)
+        request("PUT", _schedule_path(name), lambda answer: str(answer["name"]), body=entry)
 
 
 def delete_schedule(name: str) -> bool:
     """Deletes a schedule of put_schedule(). Returns whether it existed."""
     if config.fake:
         existed = name in config.fake.schedules
-        config.fake._put("app", {}, deleted=[name] * existed)
+        config.fake._put_schedules("app", {}, deleted=[name] if existed else [])
         return existed
     try:
-        return request("DELETE", _path(name), lambda _: True)
+        return request("DELETE", _schedule_path(name), lambda _: True)
     except MusterError as error:
         if error.code != "not_found":
             raise
@@ -104,9 +108,9 @@ def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
                    allow_empty: bool = False) -> Synced:
     """Replaces the schedules of the set `name`. If any schedule is invalid, nothing changes."""
     source = f"app/{check_name(name, 'the set of schedules')}"
-    entries = {key: _entry(key, schedule) for key, schedule in schedules.items()}
+    entries = {key: _schedule_to_json(key, schedule) for key, schedule in schedules.items()}
     if config.fake:
-        return Synced([*entries], config.fake._sync(source, entries, allow_empty))
+        return Synced([*entries], config.fake._sync_schedules(source, entries, allow_empty))
     path = f"/v1/schedules?source={source}{'&allow_empty=true' if allow_empty else ''}"
     return request("PUT", path, lambda answer: Synced(answer["schedules"], answer["deleted"]),
                    body=entries)

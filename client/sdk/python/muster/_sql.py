@@ -10,8 +10,11 @@ from ._values import to_json
 _NUL = re.compile(r"(?<!\\)(\\\\)*\\u0000")
 
 
-def _statement(job: dict[str, Any]) -> tuple[str, list[str]]:
-    """All values go as text without a type, which every driver passes on in the same way."""
+def _build_statement(job: dict[str, Any]) -> tuple[str, list[str]]:
+    """Builds the call of muster.submit().
+
+    Its values are untyped text, which every driver passes on in the same way.
+    """
     if _NUL.search(to_json(job)):
         raise InvalidError(f"{job['kind']}: the job has a NUL, which PostgreSQL cannot store")
     values = [job.pop("kind"), to_json(job.pop("args"))]
@@ -20,7 +23,7 @@ def _statement(job: dict[str, Any]) -> tuple[str, list[str]]:
     return f"SELECT muster.submit(%s, %s{''.join(f', {name} => %s' for name in job)})", values
 
 
-def _key(row: Any) -> str:
+def _key_from_row(row: Any) -> str:
     return str(row["submit"] if isinstance(row, dict) else row[0])
 
 
@@ -34,19 +37,19 @@ def submit_sql(cursor: Any, *submissions: Submission[Any]) -> list[str]:
                 for each, sent in zip(submissions, submit_many(submissions))]
     keys = []
     with submitting([*submissions]) as jobs:
-        for statement in [*map(_statement, jobs)]:
+        for statement in [*map(_build_statement, jobs)]:
             cursor.execute(*statement)
-            keys.append(_key(cursor.fetchone()))
+            keys.append(_key_from_row(cursor.fetchone()))
     return keys
 
 
 async def asubmit_sql(cursor: Any, *submissions: Submission[Any]) -> list[str]:
-    """The same with psycopg's AsyncCursor."""
+    """As submit_sql(), with psycopg's AsyncCursor."""
     if config.fake:
         return submit_sql(cursor, *submissions)
     keys = []
     with submitting([*submissions]) as jobs:
-        for statement in [*map(_statement, jobs)]:
+        for statement in [*map(_build_statement, jobs)]:
             await cursor.execute(*statement)
-            keys.append(_key(await cursor.fetchone()))
+            keys.append(_key_from_row(await cursor.fetchone()))
     return keys

@@ -28,7 +28,7 @@ from ._journal import Journal, Row
 from ._options import Duration, milliseconds
 from ._outbox import outbox
 from ._rows import check_step_name, read_rows, write_row
-from ._run import Run, _small, fault_of
+from ._run import Run, _check_size, fault_of
 from ._values import carry, hints_of, load
 
 P = ParamSpec("P")
@@ -166,7 +166,7 @@ class _Logic:
                 is_last = attempts is not None and (tries >= attempts
                                                     or isinstance(unwrap(error), Park))
                 return await self._fail(name, error, is_last, took_ms)
-            result = _small(carry(value, hint, "the value"), "the value")
+            result = _check_size(carry(value, hint, "the value"), "the value")
             self._journal.has_worked = True
             return await self._write(name, "run", "done", result=result, took_ms=took_ms)
         return await self._step(name, "run", begin, lambda data: load(data, hint, "the value"))

@@ -38,7 +38,7 @@ else:
 
 @functools.lru_cache(maxsize=4096)
 def hints_of(annotated: Any) -> dict[str, Any]:
-    """A name that only the type checker knows counts as Any."""
+    """Returns the annotations. A name that only the type checker knows counts as Any."""
     unknown: dict[str, Any] = {}
     while True:
         try:
@@ -50,15 +50,15 @@ def hints_of(annotated: Any) -> dict[str, Any]:
             unknown[name] = Any
 
 
-def _is_model(cls: type) -> bool:
-    """Of Pydantic 1 or 2, which is not imported for this."""
+def _is_pydantic(cls: type) -> bool:
+    """Whether the class is a model of Pydantic 1 or 2. This does not import Pydantic."""
     return hasattr(cls, "model_validate") or hasattr(cls, "parse_obj")
 
 
-def _fields(value: Any) -> dict[str, Any] | None:
+def _fields_of(value: Any) -> dict[str, Any] | None:
     if dataclasses.is_dataclass(type(value)):
         return {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if f.init}
-    return dict(value) if isinstance(value, dict) or _is_model(type(value)) else None
+    return dict(value) if isinstance(value, dict) or _is_pydantic(type(value)) else None
 
 
 def dump(value: Any, where: str, depth: int = 0) -> Any:
@@ -79,11 +79,11 @@ def dump(value: Any, where: str, depth: int = 0) -> Any:
         raise InvalidError(f"{where} is circular, or nested more than {_DEPTH_MAX} deep")
     if isinstance(value, _SEQUENCES):
         items = [dump(item, f"{where}[{i}]", depth + 1) for i, item in enumerate(value)]
-        # An idempotency key needs the same args in every process.
+        # Sets are sorted, since an idempotency key needs the same args in every process.
         return sorted(items, key=to_json) if isinstance(value, abc.Set) else items
-    if _is_model(type(value)):
+    if _is_pydantic(type(value)):
         return dump(_dump_model(value, where), where, depth)
-    if (fields := _fields(value)) is None:
+    if (fields := _fields_of(value)) is None:
         raise InvalidError(f"{where} is of type {type(value).__name__}, which JSON lacks")
     for key in fields:
         if not isinstance(key, str) or "\0" in key:
@@ -102,7 +102,10 @@ def _dump_model(model: Any, where: str) -> Any:
 
 
 def load(data: Any, hint: Any, where: str) -> Any:
-    """Checks JSON against an annotation, and converts it. Other annotations let it pass."""
+    """Checks JSON against an annotation, and converts it.
+
+    An unsupported annotation leaves the value as it is.
+    """
     if hint is Any or type(data) is hint:
         return data
     origin, inner = get_origin(hint) or hint, get_args(hint)
@@ -112,8 +115,8 @@ def load(data: Any, hint: Any, where: str) -> Any:
             with suppress(InvalidError):
                 return load(data, choice, where)
         return load(data, choices[-1], where)
-    if meant := getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None):
-        return load(data, meant, where)  # of a NewType, or of a `type` statement
+    if underlying := getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None):
+        return load(data, underlying, where)  # the type behind a NewType or a `type` statement
     try:
         return _convert(data, origin, inner, where)
     except InvalidError:
@@ -123,7 +126,7 @@ def load(data: Any, hint: Any, where: str) -> Any:
         raise InvalidError(f"{where} is not a valid {name}: {error}") from error
 
 
-def _expect(data: Any, *types: type) -> Any:
+def _check_type(data: Any, *types: type) -> Any:
     if not isinstance(data, types):
         raise TypeError(f"it is of type {type(data).__name__}")
     return data
@@ -133,89 +136,94 @@ def _convert(data: Any, cls: Any, inner: tuple[Any, ...], where: str) -> Any:
     if cls is Literal:
         return inner[[dump(choice, where) for choice in inner].index(data)]
     if cls in (NoneType, bool, int, float, str):
-        return _expect(data, int, float) if cls is float else _expect(data, cls)
+        return _check_type(data, int, float) if cls is float else _check_type(data, cls)
     if cls in _SEQUENCES or cls is abc.Sequence and not isinstance(data, str):
         if cls is not tuple or not inner or inner[-1] is ...:
-            inner = (inner[0] if inner else Any,) * len(_expect(data, list))
+            inner = (inner[0] if inner else Any,) * len(_check_type(data, list))
         items = [load(item, hint, f"{where}[{i}]") for i, (item, hint)
-                 in enumerate(zip(_expect(data, list), inner, strict=True))]
+                 in enumerate(zip(_check_type(data, list), inner, strict=True))]
         return items if cls is abc.Sequence else cls(items)
     if cls in (dict, abc.Mapping):
         return {key: load(item, inner[1] if inner else Any, f"{where}.{key}")
-                for key, item in _expect(data, dict).items()}
+                for key, item in _check_type(data, dict).items()}
     return _construct(data, cls, where) if isinstance(cls, type) else data
 
 
 def _construct(data: Any, cls: Any, where: str) -> Any:
     if hasattr(cls, "model_validate_json"):
         return cls.model_validate_json(to_json(data))
-    if _is_model(cls):
+    if _is_pydantic(cls):
         return cls.parse_obj(data)
     if hasattr(cls, "__dataclass_fields__"):
         return cls(**{key: load(item, hints_of(cls).get(key, Any), f"{where}.{key}")
-                      for key, item in _expect(data, dict).items()})
+                      for key, item in _check_type(data, dict).items()})
     if issubclass(cls, (date, time)):
-        return cls.fromisoformat(_expect(data, str).replace("Z", "+00:00"))  # Z needs Python 3.11
+        # Python 3.10 cannot parse the Z.
+        return cls.fromisoformat(_check_type(data, str).replace("Z", "+00:00"))
     if issubclass(cls, _AS_TEXT):
-        return cls(_expect(data, str))
+        return cls(_check_type(data, str))
     return cls(data) if issubclass(cls, Enum) else data
 
 
-class _Unusual(Exception):
+class _NeedsDump(Exception):
     """A value needs dump(), which converts it or says what is wrong with it."""
 
 
-def _copy_ordinary(value: Any, depth: int) -> Any:
-    """The quick way, for a value that has only JSON's own types."""
+def _copy_plain_json(value: Any, depth: int) -> Any:
+    """Copies a value that has only JSON's own types, faster than dump().
+
+    Raises _NeedsDump otherwise.
+    """
     cls = type(value)
     if cls is dict and depth < _DEPTH_MAX:
         copy = {}
         for key, item in value.items():
             if type(key) is not str or not key.isascii() or "\0" in key:
-                raise _Unusual
+                raise _NeedsDump
             is_ascii = type(item) is str and item.isascii()  # saves most of the calls
-            copy[key] = item if is_ascii else _copy_ordinary(item, depth + 1)
+            copy[key] = item if is_ascii else _copy_plain_json(item, depth + 1)
         return copy
     if cls is list and depth < _DEPTH_MAX:
-        return [_copy_ordinary(item, depth + 1) for item in value]
+        return [_copy_plain_json(item, depth + 1) for item in value]
     if (cls is str and (value.isascii() or not _SURROGATE.search(value))
             or cls is int and -2**63 <= value < 2**64 or cls is float and math.isfinite(value)
             or cls is bool or value is None):
         return value
-    raise _Unusual
+    raise _NeedsDump
 
 
 def carry(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
     """As dump(), but refuses what load() would not restore."""
     try:
-        data = _copy_ordinary(value, depth)
+        data = _copy_plain_json(value, depth)
         if hint is Any or load(data, hint, where) == value:
             return data
-    except _Unusual:
+    except _NeedsDump:
         pass
     data = dump(value, where, depth)
-    _compare(value, load(data, hint, where), where)
+    _check_unchanged(value, load(data, hint, where), where)
     return data
 
 
-def _compare(sent: Any, arrived: Any, where: str) -> None:
+def _check_unchanged(sent: Any, arrived: Any, where: str) -> None:
     if sent is arrived or type(sent) in (str, int, float):
         return
     if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
-            _compare(item, other, f"{where}[{i}]")
-    elif (fields := _fields(sent)) is None:
-        # In the hour that summer time repeats, a datetime equals none of another zone.
+            _check_unchanged(item, other, f"{where}[{i}]")
+    elif (fields := _fields_of(sent)) is None:
+        # Dates are compared by type only: in the hour that repeats when summer time ends, a
+        # datetime equals none of another zone.
         if sent != arrived and not (isinstance(sent, date) and type(sent) is type(arrived)):
-            raise _changed(sent, arrived, where)
+            raise _changed_error(sent, arrived, where)
     elif isinstance(sent, dict) or type(sent) is type(arrived):
-        others = _fields(arrived) or {}
+        others = _fields_of(arrived) or {}
         for key, item in fields.items():
-            _compare(item, others.get(key), f"{where}.{key}")
+            _check_unchanged(item, others.get(key), f"{where}.{key}")
     else:
-        raise _changed(sent, arrived, where)
+        raise _changed_error(sent, arrived, where)
 
 
-def _changed(sent: object, arrived: object, where: str) -> InvalidError:
+def _changed_error(sent: object, arrived: object, where: str) -> InvalidError:
     return InvalidError(f"{where} is of type {type(sent).__name__}, and would arrive changed, as "
                         f"{type(arrived).__name__}; annotate it with its type, or convert it")

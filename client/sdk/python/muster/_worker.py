@@ -26,8 +26,8 @@ from ._run import Line, Run, running
 SLOTS = 10
 
 
-class _JobLog(logging.Handler):
-    """Gives a record to the job whose thread or task has made it."""
+class _JobLogHandler(logging.Handler):
+    """Writes each log record to the log of the job whose thread or task made it."""
 
     def emit(self, record: logging.LogRecord) -> None:
         if run := running.get(None):
@@ -38,9 +38,10 @@ class _JobLog(logging.Handler):
 
 
 class _Worker:
-    """A thread reads the channel, so that a blocked event loop holds up only `async def`.
+    """Starts the jobs that arrive on the channel, and sends their answers.
 
-    Each job has context variables of its own, which begin empty.
+    A thread reads the channel, so that a blocked event loop holds up only `async def`. Each job has
+    context variables of its own, which begin empty.
     """
 
     def __init__(self, jobs: dict[str, Job[..., Any]], channel: Channel, slots: int,
@@ -51,14 +52,17 @@ class _Worker:
         self._for_main: queue.SimpleQueue[Run | Exception | None] = queue.SimpleQueue()
         self._for_threads: queue.SimpleQueue[Callable[[], Line]] = queue.SimpleQueue()
         self._idle_threads: list[None] = []  # one item for each; a Semaphore costs more
-        self._unflushed: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        self._flush_requests: queue.SimpleQueue[bool] = queue.SimpleQueue()
 
     def run(self) -> None:
-        """Runs the event loop until the channel closes. It pauses for a job on this thread."""
-        threading.Thread(target=self._read, name="muster-channel", daemon=True).start()
-        threading.Thread(target=self._write, name="muster-answers", daemon=True).start()
+        """Runs the event loop until the channel closes.
+
+        With one slot, the loop pauses while a plain job runs on this thread.
+        """
+        threading.Thread(target=self._read_channel, name="muster-channel", daemon=True).start()
+        threading.Thread(target=self._flush_on_request, name="muster-answers", daemon=True).start()
         while isinstance(run := self._next_for_main(), Run):
-            self._answer(_perform(run))
+            self._finish_run(_perform(run))
             self._channel.flush()
             del run  # or an idle process would keep its data
         if run:
@@ -70,31 +74,32 @@ class _Worker:
         return self._for_main.get()
 
     def drain(self) -> None:
-        """For a signal handler, which may have interrupted a write."""
+        """Asks for no more jobs. It writes nothing itself, since a signal may interrupt a write."""
         config.is_draining = True
         self._channel.drain()
-        self._unflushed.put(True)
+        self._flush_requests.put(True)
 
-    def _read(self) -> None:
+    def _read_channel(self) -> None:
         try:
             for lines in self._channel:
                 if runs := [run for line in lines if (run := self._dispatch(line))]:
                     self._loop.call_soon_threadsafe(self._start_tasks, runs)
         except Exception as error:
             if not self._channel.is_forked:  # gevent's threads live on in a child
-                self._on_main(error)
+                self._pass_to_main(error)
             return
-        if self._runs:  # they run elsewhere now, and nothing else ends a thread
+        if self._runs:  # the jobs will run elsewhere, and only an exit ends their threads
             sys.stdout.flush()
             os._exit(0)
-        self._on_main(None)
+        self._pass_to_main(None)
 
     def _dispatch(self, line: Line) -> Run | None:
-        """Starts or stops a run. One that is for the event loop is returned instead."""
+        """Starts or stops a run. A run for the event loop is returned instead of started."""
         if "refused" in line:
             raise MusterError(f"the worker refused this process: {line['refused']}", "denied")
         if "token" not in line:
-            config.is_draining |= "draining" in line  # the channel closes after the last answer
+            if "draining" in line:  # the channel closes after the last answer
+                config.is_draining = True
             return None
         if "stop" in line:
             if run := self._runs.get(line["token"]):
@@ -104,61 +109,61 @@ class _Worker:
             run = self._runs[line["token"]] = Run(line, job, self._channel.report)
             if job and job.is_async:
                 return run
-            if self._slots == 1 == len(self._runs):
-                self._on_main(run)
+            if self._slots == 1 and len(self._runs) == 1:
+                self._pass_to_main(run)
             else:
-                self._on_thread(partial(_perform, run))
+                self._pass_to_thread(partial(_perform, run))
         return None
 
-    def _on_main(self, run_or_end: Run | Exception | None) -> None:
-        self._loop.call_soon_threadsafe(self._pause_for, run_or_end)
+    def _pass_to_main(self, run_or_end: Run | Exception | None) -> None:
+        self._loop.call_soon_threadsafe(self._interrupt_loop, run_or_end)
 
-    def _pause_for(self, run_or_end: Run | Exception | None) -> None:
+    def _interrupt_loop(self, run_or_end: Run | Exception | None) -> None:
         self._for_main.put(run_or_end)
         self._loop.stop()
 
-    def _on_thread(self, answer: Callable[[], Line]) -> None:
+    def _pass_to_thread(self, answer: Callable[[], Line]) -> None:
         self._for_threads.put(answer)
         try:
             self._idle_threads.pop()
         except IndexError:
-            threading.Thread(target=self._serve, name="muster-job", daemon=True).start()
+            threading.Thread(target=self._run_job_thread, name="muster-job", daemon=True).start()
 
-    def _serve(self) -> None:
+    def _run_job_thread(self) -> None:
         while True:
-            answer = self._for_threads.get()()
+            answer = self._for_threads.get()()  # no name for the function, which holds the run
             self._idle_threads.append(None)
-            self._answer(answer)
+            self._finish_run(answer)
             if self._for_threads.empty():
                 self._channel.flush()
             else:
-                self._unflushed.put(True)
+                self._flush_requests.put(True)
             del answer  # or an idle thread would keep its data
 
-    def _write(self) -> None:
-        """Flushes for threads that have more to do, so that short jobs share a system call."""
-        while self._unflushed.get():
+    def _flush_on_request(self) -> None:
+        """Flushes for job threads that have more to do, so that short jobs share a system call."""
+        while self._flush_requests.get():
             self._channel.flush()
 
     def _start_tasks(self, runs: list[Run]) -> None:
         for run in runs:
             task = contextvars.Context().run(lambda: self._loop.create_task(self._aperform(run)))
             self._tasks.add(task)
-            task.add_done_callback(self._end_task)
+            task.add_done_callback(self._on_task_done)
 
     async def _aperform(self, run: Run) -> None:
         answer = await run._aperform()
         if run._failure is None:
-            self._answer(answer)
+            self._finish_run(answer)
         else:  # a log handler may block, or use a database
             context = contextvars.copy_context()
-            self._on_thread(lambda: context.run(_conclude, run))
+            self._pass_to_thread(lambda: context.run(_log_failure_and_get_answer, run))
 
-    def _end_task(self, task: asyncio.Task[None]) -> None:
+    def _on_task_done(self, task: asyncio.Task[None]) -> None:
         self._tasks.remove(task)
         self._channel.flush()  # the answers of one turn of the loop share a system call
 
-    def _answer(self, answer: Line) -> None:
+    def _finish_run(self, answer: Line) -> None:
         del self._runs[answer["token"]]
         self._channel.answer(answer)
 
@@ -166,10 +171,10 @@ class _Worker:
 def _perform(run: Run) -> Line:
     context = contextvars.Context()
     context.run(run._perform)
-    return context.run(_conclude, run)
+    return context.run(_log_failure_and_get_answer, run)
 
 
-def _conclude(run: Run) -> Line:
+def _log_failure_and_get_answer(run: Run) -> Line:
     """Reports a failure to `logging`, where error trackers listen, and returns the answer."""
     if (error := run._failure) is not None:
         run._failure = None  # its traceback refers to the run
@@ -181,15 +186,18 @@ def _conclude(run: Run) -> Line:
     return run._answer
 
 
-def actual_slots(shared: int = SLOTS, own: Iterable[int] = ()) -> int:
-    """The sum of all slots. The worker's --slots and --queue-slots replace those of the hello."""
+def total_slots(shared: int = SLOTS, own: Iterable[int] = ()) -> int:
+    """Returns the sum of all slots.
+
+    The worker's --slots and --queue-slots replace the arguments.
+    """
     if flag := os.environ.get("MUSTER_QUEUE_SLOTS"):
         own = [int(pair.rpartition("=")[2]) for pair in flag.split(",")]
     return int(os.environ.get("MUSTER_SLOTS") or shared) + sum(own)
 
 
 def _call_hook(hook: Hook, name: str, loop: asyncio.AbstractEventLoop) -> None:
-    """Asks its class, because a hook that times its runs may have an attribute `start`."""
+    """Calls start() or stop(). It looks in the class, since a hook may have a field `start`."""
     if inspect.isawaitable(outcome := getattr(type(hook), name, lambda _: None)(hook)):
         loop.run_until_complete(outcome)
 
@@ -211,7 +219,8 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     kinds = by_kind(registered_jobs() if jobs is None else jobs)
     if not kinds:
         raise InvalidError("there is no job to run; decorate a function with @muster.job")
-    for name, count in (own := dict(queue_slots or {})).items():
+    own = dict(queue_slots or {})
+    for name, count in own.items():
         if type(count) is not int or count < 1:
             raise InvalidError(f"queue_slots has {count!r} for {name}; use a whole number from 1")
     queues = [queues] if isinstance(queues, str) else queues
@@ -220,7 +229,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
              "queues": sorted({check_name(name, "the queue") for name in (*queues, *own)})}
     channel = Channel()
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
-    handler = _JobLog()
+    handler = _JobLogHandler()
     handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
     logging.root.addHandler(handler)
     with event_loop() as loop, ExitStack() as started:
@@ -228,8 +237,8 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
             _call_hook(hook, "start", loop)
             started.callback(_stop_hook, hook, loop)
         worker = _Worker(kinds | {collector.kind: collector}, channel,
-                         actual_slots(slots, own.values()), loop)
+                         total_slots(slots, own.values()), loop)
         if channel.is_local:
             handle_sigterm(worker.drain)
-        channel.greet(hello | {"queue_slots": own} if own else hello)
+        channel.send_hello(hello | {"queue_slots": own} if own else hello)
         worker.run()

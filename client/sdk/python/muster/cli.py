@@ -1,4 +1,7 @@
-"""The package's `muster`: dev, up and work for modules of jobs. The rest is the C program's."""
+"""The package's `muster` command.
+
+It runs dev, up and work for Python modules, and passes all else to the compiled program.
+"""
 import itertools
 import os
 import shlex
@@ -26,7 +29,7 @@ def main() -> NoReturn:
     command, *words = sys.argv[1:] or ["help"]
     modules = list(itertools.takewhile(lambda word: not word.startswith("-"), words))
     if command in ("dev", "up", "work") and modules:
-        # Python takes cached bytecode for current if a file is saved twice in a second.
+        # With -B, no bytecode is cached: it can be stale if a file is saved twice in a second.
         python = [sys.executable, "-uB" if command == "dev" else "-u"]
         launch(command, words[len(modules):], [*python, "-m", "muster", *modules])
     if (command, words) in (("help", []), ("--help", [])) or (
@@ -35,29 +38,32 @@ def main() -> NoReturn:
     elif command == "work":
         sys.exit("muster: name the module with your jobs first: muster work MODULE [options]")
     if command == "work":
-        _execute("muster-worker", words)
-    _execute("muster", sys.argv[1:])
+        _exec_program("muster-worker", words)
+    _exec_program("muster", sys.argv[1:])
 
 
 def launch(command: str, options: Sequence[str], app: Sequence[str]) -> NoReturn:
-    """Becomes `muster work`, `dev` or `up`. `app` is the command that calls muster.work()."""
+    """Replaces this process with `muster work`, `dev` or `up`.
+
+    `app` is the command that calls muster.work().
+    """
     if command == "dev" and os.environ.get("MUSTER_CHANNEL", "").startswith("tcp://"):
         if options:
             sys.exit(f"muster: with MUSTER_CHANNEL, give {options[0]} to the server instead")
-        _run_handlers(app)
+        _run_handlers_with_reload(app)
     if command == "work":
-        _execute("muster-worker", [*options, "--app", f"exec {shlex.join(app)}"])
-    _execute("muster", [command, *options, "--", *app])
+        _exec_program("muster-worker", [*options, "--app", f"exec {shlex.join(app)}"])
+    _exec_program("muster", [command, *options, "--", *app])
 
 
 def _is_compiled(path: Path) -> bool:
-    """This command is on PATH too, as a script."""
+    """Whether the file is an ELF executable. This script is on PATH too, under the same name."""
     with suppress(OSError), path.open("rb") as file:
         return file.read(4) == b"\x7fELF" and os.access(path, os.X_OK)
     return False
 
 
-def _execute(name: str, arguments: Sequence[str]) -> NoReturn:
+def _exec_program(name: str, arguments: Sequence[str]) -> NoReturn:
     chosen = os.environ.get("MUSTER_BIN")
     folders = [chosen] if chosen else [str(_BUNDLE / "bin"), *os.get_exec_path()]
     path = next(filter(_is_compiled, (Path(folder, name) for folder in folders)), None)
@@ -72,7 +78,7 @@ def _execute(name: str, arguments: Sequence[str]) -> NoReturn:
     os.execv(path, [str(path), *arguments])
 
 
-def _sources() -> dict[str, int]:
+def _source_mtimes() -> dict[str, int]:
     times = {}
     for folder, folders, names in os.walk("."):
         folders[:] = [name for name in folders if name.isidentifier() and name != "node_modules"
@@ -83,16 +89,19 @@ def _sources() -> dict[str, int]:
     return times
 
 
-def _run_handlers(app: Sequence[str]) -> NoReturn:
-    """For a muster in a container. It drains the old process when a new one connects."""
+def _run_handlers_with_reload(app: Sequence[str]) -> NoReturn:
+    """Runs the handlers for a muster in a container, and starts them anew when a file changes.
+
+    The worker drains the old process when the new one connects.
+    """
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     children: list[subprocess.Popen[bytes]] = []
     try:
         while True:
-            sources, began = _sources(), time.monotonic()
+            sources, began = _source_mtimes(), time.monotonic()
             children = [*(old for old in children if old.poll() is None), subprocess.Popen(app)]
-            while _sources() == sources and (children[-1].poll() is None
-                                             or time.monotonic() < began + _RESTART_PAUSE):
+            while _source_mtimes() == sources and (
+                    children[-1].poll() is None or time.monotonic() < began + _RESTART_PAUSE):
                 time.sleep(_WATCH_PAUSE)
     except KeyboardInterrupt:
         sys.exit()

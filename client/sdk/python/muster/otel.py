@@ -29,7 +29,7 @@ def _span(name: str, parent: Any, kind: trace.SpanKind, attributes: dict[str, An
 
 
 class OpenTelemetry(Hook):
-    """muster.add_hook(OpenTelemetry())"""
+    """The hook that makes the spans. Install it with muster.add_hook(OpenTelemetry())."""
 
     @contextmanager
     def submit(self, submissions: Sequence[Submission[Any]]) -> Iterator[None]:

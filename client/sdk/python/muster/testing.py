@@ -33,7 +33,7 @@ _OUTCOMES: dict[str, tuple[str, State]] = {
 
 @dataclass
 class FakeJob(JobInfo):
-    """`options` are those that were set, as muster would get them."""
+    """A job in the fake. `options` has those that were set, as muster would get them."""
 
     options: dict[str, Any] = field(default_factory=dict)
 
@@ -75,15 +75,17 @@ class FakeJob(JobInfo):
         return not self.ended
 
 
-def _verdict(run_if: str | None, batches: list[BatchInfo]) -> str:
-    """A waiter may "go", has to "wait", or is cancelled with the code that is returned."""
+def _waiter_verdict(run_if: str | None, batches: list[BatchInfo]) -> str:
+    """Returns "go" or "wait" for a job that waits for batches, or the code that cancels it."""
     completed = all(batch.state == "completed" for batch in batches)
     if run_if == "ended":
         return "wait" if any(batch.pending for batch in batches) else "go"
     if run_if == "failed":
         failed = any(batch.parked or batch.lost for batch in batches)
         return "go" if failed else "not_needed" if completed else "wait"
-    return "batch_failed" if any(batch.lost for batch in batches) else "go" if completed else "wait"
+    if any(batch.lost for batch in batches):
+        return "batch_failed"
+    return "go" if completed else "wait"
 
 
 class Fake:
@@ -99,8 +101,8 @@ class Fake:
     def clear(self) -> None:
         """Forgets all jobs, keys, batches and schedules."""
         self.schedules: dict[str, dict[str, Any]] = {}  # by name, as muster would get them
-        self._sources: dict[str, str] = {}  # of the schedules
-        self._raised: dict[str, BaseException | None] = {}  # by the last attempt of each job
+        self._sources: dict[str, str] = {}  # the source of each schedule
+        self._raised: dict[str, BaseException | None] = {}  # what each job's last attempt raised
         self._jobs: dict[str, FakeJob] = {}
         self._keys: dict[tuple[str, str], tuple[FakeJob, object]] = {}
         self._unique: dict[tuple[str, str, str | None], FakeJob] = {}
@@ -133,40 +135,40 @@ class Fake:
 
         A job with steps goes on until it waits for a signal.
         """
-        return [*{job.id: self._attempt(job) for job in self._each_once()}.values()]
+        return [*{job.id: self._attempt(job) for job in self._runnable_jobs()}.values()]
 
     async def arun(self) -> list[FakeJob]:
         """As run(), with `async def` on the test's event loop."""
-        return [*{job.id: await self._aattempt(job) for job in self._each_once()}.values()]
+        return [*{job.id: await self._aattempt(job) for job in self._runnable_jobs()}.values()]
 
-    def _finish(self, id: str) -> JobInfo:
-        for job in self._toward(self._find(id)):
+    def _run_to_end(self, id: str) -> JobInfo:
+        for job in self._jobs_to_finish(self._find(id)):
             self._attempt(job)
-        return self._get(id)
+        return self._get_job(id)
 
-    async def _afinish(self, id: str) -> JobInfo:
-        for job in self._toward(self._find(id)):
+    async def _arun_to_end(self, id: str) -> JobInfo:
+        for job in self._jobs_to_finish(self._find(id)):
             await self._aattempt(job)
-        return self._get(id)
+        return self._get_job(id)
 
-    def _inline(self, older: set[str]) -> Iterator[FakeJob]:
+    def _inline_jobs(self, older: set[str]) -> Iterator[FakeJob]:
         """Yields the new jobs, with their failure handlers, and then raises the first error."""
         errors = []
-        for job in self._each_once(older):
-            if not job.attempts or job.state == "ready":  # or a submit in another job has run it
+        for job in self._runnable_jobs(older):
+            if not job.attempts or job.state == "ready":  # else a nested submit has run it
                 yield job
                 errors.append(self._raised[job.id])
         for error in errors:
             if error is not None:
                 raise error
 
-    def _each_once(self, skipped: Iterable[str] = ()) -> Iterator[FakeJob]:
-        """A job that a step has woken is ready, and is yielded again."""
+    def _runnable_jobs(self, skipped: Iterable[str] = ()) -> Iterator[FakeJob]:
+        """Yields each runnable job once, and again whenever one of its steps has woken it."""
         skipped = set(skipped)
         ran = skipped.copy()
         limit = len(self._jobs) + _RUNS_MAX
         while due := [job for job in self.all if job.id not in skipped and (
-                job.id not in ran or job.state == "ready") and self._next_for(job) is job]:
+                job.id not in ran or job.state == "ready") and self._next_runnable(job) is job]:
             for job in due:
                 if len(ran) == limit:
                     raise RuntimeError("the jobs submit more jobs without end")
@@ -174,24 +176,25 @@ class Fake:
                 if not job.ended:
                     yield job
 
-    def _toward(self, goal: FakeJob) -> Iterator[FakeJob]:
-        """Waiting for a job runs it and those ahead of it, since nobody else would."""
+    def _jobs_to_finish(self, goal: FakeJob) -> Iterator[FakeJob]:
+        """Yields the jobs to run until `goal` has ended: those ahead of it, and the job itself."""
         for _ in range(len(self._jobs) + _RUNS_MAX):
             if goal.ended:
                 return
-            if job := self._next_for(goal):
+            if job := self._next_runnable(goal):
                 yield job
                 continue
             if self._steps.awaited:  # any job may send a signal
-                handlers = self._by_kind()
-                yield from self._each_once(job.id for job in self.all if job.kind not in handlers)
-            if not (goal.ended or self._next_for(goal) or self._steps.time_out()):
+                handlers = self._handlers_by_kind()
+                unhandled = (job.id for job in self.all if job.kind not in handlers)
+                yield from self._runnable_jobs(skipped=unhandled)
+            if not (goal.ended or self._next_runnable(goal) or self._steps.time_out()):
                 raise RuntimeError(f"job {goal.id} ({goal.kind}) waits for a parked or running "
                                    "job, or for a signal")
         raise RuntimeError(f"job {goal.id} ({goal.kind}) has not ended after {_RUNS_MAX} runs")
 
-    def _next_for(self, job: FakeJob, seen: tuple[str, ...] = ()) -> FakeJob | None:
-        """A job that can run now, and brings this one nearer to its end."""
+    def _next_runnable(self, job: FakeJob, seen: tuple[str, ...] = ()) -> FakeJob | None:
+        """Returns this job if it can run now, or else a runnable job that it waits for, or None."""
         if job.ended or job.id in self._runs or job.id in seen:
             return None
         if step := self._steps.awaited.get(job.id):
@@ -203,13 +206,16 @@ class Fake:
             ahead = [next(each for each in group if each._holds_up_its_group)]
             if ahead[0] is job:
                 return job
-        return next(filter(None, (self._next_for(each, (*seen, job.id)) for each in ahead)), None)
+        for each in ahead:
+            if runnable := self._next_runnable(each, (*seen, job.id)):
+                return runnable
+        return None
 
-    def _by_kind(self) -> dict[str, Job[..., Any]]:
+    def _handlers_by_kind(self) -> dict[str, Job[..., Any]]:
         return by_kind([collector, *registry.values(), *self._handlers])
 
-    def _begin(self, job: FakeJob) -> Run:
-        if not (handler := self._by_kind().get(job.kind)):
+    def _begin_attempt(self, job: FakeJob) -> Run:
+        if not (handler := self._handlers_by_kind().get(job.kind)):
             raise LookupError(f"{job.kind} has no handler; import the module that defines it")
         job.state, job.started_at = "running", job.started_at or datetime.now(timezone.utc)
         job.attempts.append(Attempt(len(job.attempts) + 1))
@@ -221,15 +227,15 @@ class Fake:
         return run
 
     def _attempt(self, job: FakeJob) -> FakeJob:
-        return self._end(job, self._begin(job)._perform())
+        return self._end_attempt(job, self._begin_attempt(job)._perform())
 
     async def _aattempt(self, job: FakeJob) -> FakeJob:
-        run = self._begin(job)
+        run = self._begin_attempt(job)
         is_async = run._job and run._job.is_async
         perform = run._aperform if is_async else config.sync_to_async(run._perform)
-        return self._end(job, await asyncio.create_task(perform()))
+        return self._end_attempt(job, await asyncio.create_task(perform()))
 
-    def _end(self, job: FakeJob, answer: Line) -> FakeJob:
+    def _end_attempt(self, job: FakeJob, answer: Line) -> FakeJob:
         run = self._runs.pop(job.id)
         self._raised[job.id] = run._failure
         job._apply({"discard": True} if run._stop_reason and "ok" not in answer else answer)
@@ -238,7 +244,7 @@ class Fake:
         self._steps.wake(job.id)
         if job.state == "parked":
             self._fail_for_good(job)
-        self._settle()
+        self._settle_waiters()
         return job
 
     def _fail_for_good(self, job: FakeJob) -> None:
@@ -272,23 +278,25 @@ class Fake:
         if options.keys() & {"delay", "at", "debounce"} or job.after:
             job.state = "scheduled"
         if "idempotency_key" not in options:
-            return self._add(job)
-        if (key := (job.queue, options["idempotency_key"])) not in self._keys:
-            self._keys[key] = self._add(job), (kind, args)
+            return self._add_or_merge(job)
+        key = job.queue, options["idempotency_key"]
+        if key not in self._keys:
+            self._keys[key] = self._add_or_merge(job), (kind, args)
         stored, request = self._keys[key]
         if request != (kind, args):
             raise MusterError("the idempotency key was used for another job", "key_conflict")
         return stored
 
-    def _add(self, job: FakeJob) -> FakeJob:
+    def _add_or_merge(self, job: FakeJob) -> FakeJob:
         """Returns the job, or the one that it was merged into."""
-        if job.batch in self._sealed and not self._batch(job.batch).pending:
+        if job.batch in self._sealed and not self._get_batch(job.batch).pending:
             raise MusterError(f"batch {job.batch} has ended", "batch_ended")
         for name in job.after or ():
             if len(self._members[name]) < job.options.get("expect", 1):
                 raise MusterError(f"batch {name} has had too few members", "too_few_members")
         if job.unique_key is not None:
-            other = self._unique.get(place := (job.queue, job.kind, job.unique_key))
+            place = job.queue, job.kind, job.unique_key
+            other = self._unique.get(place)
             if other and not other.ended and (
                     not other.started_at or other.options.get("unique_until") == "ended"):
                 if "debounce" in job.options and not other.started_at:
@@ -301,22 +309,23 @@ class Fake:
         if job.after:
             self._sealed.update(job.after)
             self._waiters[job.id] = job
-            self._settle()
+            self._settle_waiters()
         elif job._is_ordered:
             self._groups[job.queue, job.group_key].append(job)
         return job
 
-    def _settle(self) -> None:
-        """Lets the waiters go, or cancels them, as their batches say."""
+    def _settle_waiters(self) -> None:
+        """Makes ready, or cancels, the jobs whose batches have reached their outcome."""
         for job in list(self._waiters.values()):
-            code = _verdict(job.options.get("run_if"), [*map(self._batch, job.after or ())])
-            if job.kind == collector.kind and self._batch((job.after or [])[0]).state == "parked":
-                code = "wait"  # it would only snooze again and again
+            batches = [self._get_batch(name) for name in job.after or ()]
+            code = _waiter_verdict(job.options.get("run_if"), batches)
+            if job.kind == collector.kind and batches[0].state == "parked":
+                code = "wait"  # the collector would only snooze again and again
             if code == "wait" or not self._waiters.pop(job.id, None):
                 continue
             if code != "go":
                 job.state, job.error = "cancelled", {"code": code, "message": None}
-                self._settle()
+                self._settle_waiters()
             else:
                 job.state = "ready"
                 if job._is_ordered:
@@ -327,7 +336,7 @@ class Fake:
             raise MusterError(f"there is no job {id}", "not_found")
         return self._jobs[id]
 
-    def _get(self, id: str) -> JobInfo:
+    def _get_job(self, id: str) -> JobInfo:
         return copy.deepcopy(self._find(id))
 
     def _cancel(self, id: str) -> JobInfo:
@@ -340,17 +349,18 @@ class Fake:
             job.state = "cancelled"
             self._waiters.pop(id, None)
             self._steps.awaited.pop(id, None)
-            self._settle()
-        return self._get(id)
+            self._settle_waiters()
+        return self._get_job(id)
 
-    def _list(self, filter: dict[str, str]) -> list[JobInfo]:
+    def _list_jobs(self, filter: dict[str, str]) -> list[JobInfo]:
         def matches(job: FakeJob) -> bool:
             values = job.options | vars(job) | ({"unique_key": None} if job.ended else {})
             return all(job.id < value if name == "before" else values.get(name) == value
                        for name, value in filter.items())
-        return [self._get(job.id) for job in reversed(self.all) if matches(job)]
+        return [self._get_job(job.id) for job in reversed(self.all) if matches(job)]
 
-    def _put(self, source: str, entries: dict[str, Any], deleted: Iterable[str] = ()) -> None:
+    def _put_schedules(self, source: str, entries: dict[str, Any],
+                       deleted: Iterable[str] = ()) -> None:
         for name in {*entries, *deleted}:
             if (owner := self._sources.get(name, source)) != source:
                 raise MusterError(f"schedule {name} belongs to the source {owner}", "owned")
@@ -359,14 +369,14 @@ class Fake:
         for name in deleted:
             del self.schedules[name], self._sources[name]
 
-    def _sync(self, source: str, entries: dict[str, Any], allow_empty: bool) -> list[str]:
+    def _sync_schedules(self, source: str, entries: dict[str, Any], allow_empty: bool) -> list[str]:
         rest = [name for name, of in self._sources.items() if of == source and name not in entries]
         if rest and not entries and not allow_empty:
             raise MusterError(f"this would delete all schedules of {source}; use allow_empty=True")
-        self._put(source, entries, rest)
+        self._put_schedules(source, entries, rest)
         return rest
 
-    def _batch(self, name: str) -> BatchInfo:
+    def _get_batch(self, name: str) -> BatchInfo:
         if not self._members[name] and name not in self._sealed:
             raise MusterError(f"there is no batch {name}", "not_found")
         count = Counter("completed" if (job.error or {}).get("code") == "not_needed" else
@@ -378,12 +388,15 @@ class Fake:
             count.total(), pending, parked, count["completed"], lost)
 
     def _results(self, name: str) -> list[tuple[str, Any]]:
-        return [(job.id, job.result) for job in self._members[self._batch(name).name]
+        return [(job.id, job.result) for job in self._members[self._get_batch(name).name]
                 if job.state == "completed" and job.options.get("keep_result")]
 
 
 class _Sink(Fake):
-    """For Django's tests without a fake. It serves them all, so no job may affect a later one."""
+    """The fake for Django's tests that enter none.
+
+    All tests share it, so it drops the options by which a job could affect a later one.
+    """
 
     def _store_one(self, id: str, kind: str, args: Any, **options: Any) -> FakeJob:
         own = options.keys() - {"idempotency_key", "unique_key", "ordered", "after"}

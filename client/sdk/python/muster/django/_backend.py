@@ -11,10 +11,10 @@ from django.tasks.signals import task_enqueued
 from django.utils import timezone
 
 from .. import Options, Submission, prepare
-from .._client import resolve
+from .._client import resolve_options
 from .._config import config
 from .._job import bind
-from .._options import ExceptionClasses, check_retry_only, from_celery
+from .._options import ExceptionClasses, check_retry_only, options_from_celery
 from .._values import signature_of
 from . import _commit, _placement, _results, _tasks
 from ._precheck import precheck
@@ -44,7 +44,7 @@ def options(*, after_commit: bool | None = None, retry_only: ExceptionClasses | 
 
 
 def _check_json(name: str, value: object) -> None:
-    """Django refuses the same values, but does not say where they are."""
+    """Raises for a value that is not JSON. Django would too, but without naming the argument."""
     try:
         _results.as_json(value)
     except (TypeError, ValueError, RecursionError) as error:
@@ -61,13 +61,13 @@ class _Task(Task):
                     kwargs: Mapping[str, Any] | None = None, *, countdown: float | None = None,
                     eta: datetime | None = None, expires: float | datetime | None = None,
                     queue: str | None = None) -> TaskResult:
-        own = from_celery(countdown, eta, expires)
+        own = options_from_celery(countdown, eta, expires)
         task = self.using(queue_name=queue, run_after=own.pop("at", None))
         return task.get_backend().enqueue(task, args or (), kwargs or {}, **own)
 
     def prepare(self, /, *args: Any, **kwargs: Any) -> Submission[Any]:
         """The task's job, for steps.call() and steps.call_many()."""
-        return _prepare(self, args, kwargs, _tasks.declared_options(self), {})
+        return _prepare_as_declared(self, args, kwargs)
 
 
 class Backend(BaseTaskBackend):
@@ -77,40 +77,52 @@ class Backend(BaseTaskBackend):
     task_class = _Task
 
     def validate_task(self, task: Task) -> None:
-        """Django calls this for each @task, so it is where the worker learns of them."""
+        """Also registers the task, since Django calls this for each @task."""
         super().validate_task(task)
         _tasks.register(task)
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
                 **own: Any) -> TaskResult:
-        """Returns when the job is on the broker's disk. In a transaction, it returns at once."""
+        """Returns when the job is on the broker's disk.
+
+        In a transaction, it returns at once, and submits the job after the commit.
+        """
         self.validate_task(task)
         declared = {**self.options, **getattr(task.func, "muster_options", {})}
         transactions = _commit.open_transactions() if declared.get("after_commit", True) else []
         submission = _prepare(task, args, kwargs, declared, own)
-        note = _placement.note(task, _tasks.find(task.module_path))
-        result = _results.new(task, "", args, kwargs)
-
-        def stored() -> None:
-            _results.update(result, enqueued_at=timezone.now())
-            task_enqueued.send(type(self), task_result=result)
-
+        note = _placement.format_note(task, _tasks.find(task.module_path))
+        result = _results.new_result(task, "", args, kwargs)
         if transactions:
-            early_id = _results.early_id()
-            submission.options["meta"] = f"{early_id} {note}" if note else early_id
-            precheck(submission)
-            _results.update(result, id=early_id)
-            _commit.submit_after(transactions, submission, stored)
+            self._submit_after_commit(transactions, submission, note, result)
         else:
-            submission._defaults = {"meta": note} if note else {}
-            _results.update(result, id=submission.submit().id)
-            stored()
+            self._submit_now(submission, note, result)
         return result
+
+    def _submit_now(self, submission: Submission[Any], note: str | None,
+                    result: TaskResult) -> None:
+        submission._defaults = {"meta": note} if note else {}
+        submitted = submission.submit()
+        _results.update(result, id=submitted.id)
+        self._on_stored(result)
+
+    def _submit_after_commit(self, transactions: list[Any], submission: Submission[Any],
+                             note: str | None, result: TaskResult) -> None:
+        """The job has no ID before the commit, so the result gets one that the job's meta keeps."""
+        early_id = _results.new_early_id()
+        submission.options["meta"] = f"{early_id} {note}" if note else early_id
+        precheck(submission)
+        _results.update(result, id=early_id)
+        _commit.submit_after(transactions, submission, lambda: self._on_stored(result))
+
+    def _on_stored(self, result: TaskResult) -> None:
+        _results.update(result, enqueued_at=timezone.now())
+        task_enqueued.send(type(self), task_result=result)
 
     def get_result(self, result_id: str) -> TaskResult:
         job = _results.get_job(result_id)
-        task = _placement.as_enqueued(_tasks.find(job.kind), job.queue, job.meta, job)
-        return _results.of_job(task, result_id, job)
+        task = _placement.restore_placement(_tasks.find(job.kind), job.queue, job.meta, job)
+        return _results.result_from_job(task, result_id, job)
 
 
 def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
@@ -124,10 +136,14 @@ def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
     if bound:
         bound.apply_defaults()
     submission = prepare(task.module_path, _results.as_json({"args": args, "kwargs": kwargs}))
-    submission.options = _tasks.job_of(task)._with_handler(
-        resolve(task.module_path, chosen, lambda: bound.arguments if bound else kwargs))
+    submission.options = _tasks.job_of(task)._add_on_failure(
+        resolve_options(task.module_path, chosen, lambda: bound.arguments if bound else kwargs))
     return submission
 
 
-config.prepare_task = lambda task, args, kwargs: _prepare(
-    task, args, kwargs, _tasks.declared_options(task), {})
+def _prepare_as_declared(task: Task, args: Sequence[Any],
+                         kwargs: Mapping[str, Any]) -> Submission[Any]:
+    return _prepare(task, args, kwargs, _tasks.declared_options(task), {})
+
+
+config.prepare_task = _prepare_as_declared

@@ -18,30 +18,33 @@ def open_transactions() -> list[Any]:
 
 
 @dataclass
-class _Submit:
+class _PendingSubmit:
     submission: Submission[Any]
-    stored: Callable[[], None]
+    on_stored: Callable[[], None]
     uncommitted: set[str]  # aliases of databases
     made_at: int
     is_waiting: bool = True  # neither sent nor rolled back
 
 
 class _Callback:
-    """For one submit and one database. Django drops it with its atomic block."""
+    """The on_commit() callback of one submit and one database.
 
-    def __init__(self, submit: _Submit, connection: Any) -> None:
+    Django drops it if its atomic block is rolled back.
+    """
+
+    def __init__(self, submit: _PendingSubmit, connection: Any) -> None:
         self.submit, self.connection = submit, connection
         self.group = [self]  # neighbours within the same savepoints share a request
 
     def __call__(self) -> None:
-        if self.connection.in_atomic_block:  # a TestCase stands in for the commits of all
+        if self.connection.in_atomic_block:  # a TestCase simulates the commit, for all databases
             self.submit.uncommitted.clear()
         group, self.group[:] = self.group[:], []
-        _committed(group)
+        _on_commit(group)
 
 
-def _committed(callbacks: Iterable[_Callback]) -> None:
-    """Notes the commit, and sends the submits for which it was the last."""
+def _on_commit(callbacks: Iterable[_Callback]) -> None:
+    """Records a commit, and sends the submits that wait for no other database."""
     due = []
     for callback in callbacks:
         submit = callback.submit
@@ -52,10 +55,10 @@ def _committed(callbacks: Iterable[_Callback]) -> None:
     if due:
         submit_many(submit.submission for submit in due)
     for submit in due:
-        submit.stored()
+        submit.on_stored()
 
 
-class _Watcher:
+class _ConnectionWatcher:
     """Wraps the methods of a connection after which on_commit() alone would be wrong."""
 
     def __init__(self, connection: Any) -> None:
@@ -69,7 +72,7 @@ class _Watcher:
     def _callbacks(self) -> list[_Callback]:
         return [one for _, one, *_ in self._connection.run_on_commit if isinstance(one, _Callback)]
 
-    def _drop(self, since: int) -> None:
+    def _drop_submits(self, since: int) -> None:
         for callback in self._callbacks():
             if callback.submit.made_at > since:
                 callback.submit.is_waiting = False
@@ -80,8 +83,8 @@ class _Watcher:
         return name
 
     def savepoint_rollback(self, name: str) -> None:
-        """Django keeps the callbacks if the savepoint is not that of an atomic block."""
-        self._drop(since=self._savepoints.get(name, 0))
+        """Drops later submits. Django does that only for the savepoint of an atomic block."""
+        self._drop_submits(since=self._savepoints.get(name, 0))
         self._wrapped["savepoint_rollback"](name)
 
     def commit(self) -> None:
@@ -91,14 +94,14 @@ class _Watcher:
         """
         info = getattr(self._connection.connection, "info", None)
         if getattr(info, "transaction_status", None) == _IN_ERROR:
-            self._drop(since=0)
+            self._drop_submits(since=0)
         self._wrapped["commit"]()
         self._savepoints.clear()
         if not self._connection.commit_on_exit:
-            _committed(self._callbacks())
+            _on_commit(self._callbacks())
 
     def run_and_clear_commit_hooks(self) -> None:
-        """Django drops the remaining callbacks when one raises."""
+        """Runs Django's callbacks. Ours run even if another raises, when Django drops the rest."""
         ours = self._callbacks()
         for (place, first, *_), (other, second, *_) in pairwise(self._connection.run_on_commit):
             if isinstance(first, _Callback) and isinstance(second, _Callback) and place == other:
@@ -107,14 +110,15 @@ class _Watcher:
         try:
             self._wrapped["run_and_clear_commit_hooks"]()
         finally:
-            _committed(ours)
+            _on_commit(ours)
 
 
 def submit_after(transactions: list[Any], submission: Submission[Any],
-                 stored: Callable[[], None]) -> None:
-    """Submits after the last of their commits, and then calls `stored`."""
-    submit = _Submit(submission, stored, {one.alias for one in transactions}, next(_clock))
+                 on_stored: Callable[[], None]) -> None:
+    """Submits when all the transactions have committed, and then calls `on_stored`."""
+    aliases = {one.alias for one in transactions}
+    submit = _PendingSubmit(submission, on_stored, aliases, next(_clock))
     for connection in transactions:
         if not hasattr(connection, "muster_watcher"):
-            connection.muster_watcher = _Watcher(connection)
+            connection.muster_watcher = _ConnectionWatcher(connection)
         connection.on_commit(_Callback(submit, connection))

@@ -19,7 +19,10 @@ class Connections(Hook):
 
     @contextmanager
     def run(self, run: Run) -> Iterator[None]:
-        """Django keeps its caches in context variables, and those end with each job."""
+        """Lends the job a set of cache connections.
+
+        Django keeps them in context variables, so each job would otherwise open new ones.
+        """
         try:
             own = self._idle_caches.pop()
         except IndexError:
@@ -36,8 +39,11 @@ class Connections(Hook):
 
 
 @asynccontextmanager
-async def own_thread() -> AsyncIterator[None]:
-    """As in an ASGI request, sync_to_async() gets a thread, and so the ORM its own connections."""
+async def dedicated_sync_thread() -> AsyncIterator[None]:
+    """Gives the job's sync_to_async() calls a thread of their own, as in an ASGI request.
+
+    The ORM then has separate connections for each job.
+    """
     async with ThreadSensitiveContext() as context:
         try:
             yield

@@ -23,27 +23,27 @@ def import_task_modules() -> list[ModuleType]:
     autodiscover_modules("tasks")
     modules = []
     for app in apps.get_app_configs():
-        for name, path in () if app.name.startswith("django.") else _sources(app):
+        for name, path in () if app.name.startswith("django.") else _walk_modules(app):
             try:
                 if _defines_task(path):
                     modules.append(importlib.import_module(name))
-            except (Exception, SystemExit):  # nobody may need it, so the other tasks must run
+            except (Exception, SystemExit):  # one broken module must not stop the other tasks
                 logging.getLogger("muster").exception("cannot import %s, so its tasks wait", name)
     return modules
 
 
-def _sources(app: AppConfig) -> Iterator[tuple[str, Path]]:
-    """The names and files of its modules."""
+def _walk_modules(app: AppConfig) -> Iterator[tuple[str, Path]]:
+    """Yields the name and the file of each module of the app."""
     for folder, folders, files in os.walk(app.path) if hasattr(app.module, "__path__") else ():
-        folders[:] = sorted(name for name in folders
-                            if _is_wanted(name) and not Path(folder, name, "pyvenv.cfg").exists())
+        folders[:] = sorted(name for name in folders if _may_hold_tasks(name)
+                            and not Path(folder, name, "pyvenv.cfg").exists())
         package = ".".join([app.name, *Path(folder).relative_to(app.path).parts])
         for path in (Path(folder, name) for name in sorted(files)):
-            if path.suffix == ".py" and _is_wanted(path.stem):
+            if path.suffix == ".py" and _may_hold_tasks(path.stem):
                 yield f"{package}.{path.stem}".removesuffix(".__init__"), path
 
 
-def _is_wanted(name: str) -> bool:
+def _may_hold_tasks(name: str) -> bool:
     return name.isidentifier() and not _SKIPPED.fullmatch(name)
 
 

@@ -12,13 +12,14 @@ from .._page import forward
 
 
 def page(*, user: Callable[[HttpRequest], object], token: str | None = None) -> Any:
-    """For path("admin/jobs/", ...). `user` returns a name for the audit log, or None for a 404.
+    """Returns the page's URLs, for path("admin/jobs/", ...).
 
-    `token` replaces the library's; pausing and retrying need the role `operate`.
+    `user` returns a name for the audit log, or None for a 404. `token` replaces the library's;
+    pausing and retrying need the role `operate`.
     """
     name_of = async_to_sync(user) if iscoroutinefunction(user) else user
 
-    @csrf_exempt  # the page has no token of Django's; forward() checks where a request comes from
+    @csrf_exempt  # the page has no CSRF token; forward() checks the request's origin
     def view(request: HttpRequest, /, muster_path: str, **_: object) -> HttpResponse:
         headers = {name.lower(): value for name, value in request.headers.items()}
         status, reply_headers, body = forward(

@@ -19,7 +19,7 @@ _NEEDS = {"ordered": "group_key", "skip_parked": "ordered", "unique_until": "uni
           "debounce": "unique_key", "debounce_max": "debounce", "run_if": "after",
           "expect": "after", "keep_result": "batch"}
 _EXCLUDES = {"debounce": ("unique_until", "delay", "at"), "unique_key": ("batch", "after")}
-_UNSAID: list[object] = [False, "0ms", [], "none"]
+_UNSET_VALUES: list[object] = [False, "0ms", [], "none"]
 _TEN_YEARS = 315_360_000_000  # ms
 _RANGES = {**dict.fromkeys(DURATIONS, (1, _TEN_YEARS)), "delay": (0, _TEN_YEARS),
            "run_timeout": (1, 2**32 - 2), "stall": (1, 2**32 - 2), "priority": (0, 9),
@@ -27,31 +27,35 @@ _RANGES = {**dict.fromkeys(DURATIONS, (1, _TEN_YEARS)), "delay": (0, _TEN_YEARS)
 _PATTERNS = {"backoff": r"(exponential|linear|fixed)(:\d[^:]*){1,2}",
              "unique_until": "started|ended", "run_if": "completed|ended|failed"}
 _KEY_MAX = 256  # bytes
-_LEAST_LIMIT = 1024  # of max-payload
-_REMEMBER = 10  # seconds
+_MIN_PAYLOAD_LIMIT = 1024  # the smallest max-payload that a broker allows
+_CACHE_TIME = 10  # seconds
 
-_limits: dict[str, tuple[float, float]] = {}  # by URL: max-payload, and when to ask again
+_max_payloads: dict[str, tuple[float, float]] = {}  # by URL: max-payload, and when to ask again
 
 
 def precheck(submission: Submission[Any]) -> None:
-    if _fault(submission.options):
+    if _find_fault(submission.options):
         with submitting([submission]) as [job]:  # a hook may add what is missing
-            if fault := _fault(job):
+            if fault := _find_fault(job):
                 raise InvalidError(f"{submission.kind}: {fault}")
     if config.fake:
         return
     call = Call(limit=1)  # checks the URL and the token
-    if (size := _packed_size(submission.args)) > _LEAST_LIMIT and size > (limit := _limit(call)):
+    size = _packed_size(submission.args)
+    if size <= _MIN_PAYLOAD_LIMIT:
+        return
+    limit = _fetch_max_payload(call)
+    if size > limit:
         raise MusterError(f"{submission.kind}: the args have {size} bytes, and the broker's "
                           f"max-payload is {limit}; pass an ID or a file's name instead", "too_big")
 
 
-def _fault(options: dict[str, Any]) -> str | None:
-    faults = (_wrong_value(name, value) for name, value in options.items())
-    return next(filter(None, faults), None) or _conflict(options)
+def _find_fault(options: dict[str, Any]) -> str | None:
+    faults = (_find_wrong_value(name, value) for name, value in options.items())
+    return next(filter(None, faults), None) or _find_conflict(options)
 
 
-def _wrong_value(name: str, value: Any) -> str | None:
+def _find_wrong_value(name: str, value: Any) -> str | None:
     if name.endswith("_key") and (len(value.encode()) > _KEY_MAX or "\0" in value):
         return f"{name} is too long or has a NUL; use up to {_KEY_MAX} bytes of text"
     if name in _PATTERNS and not re.fullmatch(f"{_PATTERNS[name]}|none", str(value)):
@@ -59,16 +63,16 @@ def _wrong_value(name: str, value: Any) -> str | None:
     number = milliseconds(value, name) if name in DURATIONS else value
     least, most = _RANGES.get(name, (-math.inf, math.inf))
     if isinstance(number, int) and not least <= number <= most:
-        return f"{name} is {value}; use {least} to {most}{'ms' * (name in DURATIONS)}"
+        return f"{name} is {value}; use {least} to {most}{'ms' if name in DURATIONS else ''}"
     return None
 
 
-def _conflict(options: dict[str, Any]) -> str | None:
+def _find_conflict(options: dict[str, Any]) -> str | None:
     given = {name for name, value in options.items()
-             if value not in _UNSAID or name == "expect" or name.endswith(("_key", "batch"))}
+             if value not in _UNSET_VALUES or name == "expect" or name.endswith(("_key", "batch"))}
     if options.get("unique_until") == "started":
         given.remove("unique_until")
-    if "unique_key" in given and "group_key" not in given:  # the key is then also the group
+    if "unique_key" in given and "group_key" not in given:  # the unique key is also the group
         if options.get("ordered") is False:
             return "unique_key needs group_key if the job is not ordered"
         given |= {"group_key", "ordered"}
@@ -85,14 +89,14 @@ def _conflict(options: dict[str, Any]) -> str | None:
     return None
 
 
-def _limit(call: Call) -> float:
-    """The broker's max-payload. It is infinite while unknown."""
-    limit, until = _limits.get(call.url, (math.inf, -math.inf))
+def _fetch_max_payload(call: Call) -> float:
+    """Returns the broker's max-payload, cached for a while, or infinity if it is unknown."""
+    limit, until = _max_payloads.get(call.url, (math.inf, -math.inf))
     if time.monotonic() >= until:
         limit = math.inf
         with suppress(Failure):
             limit = call.send("GET", "/v1/info", lambda body: int(json.loads(body)["max_payload"]))
-        _limits[call.url] = limit, time.monotonic() + _REMEMBER
+        _max_payloads[call.url] = limit, time.monotonic() + _CACHE_TIME
     return limit
 
 

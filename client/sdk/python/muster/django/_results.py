@@ -1,4 +1,4 @@
-"""What muster tells about a job, as Django's TaskResult."""
+"""Converts muster's jobs to Django's TaskResult."""
 import json
 import re
 import secrets
@@ -44,26 +44,27 @@ def as_json(value: Any) -> Any:
     return [as_json(item) for item in value]
 
 
-def early_id() -> str:
-    """For a result that Django wants before the job has an ID. The job keeps it in its meta."""
+def new_early_id() -> str:
+    """Makes an ID for a result whose job waits for a commit. The job keeps it in its meta."""
     return f"{int(time.time()):08x}-{secrets.token_hex(12)}"
 
 
-def _has_id(meta: str | None, early_id: str) -> bool:
+def _has_early_id(meta: str | None, early_id: str) -> bool:
     return (meta or "").startswith(early_id)
 
 
-def _search(early: re.Match[str]) -> str:
+def _find_by_early_id(early: re.Match[str]) -> str:
     if config.fake:
-        return next((job.id for job in config.fake.all if _has_id(job.meta, early[0])), "")
+        return next((job.id for job in config.fake.all if _has_early_id(job.meta, early[0])), "")
     earliest = time.gmtime(max(0, int(early[1], 16) - _CLOCK_SKEW))
     since = time.strftime("%Y-%m-%dT%H:%M:%SZ", earliest)
     before = ""
     while before is not None:
-        path = f"/v1/jobs?text={early[0]}&since={since}{before and '&before='}{before}"
+        path = f"/v1/jobs?text={early[0]}&since={since}"
+        path += f"&before={before}" if before else ""
         jobs, before = request("GET", path, lambda page: (page["jobs"], page["next"]))
         for job in jobs:
-            if _has_id(job["meta"], early[0]):  # another job may have it in its args
+            if _has_early_id(job["meta"], early[0]):  # another job may have it in its args
                 return str(job["id"])
     return ""
 
@@ -72,43 +73,44 @@ def get_job(result_id: str) -> JobInfo:
     """The job behind the ID of a TaskResult. Raises TaskResultDoesNotExist."""
     early = EARLY_ID.fullmatch(str(result_id))
     try:
-        return _client.get_job(_search(early) if early else result_id)
+        return _client.get_job(_find_by_early_id(early) if early else result_id)
     except MusterError as error:
         if error.code in ("invalid", "not_found", "gone"):
             raise TaskResultDoesNotExist(result_id) from None
         raise
 
 
-def new(task: Task, id: str, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
+def new_result(task: Task, id: str, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
     return _Result(task=task, id=id, status=TaskResultStatus.READY, args=args, kwargs=kwargs,
                    backend=task.backend, enqueued_at=None, started_at=None, finished_at=None,
                    last_attempted_at=None, errors=[], worker_ids=[])
 
 
 def update(result: TaskResult, **fields: object) -> None:
-    """A result is frozen, except for its backend."""
+    """Sets fields of a result, which is frozen for all but its backend."""
     for name, value in fields.items():
         if isinstance(value, datetime) and timezone.is_aware(value) and not settings.USE_TZ:
             value = timezone.make_naive(value)
         object.__setattr__(result, name, value)
 
 
-def _error(code: str | None, text: str) -> TaskError:
-    """The code is the name of the class, and the traceback in the log has its module."""
+def _task_error(code: str | None, text: str) -> TaskError:
+    """Builds a TaskError. `code` is the name of the class, and the traceback has its module."""
     named = re.findall(rf"^[ |]*([\w.]+\.)?{re.escape(code or '?')}(?::|$)", text, re.M)
     path = f"{named[-1] or 'builtins.'}{code}" if named else "muster.JobFailedError"
     return TaskError(exception_class_path=path, traceback=text)
 
 
-def of_job(task: Task, id: str, job: JobInfo) -> TaskResult:
+def result_from_job(task: Task, id: str, job: JobInfo) -> TaskResult:
     kept = job.args if isinstance(job.args, dict) else {}
-    result = new(task, id, kept.get("args", []), kept.get("kwargs", {}))
+    result = new_result(task, id, kept.get("args", []), kept.get("kwargs", {}))
     status = TaskResultStatus(_STATUS.get(job.state, "FAILED"))
-    errors = [_error(one.code, one.log or one.message or str(one.outcome)) for one in job.attempts
-              if one.outcome in ("failed", "timeout", "lost")]
+    errors = [_task_error(one.code, one.log or one.message or str(one.outcome))
+              for one in job.attempts if one.outcome in ("failed", "timeout", "lost")]
     if job.state in ("cancelled", "expired"):
-        errors.append(_error(None, f"the job is {job.state}"))
-    # The broker keeps only some attempts, and adds one when it has ended.
+        errors.append(_task_error(None, f"the job is {job.state}"))
+    # Django counts attempts by worker_ids. The broker keeps only some attempts, and none that still
+    # runs, so empty IDs fill the gaps.
     workers = [one.worker or "" for one in job.attempts if one.outcome in ("failed", "timeout")]
     workers[:0] = [""] * (job.failures - len(workers))
     if job.state in ("running", "completed"):

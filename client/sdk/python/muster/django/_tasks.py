@@ -20,7 +20,7 @@ from .._errors import unwrap
 from .._job import F, refuse_generator, registry
 from .._options import check_retry_only
 from . import _placement, _results
-from ._connections import own_thread
+from ._connections import dedicated_sync_thread
 from ._discovery import import_task_modules
 
 _tasks: dict[str, Task] = {}
@@ -30,7 +30,7 @@ _tasks: dict[str, Task] = {}
 _is_muted = ContextVar("muster.django.is_muted", default=False)
 logging.getLogger("django.tasks").addFilter(lambda record: not _is_muted.get())
 config.failure_logger = "django.tasks.muster"
-# With these, the ORM stays on the caller's connections, such as in the transaction of a TestCase.
+# asgiref's adapters keep the ORM on the caller's connections, such as in a TestCase's transaction.
 config.async_to_sync, config.sync_to_async = async_to_sync, sync_to_async
 
 
@@ -43,16 +43,16 @@ def find(kind: str) -> Task:
 
 
 def declared_options(task: Task) -> dict[str, Any]:
-    """Those of its backend's OPTIONS and of @options."""
+    """Returns the task's options: its backend's OPTIONS, overridden by @options."""
     return {**task.get_backend().options, **getattr(task.func, "muster_options", {})}
 
 
-def _start(task: Task, args: list[Any] | None, kwargs: dict[str, Any] | None) -> TaskResult:
+def _start_task(task: Task, args: list[Any] | None, kwargs: dict[str, Any] | None) -> TaskResult:
     run, now = current(), timezone.now()
     run._retry_only = check_retry_only(task.module_path, declared_options(task).get("retry_only"))
     early = _results.EARLY_ID.match(run.meta or "")
-    task = _placement.as_enqueued(task, run.queue, run.meta)
-    result = _results.new(task, early[0] if early else run.id, args or [], kwargs or {})
+    task = _placement.restore_placement(task, run.queue, run.meta)
+    result = _results.new_result(task, early[0] if early else run.id, args or [], kwargs or {})
     workers = [""] * (run.attempt - 1) + [f"{socket.gethostname()}:{os.getpid()}"]
     _results.update(result, status=TaskResultStatus.RUNNING, started_at=now, last_attempted_at=now,
                     worker_ids=workers)
@@ -60,12 +60,12 @@ def _start(task: Task, args: list[Any] | None, kwargs: dict[str, Any] | None) ->
     return result
 
 
-def _call(result: TaskResult) -> Any:
+def _call_task(result: TaskResult) -> Any:
     context = [TaskContext(task_result=result)] if result.task.takes_context else []
     return result.task.func(*context, *result.args, **result.kwargs)
 
 
-def _finish(result: TaskResult, value: Any = None, error: BaseException | None = None) -> Any:
+def _finish_task(result: TaskResult, value: Any = None, error: BaseException | None = None) -> Any:
     run = current()
     run._exit_if_forked(error)
     if run._journal and run._journal.ending is not None:
@@ -87,37 +87,37 @@ def _finish(result: TaskResult, value: Any = None, error: BaseException | None =
     return value
 
 
-def _as_json(value: Any) -> Any:
+def _result_as_json(value: Any) -> Any:
     try:
         return _results.as_json(value)
     except BaseException as error:  # the work is done, and must not be repeated for this
-        return current()._not_stored(error)
+        return current()._note_result_not_stored(error)
 
 
 def register(task: Task) -> None:
-    """Makes it a kind of job. The copies that using() makes change nothing."""
+    """Registers the task as a kind of job. A copy from using() is not registered again."""
     if (known := _tasks.get(task.module_path)) and known.func is task.func:
         return
     refuse_generator(task.func, task.module_path)
 
     def run(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
-        result = _start(task, args, kwargs)
+        result = _start_task(task, args, kwargs)
         try:
-            value = current()._resolve(_call(result))
+            value = current()._run_if_coroutine(_call_task(result))
         except BaseException as error:
-            _finish(result, error=error)
+            _finish_task(result, error=error)
             raise
-        return _finish(result, _as_json(value))
+        return _finish_task(result, _result_as_json(value))
 
     async def arun(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
-        async with own_thread():
-            result = await sync_to_async(_start)(task, args, kwargs)
+        async with dedicated_sync_thread():
+            result = await sync_to_async(_start_task)(task, args, kwargs)
             try:
-                value = await _call(result)
+                value = await _call_task(result)
             except BaseException as error:
-                await sync_to_async(_finish)(result, error=error)
+                await sync_to_async(_finish_task)(result, error=error)
                 raise
-            return await sync_to_async(_finish)(result, _as_json(value))
+            return await sync_to_async(_finish_task)(result, _result_as_json(value))
 
     job(task.module_path, queue=task.queue_name)(arun if iscoroutinefunction(task.func) else run)
     _tasks[task.module_path] = task

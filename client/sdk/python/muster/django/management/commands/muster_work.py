@@ -12,15 +12,18 @@ from django.utils.autoreload import get_child_arguments
 
 import muster
 from muster._config import config
-from muster._worker import actual_slots
+from muster._worker import total_slots
 from muster.cli import launch
 from muster.django import Backend
-from muster.django._connections import Connections, own_thread, warn_of_small_pools
+from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
 from muster.django._discovery import import_task_modules
 
 
 def _load_tasks(backends: list[Backend]) -> None:
-    """A task of another backend may come here with using(backend=...), which registers it."""
+    """Imports all tasks, and registers them with muster's backends.
+
+    That includes tasks of other backends, which using(backend=...) may send here.
+    """
     tasks = [value for module in import_task_modules() for value in vars(module).values()
              if issubclass(type(value), Task)]  # isinstance() would evaluate lazy objects
     for task in tasks:
@@ -34,12 +37,14 @@ class Command(BaseCommand):
             "are those of muster-worker, or of `muster dev` and `muster up`.")
 
     def create_parser(self, prog_name: str, subcommand: str, **kwargs: Any) -> Any:
+        """Replaces parse_args(), which Django calls, so that unknown options are passed on."""
         parser = super().create_parser(prog_name, subcommand, allow_abbrev=False, **kwargs)
 
-        def keep_others(args: list[str]) -> Any:
-            known, known.others = parser.parse_known_args(args)
-            return known
-        parser.parse_args = keep_others
+        def parse_and_keep_unknown(args: list[str]) -> Any:
+            options, unknown = parser.parse_known_args(args)
+            options.others = unknown
+            return options
+        parser.parse_args = parse_and_keep_unknown
         return parser
 
     def add_arguments(self, parser: argparse.ArgumentParser) -> None:
@@ -56,18 +61,19 @@ class Command(BaseCommand):
             raise CommandError('no entry of TASKS has "BACKEND": "muster.django.Backend"')
         if not options["handlers"]:
             python, *rest = map(str, get_child_arguments())
-            # Python takes cached bytecode for current if a file is saved twice in a second.
+            # With -B, no bytecode is cached: it can be stale if a file is saved twice in a second.
             flags = "-uB" if options["mode"] == "dev" else "-u"
             launch(options["mode"] or "work", options["others"],
                    [python, flags, *rest, "--handlers"])
         _load_tasks(backends)
-        if settings.DEBUG and logging.getLogger("django").handlers:  # it prints its own records
+        # That logger prints its own records.
+        if settings.DEBUG and logging.getLogger("django").handlers:
             console = logging.StreamHandler()
             console.addFilter(lambda record: record.name.partition(".")[0] != "django")
             logging.basicConfig(level=logging.INFO, handlers=[console])
-        warn_of_small_pools(actual_slots())
+        warn_of_small_pools(total_slots())
         muster.add_hook(Connections())
-        config.around_coroutine = own_thread
+        config.around_coroutine = dedicated_sync_thread
         queues = {job.options.get("queue", "default") for job in muster.registered_jobs()}
         try:
             muster.work(queues=queues.union(*(backend.queues for backend in backends)))
