@@ -1,7 +1,7 @@
 // Lists of jobs and queues, and one call for all other routes of `muster web`.
-import { readJob, request } from "./client.js";
+import { parseJob, request } from "./client.js";
 import { invalid } from "./errors.js";
-import { DOTS, type Request } from "./http.js";
+import { DOT_DOT, type Request } from "./http.js";
 import type { JobInfo, JobState, QueueInfo } from "./info.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
@@ -9,7 +9,7 @@ import { checkCount, checkKey, snakeCase } from "./options.js";
 import { state } from "./state.js";
 
 export interface JobFilter {
-  /** Stands for its kind and its queue. */
+  /** Selects this definition's kind and queue. */
   job?: AnyJob | undefined;
   kind?: string | undefined;
   queue?: string | undefined;
@@ -27,9 +27,9 @@ export interface JobFilter {
 
 export type Filter = Record<string, string>;
 
-const OPTIONAL = ["kind", "queue", "state", "before"];
+const OPTIONAL_FILTERS = ["kind", "queue", "state", "before"];
 // A key that is undefined by mistake must not select every job.
-const KEYS = ["groupKey", "batch", "uniqueKey", "idempotencyKey"];
+const KEY_FILTERS = ["groupKey", "batch", "uniqueKey", "idempotencyKey"];
 const PAGE_MAX = 1000;
 const STATES = ["scheduled", "ready", "running", "parked", "completed", "cancelled", "expired"];
 
@@ -44,7 +44,7 @@ export async function api<Reply = unknown>(
   { token }: { token?: string | undefined } = {},
 ): Promise<Reply> {
   if (state.fake) throw invalid(`the fake cannot answer api("${method}", "${path}")`);
-  if (DOTS.test(path.replace(/\?.*/s, ""))) throw invalid("a path cannot contain ..");
+  if (DOT_DOT.test(path.replace(/\?.*/s, ""))) throw invalid("a path cannot contain ..");
   const json = body == null ? undefined : encode(body, "body");
   const options = { body: json, token, once: method.toUpperCase() === "POST" };
   return request((reply: Reply) => reply, method, path.replace(/^\/?(v1\/)?/, "/v1/"), options);
@@ -53,30 +53,35 @@ export async function api<Reply = unknown>(
 function checkFilter(given: JobFilter, job: AnyJob | undefined): Filter {
   const filter: Filter = job ? { kind: job.kind, queue: job.options.queue ?? "default" } : {};
   for (const [name, value] of Object.entries(given)) {
-    if (!KEYS.includes(name) && !OPTIONAL.includes(name))
-      throw invalid(`unknown filter "${name}"; use job, ${[...OPTIONAL, ...KEYS].join(", ")}`);
-    if (value != null || KEYS.includes(name)) filter[name] = checkKey(value, `the filter ${name}`);
+    if (!KEY_FILTERS.includes(name) && !OPTIONAL_FILTERS.includes(name))
+      throw invalid(
+        `unknown filter "${name}"; use job, ${[...OPTIONAL_FILTERS, ...KEY_FILTERS].join(", ")}`,
+      );
+    if (value != null || KEY_FILTERS.includes(name))
+      filter[name] = checkKey(value, `the filter ${name}`);
   }
   if (filter.uniqueKey && !(filter.kind && filter.queue))
     throw invalid("the filter uniqueKey needs job, or kind and queue");
   return filter;
 }
 
-/** The jobs that match, newest first. */
+/** Returns the jobs that match, newest first. */
 export async function listJobs({ job, limit = 100, ...rest }: JobFilter = {}): Promise<JobInfo[]> {
   const filter = checkFilter(rest, job);
   checkCount(limit, "limit");
   if (state.fake) return state.fake.list(filter).slice(0, limit);
   const query = new URLSearchParams(snakeCase(filter));
   const read = (page: { jobs: JobInfo[]; next: string | null }) => ({
-    jobs: page.jobs.map(readJob) as JobInfo[],
+    jobs: page.jobs.map(parseJob) as JobInfo[],
     next: page.next,
   });
-  // A request searches only so many jobs, so even an empty page may have a next one.
-  for (const jobs: JobInfo[] = []; ; ) {
+  const jobs: JobInfo[] = [];
+  // One request searches a limited number of jobs, so even an empty page may have a next one.
+  while (true) {
     query.set("limit", String(Math.min(limit - jobs.length, PAGE_MAX)));
     const page = await request(read, "GET", `/v1/jobs?${query}`);
-    if (jobs.push(...page.jobs) >= limit || !page.next) return jobs;
+    jobs.push(...page.jobs);
+    if (jobs.length >= limit || !page.next) return jobs;
     query.set("before", page.next);
   }
 }

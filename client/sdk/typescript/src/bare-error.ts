@@ -1,4 +1,5 @@
-// Errors for logs, without what is attached to them: that of a failed request has its headers.
+// Copies errors for logs, without the properties attached to them. Those may hold secrets: the
+// error of a failed request has its headers.
 import { inspect, types } from "node:util";
 import { CAUSES_MAX, classNameOf } from "./errors.js";
 
@@ -8,12 +9,15 @@ const INSPECT_LEVELS = 3;
 const INSPECT_ITEMS = 100;
 const OWN_FRAMES = /\n +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]$/gm;
 
-/** The first test misses the errors of other contexts, and the second a DOMException. */
+/**
+ * Both tests are needed: `instanceof` misses errors of other realms, and isNativeError() a
+ * DOMException.
+ */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || types.isNativeError(value);
 }
 
-/** Anything can be thrown. An object without a text of its own shows only its keys. */
+/** Returns a message for any thrown value. An object without its own text shows only its keys. */
 function messageOf(thrown: unknown): string {
   const object = Object(thrown);
   if (typeof object.message === "string") return object.message;
@@ -21,12 +25,12 @@ function messageOf(thrown: unknown): string {
   return text.startsWith("[object") ? `an object with the keys [${Object.keys(object)}]` : text;
 }
 
-function framesOf(stack: unknown, message: string): string {
+function stackFramesOf(stack: unknown, message: string): string {
   const text = typeof stack === "string" ? stack.replace(message, "") : "";
   return /\n +at .*/s.exec(text)?.[0].replace(OWN_FRAMES, "") ?? "";
 }
 
-/** A copy that has only the class's name, the message, the stack and the causes. */
+/** A copy of an error with only its class's name, message, stack and causes. */
 class BareError extends Error {
   declare errors?: BareError[];
 
@@ -37,10 +41,10 @@ class BareError extends Error {
     const copy = (inner: unknown) => (isNew(inner) ? [new BareError(inner, seen)] : []);
     seen.add(thrown);
     this.name = classNameOf(thrown) ?? "Error";
-    this.stack = `${this}${framesOf(stack, this.message)}`;
+    this.stack = `${this}${stackFramesOf(stack, this.message)}`;
     [this.cause] = copy(cause);
     if (Array.isArray(errors)) this.errors = errors.flatMap(copy);
-    // Error trackers mark an error that they have sent, so as not to send it again.
+    // The copy keeps the hidden flags by which error trackers avoid sending an error twice.
     for (const [key, mark] of Object.entries(Object.getOwnPropertyDescriptors(Object(thrown))))
       if (mark.value === true && !mark.enumerable) Object.defineProperty(this, key, mark);
   }
@@ -52,7 +56,7 @@ class BareError extends Error {
   }
 }
 
-/** Never throws, whatever the getters of `thrown` do. */
+/** Copies any thrown value to a BareError. It never throws, whatever the value's getters do. */
 export function bare(thrown: unknown): BareError {
   try {
     return new BareError(thrown);
@@ -61,7 +65,7 @@ export function bare(thrown: unknown): BareError {
   }
 }
 
-/** An error as muster stores it. */
+/** Returns the code and the message that muster stores for an error. */
 export function describeError(error: unknown): { code: string; message: string } {
   const { code, name } = Object(error);
   const { message, cause, errors } = bare(error);
@@ -73,7 +77,10 @@ export function describeError(error: unknown): { code: string; message: string }
   return { code: word.slice(0, CODE_MAX), message: text.slice(0, TEXT_MAX) };
 }
 
-/** A value to log, in which errors are bare, also those in arrays and plain objects. */
+/**
+ * Returns the value for logging, with each error replaced by a BareError, also inside arrays and
+ * plain objects.
+ */
 export function withBareErrors(value: unknown, levels = INSPECT_LEVELS): unknown {
   if (typeof value !== "object" || !value) return value;
   if (isError(value)) return bare(value);

@@ -28,16 +28,19 @@ interface Watched<Result> {
 
 const POLL_MS = 1000;
 const RETRY_MS = 3000;
-const ANSWER_MS = 30_000;
+const ANSWER_TIMEOUT_MS = 30_000;
 // Over HTTP/1.1, all tabs together have six connections to a host, and a stream keeps one.
 const STREAM_LOCKS = ["muster.stream.1", "muster.stream.2"];
 
-/** Calls `stream` if a lock is free. Pages without HTTPS have no locks, except on localhost. */
+/**
+ * Calls `stream` if one of the locks is free. Browsers offer locks only with HTTPS, or on
+ * localhost.
+ */
 async function streamIfFree(stream: () => Promise<void>): Promise<void> {
   for (const name of STREAM_LOCKS) {
     const streamed = await globalThis.navigator?.locks
       ?.request(name, { ifAvailable: true }, (lock) => lock && stream().then(() => true))
-      .catch(() => false); // a sandboxed frame
+      .catch(() => false); // a sandboxed frame is denied locks
     if (streamed) return;
   }
 }
@@ -45,12 +48,12 @@ async function streamIfFree(stream: () => Promise<void>): Promise<void> {
 let lastRequest: Promise<unknown> = Promise.resolve();
 
 /**
- * Null: it is refused. Undefined: no answer for now. The requests of a page take turns, so that
- * they need one connection however many there are.
+ * Fetches JSON. Returns null if the request is refused, and undefined if it should be retried. A
+ * page's requests run one at a time, so that they need only one connection.
  */
-function get<Value>(url: string): Promise<Value | null | undefined> {
+function fetchJson<Value>(url: string): Promise<Value | null | undefined> {
   async function request(): Promise<Value | null | undefined> {
-    const response = await fetch(url, { signal: AbortSignal.timeout?.(ANSWER_MS) });
+    const response = await fetch(url, { signal: AbortSignal.timeout?.(ANSWER_TIMEOUT_MS) });
     if (response.status >= 500 || response.status === 429) return undefined;
     return response.ok ? (decode(await response.text()) as Value) : null;
   }
@@ -77,7 +80,7 @@ export function watchJob<Result = unknown>(
     closeStream?.();
   }
 
-  function show({ state, progress, result }: Watched<Result>): void {
+  function updateView({ state, progress, result }: Watched<Result>): void {
     if (stopped) return;
     const now = { state: state ?? view.state, progress: progress ?? view.progress };
     if (state && !hasEnded(state)) {
@@ -94,7 +97,10 @@ export function watchJob<Result = unknown>(
     onChange(view);
   }
 
-  /** Returns when the stream has closed. It does not tell a large result, or why it was refused. */
+  /**
+   * Follows the job's events until the stream closes. A stream has neither a large result nor the
+   * reason for a refusal, so the caller then polls.
+   */
   function stream(): Promise<void> {
     return new Promise((resolve) => {
       if (stopped) return resolve();
@@ -103,12 +109,12 @@ export function watchJob<Result = unknown>(
       const onJob = ({ data }: MessageEvent<string>) => {
         const job = decode(data) as Watched<Result>;
         if (job.state === "completed" && !("result" in job)) close();
-        else show(job);
+        else updateView(job);
       };
       events.addEventListener("state", onJob);
       events.addEventListener("end", onJob);
       events.addEventListener("progress", ({ data }) =>
-        show({ state: view.state ?? "running", progress: JSON.parse(data) }),
+        updateView({ state: view.state ?? "running", progress: JSON.parse(data) }),
       );
       // EventSource reconnects after a lost connection, but not after an error status such as 502.
       events.onerror = () => events.readyState === EventSource.CLOSED && close();
@@ -119,10 +125,10 @@ export function watchJob<Result = unknown>(
   async function follow(): Promise<void> {
     await streamIfFree(stream);
     if (stopped) return;
-    const job = await get<Watched<Result>>(address + query);
+    const job = await fetchJson<Watched<Result>>(address + query);
     if (stopped) return;
     timer = setTimeout(follow, job ? POLL_MS : RETRY_MS);
-    if (job !== undefined) show(job ?? { state: null });
+    if (job !== undefined) updateView(job ?? { state: null });
   }
 
   void follow();
@@ -130,7 +136,7 @@ export function watchJob<Result = unknown>(
 }
 
 export interface BatchRef {
-  /** As for a job. */
+  /** Where the browser reaches `muster web`, as in JobRef. */
   url: string;
   name: string;
   /** The `batchWatchToken` of any of its members. */
@@ -155,7 +161,7 @@ export function watchBatch(
   let stopped = false;
 
   async function poll(): Promise<void> {
-    let now = await get<BatchView>(address + query);
+    let now = await fetchJson<BatchView>(address + query);
     if (stopped) return;
     if (now === null) now = { ...view, error: new Error("the batch is no longer available") };
     else if (now?.state === "failed") now.error = new Error("the batch has failed");

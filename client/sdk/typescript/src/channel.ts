@@ -8,7 +8,10 @@ import { deferSigterm } from "./shutdown.js";
 
 const BACKLOG_MAX_BYTES = 1 << 20;
 
-/** `npm run`, `npx` and `tsx` close the descriptor, or put their own in its place. */
+/**
+ * Whether the descriptor is still the worker's socket. `npm run`, `npx` and `tsx` close it, or put
+ * their own in its place.
+ */
 function isInherited(fd: number): boolean {
   try {
     return !process.send && fstatSync(fd).isSocket();
@@ -40,10 +43,10 @@ export class Channel implements Reporter {
   readonly #socket: net.Socket;
   #unsent = "";
 
-  constructor(hello: object, receive: (message: object) => void, onClose: () => void) {
+  constructor(hello: object, onMessage: (message: object) => void, onClose: () => void) {
     const { MUSTER_CHANNEL: address, MUSTER_CHANNEL_TOKEN: token } = process.env;
     this.#socket = connect(address, process.env.MUSTER_CHANNEL_SOCKET);
-    // Programs that a job starts must not take the channel for theirs.
+    // The variables are removed, so that programs that a job starts do not use this channel.
     delete process.env.MUSTER_CHANNEL;
     delete process.env.MUSTER_CHANNEL_SOCKET;
     let rest = "";
@@ -53,10 +56,10 @@ export class Channel implements Reporter {
       rest = lines.pop() as string;
       for (const line of lines) {
         if (!line.trim()) continue;
-        const message = parse(line);
+        const message = parseLine(line);
         if ("refused" in message) die(`the worker refused this process: ${message.refused}`);
         if ("draining" in message) this.draining = true;
-        receive(message);
+        onMessage(message);
       }
     });
     this.#socket.on("end", onClose);
@@ -67,20 +70,20 @@ export class Channel implements Reporter {
     this.#socket.write(`${JSON.stringify(isRemote ? { ...hello, token } : hello)}\n`);
   }
 
-  /** The process writes faster than the worker reads, or does not let the event loop turn. */
+  /** Whether output piles up, because the worker reads too slowly or the event loop is blocked. */
   get congested(): boolean {
     return this.#socket.writableLength > BACKLOG_MAX_BYTES;
   }
 
-  /** The answers of one turn of the event loop share a system call. */
+  /** Buffers a job's answer, so that those of one turn of the event loop share a system call. */
   answer(token: string, answer: Answer): void {
     if (!this.#unsent) setImmediate(this.#flush);
-    this.#unsent += lineOf(token, answer);
+    this.#unsent += formatLine(token, answer);
   }
 
-  /** Sent at once, since the job may go on to block or crash the process. */
+  /** Sends a report at once, since the job may go on to block or crash the process. */
   report(token: string, report: Report): void {
-    this.#send(lineOf(token, report));
+    this.#send(formatLine(token, report));
   }
 
   #send(line: string): void {
@@ -94,12 +97,12 @@ export class Channel implements Reporter {
   };
 }
 
-function lineOf(token: string, [type, json, scope]: Answer | Report): string {
+function formatLine(token: string, [type, json, scope]: Answer | Report): string {
   const more = scope ? `,"scope":"${scope}"` : "";
   return `{"token":${JSON.stringify(token)},"${type}":${json}${more}}\n`;
 }
 
-function parse(line: string): object {
+function parseLine(line: string): object {
   try {
     const message = decode(line);
     if (typeof message === "object" && message) return message;

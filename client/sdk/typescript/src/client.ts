@@ -1,7 +1,14 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
 import { invalid, JobFailedError, MusterError, type SubmitError } from "./errors.js";
-import { Call, foreignFailure, type Request, TOO_OLD_CODES, type Wait } from "./http.js";
+import {
+  Call,
+  type Failure,
+  unexpectedAnswer,
+  type Request,
+  TOO_OLD_CODES,
+  type Wait,
+} from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
 import { encode, FOR_LINE, type Reader, tryToRead } from "./json.js";
 import { checkName } from "./options.js";
@@ -10,10 +17,10 @@ import { state } from "./state.js";
 import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps.js";
 import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
 
-/** Where the jobs are: in muster, or in the fake. */
+/** The operations on jobs, which either muster or the fake carries out. */
 export interface Backend {
   submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]>;
-  /** May return before the job or the wait has ended. */
+  /** Gets a job. With `wait`, it waits for the job's end, but may return earlier. */
   get(id: string, wait?: Wait): Promise<JobInfo>;
   cancel(id: string): Promise<JobInfo>;
   batch(name: string): Promise<BatchInfo>;
@@ -33,12 +40,12 @@ export interface SteppingRun {
 
 export interface ResultPage {
   results: BatchResult[];
-  /** Continues the list as `after`. */
+  /** The `after` for the next page, or null on the last page. */
   next: string | null;
 }
 
 export interface WaitOptions {
-  /** Default: none. The job goes on when the time is up. */
+  /** Default: none. A timeout does not affect the job. */
   timeout?: Duration | undefined;
   signal?: AbortSignal | undefined;
 }
@@ -52,96 +59,112 @@ function camelCase(object: object): object {
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
 }
 
-export const readJob: Reader<JobInfo> = (job) => {
+export const parseJob: Reader<JobInfo> = (job) => {
   const progress = job.progress && camelCase(job.progress);
   const steps = job.steps && { steps: job.steps.map(camelCase) };
   const attempts = job.attempts.map(camelCase);
   return { ...camelCase(job), progress, attempts, ...steps } as JobInfo;
 };
-const readBatch: Reader<BatchInfo> = (batch) =>
+const parseBatch: Reader<BatchInfo> = (batch) =>
   "members" in batch && (camelCase(batch) as BatchInfo);
-const readResults: Reader<ResultPage> = (page) => Array.isArray(page.results) && page;
-const readRows: Reader<{ steps: StepRow[] }> = (reply) => Array.isArray(reply.steps) && reply;
-const readRow: Reader<StepRow> = (row) => "origin" in row && row;
-const readSignal: Reader<{ duplicate: boolean }> = (reply) => "duplicate" in reply && reply;
+const parseResults: Reader<ResultPage> = (page) => Array.isArray(page.results) && page;
+const parseRows: Reader<{ steps: StepRow[] }> = (reply) => Array.isArray(reply.steps) && reply;
+const parseRow: Reader<StepRow> = (row) => "origin" in row && row;
+const parseSignal: Reader<{ duplicate: boolean }> = (reply) => "duplicate" in reply && reply;
 
 interface RequestOptions {
   wait?: Wait | undefined;
   body?: string | undefined;
   token?: string | undefined;
-  /** It is repeated only if it has not been sent. */
+  /** The request is repeated only if it has certainly not been sent. */
   once?: boolean;
-  /** It is repeated until this run is stopped, however long that takes. */
+  /** The request is repeated until this run is stopped, however long that takes. */
   run?: SteppingRun;
 }
 
+function mayRetry({ error, temporary, inDoubt }: Failure, { once, run }: RequestOptions): boolean {
+  const wasSent = inDoubt || error.code !== "unreachable";
+  if (once && wasSent) return false;
+  if (run && (run.stopped || TOO_OLD_CODES.includes(error.code))) return false;
+  return temporary;
+}
+
+/** An export has a job on each line, and becomes an array. Other answers are JSON already. */
+function answerAsJson(path: string, text: string): string {
+  return path === "/v1/jobs/export" ? `[${text.trim().split("\n").join(",")}]` : text;
+}
+
+/** Calls a route that answers with JSON, and retries temporary failures. */
 export async function request<Value>(
   read: Reader<Value>,
   method: Request["method"],
   path: string,
-  { wait, body, token, once, run }: RequestOptions = {},
+  options: RequestOptions = {},
 ): Promise<Value> {
+  const { wait, body, token, run } = options;
   let call = new Call(wait);
-  // A retry does not wait again: the call would run out of time although muster is back.
-  for (let query = wait?.ms ? `?wait=${wait.ms}ms` : ""; ; query = "") {
+  let query = wait?.ms ? `?wait=${wait.ms}ms` : "";
+  while (true) {
     let reply = await call.send(method, path + query, body, token);
-    if (typeof reply === "string" && path === "/v1/jobs/export")
-      reply = `[${reply.trim().split("\n")}]`; // it has a job on each line
-    const value = typeof reply === "string" && tryToRead(read, reply);
-    if (value) return value;
-    const failure = typeof reply === "string" ? foreignFailure(call.url, 200) : reply;
-    const wasSent = failure.unsure || failure.error.code !== "unreachable";
-    const givesUp = run && (run.stopped || TOO_OLD_CODES.includes(failure.error.code));
-    if (!failure.temporary || (once && wasSent) || givesUp) throw failure.error;
-    if (await call.retry()) continue;
-    if (!run) throw failure.error;
-    call = new Call();
+    if (typeof reply === "string") {
+      const value = tryToRead(read, answerAsJson(path, reply));
+      if (value) return value;
+      reply = unexpectedAnswer(call.url, 200);
+    }
+    if (!mayRetry(reply, options)) throw reply.error;
+    const hasTime = await call.retry();
+    if (!hasTime) {
+      if (!run) throw reply.error;
+      call = new Call();
+    }
+    // A retry does not wait again, or the call would time out although muster is back.
+    query = "";
   }
 }
 
-/** IDs often come from an application's users, and must not lead to another route. */
-function pathOf(id: string): string {
+/** Checks the ID, since it may come from an end user and must not lead to another route. */
+function jobPath(id: string): string {
   if (typeof id === "string" && /^[0-9a-z]{13}$/i.test(id)) return `/v1/jobs/${id}`;
   throw invalid(`${JSON.stringify(id)} is not the ID of a job, which has 13 letters and digits`);
 }
 
-function batchPathOf(name: string): string {
+function batchPath(name: string): string {
   checkName(name, "the batch");
   return `/v1/batches/${encodeURIComponent(name)}`;
 }
 
-/** An object as JSON, with one more key whose value is JSON already. */
-function bodyWith(fields: object, key: string, json: string | undefined): string {
+/** Returns `fields` as JSON, with one more key whose value is already JSON. */
+function stringifyWithRaw(fields: object, key: string, json: string | undefined): string {
   const body = JSON.stringify(fields);
   return json === undefined ? body : `${body.slice(0, -1)},"${key}":${json}}`;
 }
 
-const overHttp: Backend = {
+const httpBackend: Backend = {
   submit: submitOverHttp,
-  get: (id, wait) => request(readJob, "GET", pathOf(id), { wait }),
-  cancel: (id) => request(readJob, "POST", `${pathOf(id)}/cancel`),
-  batch: (name) => request(readBatch, "GET", batchPathOf(name)),
+  get: (id, wait) => request(parseJob, "GET", jobPath(id), { wait }),
+  cancel: (id) => request(parseJob, "POST", `${jobPath(id)}/cancel`),
+  batch: (name) => request(parseBatch, "GET", batchPath(name)),
   results: (name, after) =>
-    request(readResults, "GET", `${batchPathOf(name)}/results${after ? `?after=${after}` : ""}`),
+    request(parseResults, "GET", `${batchPath(name)}/results${after ? `?after=${after}` : ""}`),
   async replay(run) {
     const body = JSON.stringify({ token: run.token });
-    return (await request(readRows, "POST", `${pathOf(run.id)}/replay`, { body, run })).steps;
+    return (await request(parseRows, "POST", `${jobPath(run.id)}/replay`, { body, run })).steps;
   },
   writeStep(run, { result, ...change }) {
-    const body = bodyWith({ token: run.token, ...change }, "result", result);
-    return request(readRow, "POST", `${pathOf(run.id)}/steps`, { body, run });
+    const body = stringifyWithRaw({ token: run.token, ...change }, "result", result);
+    return request(parseRow, "POST", `${jobPath(run.id)}/steps`, { body, run });
   },
   signal(id, name, { result, error, origin }) {
-    const body = bodyWith({ name, error, origin }, "value", result);
-    return request(readSignal, "POST", `${pathOf(id)}/signals`, { body });
+    const body = stringifyWithRaw({ name, error, origin }, "value", result);
+    return request(parseSignal, "POST", `${jobPath(id)}/signals`, { body });
   },
 };
 
 export function backend(): Backend {
-  return state.fake ?? overHttp;
+  return state.fake ?? httpBackend;
 }
 
-/** Throws with the code `not_found`, or `gone` if the job has ended and is no longer kept. */
+/** Returns the job. Throws `not_found`, or `gone` if the job has ended and is no longer kept. */
 export async function getJob<Result = unknown>(id: string): Promise<JobInfo<Result>> {
   return (await backend().get(id)) as JobInfo<Result>;
 }
@@ -161,7 +184,8 @@ export async function waitFor<Result = unknown>(
   const limitMs = timeout === undefined ? Infinity : parseDuration(timeout, "timeout");
   const end = performance.now() + limitMs;
   let mayStarve = Boolean(state.runningJob?.());
-  for (let readySince = performance.now(); ; ) {
+  let readySince = performance.now();
+  while (true) {
     signal?.throwIfAborted();
     const leftMs = Math.max(0, Math.ceil(end - performance.now()));
     const ms = Math.min(leftMs, mayStarve ? STARVED_MS / 4 : POLL_MS);
@@ -202,14 +226,14 @@ function checkResult<Result>(id: string, result: unknown): Result {
   return result as Result;
 }
 
-/** Throws with the code `not_found`. */
+/** Returns the batch, or throws with the code `not_found`. */
 export async function getBatch(name: string): Promise<BatchInfo> {
   return backend().batch(name);
 }
 
 /**
- * The results of the completed members that have `keepResult`, by ID, read a page at a time.
- * Throws at one that was not stored, as `result()` does.
+ * Yields the results of the completed members that have `keepResult`, in the order of their IDs.
+ * Like `result()`, it throws at a result that was not stored.
  */
 export async function* batchResults<Result = unknown>(
   name: string,

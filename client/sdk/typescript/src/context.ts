@@ -1,4 +1,4 @@
-// Gives what happens in the process to the job that caused it: console output and stray errors.
+// Attributes console output and unhandled errors to the job that caused them.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Console } from "node:console";
 import { Writable } from "node:stream";
@@ -9,13 +9,13 @@ import type { JobRun } from "./run.js";
 
 export const currentRun = new AsyncLocalStorage<JobRun>();
 
-/** Timers and connections may outlive the job that made them. */
+/** Returns the job whose code is running, unless it has ended: its timers may outlive it. */
 export function runningJob(): JobRun | undefined {
   const run = currentRun.getStore();
   return run?.ended ? undefined : run;
 }
 
-/** What a job writes to the console also goes to its log. */
+/** Patches the console, so that what a job writes there also goes to its log. */
 export function teeConsole(): void {
   const stdout = new Writable({
     decodeStrings: false,
@@ -36,8 +36,9 @@ export function teeConsole(): void {
     const previous = patched[name]; // Node's own, or an error tracker's wrapper
     if (typeof toLog !== "function" || !previous) continue;
     patched[name] = (...values) => {
+      depth++;
       try {
-        if (depth++ === 0 && runningJob()) toLog(...values.map((value) => withBareErrors(value)));
+        if (depth === 1 && runningJob()) toLog(...values.map((value) => withBareErrors(value)));
         previous.apply(console, values);
       } finally {
         depth--;
@@ -46,13 +47,13 @@ export function teeConsole(): void {
   }
 }
 
-/** Error trackers and log shippers listen to console.error. */
+/** Prints a failed attempt with console.error, where error trackers and log shippers listen. */
 export function printFailure({ id, kind, attempt }: Run, error: Error): void {
   console.error(`job ${id} (${kind}) failed in attempt ${attempt}:`, bare(error));
 }
 
-/** A forgotten `await` costs its own job an attempt, and not the process with all its jobs. */
-export function catchStrayErrors(): void {
+/** Makes an unhandled rejection fail only the job that caused it, and not the whole process. */
+export function catchUnhandledErrors(): void {
   process.on("unhandledRejection", (error) => {
     const run = currentRun.getStore();
     if (run?.ended) {
@@ -68,12 +69,13 @@ export function catchStrayErrors(): void {
   // After an uncaught exception nothing can be trusted, so the process still ends.
   process.on("uncaughtExceptionMonitor", (error) => {
     runningJob()?.log(bare(error));
-    if (process.listenerCount("uncaughtException") === 0) process.once("uncaughtException", crash);
+    if (process.listenerCount("uncaughtException") === 0)
+      process.once("uncaughtException", exitOnUncaughtException);
   });
 }
 
-/** Node.js itself would print all that is attached to the error. */
-function crash(error: unknown): never {
+/** Prints the error and exits. Node.js itself would also print the error's attached properties. */
+function exitOnUncaughtException(error: unknown): never {
   process.stderr.write(format("uncaught exception: %O\n", bare(error)));
   process.exit(1);
 }

@@ -2,15 +2,17 @@
 import type { Duration } from "./duration.js";
 import type { JobInfo } from "./info.js";
 
-/** Names a class, and lets `instanceof` accept its twin from another copy of this package. */
-function share(type: abstract new (...args: never[]) => Error, name: string): void {
+/**
+ * Sets a class's name, and lets `instanceof` accept its errors from another copy of this package.
+ */
+function brandErrorClass(type: abstract new (...args: never[]) => Error, name: string): void {
   const brand = Symbol.for(`muster.${name}`);
   Object.defineProperty(type.prototype, "name", { value: name, writable: true });
   Object.defineProperty(type.prototype, brand, { value: true });
   Object.defineProperty(type, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
       if (this === type) return brand in Object(value);
-      return Function.prototype[Symbol.hasInstance].call(this, value); // the user's subclass
+      return Function.prototype[Symbol.hasInstance].call(this, value); // for a user's subclass
     },
   });
 }
@@ -24,7 +26,7 @@ export class MusterError extends Error {
     this.code = code;
   }
 }
-share(MusterError, "MusterError");
+brandErrorClass(MusterError, "MusterError");
 
 /** A submit was not confirmed. */
 export class SubmitError extends MusterError {
@@ -40,7 +42,7 @@ export class SubmitError extends MusterError {
     this.idempotencyKey = idempotencyKey;
   }
 }
-share(SubmitError, "SubmitError");
+brandErrorClass(SubmitError, "SubmitError");
 
 /** Some jobs of `submitMany()` were not confirmed. */
 export class SubmitManyError extends MusterError {
@@ -54,7 +56,7 @@ export class SubmitManyError extends MusterError {
     this.results = results;
   }
 }
-share(SubmitManyError, "SubmitManyError");
+brandErrorClass(SubmitManyError, "SubmitManyError");
 
 /** A job has no result. `code` is its state: parked, cancelled or expired. */
 export class JobFailedError extends MusterError {
@@ -68,9 +70,9 @@ export class JobFailedError extends MusterError {
     this.job = job;
   }
 }
-share(JobFailedError, "JobFailedError");
+brandErrorClass(JobFailedError, "JobFailedError");
 
-/** A step has failed for good. `code` is that of its last error. Every run gets the same one. */
+/** A step has failed for good, and throws this in every run. `code` is that of its last error. */
 export class StepError extends MusterError {
   /** The step's name. */
   readonly step: string;
@@ -80,7 +82,7 @@ export class StepError extends MusterError {
     this.step = step;
   }
 }
-share(StepError, "StepError");
+brandErrorClass(StepError, "StepError");
 
 /** Throw this if retrying cannot help: the job is kept until somebody retries or deletes it. */
 export class Park extends Error {
@@ -91,7 +93,7 @@ export class Park extends Error {
     this.code = options?.code ?? "parked";
   }
 }
-share(Park, "Park");
+brandErrorClass(Park, "Park");
 
 /** Throw this to run again after `delay`, or the backoff's base delay. It is not a failure. */
 export class Snooze extends Error {
@@ -102,14 +104,14 @@ export class Snooze extends Error {
     this.delay = delay;
   }
 }
-share(Snooze, "Snooze");
+brandErrorClass(Snooze, "Snooze");
 
 /** Gives a job back between two steps, so that another process goes on with it. */
 export class Release extends Snooze {}
 
 /**
- * Throw this if an API has answered 429. The job is snoozed, and for as long no job of its group
- * starts, or of its kind if it has no group, or of what `scope` names.
+ * Throw this if an API has answered 429. The job is snoozed, and during the delay no other job of
+ * `scope` starts. The default is its group, or its kind if it has no group.
  */
 export class Hold extends Error {
   readonly delay: Duration;
@@ -121,15 +123,18 @@ export class Hold extends Error {
     this.scope = scope;
   }
 }
-share(Hold, "Hold");
+brandErrorClass(Hold, "Hold");
 
 /** Throw this if the job is no longer wanted: it ends as cancelled. */
 export class Discard extends Error {}
-share(Discard, "Discard");
+brandErrorClass(Discard, "Discard");
 
 export const CAUSES_MAX = 20;
 
-/** The first of these four among an error and its causes: libraries wrap what a callback throws. */
+/**
+ * Finds a Park, Snooze, Hold or Discard in an error or its causes, since libraries wrap what a
+ * callback throws.
+ */
 export function findVerdict(error: unknown): Park | Snooze | Hold | Discard | undefined {
   for (let depth = 0; error != null && depth <= CAUSES_MAX; depth++) {
     if ([Park, Snooze, Hold, Discard].some((type) => error instanceof type)) return error as Error;
@@ -145,7 +150,7 @@ export function isFailure(error: unknown, stop: unknown): boolean {
   return stop !== "drain" && stop !== "cancel" && stop !== "abandon";
 }
 
-/** A `name` that the error or its class has set comes first, since bundlers rename classes. */
+/** Returns the error's class name. An explicit `name` wins, since bundlers rename classes. */
 export function classNameOf(error: unknown): string | undefined {
   if (typeof error !== "object" || !error) return undefined;
   const owners = [error, Object.getPrototypeOf(error) ?? {}];

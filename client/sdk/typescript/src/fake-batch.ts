@@ -1,7 +1,7 @@
-// The fake's batches. Nothing is counted along the way: the members' states say it all.
+// The fake's batches. Their counts are computed from the members' states when needed.
 import { type BatchInfo, hasEnded, type JobInfo } from "./info.js";
 
-/** A waiter runs, waits, or is cancelled with this code. */
+/** Whether a job with `after` may run or must wait, or else the code with which it is cancelled. */
 type Verdict = "go" | "wait" | "batch_failed" | "not_needed";
 
 export class FakeBatch<Job extends JobInfo> {
@@ -31,11 +31,11 @@ export class FakeBatch<Job extends JobInfo> {
   }
 }
 
-export function judge(runIf: unknown, batches: readonly BatchInfo[]): Verdict {
+export function waiterVerdict(runIf: unknown, batches: readonly BatchInfo[]): Verdict {
   const completed = batches.every(({ state }) => state === "completed");
   if (runIf === "ended") return batches.some(({ pending }) => pending) ? "wait" : "go";
   if (runIf === "failed") {
-    if (batches.some(({ parked, lost }) => parked + lost)) return "go";
+    if (batches.some(({ parked, lost }) => parked > 0 || lost > 0)) return "go";
     return completed ? "not_needed" : "wait";
   }
   if (batches.some(({ lost }) => lost)) return "batch_failed";

@@ -1,4 +1,4 @@
-// The fake's schedules, by name. Like muster, it lets no source change those of another.
+// The fake's schedules, by name. As in muster, only a schedule's own source may change it.
 import { invalid, MusterError } from "./errors.js";
 import type { ScheduleEntry, Synced } from "./schedules.js";
 

@@ -7,11 +7,11 @@ export interface Submission {
   readonly kind: string;
   /** The args of each job: one for `submit()`, any number for `submitMany()`. */
   readonly args: readonly unknown[];
-  /** A hook may change them before it calls `next()`. */
+  /** A hook may change the options before it calls `next()`. */
   readonly options: SubmitOptions;
 }
 
-/** Calls `next()` once, and returns what that returns. */
+/** A hook that wraps an action. It must call `next()` once, and return that result. */
 type Around<Subject> = <T>(subject: Subject, next: () => Promise<T>) => Promise<T>;
 
 export interface Hooks {

@@ -1,6 +1,6 @@
 // Requests to `muster web`: its addresses, its errors, and retries.
 import { invalid, MusterError } from "./errors.js";
-import { environment, state, timeoutMs } from "./state.js";
+import { readEnv, state, timeoutMs } from "./state.js";
 
 export interface Request {
   method: "GET" | "POST" | "PUT" | "DELETE";
@@ -8,21 +8,21 @@ export interface Request {
   headers: Record<string, string>;
   body?: string | undefined;
   timeoutMs: number;
-  /** The shorter time for a connection that was kept, which may have died without a word. */
+  /** The shorter timeout for a reused connection, which may have died unnoticed. */
   keptTimeoutMs: number;
   signal?: AbortSignal | undefined;
 }
 
-/** What came back. Without a complete answer, `sent` says whether the request may have arrived. */
+/** The outcome of a request. After an error, `sent` says whether the request may have arrived. */
 export type Response = { status: number; text: string } | { error: unknown; sent: boolean };
 
-/** Never rejects. */
+/** Makes one HTTP request. It reports errors in the Response, and never rejects. */
 export type Transport = (request: Request) => Promise<Response>;
 
 export interface Wait {
-  /** How long the server may take on purpose. */
+  /** How long the server may hold the request while it waits for the job. */
   ms: number;
-  /** Retries end then, even if the configured timeout is longer. */
+  /** The time limit for the whole call, if it is below the configured timeout. */
   limitMs: number;
   signal?: AbortSignal | undefined;
 }
@@ -32,7 +32,7 @@ export interface Failure {
   /** Trying again may help. */
   temporary: boolean;
   /** The request may have had its effect. */
-  unsure: boolean;
+  inDoubt: boolean;
 }
 
 const DEFAULT_URL = "http://127.0.0.1:7680";
@@ -44,21 +44,22 @@ const PERMANENT_CODES = [
   "too_many_lanes",
   "queue_full",
 ];
-/** The broker does not know what `muster web` has asked of it. */
+/** The codes of a broker that is too old for what `muster web` has asked of it. */
 export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 /** `..` as a part of a path, in any spelling. */
-export const DOTS = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
-// As Node, Bun and Deno say it. Other runtimes leave the doubt.
+export const DOT_DOT = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
+// How Node, Bun and Deno report a failed connect. Any other error counts as "may have been sent".
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error \(Connect\)/;
-// muster says this about one request; a SubmitError says it about all tries together.
-const FATE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
+// The part of muster's message that says whether one request stored the job. It is removed, because
+// a SubmitError says that about all tries together.
+const STORED_CLAUSE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
 
 export function fetchFailure(thrown: unknown): { error: unknown; sent: boolean } {
   const error = Object(thrown).cause ?? thrown;
   return { error, sent: !NOT_CONNECTED.test(`${Object(error).code} ${error}`) };
 }
 
-// fetch does not tell whether it reuses a connection, but it keeps one after an answer.
+// fetch hides whether it reuses a connection, so assume that it does after an answer.
 let fetchWasAnswered = false;
 
 const fetchTransport: Transport = async ({ url, timeoutMs, keptTimeoutMs, signal, ...init }) => {
@@ -90,13 +91,13 @@ function checkUrl(text: string): string {
 let checked: { setting: string; urls: readonly string[] } | undefined;
 
 export function baseUrls(): readonly string[] {
-  const setting = String(state.config.url ?? environment("MUSTER_URL") ?? DEFAULT_URL);
+  const setting = String(state.config.url ?? readEnv("MUSTER_URL") ?? DEFAULT_URL);
   if (checked?.setting !== setting) checked = { setting, urls: setting.split(",").map(checkUrl) };
   return checked.urls;
 }
 
 export function headers(body: string | undefined, token?: string): Record<string, string> {
-  token ??= state.config.token ?? environment("MUSTER_API_TOKEN") ?? environment("MUSTER_TOKEN");
+  token ??= state.config.token ?? readEnv("MUSTER_API_TOKEN") ?? readEnv("MUSTER_TOKEN");
   if (token && !/^[!-~]+$/.test(token))
     throw invalid(
       "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a space or a character that no token has",
@@ -107,36 +108,41 @@ export function headers(body: string | undefined, token?: string): Record<string
   };
 }
 
-/** For an error that muster has reported. */
-export function failureOf(code: string, message: string): Failure {
-  const vague = code === "too_big" && !message.includes("max-") && !message.startsWith("step ");
-  const text = vague ? "its args exceed the broker's max-payload" : message.replace(FATE, "");
-  const error = new MusterError(code, text.replace(/set allow_empty$/, "set allowEmpty"));
-  return { error, temporary: !PERMANENT_CODES.includes(code), unsure: code === "timeout" };
+/** Adapts muster's message to the library's users, and names the limit where muster does not. */
+function rewordMessage(code: string, message: string): string {
+  const namesCause = message.includes("max-") || message.startsWith("step ");
+  if (code === "too_big" && !namesCause) return "its args exceed the broker's max-payload";
+  return message.replace(STORED_CLAUSE, "").replace(/set allow_empty$/, "set allowEmpty");
 }
 
-/** For an answer that muster would not give: from a proxy, or from another program. */
-export function foreignFailure(url: string, status: number): Failure {
+/** Builds the Failure for an error that muster has reported. */
+export function failureFromError(code: string, message: string): Failure {
+  const error = new MusterError(code, rewordMessage(code, message));
+  return { error, temporary: !PERMANENT_CODES.includes(code), inDoubt: code === "timeout" };
+}
+
+/** Builds the Failure for an answer that is not muster's, such as a proxy's error page. */
+export function unexpectedAnswer(url: string, status: number): Failure {
   const message = `${url} answered with status ${status}, but not as muster web does`;
-  const unsure = status < 300 || status >= 500;
-  const temporary = unsure || status === 408 || status === 429;
-  return { error: new MusterError("bad_answer", message), temporary, unsure };
+  const inDoubt = status < 300 || status >= 500;
+  const temporary = inDoubt || status === 408 || status === 429;
+  return { error: new MusterError("bad_answer", message), temporary, inDoubt };
 }
 
-function failureOfResponse(url: string, response: Response): Failure {
+function failureFromResponse(url: string, response: Response): Failure {
   if ("error" in response) {
     const { message, code } = Object(response.error);
     const hint = url === DEFAULT_URL ? "; start `muster dev`, or set MUSTER_URL" : "";
     const text = `no answer from ${url} (${message || code})${hint}`;
     const error = new MusterError("unreachable", text, { cause: response.error });
-    return { error, temporary: true, unsure: response.sent };
+    return { error, temporary: true, inDoubt: response.sent };
   }
   try {
     const { code, detail } = JSON.parse(response.text);
     if (typeof code === "string" && typeof detail === "string")
-      return { ...failureOf(code, detail), temporary: response.status >= 500 };
+      return { ...failureFromError(code, detail), temporary: response.status >= 500 };
   } catch {} // not JSON
-  return foreignFailure(url, response.status);
+  return unexpectedAnswer(url, response.status);
 }
 
 /** The requests of one call, which are repeated until the configured timeout. */
@@ -159,20 +165,23 @@ export class Call {
     return this.#urls[this.#failovers % this.#urls.length] as string;
   }
 
-  /** The wall clock may be set back, and the steady one stops while the machine is suspended. */
+  /**
+   * The time left. It reads both clocks, because the wall clock may be set back, and the monotonic
+   * one stops while the machine is suspended.
+   */
   get #leftMs(): number {
     const { wall, steady } = this.#began;
     return this.#limitMs - Math.max(Date.now() - wall, performance.now() - steady);
   }
 
-  /** Returns the text of a successful answer. */
+  /** Makes one request, and returns the text of a successful answer, or the Failure. */
   async send(
     method: Request["method"],
     path: string,
     body?: string,
     token?: string,
   ): Promise<string | Failure> {
-    // A silent server must leave time for the others.
+    // One request gets only its share of the time, so a silent server leaves some for the others.
     const shareMs = this.#waitMs + (this.#limitMs - this.#waitMs) / this.#urls.length;
     const leftMs = this.#leftMs;
     const timeoutMs = Math.max(1, Math.min(shareMs, leftMs));
@@ -188,7 +197,7 @@ export class Call {
     this.#signal?.throwIfAborted();
     if ("status" in response && response.status >= 200 && response.status < 300)
       return response.text;
-    return failureOfResponse(this.url, response);
+    return failureFromResponse(this.url, response);
   }
 
   /** Goes on to the next URL, and pauses when all have failed. Returns false if the time is up. */
@@ -203,7 +212,7 @@ export class Call {
     return this.hasTime;
   }
 
-  /** A request without time for its answer would only leave its outcome in doubt. */
+  /** Whether another request fits. One without time for its answer would end in doubt. */
   get hasTime(): boolean {
     return this.#leftMs > Math.min(250, this.#limitMs / 4);
   }

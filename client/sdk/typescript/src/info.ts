@@ -1,4 +1,5 @@
-// What muster tells about a job. Times are in RFC 3339, so that all of it can be sent on as JSON.
+// The types of jobs, batches and queues as muster reports them. Times are text in RFC 3339, so that
+// all of it can be sent on as JSON.
 
 export type JobState =
   "scheduled" | "ready" | "running" | "completed" | "cancelled" | "expired" | "parked";
@@ -16,7 +17,7 @@ export interface Attempt {
   outcome: "completed" | "failed" | "lost" | "timeout" | "snoozed" | "released" | "cancelled";
   code: string | null;
   message: string | null;
-  /** The end of its log. */
+  /** The end of the attempt's log. */
   log: string | null;
 }
 
@@ -25,11 +26,11 @@ export interface StepInfo {
   type: "run" | "sleep" | "wait" | "call";
   /** Only an open step can change. */
   state: "open" | "done" | "failed" | "timeout";
-  /** Of the type `run`: how often its work has returned or thrown. */
+  /** For a step of the type `run`: how often its work has returned or thrown. */
   tries: number;
-  /** Also null if it is longer than 1 KiB, or no longer kept. */
+  /** The step's result. It is also null if it is longer than 1 KiB, or no longer kept. */
   result: unknown;
-  /** Why it has failed, or why its last try has. */
+  /** Why the step, or its last try, has failed. */
   error: { code: string; message: string | null } | null;
   startedAt: string;
   endedAt: string | null;
@@ -45,10 +46,12 @@ export interface JobInfo<Result = unknown> {
   ordered?: boolean;
   uniqueKey: string | null;
   batch: string | null;
-  /** The batches that it waits, or has waited for. */
+  /** The batches that the job waits, or has waited for. */
   after: string[] | null;
   state: JobState;
-  /** Null if the job has ended and the broker has not kept them (`retain-args`). */
+  /**
+   * The args. They are null once the job has ended, unless the broker keeps them (`retain-args`).
+   */
   args: unknown;
   result: Result | null;
   error: { code: string; message: string | null } | null;
@@ -56,7 +59,7 @@ export interface JobInfo<Result = unknown> {
   checkpoint: unknown;
   failures: number;
   attempts: Attempt[];
-  /** In the order of their making. Jobs without steps, and those of a list, lack it. */
+  /** The steps, oldest first. Missing if the job has none, or comes from a list. */
   steps?: StepInfo[];
   createdAt: string;
   startedAt: string | null;

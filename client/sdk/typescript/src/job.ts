@@ -9,14 +9,14 @@ import {
   type JobOptions,
   keysOf,
   mergeOptions,
-  OF_SUBMIT,
+  SUBMIT_ONLY_OPTIONS,
   type SubmitOptions,
 } from "./options.js";
 import { encodeChecked, type Schema } from "./schema.js";
 import { type Sql, type SubmittedInSql, submitInSql } from "./sql.js";
 import { state } from "./state.js";
 import type { Steps } from "./steps.js";
-import { keyOf, type NewJobs } from "./submit.js";
+import { idempotencyKeyOf, type NewJobs } from "./submit.js";
 
 /** One attempt of a job, as its handler sees it. All members may be destructured. */
 export interface Run {
@@ -28,7 +28,7 @@ export interface Run {
   readonly batch: string | undefined;
   /** The batches that the job has waited for; empty if there are none. */
   readonly after: readonly string[];
-  /** Failures so far + 1. */
+  /** The number of failures so far, plus 1. */
   readonly attempt: number;
   /** If this attempt fails, the job has failed for good, unless it saves a new checkpoint. */
   readonly lastAttempt: boolean;
@@ -43,7 +43,7 @@ export interface Run {
   readonly signal: AbortSignal;
   /** What an earlier attempt has saved last, or undefined. */
   readonly checkpoint: unknown;
-  /** Says that everything up to here is done. The value has up to 64 KiB. */
+  /** Records how far the job has got, for the next attempt. The value has up to 64 KiB. */
   readonly saveCheckpoint: (value: NonNullable<unknown>) => void;
   /** Work that is not repeated once it is done, and waits that hold no slot. */
   readonly step: Steps;
@@ -68,15 +68,18 @@ export interface JobFailure {
   message: string;
 }
 
-/** It runs as a job of its own, which `run` describes. */
+/** Handles a job that has failed for good. It runs as a job of its own, which `run` describes. */
 export type FailureHandler<Args> = (args: Args, failure: JobFailure, run: Run) => unknown;
 
 export interface JobSpec<Args, Result, Input> extends Omit<JobOptions<Input>, "onFailure"> {
   /** Checks the args at the submit, and again before the run. */
   args?: Schema<Input, Args> | Schema<unknown, Args>;
-  /** Or set it later with `handle()`, in a file that only the worker imports. */
+  /** The handler. `handle()` can set it later instead, in a file that only the worker imports. */
   run?: Handler<Args, Result>;
-  /** Runs when the job has failed for good. `true`: `handleFailure()` sets it. Or another kind. */
+  /**
+   * What runs when the job has failed for good: a function, the kind of another job, or `true` if
+   * `handleFailure()` will set the function.
+   */
   onFailure?: FailureHandler<Args> | boolean | string | undefined;
 }
 
@@ -104,7 +107,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       this.failureJob = new Job(`${kind}:failed`, { args, queue: options.queue });
     if (onFailure) options.onFailure = this.failureJob?.kind ?? (onFailure as string);
     const checked = checkOptions(kind, options);
-    for (const name of OF_SUBMIT)
+    for (const name of SUBMIT_ONLY_OPTIONS)
       if (name in checked) throw invalid(`${kind}: ${name} is an option of a submit, not of job()`);
     if (args !== undefined && typeof args?.["~standard"]?.validate !== "function")
       throw invalid(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);
@@ -130,7 +133,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
 
   /** Sets the failure handler of a definition with `onFailure: true`, and returns this job. */
   handleFailure(handler: FailureHandler<Args>): this {
-    // The submit asks for the handler, and the process that submits may know only the definition.
+    // The definition must declare it, because the submitting process may not load the handler.
     if (!this.failureJob) throw invalid(`${this.kind}: add \`onFailure: true\` to its definition`);
     if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
     this.failureJob.handle((args, run) => handler(args, parseFailure(run.meta), run));
@@ -176,7 +179,9 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       if (typeof sql !== "function")
         throw invalid(`${kind}: sql must be a function (text, values)`);
       if (!state.fake) return submitInSql(sql, jobs);
-      return (await store(jobs)).map(({ id }, i) => ({ idempotencyKey: keyOf(jobs, i) ?? id }));
+      return (await store(jobs)).map(({ id }, i) => ({
+        idempotencyKey: idempotencyKeyOf(jobs, i) ?? id,
+      }));
     });
   }
 }

@@ -11,7 +11,7 @@ export interface Converted {
 }
 
 export interface EncodeOptions {
-  /** Collects such values. Without it, they are refused. */
+  /** Collects the values that JSON converts. Without this array, they are refused. */
   converted?: Converted[] | undefined;
   /** For PostgreSQL, which turns whole floats into integers and has no NUL. */
   jsonb?: boolean;
@@ -19,7 +19,10 @@ export interface EncodeOptions {
   maxBytes?: number;
 }
 
-/** For what a job sends: the worker would end the process for a much longer line. */
+/**
+ * The options for what a job sends to the worker, which would end the process for a much longer
+ * line.
+ */
 export const FOR_LINE: EncodeOptions = { maxBytes: 15 << 20 };
 
 const DEPTH_MAX = 31; // muster allows 32, and the line around the value is one of them
@@ -38,7 +41,8 @@ export function formatPath(root: string, path: Path): string {
 
 export function isPlainObject(value: unknown): boolean {
   if (typeof value !== "object" || !value) return false;
-  // Not compared with Object.prototype: test runners and edge runtimes have several.
+  // There is no comparison with Object.prototype, since test runners and edge runtimes have
+  // several.
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
@@ -47,7 +51,7 @@ export function isPlainObject(value: unknown): boolean {
  * Subtracts the rough size of the value from `room`. The result is negative if the value does not
  * fit, or if JSON.stringify() might write it differently from the Encoder.
  */
-function roomAfter(value: unknown, room: number, depth: number): number {
+function subtractSize(value: unknown, room: number, depth: number): number {
   if (typeof value === "string") return room - 1 - value.length;
   if (typeof value === "number")
     return Math.abs(value) <= Number.MAX_SAFE_INTEGER && !Object.is(value, -0) ? room - 1 : -1;
@@ -55,27 +59,31 @@ function roomAfter(value: unknown, room: number, depth: number): number {
   if (typeof value !== "object" || depth === DEPTH_MAX || "toJSON" in value) return -1;
   let left = room - 1;
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length && left >= 0; i++) left = roomAfter(value[i], left, depth + 1);
+    for (let i = 0; i < value.length && left >= 0; i++)
+      left = subtractSize(value[i], left, depth + 1);
     return left;
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return -1;
   for (const key in value) {
     const inner = (value as Record<string, unknown>)[key];
-    if (inner !== undefined) left = roomAfter(inner, left - key.length, depth + 1);
+    if (inner !== undefined) left = subtractSize(inner, left - key.length, depth + 1);
     if (left < 0) break;
   }
   return left;
 }
 
-/** The quick way, for ordinary values. Undefined leaves the value to the Encoder. */
+/**
+ * Encodes a plain value quickly, with JSON.stringify(). Returns undefined if the value needs the
+ * Encoder.
+ */
 export function encodeOrdinary(value: unknown, maxBytes = Infinity): string | undefined {
-  if (roomAfter(value, QUICK_MAX, 0) < 0) return undefined;
+  if (subtractSize(value, QUICK_MAX, 0) < 0) return undefined;
   const text = JSON.stringify(value);
-  // NUL and half of a surrogate pair have become \u escapes.
+  // A \u escape may be a NUL or half of a surrogate pair, which the Encoder must check.
   return 3 * text.length > maxBytes || text.includes("\\u") ? undefined : text;
 }
 
-/** The careful way, which knows the place of each value. */
+/** The slow encoder, which checks each value and knows its path for the error message. */
 export class Encoder {
   readonly #path: PropertyKey[] = [];
   readonly #root: string;
@@ -130,7 +138,8 @@ export class Encoder {
 
   #bigint(value: bigint): string {
     if (value < INTEGER_MIN || value > INTEGER_MAX) this.#refuse("exceeds 64 bits; use a string");
-    if (Number.isSafeInteger(Number(value))) this.#convert("a BigInt below 2^53", Number(value));
+    if (Number.isSafeInteger(Number(value)))
+      this.#recordConversion("a BigInt below 2^53", Number(value));
     return String(value);
   }
 
@@ -164,11 +173,11 @@ export class Encoder {
     const text: unknown = typeof value.toJSON === "function" ? value.toJSON() : undefined;
     if (text === null) return this.#refuse(`is ${what} without a valid value`);
     if (typeof text !== "string") return this.#refuse(`is ${what}; use plain objects and arrays`);
-    this.#convert(what, text);
+    this.#recordConversion(what, text);
     return this.#string(text);
   }
 
-  #convert(what: string, arrivesAs: string | number): void {
+  #recordConversion(what: string, arrivesAs: string | number): void {
     const { converted } = this.#options;
     const complaint = `is ${what}, and would arrive as a ${typeof arrivesAs}; convert it`;
     if (!converted) this.#refuse(complaint);
@@ -200,7 +209,7 @@ export function decode(text: string): unknown {
   );
 }
 
-/** Converts what was decoded. If that is not muster's, it throws or returns false. */
+/** Converts a decoded answer. It throws or returns false if the answer has the wrong shape. */
 export type Reader<Value> = (json: Value) => Value | false;
 
 export function tryToRead<Value>(read: Reader<Value>, text: string): Value | false {

@@ -10,8 +10,11 @@ export * from "./index.js";
 const IDLE_MAX_MS = 2000;
 const idleSince = new WeakMap<Socket, number>();
 
-/** A firewall may have forgotten them. Timers would not do: they stop while a process is frozen. */
-function closeIdle(agent: http.Agent, idleMs: number): void {
+/**
+ * Closes the connections that have idled for `idleMs`, which a firewall may have dropped. A timer
+ * would not do, since timers stop while a serverless process is frozen.
+ */
+function closeIdleSockets(agent: http.Agent, idleMs: number): void {
   const limit = Date.now() - idleMs;
   for (const sockets of Object.values(agent.freeSockets ?? {}))
     for (const socket of sockets ?? [])
@@ -23,14 +26,14 @@ const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, ...options 
   new Promise((resolve) => {
     const secure = url.startsWith("https:");
     const client = secure ? https : http;
-    closeIdle(client.globalAgent, IDLE_MAX_MS);
+    closeIdleSockets(client.globalAgent, IDLE_MAX_MS);
     const request = client.request(url, options);
     const giveUp = () => request.destroy(new Error("no answer in time"));
     const timer = setTimeout(giveUp, request.reusedSocket ? keptTimeoutMs : timeoutMs);
     let sent = true;
     const fail = (error: Error) => {
       clearTimeout(timer);
-      closeIdle(client.globalAgent, 0); // what ended this connection may have ended them all
+      closeIdleSockets(client.globalAgent, 0); // what ended this connection may have ended them all
       resolve({ error, sent });
     };
     request.on("error", fail).on("socket", (socket) => {

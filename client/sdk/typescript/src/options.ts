@@ -27,7 +27,7 @@ export interface JobOptions<Input = unknown> {
   stall?: Duration | undefined;
   /** Time limit from the first start, including retries. */
   totalTimeout?: Duration | undefined;
-  /** Its group within the queue, such as a tenant. Groups share the workers equally. */
+  /** The job's group within the queue, such as a tenant. Groups share the workers equally. */
   groupKey?: Key<Input> | undefined;
   /** Run alone, after the earlier ordered jobs of its group, also across retries. */
   ordered?: boolean | undefined;
@@ -35,11 +35,13 @@ export interface JobOptions<Input = unknown> {
   skipParked?: boolean | undefined;
   /** Merge the submit into a waiting job with this key, queue and kind. */
   uniqueKey?: Key<Input> | undefined;
-  /** Merge until that job has "started" (the default), or "ended". */
+  /** With `uniqueKey`: merge until the earlier job has "started" (the default), or "ended". */
   uniqueUntil?: "started" | "ended" | undefined;
   /** With `uniqueKey`: start this long after the last submit, with its args. */
   debounce?: Duration | undefined;
-  /** But at most this long after the first. Default: 10 times `debounce`. */
+  /**
+   * With `debounce`: start at most this long after the first submit. Default: 10 times `debounce`.
+   */
   debounceMax?: Duration | undefined;
   /** The kind of the job that muster submits when this one has failed for good. */
   onFailure?: string | undefined;
@@ -54,9 +56,9 @@ export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
   idempotencyKey?: string | undefined;
   /** W3C trace context for the handler. */
   traceparent?: string | undefined;
-  /** Make it a member of this batch, which begins with its first member. */
+  /** Make the job a member of this batch. The first member creates the batch. */
   batch?: string | undefined;
-  /** Wait for up to 32 batches, which are sealed by that: await their members' submits first. */
+  /** Wait for up to 32 batches. This seals them, so await their members' submits first. */
   after?: string | readonly string[] | undefined;
   /** With `after`: when all members have "completed" (the default) or "ended", or one "failed". */
   runIf?: "completed" | "ended" | "failed" | undefined;
@@ -66,7 +68,7 @@ export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
   keepResult?: boolean | undefined;
 }
 
-/** The name on the wire, and the type in SQL. */
+/** Each option's name in JSON, and its type in SQL. */
 export const OPTIONS = {
   queue: ["queue", "text"],
   priority: ["priority", "int4"],
@@ -98,16 +100,23 @@ export const OPTIONS = {
 } as const satisfies Record<keyof SubmitOptions, readonly [string, string]>;
 
 /** The options that a definition cannot have. */
-export const OF_SUBMIT = "at idempotencyKey traceparent batch after runIf expect keepResult".split(
-  " ",
-);
+export const SUBMIT_ONLY_OPTIONS = [
+  "at",
+  "idempotencyKey",
+  "traceparent",
+  "batch",
+  "after",
+  "runIf",
+  "expect",
+  "keepResult",
+] as const satisfies readonly (keyof SubmitOptions)[];
 
 /** The options that may be functions of the args. */
 export const KEYS = ["groupKey", "uniqueKey"] as const;
 
 type TypeOf<Name extends keyof SubmitOptions> = (typeof OPTIONS)[Name][1];
 
-/** Only the options that are set. */
+/** Options that have been checked. Those that are not set are left out. */
 export type CheckedOptions = {
   [Name in keyof SubmitOptions]?: TypeOf<Name> extends "boolean"
     ? boolean
@@ -122,7 +131,7 @@ export function checkName(name: unknown, what: string): void {
   throw invalid(`${what} ${JSON.stringify(name)} is not a valid name; ${rule}`);
 }
 
-function isKey(name: string): boolean {
+function isKeyOption(name: string): boolean {
   return (KEYS as readonly string[]).includes(name);
 }
 
@@ -136,7 +145,7 @@ export function checkKey(value: unknown, what: string): string {
 
 function checkOption(name: keyof SubmitOptions, value: unknown, what: string): unknown {
   const type = OPTIONS[name][1];
-  if (isKey(name)) return checkKey(value, what);
+  if (isKeyOption(name)) return checkKey(value, what);
   if (type === "boolean") {
     if (typeof value === "boolean") return value;
     throw invalid(`${what} must be true or false`);
@@ -167,13 +176,13 @@ export function checkOptions(kind: string, options: SubmitOptions): CheckedOptio
   const checked: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(OPTIONS, key)) {
-      if (isKey(`${key}Key`))
+      if (isKeyOption(`${key}Key`))
         throw invalid(`${kind}: unknown option "${key}"; did you mean "${key}Key"?`);
       const known = Object.keys(OPTIONS).join(", ");
       throw invalid(`${kind}: unknown option "${key}"; the options are ${known}`);
     }
     const name = key as keyof SubmitOptions;
-    if (value == null || (isKey(name) && typeof value === "function")) continue;
+    if (value == null || (isKeyOption(name) && typeof value === "function")) continue;
     checked[name] = checkOption(name, value, `${kind}: ${name}`);
   }
   return checked;

@@ -37,11 +37,14 @@ const PRODUCER = 3;
 const CONSUMER = 4;
 const STATUS_ERROR = 2;
 
-/** `configure({ hooks: [openTelemetry(api)] })`, with `import * as api from "@opentelemetry/api"`. */
+/**
+ * Returns the hooks that make the spans. Write `configure({ hooks: [openTelemetry(api)] })`, after
+ * `import * as api from "@opentelemetry/api"`.
+ */
 export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Context>): Hooks {
   const tracer = trace.getTracer("muster-jobs");
 
-  async function within<T>(span: Span, next: () => Promise<T>, run?: Run): Promise<T> {
+  async function runInSpan<T>(span: Span, next: () => Promise<T>, run?: Run): Promise<T> {
     try {
       return (await context.with(trace.setSpan(context.active(), span), next)) as T;
     } catch (error) {
@@ -55,7 +58,7 @@ export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Cont
     }
   }
 
-  function parentOf(traceparent: string | undefined): Context {
+  function parentContext(traceparent: string | undefined): Context {
     const [, traceId, spanId, flags] = traceparent?.split("-") ?? [];
     if (!traceId || !spanId || !flags) return context.active();
     const remote = { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };
@@ -80,7 +83,7 @@ export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Cont
       // Without an SDK, the IDs are all zeros, which is not a valid traceparent.
       if (/[^0]/.test(traceId))
         options.traceparent ??= `00-${traceId}-${spanId}-0${traceFlags & 1}`;
-      return within(span, next);
+      return runInSpan(span, next);
     },
     run(run, next) {
       const attributes = {
@@ -91,9 +94,9 @@ export function openTelemetry<Context>({ context, trace }: OpenTelemetryApi<Cont
         "messaging.message.id": run.id,
         "muster.attempt": run.attempt,
       };
-      const parent = parentOf(run.traceparent);
+      const parent = parentContext(run.traceparent);
       const span = tracer.startSpan(`run ${run.kind}`, { kind: CONSUMER, attributes }, parent);
-      return within(span, next, run);
+      return runInSpan(span, next, run);
     },
   };
 }

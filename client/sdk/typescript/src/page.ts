@@ -1,6 +1,6 @@
 // muster's web page at a path of the application, behind its login: a proxy to `muster web`.
 import { invalid } from "./errors.js";
-import { baseUrls, DOTS, fetchFailure, headers } from "./http.js";
+import { baseUrls, DOT_DOT, fetchFailure, headers } from "./http.js";
 import { state } from "./state.js";
 
 type User = string | null | undefined | false;
@@ -20,40 +20,46 @@ const REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "last-even
 const RESPONSE_HEADERS =
   /^(content-(type|security-policy)|cache-control|referrer-policy|x-content-type-options|retry-after|muster-missing-shards)$/;
 
-function problem(status: number, code: string, detail: string): Response {
-  const headers = { "content-type": "application/problem+json", "cache-control": "no-store" };
+function problemResponse(status: number, code: string, detail: string): Response {
+  const headers = {
+    "content-type": "application/problem+json",
+    "cache-control": "no-store",
+  };
   return new Response(JSON.stringify({ status, code, detail }), { status, headers });
 }
 
-/** Browsers say which site makes a request, and its pages cannot forge that. */
+/** Whether the request comes from a page of this site, by headers that pages cannot forge. */
 function isSameOrigin({ headers, url }: Request): boolean {
   const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
   if (site && site !== "same-origin" && site !== "none") return false;
   if (!origin || origin === "null") return Boolean(site);
   // The scheme is left out, since a proxy in front of the application may have ended TLS.
   const hosts = [headers.get("host") ?? new URL(url).host, headers.get("x-forwarded-host")];
-  const bare = (host: string) => host.toLowerCase().replace(/^https?:\/\/|:(80|443)$|,.*/g, "");
-  return hosts.some((host) => host && bare(host) === bare(origin));
+  const normalize = (host: string) =>
+    host.toLowerCase().replace(/^https?:\/\/|:(80|443)$|,.*/g, "");
+  return hosts.some((host) => host && normalize(host) === normalize(origin));
 }
 
-/** The answer to a request that is not passed on. `route` is its decoded path below the base. */
+/** Answers a request that must not reach muster web. `route` is its decoded path below the base. */
 function intercept(request: Request, route: string, query: URLSearchParams): Response | undefined {
   const changes = request.method !== "GET" && request.method !== "HEAD";
   if (changes && !isSameOrigin(request))
-    return problem(403, "denied", "pages of other sites cannot change anything here");
-  if (DOTS.test(route)) return problem(400, "invalid", "a path cannot contain ..");
+    return problemResponse(403, "denied", "pages of other sites cannot change anything here");
+  if (DOT_DOT.test(route)) return problemResponse(400, "invalid", "a path cannot contain ..");
   if (query.has("wait") || route === "/v1/jobs/bulk")
-    return problem(400, "invalid", "waits and bulk submits must go to muster web itself");
+    return problemResponse(400, "invalid", "waits and bulk submits must go to muster web itself");
   if (changes && route === "/v1/session")
-    return problem(403, "denied", "sign in and out through the application");
+    return problemResponse(403, "denied", "sign in and out through the application");
   // Without this stream the page polls, and holds no connection of the application.
   return route === "/v1/events" ? new Response(null, { status: 204 }) : undefined;
 }
 
-/** Undefined if it is too large. */
+/** Returns the request's body, or undefined if it is too large. */
 async function readBody({ body }: Request): Promise<Blob | undefined> {
   const parts: BlobPart[] = [];
-  for (let reader = body?.getReader(), bytes = 0; ; ) {
+  const reader = body?.getReader();
+  let bytes = 0;
+  while (true) {
     const part = (await reader?.read())?.value;
     if (!part) return new Blob(parts);
     bytes += part.length;
@@ -62,7 +68,7 @@ async function readBody({ body }: Request): Promise<Blob | undefined> {
   }
 }
 
-/** Goes on to the next URL only if the request cannot have arrived. */
+/** Sends a request to muster web. It tries the next URL only if the request cannot have arrived. */
 async function send(path: string, init: RequestInit): Promise<Response | undefined> {
   const [urls, first] = [baseUrls(), state.failovers];
   for (let n = first; n < first + urls.length; n++) {
@@ -76,18 +82,25 @@ async function send(path: string, init: RequestInit): Promise<Response | undefin
 
 async function forward(request: Request, path: string, own: object): Promise<Response> {
   const body = await readBody(request);
-  if (!body) return problem(413, "too_big", "the body is larger than 2 MiB");
+  if (!body) return problemResponse(413, "too_big", "the body is larger than 2 MiB");
   const sent = [...request.headers].filter(([name]) => REQUEST_HEADERS.includes(name));
   const reply = await send(path, {
     method: request.method,
     headers: { ...Object.fromEntries(sent), ...own },
     body: body.size ? body : null,
-    ...{ cache: "no-store", redirect: "manual", signal: AbortSignal.timeout(ANSWER_MS) },
+    cache: "no-store",
+    redirect: "manual",
+    signal: AbortSignal.timeout(ANSWER_MS),
   });
-  if (!reply) return problem(502, "unreachable", "muster web does not answer; check MUSTER_URL");
+  if (!reply)
+    return problemResponse(502, "unreachable", "muster web does not answer; check MUSTER_URL");
   if (reply.status === 401 || reply.status === 421) {
     await reply.body?.cancel();
-    return problem(502, "denied", "muster web refuses the application; give page() a valid token");
+    return problemResponse(
+      502,
+      "denied",
+      "muster web refuses the application; give page() a valid token",
+    );
   }
   const passed = new Headers([...reply.headers].filter(([name]) => RESPONSE_HEADERS.test(name)));
   // A shared cache would serve the page's files without the login.
@@ -111,11 +124,11 @@ export function page<In extends Request = Request>(
 
   async function handle(request: In): Promise<Response> {
     const user = await options.user(request);
-    if (!user) return problem(404, "not_found", "not found");
+    if (!user) return problemResponse(404, "not_found", "not found");
     if (typeof user !== "string") throw invalid("user returned a value that is not a name or null");
     const { pathname, search, searchParams } = new URL(request.url);
     if (!`${pathname}/`.startsWith(`${base}/`))
-      return problem(400, "invalid", `the path is not below ${base}, the base of page()`);
+      return problemResponse(400, "invalid", `the path is not below ${base}, the base of page()`);
     const path = pathname.slice(base.length);
     const route = decodePath(path);
     const own = intercept(request, route, searchParams);

@@ -21,7 +21,7 @@ export function useJob<Result = unknown>(
   return latest && latest.id === id ? latest.view : NOTHING;
 }
 
-/** The same for a batch. */
+/** Renders again whenever the batch changes. Without a batch, all fields are undefined. */
 export function useBatch(
   batch: { [Key in keyof BatchRef]?: string | undefined } | null | undefined,
 ): BatchView {

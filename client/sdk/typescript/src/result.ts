@@ -9,7 +9,7 @@ export function notStored(reason: string): string {
   return `[not stored: ${reason.slice(0, REASON_MAX)}]`;
 }
 
-/** What the reader of a result gets instead of such a text. */
+/** Returns the error for a result that is one of these texts, and otherwise undefined. */
 export function resultError(id: string, result: unknown): MusterError | undefined {
   if (typeof result !== "string") return undefined;
   const subject = `the result of job ${id}`;

@@ -51,14 +51,14 @@ export type Answer = [
 ];
 
 export interface Reporter {
-  /** Reports are written faster than they are read. */
+  /** Whether reports are being written faster than the worker reads them. */
   readonly congested: boolean;
-  /** The process gets no more jobs, and ends after the last one. */
+  /** Whether the process gets no more jobs, and ends after the last one. */
   readonly draining?: boolean;
   report(token: string, report: Report): void;
 }
 
-const HOLD_MS = 100;
+const REPORT_INTERVAL_MS = 100;
 const STOP_MESSAGES: Record<string, string> = {
   timeout: "the job has reached its time limit",
   cancel: "the job was cancelled",
@@ -73,7 +73,10 @@ function errorAnswer(type: "error" | "park", error: unknown): Answer {
   return [type, JSON.stringify(describeError(error))];
 }
 
-/** Args that do not fit are no reason to park: in a rolling deploy, newer code may accept them. */
+/**
+ * Validates the args. A mismatch is retried, not parked: in a rolling deploy, newer code may accept
+ * it.
+ */
 async function parseArgs(schema: Schema, args: unknown): Promise<unknown> {
   try {
     return await validate(schema, args, "args");
@@ -83,14 +86,14 @@ async function parseArgs(schema: Schema, args: unknown): Promise<unknown> {
   }
 }
 
-function hold({ delay, scope }: Hold): Answer {
+function holdAnswer({ delay, scope }: Hold): Answer {
   const json = `"${parseDuration(delay, "the delay of Hold")}ms"`;
   if (scope === "group") return ["hold", json];
   if (scope === "kind" || scope === "queue") return ["hold", json, scope];
   throw invalid(`the scope of Hold is "${scope}"; use "group", "kind" or "queue"`);
 }
 
-function snooze({ delay }: Snooze): Answer {
+function snoozeAnswer({ delay }: Snooze): Answer {
   if (delay === undefined) return ["snooze", "true"];
   return ["snooze", `"${parseDuration(delay, "the delay of Snooze")}ms"`];
 }
@@ -119,7 +122,7 @@ export class JobRun implements Run {
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
   #steps: StepRunner | undefined;
-  /** Settle the call of the handler. */
+  /** These two settle the promise of #call(). */
   #resolve: ((result: unknown) => void) | undefined;
   #reject: ((error: unknown) => void) | undefined;
   /** The first error, and what AsyncLocalStorage had then, such as an error tracker's scope. */
@@ -150,14 +153,14 @@ export class JobRun implements Run {
     this.#reporter = reporter;
   }
 
-  /** Made on first use, because it costs more than all the rest of an empty job. */
+  /** The signal is made on first use, because it costs more than all the rest of an empty job. */
   get signal(): AbortSignal {
     this.#signalWasRead = true;
     this.#controller ??= new AbortController();
     return this.#controller.signal;
   }
 
-  /** Made on first use, so that a job without steps does not pay for them. */
+  /** The steps are made on first use, so that a job without steps does not pay for them. */
   get step(): Steps {
     if (!this.#reject) throw invalid("steps are for the handler, not for a hook");
     this.#steps ??= new StepRunner(this);
@@ -178,7 +181,7 @@ export class JobRun implements Run {
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null) throw invalid(`checkpoint is ${value}; save a value that says what is done`);
     this.#heldCheckpoint = encode(value, "checkpoint", FOR_LINE);
-    this.#sendHeld();
+    this.#flushReports();
   };
 
   /** May be called for every row: of reports in quick succession, only the last is sent. */
@@ -192,18 +195,18 @@ export class JobRun implements Run {
       percent: toNumber(percent),
       text: text == null ? undefined : String(text).slice(0, TEXT_MAX),
     };
-    this.#sendHeld();
+    this.#flushReports();
   };
 
-  /** Of a flood of output, only the end waits to be sent. */
+  /** Appends text to the job's log. If output piles up, only its end is kept. */
   write(text: string): void {
     this.#heldLog += text;
     if (this.#heldLog.length > 2 * TEXT_MAX) this.#heldLog = this.#heldLog.slice(-TEXT_MAX);
-    this.#sendHeld();
+    this.#flushReports();
   }
 
-  /** Sends what may be sent now, and comes back for the rest. */
-  #sendHeld(all = false): void {
+  /** Sends the reports that may go now, or `all` of them, and sets a timer for the rest. */
+  #flushReports(all = false): void {
     if (this.ended) return;
     if (all || !this.#reporter.congested) {
       if (this.#heldCheckpoint) this.#report("checkpoint", this.#heldCheckpoint);
@@ -212,28 +215,28 @@ export class JobRun implements Run {
       if (this.#heldProgress && (all || performance.now() >= this.#nextProgressAt)) {
         this.#report("progress", JSON.stringify(this.#heldProgress));
         this.#heldProgress = undefined;
-        this.#nextProgressAt = performance.now() + HOLD_MS;
+        this.#nextProgressAt = performance.now() + REPORT_INTERVAL_MS;
       }
     }
     if (this.#timer || !(this.#heldCheckpoint || this.#heldLog || this.#heldProgress)) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
-      this.#sendHeld();
-    }, HOLD_MS);
+      this.#flushReports();
+    }, REPORT_INTERVAL_MS);
   }
 
   #report(...report: Report): void {
     this.#reporter.report(this.token, report);
   }
 
-  /** Aborts the signal. Its reason is an AbortError whose `code` is the worker's word. */
+  /** Aborts the signal with an AbortError whose `code` is the worker's reason for the stop. */
   stop(code: string): void {
     this.#stopped = code;
     const error = new Error(STOP_MESSAGES[code] ?? `the job was stopped: ${code}`);
     this.#abort(Object.assign(error, { name: "AbortError", code }));
   }
 
-  /** A promise that the job made was rejected, and nobody handles that: the attempt fails. */
+  /** Fails the attempt because of an unhandled rejection of one of the job's promises. */
   reject(error: unknown): void {
     this.#unhandled ??= { error };
     this.#abort(error);
@@ -249,23 +252,29 @@ export class JobRun implements Run {
     this.#controller?.signal.throwIfAborted();
   }
 
-  /** For work that has returned: it may have left a loop `while (!signal.aborted)`, half done. */
+  /**
+   * Throws if the run was stopped and the handler has read the signal. Such a handler may have
+   * returned early from `while (!signal.aborted)`, with its work half done.
+   */
   throwIfInterrupted(): void {
     if (this.#signalWasRead) this.throwIfStopped();
   }
 
-  /** Never rejects. `onFailure` is called after the hooks `failure`. */
+  /**
+   * Runs the attempt and returns its answer, without ever rejecting. `onFailure` is called after
+   * the `failure` hooks.
+   */
   async perform(job: AnyJob | undefined, onFailure?: Hooks["failure"]): Promise<Answer> {
     let answer: Answer;
     try {
       const call = () => this.#call(job);
       const result = await (job === collector ? call() : around("run", this, call));
       if (this.#unhandled) throw this.#unhandled.error;
-      answer = this.#answerToResult(result);
+      answer = this.#answerForResult(result);
     } catch (error) {
-      answer = this.#answerToError(this.#unhandled ? this.#unhandled.error : error);
+      answer = this.#answerForError(this.#unhandled ? this.#unhandled.error : error);
     }
-    this.#sendHeld(true);
+    this.#flushReports(true);
     clearTimeout(this.#timer);
     this.ended = true;
     if (this.#failure) this.#reportFailure(this.#failure, onFailure);
@@ -280,7 +289,9 @@ export class JobRun implements Run {
         .catch((second) => process.emitWarning(`a failure hook threw ${bare(second).stack}`));
   }
 
-  /** Not an async function, because a step must be able to end it while the handler hangs. */
+  /**
+   * Calls the handler. This is no async function, since a step may end the run before it returns.
+   */
   #call(job: AnyJob | undefined): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (!job?.handler) throw invalid(`this process has no handler for ${this.kind}`);
@@ -306,7 +317,7 @@ export class JobRun implements Run {
     this.#finish();
   };
 
-  /** Steps that are under way are finished and stored first. */
+  /** Settles the handler's promise, after the running steps have finished and are stored. */
   readonly #finish = (result?: unknown): void => {
     if (this.#steps) void this.#steps.close().then(() => this.#settle(result));
     else this.#settle(result);
@@ -319,7 +330,7 @@ export class JobRun implements Run {
     }
     try {
       this.throwIfInterrupted();
-      // These fail the attempt whatever it returns, and the hooks should see that.
+      // An unhandled rejection or a timeout fails the attempt in any case, and hooks must see that.
       if (this.#unhandled || this.#stopped === "timeout") this.throwIfStopped();
       this.#resolve?.(result);
     } catch (error) {
@@ -328,7 +339,7 @@ export class JobRun implements Run {
   }
 
   /** The work is done, so the job completes even if its result cannot be stored. */
-  #answerToResult(result: unknown): Answer {
+  #answerForResult(result: unknown): Answer {
     try {
       return ["ok", encode(result ?? null, "result", FOR_LINE)];
     } catch (error) {
@@ -338,22 +349,22 @@ export class JobRun implements Run {
     }
   }
 
-  #answerToError(error: unknown): Answer {
+  #answerForError(error: unknown): Answer {
     try {
-      const verdict = findVerdict(error);
-      if (verdict instanceof Hold) return hold(verdict);
-      if (verdict instanceof Release) return ["release", "true"];
-      if (verdict instanceof Snooze) return snooze(verdict);
-      if (verdict instanceof Park) return this.#fail(error, errorAnswer("park", verdict));
-      if (verdict) return ["discard", "true"];
+      const control = findVerdict(error);
+      if (control instanceof Hold) return holdAnswer(control);
+      if (control instanceof Release) return ["release", "true"];
+      if (control instanceof Snooze) return snoozeAnswer(control);
+      if (control instanceof Park) return this.#recordFailure(error, errorAnswer("park", control));
+      if (control) return ["discard", "true"];
       if (this.#stopped === "drain") return ["release", "true"];
-      return this.#fail(error, errorAnswer("error", error));
+      return this.#recordFailure(error, errorAnswer("error", error));
     } catch (second) {
-      return this.#fail(second, errorAnswer("error", second));
+      return this.#recordFailure(second, errorAnswer("error", second));
     }
   }
 
-  #fail(error: unknown, answer: Answer): Answer {
+  #recordFailure(error: unknown, answer: Answer): Answer {
     this.log(bare(error));
     if (isFailure(error, this.#stopped)) this.#failure = isError(error) ? error : bare(error);
     return answer;

@@ -9,9 +9,15 @@ import { encodeChecked } from "./schema.js";
 import { state } from "./state.js";
 
 /** These options only say how `groupKey` and `uniqueKey` work, which a schedule cannot have. */
-const OF_KEYS = ["ordered", "skipParked", "uniqueUntil", "debounce", "debounceMax"] as const;
+const DEPENDENT_OPTIONS = [
+  "ordered",
+  "skipParked",
+  "uniqueUntil",
+  "debounce",
+  "debounceMax",
+] as const;
 
-interface Fields extends Omit<JobOptions, (typeof KEYS | typeof OF_KEYS)[number]> {
+interface Fields extends Omit<JobOptions, (typeof KEYS | typeof DEPENDENT_OPTIONS)[number]> {
   /** IANA time zone of `cron`. Default: "UTC". */
   timezone?: string | undefined;
   /** What happens if an earlier run has not ended. Default: "skip". */
@@ -40,19 +46,19 @@ export type Schedule<J = AnyJob> = { job: J & AnyJob } & ArgsField<InputOf<J>> &
 export type ScheduleEntry = Record<string, unknown>;
 
 export interface Synced {
-  /** The names of the set's schedules, and of those that are no longer in it. */
+  /** The names of the schedules in the set, and of those that the sync has deleted. */
   schedules: string[];
   deleted: string[];
 }
 
-/** Fields that are not options of a job are left to muster to check. */
-async function entryOf(name: string, schedule: Schedule): Promise<ScheduleEntry> {
+/** Builds the schedule as it is stored. muster checks the fields that are not job options. */
+async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEntry> {
   checkName(name, "the schedule");
   const what = `schedule ${name}`;
   if (!isJob(schedule?.job)) throw invalid(`${what}: job must be a job that was made by job()`);
   const { job, args = {}, ...own } = schedule;
   const entry: ScheduleEntry = { ...job.options };
-  for (const option of OF_KEYS) delete entry[option];
+  for (const option of DEPENDENT_OPTIONS) delete entry[option];
   for (const [key, value] of Object.entries(own) as [string, unknown][]) {
     const time = value instanceof Date && value.toJSON()?.replace(/\.\d+/, ""); // whole seconds
     if (value !== undefined) entry[key] = time || (value ?? undefined);
@@ -67,22 +73,22 @@ async function entryOf(name: string, schedule: Schedule): Promise<ScheduleEntry>
   return { ...Object.fromEntries(given), kind: job.kind, args: decode(json) };
 }
 
-const pathOf = (name: string) => `/v1/schedules/${encodeURIComponent(name)}`;
+const schedulePath = (name: string) => `/v1/schedules/${encodeURIComponent(name)}`;
 const toJson = (name: string, entry: ScheduleEntry) => encode(snakeCase(entry), `schedule ${name}`);
 const isObject = <Reply>(reply: Reply) => typeof reply === "object" && reply;
 
 /** Creates or replaces one schedule. If it was paused, it stays so. */
 export async function putSchedule<J>(name: string, schedule: Schedule<J>): Promise<void> {
-  const entry = await entryOf(name, schedule as Schedule);
+  const entry = await buildEntry(name, schedule as Schedule);
   if (state.fake) state.fake.schedules.put("app", { [name]: entry });
-  else await request(isObject, "PUT", pathOf(name), { body: toJson(name, entry) });
+  else await request(isObject, "PUT", schedulePath(name), { body: toJson(name, entry) });
 }
 
 /** Deletes a schedule of `putSchedule()`. Returns whether it existed. */
 export async function deleteSchedule(name: string): Promise<boolean> {
   checkName(name, "the schedule");
   if (state.fake) return state.fake.schedules.remove("app", name);
-  return request(isObject, "DELETE", pathOf(name)).then(Boolean, (error: MusterError) => {
+  return request(isObject, "DELETE", schedulePath(name)).then(Boolean, (error: MusterError) => {
     if (error.code === "not_found") return false;
     throw error;
   });
@@ -102,7 +108,7 @@ export async function syncSchedules<Jobs>(
     throw invalid("syncSchedules() needs an object with a schedule for each name");
   const entries: Record<string, ScheduleEntry> = {};
   for (const [name, schedule] of Object.entries<Schedule>(schedules as never))
-    entries[name] = await entryOf(name, schedule);
+    entries[name] = await buildEntry(name, schedule);
   if (state.fake) return state.fake.schedules.sync(`app/${set}`, entries, allowEmpty);
   const members = Object.entries(entries).map(([name, one]) => `"${name}":${toJson(name, one)}`);
   const path = `/v1/schedules?source=app/${set}&allow_empty=${allowEmpty}`;

@@ -19,15 +19,15 @@ export interface Schema<Input = unknown, Output = Input> {
 
 const ISSUES_SHOWN = 5;
 
-function notRestored(root: string, { path, complaint }: Converted): string {
+function describeUnrestored(root: string, { path, complaint }: Converted): string {
   return `${formatPath(root, path)} ${complaint}, or let the schema coerce it`;
 }
 
-function explain(root: string, issue: Issue, converted: readonly Converted[]): string {
+function describeIssue(root: string, issue: Issue, converted: readonly Converted[]): string {
   const keys = Array.from(issue.path ?? [], (part) => (typeof part === "object" ? part.key : part));
   const place = formatPath(root, keys);
   const cause = converted.find(({ path }) => formatPath(root, path) === place);
-  return `${cause ? notRestored(root, cause) : place}: ${issue.message}`;
+  return `${cause ? describeUnrestored(root, cause) : place}: ${issue.message}`;
 }
 
 /** Returns the schema's output, or throws an error that names the wrong fields. */
@@ -40,7 +40,7 @@ export async function validate<Output>(
   const checked = await schema["~standard"].validate(value);
   if (!checked.issues) return checked.value;
   const shown = Array.from(checked.issues).slice(0, ISSUES_SHOWN);
-  throw invalid(shown.map((issue) => explain(root, issue, converted)).join("; "));
+  throw invalid(shown.map((issue) => describeIssue(root, issue, converted)).join("; "));
 }
 
 /** Returns the args as JSON. The schema checks what the worker will get, not what was passed. */
@@ -55,7 +55,7 @@ export async function encodeChecked(
   const output = await validate(schema, decode(text), root, converted);
   for (const value of converted) {
     const arrived = value.path.reduce((parent, key) => Object(parent)[key], output);
-    if (arrived === value.arrivesAs) throw invalid(notRestored(root, value));
+    if (arrived === value.arrivesAs) throw invalid(describeUnrestored(root, value));
   }
   return text;
 }

@@ -10,7 +10,7 @@ let deferred: NodeJS.SignalsListener[] = [];
 /** Until shutDown(), SIGTERM calls `drain` in place of the listeners that the application has. */
 export function deferSigterm(drain: () => void): void {
   process.on("SIGTERM", drain);
-  // The application may go on to add one after work().
+  // The application may add its listeners after work(), so they are collected later.
   setImmediate(() => {
     deferred = process.listeners("SIGTERM").filter((listener) => listener !== drain);
     for (const listener of deferred) process.off("SIGTERM", listener);
@@ -32,7 +32,7 @@ export async function runStartHooks(): Promise<void> {
 }
 
 async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
-  // The worker kills the process at that time, unless it is gone or on another host.
+  // The worker kills the process after this time, but it may be gone or on another host.
   const timer = setTimeout(() => {
     console.error(`muster: a stop hook has not ended within ${SHUTDOWN_MS / 1000} s`);
     process.exit(1);

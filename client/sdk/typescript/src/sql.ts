@@ -4,7 +4,7 @@ import { invalid } from "./errors.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, KEYS, OPTIONS } from "./options.js";
 import { checkPayloads } from "./payload.js";
-import { keyOf, type NewJobs } from "./submit.js";
+import { idempotencyKeyOf, type NewJobs } from "./submit.js";
 
 /**
  * Runs a statement in the transaction, and returns what the driver returns. `text` has $1, $2 ...
@@ -16,15 +16,21 @@ export type Sql = (
   template: TemplateStringsArray,
 ) => PromiseLike<unknown>;
 
-/** The job gets its ID after the commit. `muster show --idempotency-key` then finds it. */
+/**
+ * A job that was submitted in SQL. It gets its ID after the commit, and `muster show
+ * --idempotency-key` then finds it.
+ */
 export interface SubmittedInSql {
   idempotencyKey: string;
 }
 
-/** muster.submit_many() gives all jobs the same options, so these get one call each. */
-function rowsOf(jobs: NewJobs): string {
+/**
+ * Encodes each job's args and keys as a row of JSON. Jobs with keys of their own need one call of
+ * muster.submit() each, since muster.submit_many() gives all the same options.
+ */
+function encodeRows(jobs: NewJobs): string {
   const rows = jobs.args.map((args, i) => {
-    const keys = { ...jobs.keys?.[i], idempotencyKey: keyOf(jobs, i) };
+    const keys = { ...jobs.keys?.[i], idempotencyKey: idempotencyKeyOf(jobs, i) };
     return `{"keys":${encode(keys, jobs.definition.kind, { jsonb: true })},"args":${args}}`;
   });
   return `[${rows.join(",")}]`;
@@ -52,8 +58,10 @@ export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInS
     text += `, ${parameter} => $${values.length}::text::${type}`;
   }
   text += ") AS key";
-  if (jobs.keys)
-    text += ` FROM jsonb_array_elements($${values.push(rowsOf(jobs))}::text::jsonb) AS job`;
+  if (jobs.keys) {
+    values.push(encodeRows(jobs));
+    text += ` FROM jsonb_array_elements($${values.length}::text::jsonb) AS job`;
+  }
   const parts = text.split(/\$\d+/);
   const answer = await sql(text, values, Object.assign(parts, { raw: [...parts] }));
   const rows: unknown = Object(answer).rows ?? answer;

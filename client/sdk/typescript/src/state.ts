@@ -11,13 +11,16 @@ import type { JobInfo } from "./info.js";
 import type { Run } from "./job.js";
 
 export interface Config {
-  /** Of `muster web`; several are tried in turn. Default: MUSTER_URL, or http://127.0.0.1:7680. */
+  /**
+   * The address of `muster web`, or several that are tried in turn. Default: MUSTER_URL, or
+   * http://127.0.0.1:7680.
+   */
   url?: string | readonly string[] | undefined;
   /** Default: MUSTER_API_TOKEN, or else MUSTER_TOKEN. */
   token?: string | undefined;
   /** How long a call is retried while muster is away. Default: "10s"; at most "5m". */
   timeout?: Duration | undefined;
-  /** The first is the outermost. */
+  /** Code around submits and runs. The first hook is the outermost. */
   hooks?: readonly Hooks[] | undefined;
 }
 
@@ -55,11 +58,11 @@ export function timeoutMs(config: Config = state.config): number {
 export function configure(config: Config): void {
   const unknown = Object.keys(config).find((name) => !SETTINGS.includes(name));
   if (unknown) throw invalid(`unknown setting "${unknown}"; there are ${SETTINGS.join(", ")}`);
-  timeoutMs(config);
+  timeoutMs(config); // throws if the timeout is invalid
   state.config = { ...state.config, ...config };
 }
 
-/** Read at each use, so that it does not matter when the application loads its .env file. */
-export function environment(name: string): string | undefined {
+/** Reads an environment variable. It is not cached, since the application may load .env later. */
+export function readEnv(name: string): string | undefined {
   return globalThis.process?.env?.[name]?.trim() || undefined;
 }

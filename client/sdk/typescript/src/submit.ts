@@ -1,6 +1,6 @@
 // Sends submits: many in one request, and again with the same keys until they are confirmed.
 import { MusterError, SubmitError } from "./errors.js";
-import { Call, type Failure, failureOf, foreignFailure } from "./http.js";
+import { Call, type Failure, failureFromError, unexpectedAnswer } from "./http.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, OPTIONS } from "./options.js";
@@ -24,7 +24,7 @@ export interface Stored {
   duplicate: boolean;
 }
 
-/** It has either `id` and the tokens, or `error`. */
+/** muster's answer for one job. It has either `id` and the tokens, or `error`. */
 interface AnswerLine {
   id?: string;
   watch_token: string;
@@ -38,7 +38,7 @@ interface Entry {
   line: string;
   mayExist: boolean;
   unique: boolean;
-  /** With several brokers, it belongs to the lowest shard, whatever its key. */
+  /** A grouped job always goes to the lowest shard, whatever its key is. */
   grouped: boolean;
   settled: false | "stored" | "failed";
   settle(outcome: Stored | SubmitError): void;
@@ -51,7 +51,7 @@ const GROUPING = ["groupKey", "uniqueKey", "batch", "after"] as const;
 
 let keys: { pid: number | undefined; prefix: string; count: number } | undefined;
 
-/** Keys that follow each other are cheaper for the broker than random ones. */
+/** Generates an idempotency key. Sequential keys are cheaper for the broker than random ones. */
 function generateKey(): string {
   const pid = globalThis.process?.pid; // a copy of this process needs a prefix of its own
   if (!keys || keys.pid !== pid) {
@@ -61,49 +61,51 @@ function generateKey(): string {
   return keys.prefix + (keys.count++).toString(36).padStart(7, "0");
 }
 
-const isAway = ({ error }: Failure) => error.code === "shard_away";
+const isShardAway = ({ error }: Failure) => error.code === "shard_away";
 
-/** A job that no broker can have may take another generated key, which may lead to another one. */
+/** Gives a job that no broker has received a new key, which may lead to a broker that is up. */
 function renewKey(entry: Entry): void {
   const key = generateKey();
   entry.line = entry.line.replace(entry.key, key);
   entry.key = key;
 }
 
-function readAnswers(text: string, count: number, url: string): (Stored | Failure)[] {
+function parseAnswers(text: string, count: number, url: string): (Stored | Failure)[] {
   try {
     const lines: AnswerLine[] = JSON.parse(`[${text.trimEnd().replaceAll("\n", ",")}]`);
     const answers = lines.map((line): Stored | Failure => {
       const { id, watch_token, batch_watch_token, duplicate, error } = line;
       if (typeof id === "string")
         return { id, watchToken: watch_token, batchWatchToken: batch_watch_token, duplicate };
-      return failureOf(error.code, error.message);
+      return failureFromError(error.code, error.message);
     });
     // muster ends its answer early only with an error that holds for the rest.
     const last = answers.at(-1) as Stored | Failure;
     const complete =
       lines.length === count ||
-      ("error" in last && !isAway(last) && (last.temporary || last.error.code === "denied"));
+      ("error" in last && !isShardAway(last) && (last.temporary || last.error.code === "denied"));
     if (complete && lines.length <= count) return answers;
   } catch {} // not muster's JSON
-  return [foreignFailure(url, 200)];
+  return [unexpectedAnswer(url, 200)];
 }
 
 /** Sends the entries once. Returns those to try again, each with its failure. */
 async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[Entry, Failure][]> {
-  const path = `/v1/jobs${entries.length > 1 ? "/bulk?watch_tokens=true&" : "?"}temporary_key=${temporary}`;
+  const route = entries.length > 1 ? "/v1/jobs/bulk?watch_tokens=true&" : "/v1/jobs?";
+  const path = `${route}temporary_key=${temporary}`;
   const reply = await call.send("POST", path, entries.map(({ line }) => line).join("\n"));
   const answers =
-    typeof reply === "string" ? readAnswers(reply, entries.length, call.url) : [reply];
+    typeof reply === "string" ? parseAnswers(reply, entries.length, call.url) : [reply];
   const again: [Entry, Failure][] = [];
   for (const [i, entry] of entries.entries()) {
     const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
     if ("id" in answer) {
-      if (temporary && !entry.unique) answer.duplicate = false; // it repeats our own earlier try
+      // The original can only be our own earlier try.
+      if (temporary && !entry.unique) answer.duplicate = false;
       entry.settle(answer);
       continue;
     }
-    entry.mayExist ||= answer.unsure;
+    entry.mayExist ||= answer.inDoubt;
     if (answer.temporary) again.push([entry, answer]);
     else fail([entry], answer.error);
   }
@@ -111,29 +113,32 @@ async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[
 }
 
 /**
- * Settles the entries; unless `patient`, not those that only wait for a shard. Returns the last
- * error if the time ran out.
+ * Sends the entries until they are settled. Without `waitForShards`, it returns when all that
+ * remain wait for a shard. Returns the last error if the time ran out.
  */
 async function deliver(
   entries: Entry[],
   temporary: boolean,
-  patient: boolean,
+  waitForShards: boolean,
 ): Promise<MusterError | undefined> {
   const call = new Call();
-  let trouble: MusterError | undefined;
+  let lastError: MusterError | undefined;
   for (let open = entries; open.length; ) {
-    // Without a broker, one job is refused at once. Many wait, and end in doubt at our timeout.
-    const count = trouble?.code === "no_broker" ? 1 : open.length;
+    // Without a broker, probe with one job: it is refused at once, while a bulk request would wait
+    // and end in doubt.
+    const count = lastError?.code === "no_broker" ? 1 : open.length;
     const again = await send(call, open.slice(0, count), temporary);
     open = [...again.map(([entry]) => entry), ...open.slice(count)];
-    const away = again.filter(([entry, failure]) => isAway(failure) && !entry.mayExist);
+    const away = again.filter(([entry, failure]) => isShardAway(failure) && !entry.mayExist);
     const movable = away.filter(([entry]) => temporary && !entry.grouped);
     for (const [entry] of movable) renewKey(entry);
-    if (!patient && !movable.length && away.length === open.length) return undefined;
-    trouble = again[0]?.[1].error;
-    if (trouble && !(movable.length ? call.hasTime : await call.retry())) break;
+    if (!waitForShards && !movable.length && away.length === open.length) return undefined;
+    lastError = again[0]?.[1].error;
+    if (!lastError) continue;
+    const mayRetry = movable.length ? call.hasTime : await call.retry(); // new keys need no pause
+    if (!mayRetry) break;
   }
-  return trouble;
+  return lastError;
 }
 
 function fail(entries: readonly Entry[], error: MusterError): void {
@@ -141,8 +146,8 @@ function fail(entries: readonly Entry[], error: MusterError): void {
     if (!entry.settled) entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
 
-/** Whether a request has run out of time although other brokers take jobs. */
-function othersAreUp(part: readonly Entry[], { code }: MusterError): boolean {
+/** Whether a request ran out of time because of one broker, while others accept jobs. */
+function otherBrokersAreUp(part: readonly Entry[], { code }: MusterError): boolean {
   const someStored = part.some(({ settled }) => settled === "stored");
   return code === "shard_away" || (code !== "no_broker" && someStored);
 }
@@ -151,22 +156,27 @@ function othersAreUp(part: readonly Entry[], { code }: MusterError): boolean {
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
  * get a second pass, so that they hold up no others.
  */
-async function deliverAll(entries: Entry[], temporary: boolean, patient = false): Promise<void> {
+async function deliverAll(
+  entries: Entry[],
+  temporary: boolean,
+  waitForShards = false,
+): Promise<void> {
   for (let open = entries, begin = 0, end = 0; begin < open.length; begin = end) {
     for (let size = 0; end < open.length && end - begin < LINES_MAX; end++) {
       size += (open[end] as Entry).line.length + 1;
       if (size > CHARACTERS_MAX && end > begin) break;
     }
     const part = open.slice(begin, end);
-    const trouble = await deliver(part, temporary, patient).catch((error) =>
+    const lastError = await deliver(part, temporary, waitForShards).catch((error) =>
       error instanceof MusterError ? error : new MusterError("io", String(error)),
     );
-    if (trouble && (patient || !othersAreUp(part, trouble))) return fail(entries, trouble);
+    if (lastError && (waitForShards || !otherBrokersAreUp(part, lastError)))
+      return fail(entries, lastError);
     const held = part.some(({ grouped, settled }) => grouped && !settled);
     // Later jobs of groups must not overtake one that waits or is in doubt.
     if (held) open = open.filter(({ grouped }, i) => i < end || !grouped);
-    if (trouble)
-      fail(held ? [...part, ...entries.filter(({ grouped }) => grouped)] : part, trouble);
+    if (lastError)
+      fail(held ? [...part, ...entries.filter(({ grouped }) => grouped)] : part, lastError);
   }
   const waiting = entries.filter(({ settled }) => !settled);
   if (waiting.length) await deliverAll(waiting, temporary, true);
@@ -176,7 +186,7 @@ async function deliverAll(entries: Entry[], temporary: boolean, patient = false)
 class Outbox {
   readonly #temporary: boolean;
   #waiting: Entry[] = [];
-  #underWay = 0;
+  #inFlight = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(temporary: boolean) {
@@ -184,9 +194,11 @@ class Outbox {
   }
 
   add(entry: Entry): void {
-    if (this.#waiting.push(entry) > 1) return;
-    // Edge runtimes end a request's work with its response, so there nobody waits for another.
-    if (this.#underWay && state.transport) this.#timer = setTimeout(this.#flush, COLLECT_MAX_MS);
+    this.#waiting.push(entry);
+    if (this.#waiting.length > 1) return; // a flush is already scheduled
+    // Edge runtimes stop a request's work with its response, so there a submit never waits for
+    // another's.
+    if (this.#inFlight && state.transport) this.#timer = setTimeout(this.#flush, COLLECT_MAX_MS);
     else void Promise.resolve().then(this.#flush);
   }
 
@@ -195,9 +207,9 @@ class Outbox {
     const entries = this.#waiting;
     if (!entries.length) return;
     this.#waiting = [];
-    this.#underWay++;
+    this.#inFlight++;
     await deliverAll(entries, this.#temporary);
-    this.#underWay--;
+    this.#inFlight--;
     if (state.transport) void this.#flush();
   };
 }
@@ -206,7 +218,7 @@ class Outbox {
 const withGeneratedKeys = new Outbox(true);
 const withOwnKeys = new Outbox(false);
 
-export function keyOf({ options, many }: NewJobs, index: number): string | undefined {
+export function idempotencyKeyOf({ options, many }: NewJobs, index: number): string | undefined {
   if (options.idempotencyKey === undefined) return undefined;
   return `${options.idempotencyKey}${many ? `/${index + 1}` : ""}`;
 }
@@ -230,7 +242,7 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
     let open = outcomes.length;
     if (!open) resolve(outcomes);
     jobs.args.forEach((args, i) => {
-      const own = keyOf(jobs, i);
+      const own = idempotencyKeyOf(jobs, i);
       const key = own ?? generateKey();
       const quoted = own === undefined ? `"${key}"` : encode(own, "idempotencyKey");
       (own === undefined ? withGeneratedKeys : withOwnKeys).add({

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Filter } from "./api.js";
 import type { ResultPage, SteppingRun } from "./client.js";
 import { MusterError, SubmitError } from "./errors.js";
-import { FakeBatch, judge } from "./fake-batch.js";
+import { FakeBatch, waiterVerdict } from "./fake-batch.js";
 import { FakeSchedules } from "./fake-schedules.js";
 import { FakeSteps } from "./fake-steps.js";
 import type { Wait } from "./http.js";
@@ -15,7 +15,7 @@ import { type Answer, byKind, JobRun, type Report } from "./run.js";
 import type { ScheduleEntry } from "./schedules.js";
 import { type FakeBackend, state } from "./state.js";
 import type { StepChange, StepOutcome, StepRow } from "./steps.js";
-import { keyOf, type NewJobs, type Stored } from "./submit.js";
+import { idempotencyKeyOf, type NewJobs, type Stored } from "./submit.js";
 
 export interface FakeJob extends JobInfo {
   /** The options that the definition, the submit and the hooks have set. */
@@ -48,10 +48,10 @@ interface Entry {
   job: FakeJob;
   definition: AnyJob;
   args: string;
-  /** If it is ordered: all ordered jobs of its group. */
+  /** For an ordered job: all ordered jobs of its group. */
   line?: Entry[];
   running?: { run: JobRun; ended: Promise<void>; cancelled?: true } | undefined;
-  /** What its handler threw last, and the job that its failure for good has made. */
+  /** What the handler threw last, and the job that was submitted for `onFailure`. */
   error?: Error;
   failureEntry?: Entry;
   steps?: FakeSteps;
@@ -90,20 +90,20 @@ function isOwnGroup({ uniqueKey, options }: FakeJob): boolean {
   return uniqueKey !== null && options.groupKey === undefined;
 }
 
-/** Whether submits with its unique key are merged into it. */
-function absorbs({ state, startedAt, options }: FakeJob): boolean {
+/** Whether new submits with the job's unique key are merged into it. */
+function acceptsDuplicates({ state, startedAt, options }: FakeJob): boolean {
   return !hasEnded(state) && (!startedAt || options.uniqueUntil === "ended");
 }
 
 /** The job that has to run first: the entry itself, or an earlier one of its group. */
-function firstOf(entry: Entry): Entry {
+function firstInGroup(entry: Entry): Entry {
   const goesOn = (job: FakeJob) => job.options.skipParked || isOwnGroup(job);
   const isFirst = ({ job }: Entry) =>
     job.state === "parked" ? !goesOn(job) : !hasEnded(job.state);
   return entry.line?.find(isFirst) ?? entry;
 }
 
-function takeReport(job: FakeJob, attempt: Attempt, [type, json]: Report): void {
+function applyReport(job: FakeJob, attempt: Attempt, [type, json]: Report): void {
   if (type === "log") attempt.log = (attempt.log ?? "") + JSON.parse(json);
   if (type === "checkpoint") job.checkpoint = decode(json);
   if (type === "progress") {
@@ -112,13 +112,14 @@ function takeReport(job: FakeJob, attempt: Attempt, [type, json]: Report): void 
   }
 }
 
-function takeAnswer(job: FakeJob, attempt: Attempt, [type, json]: Answer): void {
+function applyAnswer(job: FakeJob, attempt: Attempt, [type, json]: Answer): void {
   [attempt.outcome, job.state] = OUTCOMES[type];
   if (type === "ok") [job.result, job.error] = [decode(json), null];
   if (type === "error" || type === "park") {
     job.error = JSON.parse(json);
     Object.assign(attempt, job.error);
-    if (++job.failures >= maxAttempts(job)) job.state = "parked";
+    job.failures++;
+    if (job.failures >= maxAttempts(job)) job.state = "parked";
   }
   job.attempts = [...job.attempts, attempt];
   if (hasEnded(job.state)) job.finishedAt = new Date().toISOString();
@@ -129,9 +130,9 @@ class Fake implements FakeBackend {
   readonly schedules = new FakeSchedules();
   readonly #byKey = new Map<string, { job: FakeJob; args: unknown }>();
   readonly #byUniqueKey = new Map<string, Entry>();
-  readonly #lines = new Map<string, Entry[]>();
+  readonly #orderedGroups = new Map<string, Entry[]>();
   readonly #batches = new Map<string, FakeBatch<FakeJob>>();
-  /** Those that wait for batches. */
+  /** The jobs that wait for batches. */
   readonly #waiters = new Set<Entry>();
   readonly #handlers: Map<string, AnyJob>;
   readonly #isInline: () => boolean;
@@ -144,7 +145,7 @@ class Fake implements FakeBackend {
 
   clear(): void {
     for (const part of [this.entries, this.schedules, this.#byKey, this.#byUniqueKey]) part.clear();
-    for (const part of [this.#lines, this.#batches, this.#waiters]) part.clear();
+    for (const part of [this.#orderedGroups, this.#batches, this.#waiters]) part.clear();
   }
 
   get #nextId(): string {
@@ -153,13 +154,14 @@ class Fake implements FakeBackend {
 
   async submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
     const outcomes = this.#store(jobs);
-    for (const outcome of this.#isInline() ? outcomes : [])
+    if (!this.#isInline()) return outcomes;
+    for (const outcome of outcomes)
       if ("id" in outcome && !outcome.duplicate) await this.#runInline(this.#find(outcome.id));
     return outcomes;
   }
 
   async #runInline(entry: Entry): Promise<void> {
-    this.settle();
+    this.settleWaiters();
     if (!this.canRun(entry)) return;
     if (this.#inlineRuns === RUNS_MAX) throw new Error("the jobs submit more jobs without end");
     const attempt = this.attempt(entry);
@@ -175,25 +177,25 @@ class Fake implements FakeBackend {
     return jobs.args.map((args, i) => {
       const id = this.#nextId;
       const own = newJob(id, definition.kind, args, { ...jobs.options, ...jobs.keys?.[i] });
-      const key = keyOf(jobs, i);
+      const key = idempotencyKeyOf(jobs, i);
       const place = `${own.queue} ${key}`;
       const known = this.#byKey.get(place);
       if (known && (known.job.kind !== own.kind || !isDeepStrictEqual(known.args, own.args))) {
         const message = "the idempotency key was used with another kind or other args";
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
-      const refusal = !known && this.#refusal(own);
+      const refusal = !known && this.#checkBatches(own);
       if (refusal) return new SubmitError(refusal, false, key ?? id);
-      const job = known?.job ?? this.#add({ job: own, definition, args });
+      const job = known?.job ?? this.#addOrMerge({ job: own, definition, args });
       if (key !== undefined) this.#byKey.set(place, { job, args: own.args });
       const batchWatchToken = own.batch ? `fake-${own.batch}` : undefined;
       return { id: job.id, watchToken: `fake-${job.id}`, batchWatchToken, duplicate: job !== own };
     });
   }
 
-  #refusal({ batch, after, options }: FakeJob): MusterError | undefined {
+  #checkBatches({ batch, after, options }: FakeJob): MusterError | undefined {
     const own = this.#batches.get(batch ?? "");
-    if (own?.sealed) this.settle();
+    if (own?.sealed) this.settleWaiters();
     if (own?.hasEnded)
       return new MusterError("batch_ended", `batch ${batch} has ended, and takes no more members`);
     const least = Number(options.expect ?? 1);
@@ -202,58 +204,61 @@ class Fake implements FakeBackend {
     return new MusterError("too_few_members", `batch ${short} has had fewer members than ${least}`);
   }
 
-  #batchOf(name: string): FakeBatch<FakeJob> {
+  #getOrCreateBatch(name: string): FakeBatch<FakeJob> {
     const batch = this.#batches.get(name) ?? new FakeBatch(name);
     this.#batches.set(name, batch);
     return batch;
   }
 
   /** Returns the entry's job, or the one that it was merged into. */
-  #add(entry: Entry): FakeJob {
+  #addOrMerge(entry: Entry): FakeJob {
     const { job } = entry;
     if (job.uniqueKey !== null) {
       const place = `${job.queue} ${job.kind} ${job.uniqueKey}`;
       const other = this.#byUniqueKey.get(place);
-      if (other && absorbs(other.job)) {
+      if (other && acceptsDuplicates(other.job)) {
         if (job.options.debounce && !other.job.startedAt)
           [other.args, other.job.args] = [entry.args, job.args];
         return other.job;
       }
       this.#byUniqueKey.set(place, entry);
     }
-    if (job.batch) this.#batchOf(job.batch).members.push(job);
-    for (const name of job.after ?? []) this.#batchOf(name).sealed = true;
+    if (job.batch) this.#getOrCreateBatch(job.batch).members.push(job);
+    for (const name of job.after ?? []) this.#getOrCreateBatch(name).sealed = true;
     if (job.after) {
       job.state = "scheduled";
       this.#waiters.add(entry);
     } else {
-      this.#joinLine(entry);
+      this.#joinOrderedGroup(entry);
     }
     this.entries.set(job.id, entry);
     return job;
   }
 
-  #joinLine(entry: Entry): void {
+  #joinOrderedGroup(entry: Entry): void {
     const { job } = entry;
     if (!job.options.ordered && !isOwnGroup(job)) return;
     const place = `${job.queue} ${job.groupKey}`;
-    entry.line = this.#lines.get(place) ?? [];
-    this.#lines.set(place, entry.line);
+    entry.line = this.#orderedGroups.get(place) ?? [];
+    this.#orderedGroups.set(place, entry.line);
     entry.line.push(entry);
   }
 
-  /** Lets the waiters go, or cancels them, as their batches say. Call it before looking at one. */
-  settle(): void {
+  /**
+   * Makes ready, or cancels, the jobs whose batches have reached their outcome. Call it before
+   * reading a job's state.
+   */
+  settleWaiters(): void {
     for (let before = -1; before !== this.#waiters.size; ) {
       before = this.#waiters.size;
       for (const entry of this.#waiters) {
         const { job } = entry;
-        const batches = (job.after ?? []).map((name) => this.#batchOf(name).info);
-        const code = judge(job.options.runIf, batches);
+        const batches = (job.after ?? []).map((name) => this.#getOrCreateBatch(name).info);
+        const code = waiterVerdict(job.options.runIf, batches);
         if (code === "wait") continue;
         this.#waiters.delete(entry);
         job.state = code === "go" ? "ready" : "cancelled";
-        if (code === "go") this.#joinLine(entry);
+        if (code === "go") this.#joinOrderedGroup(entry);
         else [job.error, job.finishedAt] = [{ code, message: null }, new Date().toISOString()];
       }
     }
@@ -261,7 +266,7 @@ class Fake implements FakeBackend {
 
   canRun(entry: Entry): boolean {
     const waits = this.#waiters.has(entry) || entry.steps?.blocker;
-    return !hasEnded(entry.job.state) && !waits && firstOf(entry) === entry;
+    return !hasEnded(entry.job.state) && !waits && firstInGroup(entry) === entry;
   }
 
   /** Ends the wait with the earliest deadline, and returns its job, if there is one. */
@@ -273,7 +278,10 @@ class Fake implements FakeBackend {
     return first;
   }
 
-  /** Any job may send a signal, so all run before a wait times out, except those that poll. */
+  /**
+   * Picks a job to run while a step waits. Any job may send the signal, so all run before a wait
+   * times out, except those that keep snoozing.
+   */
   #nextForStep(snoozes: Map<Entry, number>): Entry | undefined {
     for (const entry of this.entries.values()) {
       const hasHandler = this.#handlers.has(entry.job.kind) || entry.definition.handler;
@@ -283,30 +291,33 @@ class Fake implements FakeBackend {
     return this.timeOutWait();
   }
 
-  /** A job that can run now and brings this one nearer to its end. `seen` gets those that wait. */
-  #nextFor(entry: Entry, seen: Set<Entry>): Entry | undefined {
+  /**
+   * Returns this job if it can run now, or else a runnable job that it waits for. The jobs that
+   * wait are added to `seen`.
+   */
+  #nextRunnable(entry: Entry, seen: Set<Entry>): Entry | undefined {
     if (hasEnded(entry.job.state) || seen.has(entry)) return undefined;
     if (this.canRun(entry)) return entry;
     seen.add(entry);
-    if (!this.#waiters.has(entry)) return this.#nextFor(firstOf(entry), seen);
+    if (!this.#waiters.has(entry)) return this.#nextRunnable(firstInGroup(entry), seen);
     for (const name of entry.job.after ?? [])
-      for (const { id } of this.#batchOf(name).members) {
-        const next = this.#nextFor(this.#find(id), seen);
+      for (const { id } of this.#getOrCreateBatch(name).members) {
+        const next = this.#nextRunnable(this.#find(id), seen);
         if (next) return next;
       }
     return undefined;
   }
 
-  /** Waiting for a job runs it and those ahead of it, since nobody else would. */
+  /** Gets a job. With `wait`, it first runs the job and those ahead of it, as nobody else would. */
   async get(id: string, wait?: Wait): Promise<JobInfo> {
     const entry = this.#find(id);
     const limit = this.entries.size + RUNS_MAX;
     const snoozes = new Map<Entry, number>();
-    this.settle();
+    this.settleWaiters();
     for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
       if (runs === limit) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
       const waiting = new Set<Entry>();
-      let next = this.#nextFor(entry, waiting);
+      let next = this.#nextRunnable(entry, waiting);
       const asleep = next ? undefined : [...waiting].find(({ steps }) => steps?.blocker);
       if (asleep) next = this.#nextForStep(snoozes);
       if (!next && asleep)
@@ -318,19 +329,19 @@ class Fake implements FakeBackend {
         throw new Error(`job ${id} waits for ${entry.job.after}, which a parked job holds up`);
       if (!next)
         throw new Error(
-          `job ${id} waits behind job ${firstOf(entry).job.id} of its group, which is parked`,
+          `job ${id} waits behind job ${firstInGroup(entry).job.id} of its group, which is parked`,
         );
       await this.attempt(next);
       if (next.job.attempts.at(-1)?.outcome === "snoozed" && !next.steps?.blocker)
         snoozes.set(next, (snoozes.get(next) ?? 0) + 1);
-      this.settle();
+      this.settleWaiters();
     }
     return { ...entry.job };
   }
 
-  /** Newest first. */
+  /** Returns the jobs that match, newest first. */
   list({ uniqueKey, idempotencyKey, before, ...fields }: Filter): JobInfo[] {
-    this.settle();
+    this.settleWaiters();
     const hasKey = (job: FakeJob) => this.#byKey.get(`${job.queue} ${idempotencyKey}`)?.job === job;
     const jobs = Array.from(this.entries.values(), ({ job }) => job)
       .filter((job) => Object.entries(fields).every(([name, is]) => Object(job)[name] === is))
@@ -342,7 +353,7 @@ class Fake implements FakeBackend {
   }
 
   async batch(name: string): Promise<BatchInfo> {
-    this.settle();
+    this.settleWaiters();
     return this.#findBatch(name).info;
   }
 
@@ -411,10 +422,10 @@ class Fake implements FakeBackend {
       definition: own?.kind === kind ? own : new Job(kind, {}),
       args,
     };
-    this.#add(entry.failureEntry);
+    this.#addOrMerge(entry.failureEntry);
   }
 
-  /** Returns when the job's current or next attempt has ended. */
+  /** Starts an attempt unless one is running, and resolves when that attempt has ended. */
   attempt(entry: Entry): Promise<void> {
     if (entry.running) return entry.running.ended;
     const { job } = entry;
@@ -439,11 +450,11 @@ class Fake implements FakeBackend {
     };
     const run = new JobRun(line, {
       congested: false,
-      report: (_token, report) => takeReport(job, attempt, report),
+      report: (_token, report) => applyReport(job, attempt, report),
     });
     const ended = Promise.resolve().then(async () => {
       const answer = await run.perform(definition, (_, error) => (entry.error = error));
-      takeAnswer(job, attempt, entry.running?.cancelled ? ["discard", "true"] : answer);
+      applyAnswer(job, attempt, entry.running?.cancelled ? ["discard", "true"] : answer);
       if (job.state === "parked") this.#failForGood(entry);
       entry.running = undefined;
     });
@@ -462,7 +473,7 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
   const fake = new Fake(handlers, () => jobs.inline);
   const previous = state.fake;
   const all = () => {
-    fake.settle();
+    fake.settleWaiters();
     return Array.from(fake.entries.values(), ({ job }) => job);
   };
   const restore = () => {
@@ -477,15 +488,15 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
     async run() {
       const ran = new Set<FakeJob>();
       const limit = fake.entries.size + RUNS_MAX;
-      fake.settle();
+      fake.settleWaiters();
       if (![...fake.entries.values()].some((entry) => fake.canRun(entry))) fake.timeOutWait();
       for (let before = -1; before !== ran.size; ) {
         before = ran.size;
-        fake.settle();
+        fake.settleWaiters();
         for (const entry of fake.entries.values()) {
           if (ran.has(entry.job) || !fake.canRun(entry)) continue;
-          if (ran.add(entry.job).size > limit)
-            throw new Error("the jobs submit more jobs without end");
+          ran.add(entry.job);
+          if (ran.size > limit) throw new Error("the jobs submit more jobs without end");
           await fake.attempt(entry);
         }
       }

@@ -2,7 +2,13 @@
 import { AsyncResource } from "node:async_hooks";
 import { collector } from "./call.js";
 import { Channel } from "./channel.js";
-import { catchStrayErrors, currentRun, printFailure, runningJob, teeConsole } from "./context.js";
+import {
+  catchUnhandledErrors,
+  currentRun,
+  printFailure,
+  runningJob,
+  teeConsole,
+} from "./context.js";
 import { invalid } from "./errors.js";
 import { type AnyJob, isJob } from "./job.js";
 import { isPlainObject } from "./json.js";
@@ -24,7 +30,7 @@ export interface WorkOptions {
 
 type Message = Partial<JobLine> & { stop?: string };
 
-function hello(
+function buildHello(
   kinds: Map<string, AnyJob>,
   { slots = 10, queueSlots, queues, ...rest }: WorkOptions,
 ): object {
@@ -49,8 +55,11 @@ function hello(
   return { hello: 1, slots, queue_slots: queueSlots, kinds: names, queues };
 }
 
-/** Without a resource of its own, a value of `enterWith()` would stick to the channel's socket. */
-function within<T>(run: JobRun, action: () => T): T {
+/**
+ * Runs `action` in the job's async context. The AsyncResource is needed, or a value of
+ * `enterWith()` would stick to the channel's socket.
+ */
+function runInJobContext<T>(run: JobRun, action: () => T): T {
   return new AsyncResource("muster.job").runInAsyncScope(() => currentRun.run(run, action));
 }
 
@@ -61,25 +70,25 @@ function serve(kinds: Map<string, AnyJob>, greeting: object): void {
     const run = new JobRun(line, channel);
     const job = run.kind === collector.kind ? collector : kinds.get(run.kind);
     running.set(run.token, run);
-    void within(run, () => run.perform(job, printFailure)).then((answer) => {
+    void runInJobContext(run, () => run.perform(job, printFailure)).then((answer) => {
       running.delete(run.token);
       channel.answer(run.token, answer);
     });
   }
 
-  function receive(message: Message): void {
+  function onMessage(message: Message): void {
     const { token, stop, kind } = message;
     if (token === undefined) return;
     const run = stop ? running.get(token) : undefined;
-    if (stop && run) within(run, () => run.stop(stop));
+    if (stop && run) runInJobContext(run, () => run.stop(stop));
     else if (!stop && kind) start(message as JobLine);
   }
 
   // Jobs that have lost their channel run again elsewhere, so they must end at once.
   const onClose = () => (running.size > 0 ? process.exit() : shutDown());
-  const channel = new Channel(greeting, receive, onClose);
+  const channel = new Channel(greeting, onMessage, onClose);
   teeConsole();
-  catchStrayErrors();
+  catchUnhandledErrors();
   state.runningJob = runningJob;
 }
 
@@ -91,7 +100,7 @@ export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
   if (!Array.isArray(jobs) || !jobs.every(isJob))
     throw invalid("work() needs an array of jobs that were made by job()");
   const kinds = byKind(jobs);
-  const greeting = hello(kinds, options);
+  const greeting = buildHello(kinds, options);
   if (!state.config.hooks?.some(({ start }) => start)) serve(kinds, greeting);
   else void runStartHooks().then(() => serve(kinds, greeting));
 }

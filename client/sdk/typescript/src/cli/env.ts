@@ -13,13 +13,13 @@ const ASSIGNMENT =
 const QUOTED = /^(["'`])([\s\S]*)\1$/;
 const REFERENCE = /\\\$|\$(\w+)|\$\{(\w+)(?::-((?:\$\{[^}]*\}|[^}])*))?\}/g;
 
-/** The first file that has a variable wins. */
-function fileNames(mode: Mode): string[] {
+/** The names of the .env files, by precedence: the first that has a variable wins. */
+function envFileNames(mode: Mode): string[] {
   if (process.env.NODE_ENV === "test") return [".env.test.local", ".env.test", ".env"];
   return [`.env.${mode}.local`, ".env.local", `.env.${mode}`, ".env"];
 }
 
-function read(name: string): string {
+function readText(name: string): string {
   try {
     // Python's virtual environments are often folders of this name.
     if (statSync(name, { throwIfNoEntry: false })?.isDirectory() ?? true) return "";
@@ -42,11 +42,14 @@ function parse(file: string): [string, Value][] {
   });
 }
 
-/** Not by whether `next` can be imported: in a monorepo, every workspace can do that. */
+/**
+ * Whether this is a Next.js project. Importing `next` would be no test: in a monorepo, every
+ * workspace can do that.
+ */
 function usesNext(): boolean {
   if (["js", "mjs", "ts", "mts"].some((type) => existsSync(`next.config.${type}`))) return true;
   try {
-    const { dependencies, devDependencies } = JSON.parse(read("package.json"));
+    const { dependencies, devDependencies } = JSON.parse(readText("package.json"));
     return "next" in { ...dependencies, ...devDependencies };
   } catch {
     return false;
@@ -55,7 +58,7 @@ function usesNext(): boolean {
 
 /** The variables that the files add to the environment, with `$NAME` and `${NAME}` replaced. */
 export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Variables {
-  const written = new Map(fileNames(mode).reverse().map(read).flatMap(parse));
+  const written = new Map(envFileNames(mode).reverse().map(readText).flatMap(parse));
   const isNext = written.size > 0 && usesNext();
   const values = new Map(Object.entries(process.env));
 
@@ -74,7 +77,7 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
   function expand(name: string): string | undefined {
     const value = written.get(name);
     if (value && !values.has(name)) {
-      values.set(name, ""); // what a variable that refers to itself finds
+      values.set(name, ""); // a reference to itself then expands to nothing
       const isLiteral = value.singleQuoted && !isNext;
       values.set(name, isLiteral ? value.text : replaceReferences(name, value.text));
     }

@@ -1,8 +1,9 @@
+// Warnings and fatal errors of the `muster` command.
 export function warn(message: string): void {
   console.error(`muster: ${message}`);
 }
 
-/** Ends the command over a mistake that its user can correct. 2 is muster's status for these. */
+/** Prints a mistake that the user can correct, and exits with muster's status for these, 2. */
 export function fail(message: string): never {
   warn(message);
   process.exit(2);

@@ -1,4 +1,4 @@
-// Hooks into how Node.js loads modules: allows `server-only`, and notes the application's files.
+// Hooks into Node.js's module loading, to allow `server-only` and list the application's files.
 import { appendFileSync } from "node:fs";
 import Module, { type ResolveHook } from "node:module";
 import { isAbsolute, sep } from "node:path";
@@ -13,29 +13,29 @@ type SyncHook = (name: string, context: object, next: (name: string) => Resolved
 const SERVER_ONLY = "server-only";
 const EMPTY = { url: new URL("empty.cjs", import.meta.url).href, shortCircuit: true };
 const { registerHooks } = Module as { registerHooks?: (hooks: { resolve: SyncHook }) => void };
-const noted = new Set<string>();
+const listed = new Set<string>();
 let sourceList: SourceList;
 
-function note(path: string): void {
-  if (!sourceList || noted.has(path)) return;
-  noted.add(path);
+function appendToSourceList(path: string): void {
+  if (!sourceList || listed.has(path)) return;
+  listed.add(path);
   try {
     appendFileSync(sourceList, `${path}\n`);
   } catch {} // `muster dev` has ended
 }
 
-function noteSource(path: string): void {
-  if (!path.includes(`${sep}node_modules${sep}`)) note(path);
+function reportSource(path: string): void {
+  if (!path.includes(`${sep}node_modules${sep}`)) appendToSourceList(path);
 }
 
-/** A file that an import has missed may still come, as when a workspace is being built. */
-export function noteMissing({ message }: Error): void {
+/** Lists the file that an import did not find, since it may still appear, as during a build. */
+export function reportMissingFile({ message }: Error): void {
   const path = /^Cannot find (?:module|package) '(.+?)'(?:$|\.| imported)/m.exec(message)?.[1];
-  if (path && isAbsolute(path)) note(path);
+  if (path && isAbsolute(path)) appendToSourceList(path);
 }
 
-function noteResolved<T extends { url: string }>(resolved: T): T {
-  if (sourceList && resolved.url.startsWith("file:")) noteSource(fileURLToPath(resolved.url));
+function reportResolved<T extends { url: string }>(resolved: T): T {
+  if (sourceList && resolved.url.startsWith("file:")) reportSource(fileURLToPath(resolved.url));
   return resolved;
 }
 
@@ -45,11 +45,11 @@ export function initialize(list: SourceList): void {
 }
 
 export const resolve: ResolveHook = async (name, context, next) =>
-  name === SERVER_ONLY ? EMPTY : noteResolved(await next(name, context));
+  name === SERVER_ONLY ? EMPTY : reportResolved(await next(name, context));
 
 function hookImport(): void {
   const resolve: SyncHook = (name, _context, next) =>
-    name === SERVER_ONLY ? EMPTY : noteResolved(next(name));
+    name === SERVER_ONLY ? EMPTY : reportResolved(next(name));
   if (registerHooks) registerHooks({ resolve });
   else Module.register?.(import.meta.url, { data: sourceList });
 }
@@ -61,7 +61,7 @@ function hookRequire(): void {
     return name === SERVER_ONLY ? {} : require.call(this, name);
   };
   commonJs.load = function (this: Module, path: string) {
-    noteSource(path);
+    reportSource(path);
     load.call(this, path);
   };
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// The package's `muster`: dev, work and up for a file of jobs. The rest is the C program's.
+// The package's `muster` command. It runs dev, work and up for a file of jobs, and passes all else
+// to the compiled program.
 import { statSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -27,7 +28,9 @@ function isFile(path: string): boolean {
   }
 }
 
-/** FILE comes first, or is a source file among the options. -1 if there is none. */
+/**
+ * Returns the index of FILE, or -1. It is the first argument, or a source file among the options.
+ */
 function fileIndex(args: string[]): number {
   if (args.includes("--")) return -1;
   if (args[0] !== undefined && !args[0].startsWith("-")) return 0;
@@ -52,7 +55,7 @@ function warnAboutDecorators(file: string): void {
   );
 }
 
-function shellWord(word: string): string {
+function shellQuote(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
@@ -63,7 +66,7 @@ async function runFile(command: string, file: string, flags: string[]): Promise<
   const variables = { ...process.env, ...readEnvFiles(mode, warn) };
   const options = flags.filter((flag) => !INSPECT.test(flag));
   const debugAddress = await chooseDebugAddress(flags);
-  // Relative, because the worker's log shows the command.
+  // The path is relative to keep it short, since the worker's log shows the command.
   const runner = relative(".", fileURLToPath(new URL("runner.js", import.meta.url)));
   const args = [...loaderOptions(file), runner, mode, file];
   if (debugAddress) args.push(debugAddress);
@@ -79,7 +82,7 @@ async function runFile(command: string, file: string, flags: string[]): Promise<
     if (/^MUSTERD?_/.test(name)) process.env[name] = value;
   }
   if (command === "work") {
-    const app = `exec ${[process.execPath, ...args].map(shellWord).join(" ")}`;
+    const app = `exec ${[process.execPath, ...args].map(shellQuote).join(" ")}`;
     runProgram("muster-worker", [...options, "--app", app]);
   } else {
     runProgram("muster", [command, ...options, "--", process.execPath, ...args]);

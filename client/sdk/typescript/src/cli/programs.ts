@@ -9,10 +9,13 @@ import { fail } from "./fail.js";
 
 const PACKAGE = `muster-jobs-linux-${process.arch}`;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
-/** Under `npm run`, Ctrl-C arrives twice, and a second signal would cut the running jobs short. */
-const ECHO_MS = 250;
+/**
+ * A signal that repeats within this time is dropped. Under `npm run`, Ctrl-C arrives twice, and a
+ * second signal would cut the running jobs short.
+ */
+const REPEAT_MS = 250;
 
-function fromPackage(name: string): string | undefined {
+function findInPackage(name: string): string | undefined {
   let folder: string;
   try {
     const paths = [dirname(fileURLToPath(import.meta.url)), process.cwd()];
@@ -32,7 +35,10 @@ function fromPackage(name: string): string | undefined {
   return join(folder, "bin", name);
 }
 
-/** This command is on PATH too: as a script, or as a link to a version manager. */
+/**
+ * Whether the file is the compiled program. This command is on PATH under the same name, as a
+ * script or as a link to a version manager.
+ */
 function isCompiled(path: string): boolean {
   try {
     fs.accessSync(path, fs.constants.X_OK);
@@ -43,7 +49,7 @@ function isCompiled(path: string): boolean {
   }
 }
 
-function find(name: string): string {
+function findProgram(name: string): string {
   const { MUSTER_BIN, PATH = "" } = process.env;
   if (MUSTER_BIN) {
     const path = resolve(MUSTER_BIN, name);
@@ -58,7 +64,7 @@ function find(name: string): string {
   }
   const onPath = PATH.split(delimiter).map((folder) => resolve(folder, name));
   return (
-    fromPackage(name) ??
+    findInPackage(name) ??
     onPath.find(isCompiled) ??
     fail(
       `muster's programs are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
@@ -68,8 +74,8 @@ function find(name: string): string {
   );
 }
 
-/** Kills the process if this one is killed. Returns the function that calls that off. */
-function guard(pid: number): () => void {
+/** Starts a watchdog that kills `pid` if this process dies. Returns a function that cancels it. */
+function startWatchdog(pid: number): () => void {
   // Heroku and systemd send SIGTERM to every process, and SIGKILL only later.
   const script = `trap '' TERM; read -r _ || kill -KILL ${pid}`;
   const { stdin } = spawn("/bin/sh", ["-c", script], {
@@ -82,16 +88,16 @@ function guard(pid: number): () => void {
 
 /** Passes signals on to the program, and ends as it does. */
 export function runProgram(name: string, args: string[]): void {
-  const path = find(name);
+  const path = findProgram(name);
   const last = new Map<string, number>();
   for (const signal of SIGNALS) {
     process.on(signal, () => {
-      if (performance.now() - (last.get(signal) ?? -ECHO_MS) < ECHO_MS) return;
+      if (performance.now() - (last.get(signal) ?? -REPEAT_MS) < REPEAT_MS) return;
       last.set(signal, performance.now());
       child.kill(signal);
     });
   }
-  // Detached, so that the terminal's signals reach it only once, from here.
+  // The child is detached, so that the terminal's signals reach it only once, from here.
   const child = spawn(path, args, { stdio: "inherit", detached: true });
   child.on("error", (error: NodeJS.ErrnoException) => {
     const why =
@@ -99,13 +105,15 @@ export function runProgram(name: string, args: string[]): void {
     fail(`cannot start ${path}: ${why}`);
   });
   if (child.pid === undefined) return;
-  const dismiss = guard(child.pid);
-  process.on("SIGTSTP", () => child.kill("SIGSTOP") && process.kill(process.pid, "SIGSTOP"));
+  const cancelWatchdog = startWatchdog(child.pid);
+  process.on("SIGTSTP", () => {
+    if (child.kill("SIGSTOP")) process.kill(process.pid, "SIGSTOP");
+  });
   for (const signal of ["SIGCONT", "SIGWINCH"] as const) {
     process.on(signal, () => child.kill(signal));
   }
   child.on("exit", (status, signal) => {
-    dismiss();
+    cancelWatchdog();
     if (!signal) process.exit(status ?? 1);
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);

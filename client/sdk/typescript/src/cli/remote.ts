@@ -14,12 +14,12 @@ const RECONNECT_MS = 500;
 const RECONNECT_MAX_MS = 8000;
 
 /**
- * Also calls `changed` for the sources that it finds in a new folder. It watches folder by folder:
- * on Linux, `recursive` would walk all of node_modules.
+ * Calls `changed` when a source file below the current folder changes, or appears in a new folder.
+ * It watches each folder by itself, because on Linux `recursive` would walk all of node_modules.
  */
 function watchSources(changed: () => void): void {
   const watchers = new Map<string, FSWatcher>();
-  function enter(folder: string, name: string): void {
+  function watchEntry(folder: string, name: string): void {
     if (SOURCE.test(name)) changed();
     if (name === "node_modules" || name.startsWith(".")) return;
     const path = join(folder, name);
@@ -28,18 +28,18 @@ function watchSources(changed: () => void): void {
     try {
       if (!lstatSync(path).isDirectory()) return;
       const watcher = watch(path, (event, entry) => {
-        if (entry && event === "rename") enter(path, entry);
+        if (entry && event === "rename") watchEntry(path, entry);
         else if (entry && SOURCE.test(entry)) changed();
       });
       watchers.set(path, watcher);
       watcher.on("error", () => watcher.close());
-      for (const entry of readdirSync(path)) enter(path, entry);
+      for (const entry of readdirSync(path)) watchEntry(path, entry);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code !== "ENOENT") console.error(`muster dev: cannot watch ${path}: ${code}`);
     }
   }
-  enter(process.cwd(), "");
+  watchEntry(process.cwd(), "");
 }
 
 /** Whether watchSources() covers this file. */
@@ -57,16 +57,16 @@ export function runHandlers(args: string[]): void {
   let pause = RECONNECT_MS;
   const polled = new Set<string>();
 
-  function startIn(ms: number): void {
+  function restartAfter(ms: number): void {
     clearTimeout(timer);
     timer = setTimeout(start, ms);
   }
 
-  /** Polling finds a file again after a build has replaced its folder. */
+  /** Watches an imported file by polling, which survives a build that replaces its folder. */
   function watchImported(path: string): void {
     if (polled.has(path) || isWatched(path)) return;
     polled.add(path);
-    watchFile(path, { interval: POLL_MS }, () => startIn(SETTLE_MS));
+    watchFile(path, { interval: POLL_MS }, () => restartAfter(SETTLE_MS));
   }
 
   function start(): void {
@@ -84,11 +84,11 @@ export function runHandlers(args: string[]): void {
       if (child !== newest) return;
       if (!loaded) return console.error("muster dev: waiting for a file to change");
       if (performance.now() - began > RECONNECT_MAX_MS) pause = RECONNECT_MS;
-      startIn(pause);
+      restartAfter(pause);
       pause = Math.min(2 * pause, RECONNECT_MAX_MS);
     });
   }
 
-  watchSources(() => startIn(SETTLE_MS));
-  startIn(0);
+  watchSources(() => restartAfter(SETTLE_MS));
+  restartAfter(0);
 }

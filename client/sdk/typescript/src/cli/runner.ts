@@ -6,7 +6,7 @@ import { bare } from "../bare-error.js";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
 import { openInspector } from "./inspector.js";
-import { hookModules, noteMissing, treatTypeScriptAsModules } from "./loader.js";
+import { hookModules, reportMissingFile, treatTypeScriptAsModules } from "./loader.js";
 import { SOURCES_FD } from "./remote.js";
 import { findTsx, provideJsxRuntime } from "./tsx.js";
 
@@ -14,20 +14,20 @@ type Exports = Record<string, unknown>;
 
 const [mode, file, debugAddress] = process.argv.slice(2) as [Mode, string, string?];
 const stripsTypes = process.execArgv.includes("--experimental-strip-types");
-const NOT_THE_USERS =
+const INTERNAL_FRAMES =
   /^\s+at .*(node:|\/node_modules\/(tsx|esbuild)\/|\/cli\/(runner|loader)\.js).*\n?/gm;
 const NEEDS_TSX = /ERR_(MODULE_NOT_FOUND|UNSUPPORTED_(DIR|TYPESCRIPT))|not provide an export/;
 
-function stop(message: string): never {
+function exitWithError(message: string): never {
   console.error(message);
   process.exit(1);
 }
 
-function cannotLoad(error: unknown): never {
-  if (!(error instanceof Error)) stop(`${file} threw: ${bare(error).message}`);
-  noteMissing(error);
-  error.stack = (error.stack ?? String(error)).replace(NOT_THE_USERS, "").trimEnd();
-  // Node.js tells the place of a syntax error in an ES module only if nobody catches it.
+function exitWithLoadError(error: unknown): never {
+  if (!(error instanceof Error)) exitWithError(`${file} threw: ${bare(error).message}`);
+  reportMissingFile(error);
+  error.stack = (error.stack ?? String(error)).replace(INTERNAL_FRAMES, "").trimEnd();
+  // Node.js shows the place of a syntax error in an ES module only if nobody catches it.
   if (error.stack.startsWith("SyntaxError") && !error.stack.includes("\n")) throw error;
   console.error(error.stack);
   if (error.cause) console.error("Caused by", bare(error.cause));
@@ -43,25 +43,27 @@ Object.assign(process.env, readEnvFiles(mode));
 process.env.NODE_ENV ??= mode;
 if (debugAddress) await openInspector(debugAddress);
 const tsx = findTsx(file);
-// Only now: with `--import`, the library's own modules would be slow to load, too.
+// tsx is imported only now. With `--import`, it would also slow the loading of the library.
 if (tsx) await import(tsx);
 else if (stripsTypes) treatTypeScriptAsModules();
 if (tsx) provideJsxRuntime(file);
-// remote.ts, which alone gives this process send(), reads the sources from a pipe.
+// Only a child of remote.ts has process.send(), and lists its sources on a pipe.
 hookModules(process.send ? SOURCES_FD : process.env.MUSTER_DEV_SOURCES);
-// Only remote.ts connects to this process, which must not outlive it.
+// A child of remote.ts must not outlive its parent.
 process.on("disconnect", () => process.exit(1));
 
-const named: Exports = await import(pathToFileURL(resolve(file)).href).catch(cannotLoad);
+const named: Exports = await import(pathToFileURL(resolve(file)).href).catch(exitWithLoadError);
 // What CommonJS exports arrives as the default export.
 const exported: Exports = { ...named, ...(isJob(named.default) ? {} : (named.default as object)) };
 const jobs = [...new Set(Object.values(exported).flat().filter(isJob))];
 if (jobs.length === 0) {
-  stop(`${file} exports no job; write: export const hello = job("hello", { run: async () => {} })`);
+  exitWithError(
+    `${file} exports no job; write: export const hello = job("hello", { run: async () => {} })`,
+  );
 }
 try {
   work(jobs, exported.workOptions as WorkOptions | undefined);
 } catch (error) {
-  stop(`${file}: ${(error as Error).message}`);
+  exitWithError(`${file}: ${(error as Error).message}`);
 }
 process.send?.("loaded");

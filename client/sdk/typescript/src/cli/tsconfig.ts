@@ -11,29 +11,31 @@ export interface CompilerOptions {
 const STRING_OR_COMMENT = /("(?:\\.|[^"\\])*")|\/\/.*|\/\*[\s\S]*?\*\//g;
 const STRING_OR_TRAILING_COMMA = /("(?:\\.|[^"\\])*")|,(?=\s*[\]}])/g;
 
-function findAbove(path: string): string | undefined {
+function findNearestConfig(path: string): string | undefined {
   const folder = dirname(path);
   if (folder === path) return undefined;
   const config = join(folder, "tsconfig.json");
-  return existsSync(config) ? config : findAbove(folder);
+  return existsSync(config) ? config : findNearestConfig(folder);
 }
 
-function findBase(name: string, config: string): string | undefined {
+function resolveBaseConfig(name: string, config: string): string | undefined {
   for (const suffix of ["", ".json", "/tsconfig.json"]) {
     try {
       const path = createRequire(config).resolve(name + suffix);
       if (path.endsWith(".json")) return path;
-    } catch {} // perhaps with the next suffix
+    } catch {} // try the next suffix
   }
   return undefined;
 }
 
-function read(config: string | undefined, extenders: string[] = []): CompilerOptions {
+function readOptions(config: string | undefined, extenders: string[] = []): CompilerOptions {
   if (!config || extenders.includes(config)) return {};
   const text = readFileSync(config, "utf8").trim().replace(STRING_OR_COMMENT, "$1");
   const json = JSON.parse(text.replace(STRING_OR_TRAILING_COMMA, "$1"));
   const bases: string[] = [json.extends ?? []].flat();
-  const inherited = bases.map((name) => read(findBase(name, config), [...extenders, config]));
+  const inherited = bases.map((name) =>
+    readOptions(resolveBaseConfig(name, config), [...extenders, config]),
+  );
   return Object.assign({}, ...inherited, json.compilerOptions);
 }
 
@@ -41,7 +43,7 @@ function read(config: string | undefined, extenders: string[] = []): CompilerOpt
 export function compilerOptions(file: string): CompilerOptions {
   const chosen = process.env.TSX_TSCONFIG_PATH;
   try {
-    return read(chosen ? resolve(chosen) : findAbove(resolve(file)));
+    return readOptions(chosen ? resolve(chosen) : findNearestConfig(resolve(file)));
   } catch {
     return {};
   }

@@ -1,3 +1,4 @@
+// Support for tsx, which runs the TypeScript and JSX that Node.js cannot run by itself.
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -11,7 +12,7 @@ function findModule(name: string, file: string): string | undefined {
   }
 }
 
-/** The URL of the tsx in this file's project, if it has one. Importing that turns it on. */
+/** Returns the URL of tsx if the file's project has it. Importing that URL activates tsx. */
 export function findTsx(file: string): string | undefined {
   return findModule("tsx", file);
 }
