@@ -1,4 +1,4 @@
 # frozen_string_literal: true
 
-# Bundler requires a gem by its name.
+# Loads the library under the gem's name, which is what Bundler requires.
 require_relative "muster"

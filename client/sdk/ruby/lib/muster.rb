@@ -35,7 +35,7 @@ module Muster
 
   class << self
     attr_reader :config, :handlers
-    # For the Railtie: AfterCommit, once Active Record is loaded.
+    # The Railtie sets this to AfterCommit once Active Record is loaded.
     attr_accessor :after_commit
 
     def configure = yield(config)
@@ -58,7 +58,7 @@ module Muster
     def submit_all(submissions)
       config.around(:submit, submissions) do
         submissions.each(&:seal)
-        # After the commit, the application could no longer undo what a refused job belongs to.
+        # A job that waits for a commit is checked now, while the application can still roll back.
         refusals = @after_commit&.defer(submissions) { backend.refusal(_1) unless @fake } || {}
         accepted = submissions.reject { refusals.key?(_1) }
         # With `sql`, a job must stay in its transaction, which may end before the bulk does.
@@ -69,7 +69,8 @@ module Muster
       end
     end
 
-    # For AfterCommit and `bulk`: stores the submissions that have waited only for this scope.
+    # Ends the wait for `scope`, which is a transaction or a `bulk`, and stores the submissions that
+    # wait for nothing else.
     def release(submissions, scope)
       SubmitManyError.check(store(submissions.select { _1.release(scope) }))
     end
@@ -111,10 +112,10 @@ module Muster
       handlers[kind.to_s] = Handler.new(Array(queue).map(&:to_s), block)
     end
 
-    # The block runs in a worker, before it says which kinds it has.
+    # Adds a block that runs when a worker starts, before it announces its kinds of jobs.
     def before_work(&block) = @before_work << block
 
-    # Runs jobs as a child of muster-worker, and returns when that has no more use for it.
+    # Runs jobs as a child of muster-worker, and returns when the worker closes the channel.
     def work
       DevSources.track
       @before_work.each(&:call)
@@ -139,7 +140,7 @@ module Muster
       fake&.restore if block_given?
     end
 
-    # For Steps: the Client of this process, or the fake.
+    # Returns the fake if one is active, and otherwise the Client of this process.
     def backend
       return @fake if @fake
 
@@ -147,7 +148,7 @@ module Muster
       @client
     end
 
-    # The submissions of the innermost `bulk`. A forked child has no part in that of its parent.
+    # The submissions of the innermost open `bulk`, or nil. A forked child ignores its parent's.
     def open_bulk = Thread.current[:muster_bulk]&.[](Process.pid)
 
     private

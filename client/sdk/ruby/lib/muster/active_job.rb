@@ -28,19 +28,20 @@ module Muster
       def muster_kind = name
       def muster_queue(queue = nil) = queue ? queue_name_from_part(queue) : new.queue_name
 
-      # For a schedule: the job without the ID and the time of a single run. A last argument whose
-      # keys are symbols becomes keywords.
+      # Builds the job for a schedule or a step, without the ID and the time of a single submit. A
+      # last argument whose keys are symbols becomes keywords.
       def muster_submission(args, queue: nil, priority: nil, **options)
         args = [args] unless args.is_a?(Array)
         keywords = args.last.is_a?(Hash) && args.last.any? && args.last.keys.all?(Symbol)
         job = keywords ? new(*args[...-1], **args.last) : new(*args)
         job.queue_name = muster_queue(queue) if queue
         job.priority = priority if priority
-        data = job.serialize.except(*Envelope::ONE_OF_A_KIND)
+        data = job.serialize.except(*Envelope::PER_SUBMIT_FIELDS)
         Envelope.submission(data, **job.muster_options, **options)
       end
 
-      # Only a job's class can opt out. Rails and the application set their default on the base.
+      # Lets a job's class opt out of waiting for the commit. The value on ActiveJob::Base is
+      # ignored, since Rails and the application set their default there.
       def enqueue_after_transaction_commit=(value)
         super
         muster_options(after_commit: !(value in false | :never)) unless equal?(::ActiveJob::Base)
@@ -55,16 +56,17 @@ module Muster
           base.class_attribute(:enqueue_after_transaction_commit, instance_accessor: false)
         end
         base.singleton_class.prepend(ClassMethods)
-        # Inside of Rails's instrumentation, and outside of the application's callbacks.
+        # This callback runs inside of Rails's instrumentation, and outside of the application's.
         base.around_perform { |job, perform| Attempt.hide_pause(job, &perform) }
       end
 
-      # Which of these two gets the options of `MyJob.set` depends on the version of Rails.
-      def enqueue(options = {}) = super(muster_set(options))
-      def set(options = {}) = super(muster_set(options))
+      # Both methods are overridden, since the version of Rails decides which gets `set`'s options.
+      def enqueue(options = {}) = super(muster_remember_options(options))
+      def set(options = {}) = super(muster_remember_options(options))
 
-      # `retry_on`, `discard_on` and `rescue_from` would also take an outcome for the error in whose
-      # `rescue` it was raised. Raising spares a job that will run again its `after_discard`.
+      # Keeps outcomes such as Park from `retry_on`, `discard_on` and `rescue_from`, which would
+      # match the error that caused them. Those that run the job again are raised here, so that
+      # `after_discard` is not called.
       def rescue_with_handler(error)
         case error
         when Park, Discard then nil
@@ -74,8 +76,8 @@ module Muster
         end
       end
 
-      # The only place between `perform` and the application's callbacks, which must see a step's
-      # own error, and must not take a `perform` that has rescued Halt for one that is done.
+      # Settles the job's steps between `perform` and the application's callbacks. The callbacks
+      # must see a step's own error, and must not think that `perform` is done if it rescued Halt.
       def run_callbacks(kind, *, &action)
         kind == :perform ? super { Attempt.settle_steps(self, &action) } : super
       end
@@ -97,7 +99,7 @@ module Muster
         ::ActiveJob::Enqueuing.instance_method(:raw_enqueue).bind_call(self)
       end
 
-      def muster_set(options)
+      def muster_remember_options(options)
         @muster_options = @muster_options.to_h.merge(options.slice(*SET_OPTIONS))
         options
       end
@@ -121,7 +123,7 @@ module Muster
 
       private
 
-      # The handler is not `perform`, so neither callbacks nor `retry_on` apply to it.
+      # Runs the `on_failure` block. Neither callbacks nor `retry_on` apply to it.
       def handle_failure(run)
         failure = JobFailure.parse(run.meta)
         data = Envelope.open(run, run.kind.delete_suffix(OnFailure::SUFFIX), failure.id)

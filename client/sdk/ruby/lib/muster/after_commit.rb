@@ -16,7 +16,8 @@ module Muster
       handlers.flat_map { _1.try(:each_connection_pool)&.to_a || _1.all_connection_pools }
     end
 
-    # The connections of this thread that are in a transaction. That around a test is not joinable.
+    # This thread's connections that are in a transaction. A test's own transaction does not count,
+    # since it is not joinable.
     def self.open_connections
       pools.filter_map(&:active_connection?).uniq.select { _1.current_transaction.joinable? }
     end
@@ -39,10 +40,10 @@ module Muster
       connection.add_transaction_record(self)
     end
 
-    # Those of a savepoint now belong to the transaction around it.
+    # When a savepoint is released, its submissions join the transaction around it.
     def before_committed! = join_transaction
 
-    # Also if another record's callback has raised, since the data is committed.
+    # Sends the submissions, even if another record's callback has raised: the data is committed.
     def committed!(**)
       Muster.release(@peers.slice!(0..).sort_by(&:number), @connection) unless @aborted
     end
@@ -57,8 +58,8 @@ module Muster
       @aborted = aborted?
     end
 
-    # After an error that the application has rescued, PostgreSQL answers COMMIT with a rollback,
-    # and Rails takes that for a commit.
+    # Whether the transaction will be rolled back in spite of COMMIT. PostgreSQL does that after an
+    # error that the application has rescued, and Rails takes it for a commit.
     def aborted?
       @connection.adapter_name.start_with?("Post") &&
         @connection.raw_connection.try(:transaction_status) == PQTRANS_INERROR

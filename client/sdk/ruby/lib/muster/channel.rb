@@ -6,7 +6,7 @@ module Muster
   # The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
   class Channel
     def initialize(hello)
-      # Programs that a job starts must not take the channel for theirs.
+      # The variables are removed, so that programs that a job starts do not use this channel.
       address = ENV.delete("MUSTER_CHANNEL")
       @socket = connect(address, ENV.delete("MUSTER_CHANNEL_SOCKET")).binmode
       @socket.close_on_exec = true
@@ -14,7 +14,8 @@ module Muster
       token = ENV.fetch("MUSTER_CHANNEL_TOKEN", nil) if remote?
       write({ **hello, token: }.compact)
       @unsent = Queue.new
-      Thread.new { loop { send_unsent } }.abort_on_exception = true
+      writer = Thread.new { loop { send_unsent } }
+      writer.abort_on_exception = true
     end
 
     def remote? = @socket.is_a?(TCPSocket)
@@ -32,13 +33,17 @@ module Muster
       end
     end
 
-    # Sends at once, since the job may go on to block or crash the process.
+    # Sends a message at once, since the job may go on to block or crash the process.
     def write(message) = transmit("#{JSON.generate(message)}\n")
 
-    # Messages that are ready together share a system call. `more` says that others are to follow.
-    # With it, this takes no lock, and may be called in a signal handler.
+    # Sends a message, together with others that are ready, to save system calls. `more` says that
+    # others will follow; the call then takes no lock, and is safe in a signal handler.
     def write_soon(message, more:)
-      more || !@unsent.empty? ? @unsent << "#{JSON.generate(message)}\n" : write(message)
+      if more || !@unsent.empty?
+        @unsent << "#{JSON.generate(message)}\n"
+      else
+        write(message)
+      end
     end
 
     private
@@ -73,7 +78,7 @@ module Muster
     def transmit(text)
       @lock.synchronize { @socket.write(text) }
     rescue Errno::EPIPE, Errno::ECONNRESET
-      nil # the reader sees it too, and ends the process
+      nil # the reading thread also sees the closed socket, and ends the process
     end
   end
 end

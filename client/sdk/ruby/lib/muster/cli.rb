@@ -6,8 +6,8 @@ require_relative "dev_sources"
 require_relative "errors"
 
 module Muster
-  # The gem's `muster`: dev, up and work for an application. The rest is the C program's.
-  # It loads no more of the library, so that the application decides when that happens.
+  # The gem's `muster` command. It runs dev, up and work for an application, and passes all else to
+  # the compiled program. It leaves the loading of the library to the application.
   module CLI
     ROOT = File.expand_path("../..", __dir__)
     RAILS = "config/environment.rb"
@@ -24,12 +24,12 @@ module Muster
     class << self
       def start(words)
         case words
-        in ["handle", file] then handle(file)
+        in ["handle", file] then run_handlers(file)
         in [] | ["help" | "--help"] | ["dev" | "up", "--help"] then help("muster", *words)
         in ["work", "--help"] then help("muster-worker", "--help")
         in ["dev" | "up" | "work" => command, *rest] unless rest.include?("--")
-          supervise(command, rest)
-        else run("muster", *words)
+          launch(command, rest)
+        else exec_program("muster", *words)
         end
       rescue Error => e
         $stderr.write("muster: #{place_in_application(e) if words in ["handle", _]}#{e.message}\n")
@@ -38,7 +38,7 @@ module Muster
 
       private
 
-      # Such as the line with a misspelled option.
+      # The application's file and line that caused the error, such as by a misspelled option.
       def place_in_application(error)
         line = error.backtrace.find { _1.start_with?("/") && !_1.start_with?("#{ROOT}/") }
         line&.sub(/:in .*/, ": ")
@@ -47,11 +47,11 @@ module Muster
       def help(...)
         $stdout.write(USAGE)
         $stdout.flush
-        run(...)
+        exec_program(...)
       end
 
-      # This is what muster-worker starts.
-      def handle(file)
+      # Loads the application and runs its jobs, in the process that muster-worker starts.
+      def run_handlers(file)
         $stdout.sync = true
         DevSources.track
         require File.expand_path(file)
@@ -62,20 +62,22 @@ module Muster
         raise
       end
 
-      def supervise(command, words)
+      def launch(command, words)
         file = words.find { _1.end_with?(".rb") } || RAILS
         options = words - [file]
         raise Error, "there is no #{file}; name the file with your jobs" unless File.file?(file)
 
         app = [RbConfig.ruby, "#{ROOT}/exe/muster", "handle", file]
-        return reload(app) if command == "dev" && ENV.fetch("MUSTER_CHANNEL", "").match?(/\Atcp:/)
-        return run("muster", command, *options, "--", *app) unless command == "work"
+        remote = ENV.fetch("MUSTER_CHANNEL", "").match?(/\Atcp:/)
+        return run_with_reload(app) if command == "dev" && remote
+        return exec_program("muster", command, *options, "--", *app) unless command == "work"
 
-        run("muster-worker", *options, "--app", "exec #{app.shelljoin}")
+        exec_program("muster-worker", *options, "--app", "exec #{app.shelljoin}")
       end
 
-      # muster runs in a container. It ends the old process when a new one connects.
-      def reload(app)
+      # Runs the handlers for a muster in a container, and starts them anew when a file changes. The
+      # worker ends the old process when the new one connects.
+      def run_with_reload(app)
         seen = child = nil
         loop do
           sources = Dir.glob(SOURCES).map { [_1, File.exist?(_1) && File.mtime(_1)] }
@@ -87,18 +89,18 @@ module Muster
         Process.kill(:TERM, child.pid) if child&.alive?
       end
 
-      # Status 1 is an error in the code or the settings, which waits for a change.
+      # Whether the child should be restarted. Status 1 is an error that needs an edit first.
       def disconnected?(child) = !child.alive? && child.value.exitstatus != 1
 
-      def run(name, *args)
-        path = find(name)
+      def exec_program(name, *args)
+        path = find_program(name)
         exec([path, path], *args)
       rescue SystemCallError => e
         raise Error, "cannot start #{name}: #{e.message}. The programs of `./run release` run on " \
                      "any Linux; others need glibc"
       end
 
-      def find(name)
+      def find_program(name)
         own = ENV.fetch("MUSTER_BIN", "")
         folders = own.empty? ? ["#{ROOT}/programs/bin", *ENV.fetch("PATH", "").split(":")] : [own]
         found = folders.map { File.expand_path(name, _1) }.find { compiled?(_1) }
@@ -110,7 +112,8 @@ module Muster
                      "folder. Elsewhere, see \"macOS and Windows\" in muster's docs/ruby.md"
       end
 
-      # This command is on PATH too: as a script, or as a link to a version manager.
+      # Whether the file is the compiled program. This command is on PATH under the same name, as a
+      # script or as a link to a version manager.
       def compiled?(path)
         File.file?(path) && File.executable?(path) && File.binread(path, 4) == "\x7FELF" &&
           File.basename(File.realpath(path)) == File.basename(path)

@@ -8,14 +8,14 @@ require_relative "client/routes"
 require_relative "client/steps"
 
 module Muster
-  # The jobs in muster, for one process: a fork needs connections and keys of its own.
+  # The calls to `muster web`. Each process has its own, with its own connections and keys.
   class Client
     include Routes
     include Steps
 
     GROUPING = %i[group_key unique_key batch after].freeze
     POLL = 30 # seconds
-    PATIENCE = 10 # seconds for which a job may await one that is ready, without a warning
+    PATIENCE = 10 # seconds that a job may wait for a ready one before a warning
     LEAST_MAX_PAYLOAD = 1024
     INFO_LIFETIME = 10 # seconds
 
@@ -33,13 +33,13 @@ module Muster
 
     def submit(submissions)
       entries = submissions.map { entry_for(_1) }
-      # Jobs of a shard that is away get a second pass, so that they hold up no others.
-      failure = deliver(entries, patient: false)
-      failure ||= deliver(entries.reject(&:outcome), patient: true)
+      # Jobs for an unreachable shard get a second pass, so that they hold up no others.
+      failure = deliver(entries, wait_for_shards: false)
+      failure ||= deliver(entries.reject(&:outcome), wait_for_shards: true)
       entries.map { _1.outcome || _1.give_up(failure) }
     end
 
-    # The SubmitError that this submission is known to get, or nil. It is not sent.
+    # Checks a submission without sending it. Returns the SubmitError that it would get, or nil.
     def refusal(submission)
       @http.check_settings
       OptionRules.check(submission.options)
@@ -52,8 +52,8 @@ module Muster
       SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
     end
 
-    def find(id) = job(ask("GET", job_path(id), "attempts"))
-    def cancel(id) = job(ask("POST", "#{job_path(id)}/cancel", "attempts"))
+    def find(id) = parse_job(ask("GET", job_path(id), "attempts"))
+    def cancel(id) = parse_job(ask("POST", "#{job_path(id)}/cancel", "attempts"))
     def batch(name) = build(BatchInfo, ask("GET", batch_path(name), "members"))
 
     def wait(id, seconds)
@@ -63,7 +63,7 @@ module Muster
         patience = HTTP::Deadline.new(PATIENCE)
         wait = [deadline.left, run ? PATIENCE : POLL].min
         limit = [wait + @config.timeout, deadline.left + 1].min
-        job = job(ask("GET", job_path(id), "attempts", wait:, limit:))
+        job = parse_job(ask("GET", job_path(id), "attempts", wait:, limit:))
         return job if job.ended? || deadline.left.zero?
         next unless run && job.state == "ready" && patience.left.zero?
 
@@ -96,7 +96,9 @@ module Muster
       limit, expiry = @max_payload
       return limit if expiry&.left&.positive?
 
-      fetch_max_payload.tap { @max_payload = [_1, HTTP::Deadline.new(INFO_LIFETIME)] }
+      limit = fetch_max_payload
+      @max_payload = [limit, HTTP::Deadline.new(INFO_LIFETIME)]
+      limit
     end
 
     def fetch_max_payload
@@ -108,23 +110,25 @@ module Muster
 
     # Sends one request after the other, which keeps the jobs in order. If the timeout passes, it
     # stops and returns the reason, unless this is the first pass and only one shard is to blame.
-    def deliver(entries, patient:)
+    def deliver(entries, wait_for_shards:)
       until entries.empty?
         temporary = entries.first.temporary
-        part = Outbox.one_request(entries).take_while { _1.temporary == temporary }
-        failure = @outboxes[temporary].deliver(part, HTTP::Deadline.new(@config.timeout), patient:)
-        return failure if failure && (patient || !others_up?(part, failure))
+        part = Outbox.first_request(entries).take_while { _1.temporary == temporary }
+        deadline = HTTP::Deadline.new(@config.timeout)
+        failure = @outboxes[temporary].deliver(part, deadline, wait_for_shards:)
+        return failure if failure && (wait_for_shards || !other_brokers_up?(part, failure))
 
         held, entries = hold_groups(part, entries.drop(part.size))
         (part + held).each { _1.give_up(failure) } if failure
       end
     end
 
-    def others_up?(part, failure)
+    def other_brokers_up?(part, failure)
       failure.away? || (failure.code != "no_broker" && part.map(&:outcome).any?(Submitted))
     end
 
-    # Later jobs of groups must not overtake one that waits or is in doubt.
+    # Splits `rest` into the jobs to hold back and those to send. Later jobs of groups must not
+    # overtake one that waits or is in doubt.
     def hold_groups(part, rest)
       part.any? { _1.grouped && !_1.outcome } ? rest.partition(&:grouped) : [[], rest]
     end
@@ -137,14 +141,14 @@ module Muster
                         options.key?(:unique_key), grouped, 0)
     end
 
-    # Keys that follow each other are cheaper for the broker than random ones.
+    # Generates an idempotency key. Sequential keys are cheaper for the broker than random ones.
     def next_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
     def ask(method, path, expected, **options)
       call(method, path, **options) { parse(_1, expected) }
     end
 
-    # Returns the answer, which is muster's if it has the `expected` key.
+    # Parses an answer. Returns nil if it lacks the `expected` key, and so is not muster's.
     def parse(text, expected) = JSON.parse(text).then { _1 if _1.is_a?(Hash) && !_1[expected].nil? }
 
     # Repeats the request while muster is away; with `once`, only if it cannot have arrived.
@@ -154,12 +158,12 @@ module Muster
       options[:body] ||= "" if %w[POST PUT].include?(method)
       @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
     rescue HTTP::Failure => e
-      wait = 0 # or the call would run out of time although muster is back
+      wait = 0 # a retry does not wait again, or the call would time out although muster is back
       retry if e.temporary && (!once || e.unsent?) && deadline.retry?(@http.urls.size)
       raise Error.new(e.message, code: e.code), cause: e.cause
     end
 
-    # IDs often come from an application's users, and must not lead to another route.
+    # Checks the ID, since it may come from an end user and must not lead to another route.
     def job_path(id)
       return "/v1/jobs/#{id}" if id.to_s.b.match?(/\A[0-9a-z]{13}\z/i)
 
@@ -169,7 +173,7 @@ module Muster
     def batch_path(name) = "/v1/batches/#{Options.to_name(name, "the batch").gsub("/", "%2F")}"
     def build(struct, json) = struct.new(**struct.members.to_h { [_1, json[_1.name]] })
 
-    def job(json)
+    def parse_job(json)
       build(JobInfo, json).tap do |job|
         %i[error progress].each { job[_1] &&= job[_1].transform_keys(&:to_sym) }
         %i[created_at run_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }

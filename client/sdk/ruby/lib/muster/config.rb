@@ -17,8 +17,8 @@ module Muster
       @hooks = []
     end
 
-    def url = @url || variable("MUSTER_URL") || DEFAULT_URL
-    def token = @token || variable("MUSTER_API_TOKEN") || variable("MUSTER_TOKEN")
+    def url = @url || read_env("MUSTER_URL") || DEFAULT_URL
+    def token = @token || read_env("MUSTER_API_TOKEN") || read_env("MUSTER_TOKEN")
 
     # Keeps the token out of logs and error messages.
     def inspect = "#<#{self.class}>"
@@ -53,6 +53,6 @@ module Muster
 
     private
 
-    def variable(name) = ENV.fetch(name, "").then { _1 unless _1.empty? }
+    def read_env(name) = ENV.fetch(name, "").then { _1 unless _1.empty? }
   end
 end

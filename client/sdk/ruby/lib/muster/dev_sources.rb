@@ -24,7 +24,7 @@ module Muster
         @trace.enable(target_thread: nil)
       end
 
-      # A file with a syntax error never gets as far as running.
+      # Lists the file of a syntax error, which `track` misses because it never runs.
       def add_broken(error) = append(error.message.scan(%r{^(/.+?):\d+:}).flatten)
 
       private

@@ -83,7 +83,7 @@ module Muster
       @code = code.to_s.empty? ? "parked" : code.to_s
     end
 
-    # What error trackers get.
+    # The exception that error trackers get for this Park.
     def failure = self
   end
 
@@ -97,7 +97,7 @@ module Muster
     end
   end
 
-  # How a run ends whose step waits, or whose process is draining.
+  # Ends a run whose step has to wait, or whose process is draining.
   class Pause < Snooze
     def initialize(answer)
       super()
@@ -105,7 +105,8 @@ module Muster
     end
   end
 
-  # Snooze, and for as long start no job of the group (without one: of the kind), or of the scope.
+  # Snoozes the job, and starts no other job of `scope` during the delay. For a job without a group,
+  # the scope :group means its kind.
   class Hold < Outcome
     attr_reader :answer
 

@@ -51,7 +51,7 @@ module Muster
       time_out if all.none? { runnable?(_1) }
       ran = {}.compare_by_identity
       due = -> { all.find { (!ran.key?(_1) || _1.woken?) && runnable?(_1) } }
-      until_none(due) { ran[_1] = attempt(_1) }
+      each_found(due) { ran[_1] = attempt(_1) }
       ran.keys
     end
 
@@ -66,14 +66,14 @@ module Muster
 
     # Runs the job and those that it waits for, since nobody else would.
     def wait(id, _seconds)
-      until_none(-> { next_for(find(id)) || next_of_all(find(id)) }) { attempt(_1) }
+      each_found(-> { next_runnable(find(id)) || next_for_steps(find(id)) }) { attempt(_1) }
       find(id)
     end
 
-    def batch(name) = settle.then { known_batch(name).info }
+    def batch(name) = settle.then { find_batch(name).info }
 
     def each_result(name)
-      known_batch(name).members.each do |job|
+      find_batch(name).members.each do |job|
         next unless job.options[:keep_result] && job.state == "completed"
 
         yield BatchResult.new(id: job.id, queue: job.queue, result: job.result)
@@ -94,11 +94,11 @@ module Muster
     # Returns the error of the attempt, or nil.
     def attempt(job) = job.attempt { submit_one(_1) }
 
-    # Also runs what the new jobs have set free: failure handlers, and jobs that wait for a batch.
+    # Runs the new jobs and those that they unblock: failure handlers, and jobs with `after`.
     def run_inline
       errors = []
       due = -> { all.find { _1.inline && (_1.attempts.empty? || _1.woken?) && runnable?(_1) } }
-      until_none(due) { errors << attempt(_1) }
+      each_found(due) { errors << attempt(_1) }
       raise errors.compact.first if errors.any?
     end
 
@@ -115,7 +115,7 @@ module Muster
     end
 
     def merge(job)
-      other = job.unique_key && all.find { _1.absorbs?(job) }
+      other = job.unique_key && all.find { _1.merges?(job) }
       other.args = job.args if other && job.options[:debounce] && !other.started_at
       other
     end
@@ -129,49 +129,63 @@ module Muster
       @jobs[job.id] = job
     end
 
-    def known_batch(name)
+    def find_batch(name)
       return @batches[name] if @batches[name].exists?
 
       raise Error.new("there is no batch #{name}", code: "not_found")
     end
 
-    # Lets jobs go, or cancels them, as their batches say. Returns all jobs by ID.
+    # Makes ready, or cancels, the jobs whose batches have their outcome. Returns all jobs by ID.
     def settle
       @lock.synchronize do
-        nil while @jobs.each_value.any? { _1.waiting && _1.judge(batches_of(_1).map(&:info)) }
+        loop { break unless @jobs.each_value.any? { settle_one(_1) } }
         @jobs
       end
     end
 
+    # Returns whether the job has just stopped waiting, which may decide other batches.
+    def settle_one(job) = job.waiting && job.apply_verdict(batches_of(job).map(&:info))
     def batches_of(job) = job.after.map { @batches[_1] }
-    def first_of(job) = (job.line && @jobs.values.find { _1.holds_up?(job.line) }) || job
+
+    def first_in_group(job)
+      group = job.ordered_group
+      (group && @jobs.values.find { _1.holds_up?(group) }) || job
+    end
 
     def runnable?(job)
       return false if !job.idle? || job.waiting || job.asleep?
 
       # A collector would snooze for as long as a child is parked.
-      job.collector? ? batches_of(job).first.info.state != "parked" : first_of(job).equal?(job)
+      return batches_of(job).first.info.state != "parked" if job.collector?
+
+      first_in_group(job).equal?(job)
     end
 
-    # A job that can run now and brings this one nearer to its end.
-    def next_for(job, seen = {}.compare_by_identity)
+    # Returns this job if it can run now, or else a runnable job that it waits for, or nil.
+    def next_runnable(job, seen = {}.compare_by_identity)
       return job if runnable?(job)
       return if job.ended? || seen.key?(job)
 
       seen[job] = true
-      ahead = job.waiting ? batches_of(job).flat_map(&:members) : [first_of(job)]
-      ahead.lazy.filter_map { next_for(_1, seen) }.first
+      ahead = job.waiting ? batches_of(job).flat_map(&:members) : [first_in_group(job)]
+      ahead.lazy.filter_map { next_runnable(_1, seen) }.first
     end
 
-    # While steps wait, any job may send the signal. Only when none can run does time pass.
-    def next_of_all(job)
+    # Picks any job to run while steps wait, since it may send the signal. A wait times out only
+    # when no job can run.
+    def next_for_steps(job)
       return if job.ended? || all.none?(&:asleep?)
 
       all.select { runnable?(_1) }.min_by { _1.attempts.size } || time_out
     end
 
-    def until_none(finder)
-      (@jobs.size + MAX_RUNS).times { yield(finder.call || (return nil)) }
+    def each_found(finder)
+      (@jobs.size + MAX_RUNS).times do
+        job = finder.call
+        return nil unless job
+
+        yield job
+      end
       raise Error, "the jobs run, or submit more jobs, without end"
     end
   end

@@ -13,14 +13,14 @@ module Muster
     SIDEKIQ_RETRIES = 25
     WRAPPERS = %w[ActiveJob::QueueAdapters::SidekiqAdapter::JobWrapper
                   Sidekiq::ActiveJob::Wrapper].freeze
-    ABOUT_THE_JOB = %w[invalid too_big key_conflict].freeze # other errors would hit the next too
+    JOB_ERRORS = %w[invalid too_big key_conflict].freeze # other errors affect all jobs
 
     def initialize
       @moved = Hash.new(0)
       @left = 0
     end
 
-    # Prints what it has done, and returns whether that was all.
+    # Moves all jobs and prints a summary. Returns whether every job could be moved.
     def call(dead_file)
       if Sidekiq::ProcessSet.new.size.positive?
         raise Error, "Sidekiq is running, so jobs could run twice; stop it first " \
@@ -38,7 +38,7 @@ module Muster
 
     def redis(&block) = Sidekiq.redis(&block)
 
-    # The oldest job is at the end of the list.
+    # Moves a queue's jobs, oldest first. The oldest is at the end of the Redis list.
     def move_queue(key)
       page = ->(skip) { redis { _1.lrange(key, -skip - PAGE, -skip - 1) }.reverse }
       move(page) { |payload| redis { _1.lrem(key, -1, payload) } }
@@ -49,13 +49,14 @@ module Muster
       move(page) { |payload| redis { _1.zrem(key, payload) } }
     end
 
-    # `page` reads the first payloads, each with its time, after those that have to stay.
+    # Submits jobs page by page, and yields each stored payload so that it is removed. `page`
+    # returns payloads with their times, after skipping those that stay in Redis.
     def move(page)
       before = @left
       until (entries = page.call(@left - before)).empty?
-        jobs = entries.to_h { |payload, at| [submission(payload, at), payload] }.except(nil)
+        jobs = entries.to_h { |payload, at| [parse_job(payload, at), payload] }.except(nil)
         jobs.zip(Muster.submit_all(jobs.keys)) do |(job, payload), outcome|
-          next refused(payload, outcome) if outcome.is_a?(SubmitError)
+          next on_refusal(payload, outcome) if outcome.is_a?(SubmitError)
 
           yield payload
           @moved[[job.kind, job.options[:queue]]] += 1
@@ -63,19 +64,19 @@ module Muster
       end
     end
 
-    def refused(payload, error)
-      ABOUT_THE_JOB.include?(error.code) ? leave(payload, error) : raise(error)
+    def on_refusal(payload, error)
+      JOB_ERRORS.include?(error.code) ? leave_in_redis(payload, error) : raise(error)
     end
 
-    def leave(payload, error)
+    def leave_in_redis(payload, error)
       warn "stays in Redis: #{error.message[0, 300]}: #{payload[0, 200]}"
       @left += 1
       nil
     end
 
-    # They stay in Redis too. The file only grows, and is replaced in one step.
+    # Adds Sidekiq's dead jobs to the file, which is replaced atomically. They also stay in Redis.
     def copy_dead(path)
-      dead = redis { _1.zrange("dead", 0, -1) }.filter_map { submission(_1, nil, dead: true) }
+      dead = redis { _1.zrange("dead", 0, -1) }.filter_map { parse_job(_1, nil, dead: true) }
       lines = File.exist?(path) ? File.readlines(path, chomp: true, encoding: "UTF-8") : []
       lines |= dead.each(&:seal).map { _1.line({}) }
       File.write("#{path}.new", lines.map { "#{_1}\n" }.join, perm: 0o600)
@@ -83,14 +84,14 @@ module Muster
       lines.size
     end
 
-    def submission(payload, at, dead: false)
+    def parse_job(payload, at, dead: false)
       job = JSON.parse(payload)
       raise Error, "it is no job of Sidekiq's" unless job?(job)
 
       build(job, **Options.check(queue: job["queue"], idempotency_key: "sidekiq/#{job["jid"]}",
                                  at: at&.to_f, max_attempts: (attempts_left(job) unless dead)))
     rescue Error, JSON::ParserError => e
-      leave(payload, e)
+      leave_in_redis(payload, e)
     end
 
     def job?(job)
@@ -105,7 +106,7 @@ module Muster
       Submission.new(kind, args, options)
     end
 
-    # retry_count is 0 after the first failure.
+    # The attempts that the job has left. Sidekiq's retry_count is 0 after the first failure.
     def attempts_left(job)
       return 1 if job["retry"] == false
 

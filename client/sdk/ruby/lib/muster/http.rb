@@ -3,28 +3,29 @@
 require "net/http"
 
 module Muster
-  # Requests to `muster web`, on connections that are kept.
+  # Requests to `muster web`, with a pool of connections and failover between its addresses.
   class HTTP
-    # A request has failed. If `unsure`, it may have had its effect all the same.
+    # A request has failed. If `in_doubt`, it may have had its effect all the same.
     class Failure < Error
       PERMANENT = %w[invalid too_big denied key_conflict too_many_lanes queue_full].freeze
-      # muster says this of one request, and a SubmitError of all tries together.
-      FATE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
+      # The part of muster's message that says whether one request stored the job. It is removed,
+      # because a SubmitError says that about all tries together.
+      STORED_CLAUSE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
 
-      attr_reader :temporary, :unsure
+      attr_reader :temporary, :in_doubt
 
-      def self.reported(code, message, temporary: !PERMANENT.include?(code))
-        new(message.sub(FATE, ""), code:, temporary:, unsure: code == "timeout")
+      def self.from_error(code, message, temporary: !PERMANENT.include?(code))
+        new(message.sub(STORED_CLAUSE, ""), code:, temporary:, in_doubt: code == "timeout")
       end
 
-      def initialize(message, code:, temporary:, unsure:)
+      def initialize(message, code:, temporary:, in_doubt:)
         super(message, code:)
         @temporary = temporary
-        @unsure = unsure
+        @in_doubt = in_doubt
       end
 
       def away? = code == "shard_away"
-      def unsent? = code == "unreachable" && !unsure
+      def unsent? = code == "unreachable" && !in_doubt
     end
 
     # The time that is left for the requests of one call, in seconds.
@@ -37,12 +38,13 @@ module Muster
 
       def left = [@end - now, 0].max
 
-      # A request without time for its answer would only leave its outcome in doubt.
+      # Whether too little time is left. A request without time for its answer would end in doubt.
       def over? = left <= @reserve
 
-      # Counts a failure, and pauses once all addresses have failed.
+      # Counts a failure, pauses once all addresses have failed, and returns whether time is left.
       def retry?(addresses)
-        rounds, rest = (@failures += 1).divmod(addresses)
+        @failures += 1
+        rounds, rest = @failures.divmod(addresses)
         sleep [0.025 * (2**[rounds, 5].min) * rand(0.5..1.0), left].min if rest.zero?
         !over?
       end
@@ -72,16 +74,18 @@ module Muster
     # Makes one request, and returns what the block reads from the answer, or raises a Failure.
     # `wait` is how long the server may take on purpose.
     def request(method, path, deadline, **options, &reader)
-      exchange(method, path, deadline, **options) { |*answer| read(*answer, &reader) }
+      exchange(method, path, deadline, **options) { |*answer| read_response(*answer, &reader) }
     end
 
-    # The same, but the block gets the response whatever its status, its URL and its connection.
+    # As `request`, but yields the response with any status, and its URL and connection.
     def exchange(method, path, deadline, body: nil, wait: 0, token: nil, headers: {})
       headers = common_headers(token).merge(headers)
       all = urls
-      url = all[(failovers = @failovers) % all.size]
-      http = @lock.synchronize { @idle[url]&.pop } || connection(url)
-      # A silent server must leave time for the others, and a kept connection for a new one.
+      failovers = @failovers
+      url = all[failovers % all.size]
+      http = @lock.synchronize { @idle[url]&.pop } || new_connection(url)
+      # The time is shared, so that a silent server leaves some for the others, and a dead reused
+      # connection leaves some for a new one.
       shares = [all.size, http.started? ? 2 : 1].max
       timeout = [wait + ((deadline.left - wait) / shares), 0.001].max
       http.open_timeout = http.read_timeout = http.write_timeout = timeout
@@ -89,6 +93,19 @@ module Muster
     rescue Failure => e
       @failovers = failovers + 1 if e.temporary
       raise
+    end
+
+    # As `exchange`, but returns the response, and tries the addresses in turn without a pause. Only
+    # a GET is repeated if it may have arrived.
+    def exchange_with_failover(method, path, deadline, **options)
+      failures = 0
+      begin
+        exchange(method, path, deadline, **options) { |response| response }
+      rescue Failure => e
+        failures += 1
+        retry if (method == "GET" || e.unsent?) && failures <= urls.size && !deadline.over?
+        raise
+      end
     end
 
     private
@@ -117,13 +134,13 @@ module Muster
       response
     rescue SystemCallError, IOError, SocketError, Timeout::Error, Net::ProtocolError,
            Net::HTTPBadResponse, Net::HTTPHeaderSyntaxError, OpenSSL::SSL::SSLError => e
-      raise if e.instance_of?(Timeout::Error) # the application's own
+      raise if e.instance_of?(Timeout::Error) # from the application's Timeout.timeout
 
       @lock.synchronize { @idle.delete(url) }&.each(&:finish) # they may be dead, too
       raise unreachable(url, http, e)
     end
 
-    def connection(url)
+    def new_connection(url)
       uri = URI(url)
       http = Net::HTTP.new(uri.hostname, uri.port)
       http.use_ssl = uri.scheme == "https"
@@ -132,34 +149,36 @@ module Muster
       http
     end
 
-    def route(url, http)
+    def describe_url(url, http)
       http.proxy? ? "#{url} through the http_proxy #{http.proxy_address}:#{http.proxy_port}" : url
     end
 
     def unreachable(url, http, error)
       hint = "; start `muster dev`, or set MUSTER_URL" if url == Config::DEFAULT_URL
-      Failure.new("no answer from #{route(url, http)} (#{error.message})#{hint}",
+      Failure.new("no answer from #{describe_url(url, http)} (#{error.message})#{hint}",
                   code: "unreachable", temporary: true,
-                  unsure: http.started? && NOT_SENT.none? { error.is_a?(_1) })
+                  in_doubt: http.started? && NOT_SENT.none? { error.is_a?(_1) })
     end
 
-    def read(response, url, http)
+    def read_response(response, url, http)
       status = response.code.to_i
       text = String.new(response.body.to_s, encoding: Encoding::UTF_8)
       if status in 200..299
-        return yield(text, response.content_type) || raise(foreign(url, http, status))
+        return yield(text, response.content_type) || raise(unexpected_answer(url, http, status))
       end
 
       JSON.parse(text, symbolize_names: true) => { code: String => code, detail: String => detail }
-      raise Failure.reported(code, detail, temporary: status >= 500)
+      raise Failure.from_error(code, detail, temporary: status >= 500)
     rescue JSON::ParserError, NoMatchingPatternError
-      raise foreign(url, http, status)
+      raise unexpected_answer(url, http, status)
     end
 
-    def foreign(url, http, status)
-      unsure = !status.between?(300, 499)
-      Failure.new("#{route(url, http)} answered with status #{status}, but not as muster web does",
-                  code: "bad_answer", temporary: unsure || [408, 429].include?(status), unsure:)
+    def unexpected_answer(url, http, status)
+      in_doubt = !status.between?(300, 499)
+      Failure.new("#{describe_url(url, http)} answered with status #{status}, " \
+                  "but not as muster web does",
+                  code: "bad_answer", temporary: in_doubt || [408, 429].include?(status),
+                  in_doubt:)
     end
   end
 end

@@ -22,11 +22,11 @@ module Muster
       def set(**options) = Submitter.new(@kind, @options.merge(options.transform_keys(ALIASES)))
 
       # Returns a Submitted. The `perform_` methods return only IDs.
-      def submit(*args) = Muster.submit(@kind, strict(args, "args"), **@options)
+      def submit(*args) = Muster.submit(@kind, check_args(args, "args"), **@options)
       def perform_async(*args) = submit(*args)&.id
 
       def perform_bulk(lists)
-        lists = lists.each_with_index.map { |args, i| strict(args, "args[#{i}]") }
+        lists = lists.each_with_index.map { |args, i| check_args(args, "args[#{i}]") }
         Muster.submit_many(@kind, lists, **@options).map(&:id)
       end
 
@@ -40,8 +40,8 @@ module Muster
 
       private
 
-      # `perform` would look for a symbol key in vain.
-      def strict(args, name)
+      # Checks the args, and refuses symbol keys, which would reach `perform` as strings.
+      def check_args(args, name)
         raise Error, "#{@kind}: #{name} must be an array of arguments" unless args.is_a?(Array)
 
         Values::Checked.new(Values.check(args, "#{@kind}: #{name}", symbol_keys: false))
@@ -71,7 +71,7 @@ module Muster
       def perform_in(...) = set.perform_in(...)
       def perform_at(...) = set.perform_at(...)
 
-      # For a schedule.
+      # Builds the job for a schedule or a step.
       def muster_submission(args, **options)
         Submission.new(muster_kind, Values.check(args, "args", symbol_keys: false),
                        muster_options.merge(options))
@@ -96,7 +96,7 @@ module Muster
         end
       end
 
-      # Schedules and other languages may send args that are no array.
+      # The arguments for `perform`. Schedules and other languages may send args that are no array.
       def arguments_of(args)
         return args if args.is_a?(Array)
 

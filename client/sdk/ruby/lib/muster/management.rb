@@ -35,8 +35,8 @@ module Muster
       backend.list_jobs(filter.compact, limit)
     end
 
-    # Returns when the signal is stored, even within a transaction: true, or false if the job
-    # already had it. The job's `wait` of this name returns the value.
+    # Gives `value` to the job's `wait` of this name, at once even within a transaction. Returns
+    # when the signal is stored: true, or false if the job already had it.
     def send_signal(id, name, value = true) # rubocop:disable Style/OptionalBooleanParameter
       name = Steps.to_name(name)
       Values.check(value, "step #{name}: the value")

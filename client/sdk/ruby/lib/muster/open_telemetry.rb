@@ -15,9 +15,12 @@ module Muster
 
       more = submissions.one? ? {} : { "messaging.batch.message_count" => submissions.size }
       in_span("submit #{first.kind}", :producer, first.options[:queue], more) do |span|
-        @propagator.inject(carrier = {})
+        carrier = {}
+        @propagator.inject(carrier)
         submissions.each { _1.options[:traceparent] ||= carrier["traceparent"] }
-        yield.grep(SubmitError).first&.then { record_failure(span, _1) }
+        outcomes = yield
+        error = outcomes.grep(SubmitError).first
+        record_failure(span, error) if error
       end
     end
 
@@ -29,7 +32,7 @@ module Muster
       end
     end
 
-    # Only the provider of the SDK has spans to send.
+    # Sends the remaining spans. Only the SDK's provider can do that.
     def stop = (@provider.force_flush if @provider.respond_to?(:force_flush))
 
     private
@@ -44,7 +47,8 @@ module Muster
         yield span
       rescue Exception => e # rubocop:disable Lint/RescueException
         raised = e # the tracer would take a Snooze for a failure, too
-        (run ? run.failure(e) : e)&.then { record_failure(span, _1) }
+        failure = run ? run.failure(e) : e
+        record_failure(span, failure) if failure
       end
       raise raised if raised
     end

@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
 module Muster
-  # The options that the broker would certainly refuse. A submit that waits for a commit must learn
-  # that while the transaction can still be rolled back. The rules are those of proto/wire.
+  # Finds options that the broker would certainly refuse. A submit that waits for a commit must
+  # learn that while the transaction can still be rolled back. The rules are those of proto/wire.
   module OptionRules
     RANGES = {
       priority: 0..9, max_attempts: 1..1_000_000, expect: 0..(10**12), delay: 0..315_360_000_000,
@@ -25,7 +25,7 @@ module Muster
     UNSET = { delay: ["0ms"], unique_until: %w[started none], after: [[]] }.freeze
 
     class << self
-      # Raises unless these options, which Options.check has returned, may be valid.
+      # Raises if the broker would refuse these options, which Options.check has returned.
       def check(options)
         given = options.select { |name, value| value && !UNSET[name]&.include?(value) }
         given.each { |name, value| check_value(name, value) }

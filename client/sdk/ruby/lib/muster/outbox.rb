@@ -16,14 +16,15 @@ module Muster
 
       def movable? = away && temporary && !grouped
 
-      # Another generated key may lead to another broker.
+      # Replaces the generated key, since another key may lead to a broker that is up.
       def renew_key(other)
         self.line = line.sub(key, other)
         self.key = other
       end
     end
 
-    def self.one_request(entries, limit = MAX_LINES)
+    # Returns as many of the first entries as fit into one request, and at least one.
+    def self.first_request(entries, limit = MAX_LINES)
       bytes = 0
       fitting = entries.first(limit).take_while do |entry|
         bytes += entry.line.bytesize + 1
@@ -32,22 +33,24 @@ module Muster
       fitting.empty? ? entries.first(1) : fitting
     end
 
-    # The keys of its entries are all temporary, or none is. `next_key` generates one.
+    # An outbox holds either generated keys or the callers' own. `next_key` generates one.
     def initialize(http, next_key)
       @http = http
       @next_key = next_key
-      @waiting = {}.compare_by_identity # each entry, with all those of its caller
+      @waiting = {}.compare_by_identity # maps each entry to all entries of its caller
       @lock = Mutex.new
-      @turn = Mutex.new
+      @send_lock = Mutex.new
     end
 
-    # Gives the entries of one request their outcomes; unless `patient`, not those that only wait
-    # for a shard. Returns the reason if the deadline passes.
-    def deliver(entries, deadline, patient:)
+    # Sends the entries until they have outcomes. Without `wait_for_shards`, it returns when all
+    # that remain wait for a shard. Returns the last failure if the deadline passes.
+    def deliver(entries, deadline, wait_for_shards:)
       add(entries)
       loop do
-        failure = @turn.synchronize { take_turn(entries, deadline) unless entries.all?(&:outcome) }
-        return if entries.all? { _1.outcome || (!patient && _1.away && !_1.movable?) }
+        failure = @send_lock.synchronize do
+          send_next(entries, deadline) unless entries.all?(&:outcome)
+        end
+        return if entries.all? { _1.outcome || (!wait_for_shards && _1.away && !_1.movable?) }
         return failure if failure && !deadline.retry?(@http.urls.size)
       end
     ensure
@@ -59,20 +62,24 @@ module Muster
     def add(entries) = @lock.synchronize { entries.each { @waiting[_1] = entries } }
     def remove(entries) = @lock.synchronize { entries&.each { @waiting.delete(_1) } }
 
-    # Returns a failure after which to pause and try again, or nil.
-    def take_turn(own, deadline)
+    # Sends one request with what all callers have queued. Returns a failure after which to pause
+    # and try again, or nil.
+    def send_next(own, deadline)
       return @failure if @failure && deadline.over?
 
       add(own)
-      # Without a broker, one job is refused at once, while many would wait and end in doubt.
+      # Without a broker, probe with one job: it is refused at once, while a bulk request would wait
+      # and end in doubt.
       limit = @failure&.code == "no_broker" ? 1 : MAX_LINES
       entries = @lock.synchronize do
-        Outbox.one_request(@waiting.keys.reject(&:outcome), limit).each { _1.doubts += 1 }
+        Outbox.first_request(@waiting.keys.reject(&:outcome), limit).each { _1.doubts += 1 }
       end
       answers = post(entries, deadline)
       entries.each_with_index { |entry, i| settle(entry, answers[i] || answers.last) }
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
-      @failure if entries.select(&:movable?).each { _1.renew_key(@next_key.call) }.empty?
+      movable = entries.select(&:movable?)
+      movable.each { _1.renew_key(@next_key.call) }
+      @failure if movable.empty? # new keys need no pause
     end
 
     def post(entries, deadline)
@@ -80,7 +87,7 @@ module Muster
              "temporary_key=#{entries.first.temporary}"
       @http.request("POST", path, deadline, body: entries.map(&:line).join("\n")) do |text|
         lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
-        answers = lines.map { read(_1) }
+        answers = lines.map { parse_answer(_1) }
         answers if answers.size == entries.size || ends_early?(answers.last)
       end
     rescue HTTP::Failure => e
@@ -92,13 +99,13 @@ module Muster
       last.is_a?(HTTP::Failure) && !last.away? && (last.temporary || last.code == "denied")
     end
 
-    def read(line)
+    def parse_answer(line)
       case line
       in { id: String => id }
         Submitted.new(id:, duplicate: line[:duplicate], watch_token: line[:watch_token],
                       batch_watch_token: line[:batch_watch_token])
       in { error: { code: String => code, message: String => message } }
-        HTTP::Failure.reported(code, message)
+        HTTP::Failure.from_error(code, message)
       end
     end
 
@@ -106,12 +113,13 @@ module Muster
       entry.away = false
       if answer.is_a?(Submitted)
         answer.idempotency_key = entry.key
-        answer.duplicate = false if entry.temporary && !entry.unique # it met our own earlier try
+        # The original can only be our own earlier try.
+        answer.duplicate = false if entry.temporary && !entry.unique
         entry.outcome = answer
       else
-        entry.doubts -= 1 unless answer.unsure
+        entry.doubts -= 1 unless answer.in_doubt
         entry.away = answer.away? && entry.doubts.zero?
-        # Only their caller sends these again, so that they leave room in the others' requests.
+        # Entries that wait for a shard leave the queue, so they do not fill others' requests.
         remove(@waiting[entry]) if answer.away? && !entry.movable?
         entry.give_up(answer) unless answer.temporary
       end

@@ -27,15 +27,16 @@ module Muster
     def inspect = "#<#{self.class}>"
 
     def call(env)
-      # A late answer to a poll would bring back the session's cookie after a sign-out.
-      env["rack.session.options"]&.[]=(:skip, true)
+      # The session is not saved, or a late answer to a poll would undo a sign-out.
+      session_options = env["rack.session.options"]
+      session_options[:skip] = true if session_options
       user = @user.call(env)
-      return problem(404, "not_found", "there is no such page") if !user || user == ""
+      return reply_problem(404, "not_found", "there is no such page") if !user || user == ""
       raise Error, "user returned a #{user.class}; return a name or nil" unless user in String
 
       request = Request.new(env)
       refusal = request.refusal
-      return problem(*refusal) if refusal
+      return reply_problem(*refusal) if refusal
       return reply(302, "Location" => request.home) if request.bare?
 
       request.route == "/v1/events" ? reply(204) : forward(request, headers(env, user))
@@ -50,7 +51,9 @@ module Muster
     end
 
     def forward(request, headers)
-      response = exchange(request, headers)
+      response = http.exchange_with_failover(request.verb, request.target,
+                                             HTTP::Deadline.new(TIMEOUT),
+                                             body: request.body, token: @token, headers:)
       if %w[401 421].include?(response.code)
         raise Error.new("muster web refuses the application's token; set MUSTER_API_TOKEN, or " \
                         "pass token to Muster::Page.new", code: "denied")
@@ -59,32 +62,22 @@ module Muster
       passed["Cache-Control"] &&= passed["Cache-Control"].sub("public", "private")
       reply(response.code.to_i, passed, response.body)
     rescue Error => e
-      problem(502, e.code, e.message)
+      reply_problem(502, e.code, e.message)
     end
 
-    # Tries each address once, and never waits for one: the page asks again by itself.
-    def exchange(request, headers)
-      deadline ||= HTTP::Deadline.new(TIMEOUT)
-      http.exchange(request.verb, request.target, deadline,
-                    body: request.body, token: @token, headers:) { |response| response }
-    rescue HTTP::Failure => e
-      tries = tries.to_i + 1
-      retry if (request.verb == "GET" || e.unsent?) && tries <= http.urls.size && !deadline.over?
-      raise
-    end
-
-    # A fork needs connections of its own.
+    # Returns this process's HTTP client, since a forked child needs connections of its own.
     def http
       @http = { Process.pid => HTTP.new(Muster.config) } unless @http&.key?(Process.pid)
       @http[Process.pid]
     end
 
-    def problem(status, code, detail)
+    def reply_problem(status, code, detail)
       reply(status, { "Content-Type" => "application/problem+json" },
             JSON.generate({ status:, code:, detail: Values.text(detail) }))
     end
 
-    # Rack 3 requires names in lower case, which the middleware for Rack 2 would overlook.
+    # Builds a Rack response. Rack 3 needs header names in lower case, which Rack 2's middleware
+    # would overlook.
     def reply(status, headers = {}, body = nil)
       headers = { "Cache-Control" => "no-store", **headers }
       [status, defined?(::Rack::Headers) ? headers.transform_keys(&:downcase) : headers, [*body]]

@@ -12,21 +12,21 @@ module Muster
         ::Rails.application.reloader.wrap do
           yield
         rescue Exception => e # rubocop:disable Lint/RescueException
-          raised = e # which errors the executor would report depends on the version of Rails
+          raised = e # bypasses the executor, whose reporting differs between versions of Rails
           run.failure(e)&.then { ::Rails.try(:error)&.report(_1, handled: false) }
         end
         raise raised if raised
       end
     end
 
-    # The size of the connection pool in the database.yml that Rails generates.
+    # The default for slots is the size of the connection pool in Rails's generated database.yml.
     Muster.config.slots = ENV.fetch("RAILS_MAX_THREADS", "").to_i.nonzero? || 5
 
     ActiveSupport.on_load(:active_job) { require "muster/active_job" }
     ActiveSupport.on_load(:active_record) { Muster.after_commit = AfterCommit }
 
-    # From Rails 7.2 on, the test helpers would use the application's adapter, and refuse it.
-    # The setting may still change until Active Job is loaded.
+    # Tests get the :test adapter, since from Rails 7.2 on their helpers would use ours, and refuse
+    # it. This waits until Active Job is loaded, because the setting may change until then.
     initializer "muster.test_adapter", before: "active_job.set_configs" do |app|
       ActiveSupport.on_load(:active_job) do
         settings = app.config.try(:active_job) if ::Rails.env.test?

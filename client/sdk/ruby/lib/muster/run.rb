@@ -4,7 +4,7 @@ module Muster
   # One attempt of a job, as its handler sees it.
   class Run
     MAX_TEXT = 65_536 # muster keeps no more of a log
-    MAX_REASON = 240 # characters, which fit the least max-payload
+    MAX_REASON = 240 # characters; this fits the smallest max-payload
     MAX_VALUE = 15 << 20 # bytes; the worker would end the process for a much longer line
 
     # Where Muster.logger writes.
@@ -16,7 +16,7 @@ module Muster
     # Why the worker has asked the job to stop: "timeout", "cancel", "abandon", "drain", or nil.
     attr_reader :stop_reason
 
-    # For the fake: the error with which the attempt has failed, or nil.
+    # The error with which the attempt has failed, or nil. The fake reads it.
     attr_reader :error
 
     # `line` is the job as the worker sends it. The block gets each report, as a hash.
@@ -43,14 +43,15 @@ module Muster
     # The job's durable steps.
     def steps = @steps || @lock.synchronize { @steps ||= Steps.new(self) }
 
-    # For Active Job: raises what a step has decided to end the run with, if anything.
+    # Raises the exception with which a step has ended the run, if any. Active Job needs this.
     def settle_steps = @steps&.settle
 
-    # The process gets no more jobs, and ends when those that it has are done.
+    # Whether the process gets no more jobs, and ends when those that it has are done.
     def draining? = @worker&.draining? || false
 
-    # A job that has been told so and then returns has not done all its work, and counts as stopped.
-    def stopped? = @told = !stop_reason.nil?
+    # Whether the job has to stop. Once this has returned true, the attempt counts as stopped even
+    # if the handler returns, since its work may be half done.
+    def stopped? = @has_seen_stop = !stop_reason.nil?
 
     def check_stop!
       raise Stopped, "the job was stopped: #{stop_reason}" if stop_reason
@@ -67,11 +68,11 @@ module Muster
     end
 
     def progress(done: nil, total: nil, percent: nil, text: nil)
-      progress = { done:, total:, percent: percent&.to_f, text: text && clip(text) }.compact
+      progress = { done:, total:, percent: percent&.to_f, text: text && truncate(text) }.compact
       report(progress: Values.check(progress, "progress"))
     end
 
-    # Says that everything up to here is done. A later attempt finds the value in `checkpoint`.
+    # Records how far the job has got. A later attempt finds the value in `checkpoint`.
     def save_checkpoint(value)
       raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
 
@@ -96,19 +97,20 @@ module Muster
       end
     end
 
-    # For steps: returns the value, or raises if it is not JSON, or too large for any broker.
+    # Returns the value, or raises if it is not JSON, or too large for any broker.
     def storable(value, name, symbol_keys: true)
       return value if value.nil? || Values.dump(value, name, symbol_keys:).bytesize <= MAX_VALUE
 
       raise Error, "#{name} is too large; keep the data in a file or database, and pass on its name"
     end
 
-    # For steps: the error as muster stores it.
+    # Returns the code and the message that muster stores for an error.
     def fault(error, message = error.message)
-      { code: clip(error.is_a?(Park) ? error.code : error.class, 256), message: clip(message) }
+      code = error.is_a?(Park) ? error.code : error.class
+      { code: truncate(code, 256), message: truncate(message) }
     end
 
-    # For the worker: only sets a flag, since raising in another thread would corrupt its state.
+    # Asks the job to stop. It only sets a flag, since raising in another thread corrupts state.
     def stop(reason)
       @lock.synchronize do
         @stop_reason = reason
@@ -116,15 +118,15 @@ module Muster
       end
     end
 
-    # For the worker: calls the handler, and returns the answer whatever that raises.
-    # A child that the job has forked without a block ends here, instead of answering.
+    # Calls the handler, and returns the answer for the worker, whatever the handler raises. A child
+    # that the job has forked without a block ends here, instead of answering.
     def perform
       outer = Muster.current_run
       Thread.current.thread_variable_set(:muster_run, self)
       result = collector? ? Steps::Collector.perform(self) : with_hooks { call_handler }
-      forked? ? exit : completed(result)
+      forked? ? exit : answer_for_result(result)
     rescue Exception => e # rubocop:disable Lint/RescueException
-      forked? ? raise : answer_to(e)
+      forked? ? raise : answer_for_error(e)
     ensure
       Thread.current.thread_variable_set(:muster_run, outer)
       @report = nil
@@ -144,38 +146,39 @@ module Muster
     def call_handler
       handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
       result = handler.block.call(args, self)
-      check_stop! if @told
+      check_stop! if @has_seen_stop
       result
     ensure
       @steps&.close
     end
 
-    # The work is done, so a result that cannot be stored must not fail the job.
-    # A method returns its last value whether that is meant or not, such as a mail that was sent.
-    def completed(result)
+    # The work is done, so a result that cannot be stored must not fail the job. A Ruby method often
+    # returns such a value by accident, such as a mail that was sent.
+    def answer_for_result(result)
       { ok: storable(result, "result") }
     rescue Exception => e # rubocop:disable Lint/RescueException
-      why = clip(e.is_a?(Error) ? e.message : "reading the result raised #{e.class}", MAX_REASON)
+      message = e.is_a?(Error) ? e.message : "reading the result raised #{e.class}"
+      why = truncate(message, MAX_REASON)
       log("the result is not stored: #{why}")
       { ok: "[not stored: #{why}]" }
     end
 
-    def answer_to(error)
+    def answer_for_error(error)
       return error.answer if error in Discard | Snooze | Hold
       return { release: true } if stop_reason == "drain" && !error.is_a?(Park)
 
       @error = failure(error)
-      log(trace(error))
+      log(format_backtrace(error))
       { (error.is_a?(Park) ? :park : :error) => fault(error) }
-    rescue StandardError => e # from the error's own `message`; it must not end the other jobs
+    rescue StandardError => e # the error's own `message` has raised; other jobs must go on
       { error: fault(error, e.message) }
     end
 
-    def trace(error)
+    def format_backtrace(error)
       lines = Values.text(error.full_message(highlight: false, order: :top)).lines
       [lines.first, *lines.drop(1).grep_v(/\A\tfrom #{Regexp.escape(__dir__)}/o)].join.chomp
     end
 
-    def clip(text, size = MAX_TEXT) = Values.text(text)[0, size]
+    def truncate(text, size = MAX_TEXT) = Values.text(text)[0, size]
   end
 end

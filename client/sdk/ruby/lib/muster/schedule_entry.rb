@@ -13,10 +13,11 @@ module Muster
         raise Error, "use a hash with job, and cron or every" unless schedule.is_a?(Hash)
 
         schedule = schedule.transform_keys(&:to_sym)
-        job = submission(**schedule.except(*FIELDS))
+        job = build_submission(**schedule.except(*FIELDS))
         check_options(job.options)
         job.seal
-        fields = schedule.slice(*FIELDS).compact.to_h { |key, value| [key, field(key, value)] }
+        given = schedule.slice(*FIELDS).compact
+        fields = given.to_h { |key, value| [key, convert_field(key, value)] }
         { kind: job.kind, args: JSON.parse(job.json), **job.options.slice(*JOB_OPTIONS), **fields }
       rescue Error => e
         raise Error, "schedule #{name}: #{e.message}"
@@ -24,7 +25,7 @@ module Muster
 
       private
 
-      def submission(job: nil, kind: nil, args: nil, **options)
+      def build_submission(job: nil, kind: nil, args: nil, **options)
         return Submission.new(kind, args.nil? ? {} : args, options) if kind && !job
         unless job.respond_to?(:muster_submission) && !kind
           raise Error, "give either job, which is the class of a job, or kind, which is a name"
@@ -33,7 +34,8 @@ module Muster
         job.muster_submission(args.nil? ? [] : args, **options)
       end
 
-      # Options such as `ordered` mean nothing without another one, which is refused.
+      # Refuses options that a schedule cannot have. It ignores those such as `ordered`, which only
+      # modify a refused one.
       def check_options(options)
         wrong = options.compact.keys - JOB_OPTIONS - OptionRules::NEEDS.keys - %i[sql after_commit]
         return if wrong.empty?
@@ -42,7 +44,7 @@ module Muster
                      "of the class. The keys are job, args, #{(FIELDS + JOB_OPTIONS).join(", ")}"
       end
 
-      def field(key, value)
+      def convert_field(key, value)
         case key
         when :every, :catch_up_window, :jitter then Options.duration(value, key)
         when :start, :end then Options.to_time(value, key).sub(/\.\d+Z\z/, "Z")

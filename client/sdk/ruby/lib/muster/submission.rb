@@ -12,7 +12,7 @@ module Muster
       @args = args.is_a?(Values::Checked) ? args.value : check(args, index)
       @awaited = []
       @json = JSON.generate(@args)
-      @options = options.to_h { |name, value| [name, Options.key?(name) ? key(value) : value] }
+      @options = options.to_h { |name, value| [name, Options.key?(name) ? key_of(value) : value] }
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
 
       Options.check(idempotency_key: shared)
@@ -26,16 +26,17 @@ module Muster
       @sql = checked.delete(:sql)
       @after_commit = checked.delete(:after_commit) != false
       @options = checked.freeze
-      @number = Thread.current[:muster_submits] = Thread.current[:muster_submits].to_i + 1
+      @number = Thread.current[:muster_submits].to_i + 1
+      Thread.current[:muster_submits] = @number
     end
 
     def after_commit? = @after_commit && !sql
 
-    # Holds it back until the end of something around it: a `bulk` or a transaction.
+    # Holds the submission back until `scope` has ended: a `bulk` or a transaction.
     def await(scope) = @awaited << scope
     def waiting? = @awaited.any?
 
-    # Returns true once, when the last of them has ended.
+    # Ends the wait for `scope`. Returns true if that was the last one to wait for.
     def release(scope) = @awaited.delete(scope) && !waiting?
 
     def line(changes) = %(#{JSON.generate({ kind:, **options, **changes }).chop},"args":#{json}})
@@ -46,7 +47,7 @@ module Muster
       Values.check(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")
     end
 
-    def key(value)
+    def key_of(value)
       return value unless value.respond_to?(:call)
 
       args.is_a?(Array) ? value.call(*args) : value.call(args)
@@ -61,7 +62,7 @@ module Muster
     def result(timeout: nil) = Muster.result(id, timeout:)
   end
 
-  # What muster tells about a job. `error`, `progress`, attempts and steps have symbols as keys.
+  # A job as muster has stored it. `error`, `progress`, attempts and steps have symbols as keys.
   JobInfo = Struct.new(:id, :kind, :queue, :state, :args, :result, :error, :progress, :checkpoint,
                        :failures, :attempts, :group_key, :unique_key, :batch, :after, :meta,
                        :created_at, :run_at, :started_at, :finished_at, :ordered, :steps,

@@ -59,13 +59,14 @@ module Muster
 
       private
 
-      # A number of up to `inline` bits is part of the type's byte; others follow in a field.
+      # The bytes of a msgpack header. A number of up to `inline` bits fits into the type's byte; a
+      # larger one follows in the smallest of `fields`.
       def header_size(number, inline, fields)
         bits = number.bit_length
         bits <= inline ? 1 : 1 + ((fields.find { _1 >= bits } + 1) / 8)
       end
 
-      # The quick way. Where it fails, `fault_in` decides, and finds the place of a fault.
+      # A fast check that passes most valid values. For the rest, `fault_in` decides and says where.
       def ordinary?(value, depth, symbol_keys)
         case value
         when String then value.ascii_only? || text?(value)

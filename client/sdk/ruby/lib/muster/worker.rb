@@ -5,7 +5,7 @@ require_relative "channel"
 module Muster
   # Runs jobs in threads. muster-worker takes care of leases, time limits and reconnects.
   class Worker
-    MAX_KINDS = 1024 # in a hello; the collector must not push an application over it
+    MAX_KINDS = 1024 # the worker's limit; an application at the limit gets no collector
 
     def initialize
       @runs = {}
@@ -24,11 +24,11 @@ module Muster
         hook.start if hook.respond_to?(:start)
         started.unshift(hook)
       end
-      @channel = Channel.new(hello)
+      @channel = Channel.new(build_hello)
       drain_on_sigterm unless @channel.remote?
-      @channel.each { receive(_1) }
+      @channel.each { on_message(_1) }
     ensure
-      # With jobs still running, the worker is gone or about to kill this process.
+      # The stop hooks are skipped if jobs still run: the worker is gone, or about to kill us.
       started.each { stop_hook(_1) } if @lock.synchronize { @runs.empty? }
     end
 
@@ -40,7 +40,7 @@ module Muster
       warn "muster: a stop hook has failed: #{e.full_message(highlight: false)}"
     end
 
-    def hello
+    def build_hello
       handlers = Muster.handlers
       raise Error, "no job is defined; include Muster::Job in a class" if handlers.empty?
 
@@ -62,7 +62,7 @@ module Muster
       end
     end
 
-    def receive(message)
+    def on_message(message)
       if message["stop"] then @lock.synchronize { @runs[message["token"]] }&.stop(message["stop"])
       elsif message["kind"] && message["token"] then start(message)
       elsif message["draining"] then @draining = true
@@ -70,7 +70,7 @@ module Muster
       end
     end
 
-    # Threads start when they are needed, since the worker's --slots may replace our number.
+    # Starts a run. Threads are made on demand, since the worker's --slots may override `slots`.
     def start(line)
       run = Run.new(line, self) { @channel.write({ token: line["token"], **_1 }) }
       running = @lock.synchronize do
@@ -82,7 +82,8 @@ module Muster
       return if running <= @threads
 
       @threads += 1
-      Thread.new { perform_ready while @wakeups.pop }.abort_on_exception = true
+      thread = Thread.new { perform_ready while @wakeups.pop }
+      thread.abort_on_exception = true
     end
 
     # Waking a thread costs more than a short job. So one thread runs job after job, and a second
@@ -95,8 +96,16 @@ module Muster
     end
 
     def perform_ready
-      while (run = @lock.synchronize { @ready.shift.tap { wake_threads } })
+      while (run = next_ready)
         perform(run)
+      end
+    end
+
+    def next_ready
+      @lock.synchronize do
+        run = @ready.shift
+        wake_threads
+        run
       end
     end
 

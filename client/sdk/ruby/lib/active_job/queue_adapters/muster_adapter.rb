@@ -2,21 +2,21 @@
 
 module ActiveJob
   module QueueAdapters
-    # config.active_job.queue_adapter = :muster
+    # Active Job's adapter for muster: config.active_job.queue_adapter = :muster
     #
-    # A job that was not stored raises: few callers look at what `perform_later` returns.
+    # It raises if a job was not stored, since few callers check what `perform_later` returns.
     class MusterAdapter
       def enqueue(job) = enqueue_at(job, nil)
 
       def enqueue_at(job, timestamp)
         attempt = Muster::ActiveJob::Attempt.of(job)
-        submission = attempt ? attempt.again(job, timestamp) : submission(job, timestamp)
+        submission = attempt ? attempt.again(job, timestamp) : build_submission(job, timestamp)
         outcome, = Muster.submit_all([submission]) if submission
         raise outcome if outcome.is_a?(Muster::SubmitError)
       end
 
       def enqueue_all(jobs)
-        outcomes = Muster.submit_all(jobs.map { submission(_1, _1.scheduled_at) })
+        outcomes = Muster.submit_all(jobs.map { build_submission(_1, _1.scheduled_at) })
         jobs.zip(outcomes) do |job, outcome|
           job.successfully_enqueued = !outcome.is_a?(Muster::SubmitError)
           job.enqueue_error = EnqueueError.new(outcome.message) unless job.successfully_enqueued?
@@ -25,10 +25,11 @@ module ActiveJob
         jobs.size
       end
 
-      # Muster::AfterCommit waits, and sends a transaction's jobs in one request.
+      # Rails need not wait for the commit: Muster::AfterCommit does, and then sends all of a
+      # transaction's jobs in one request.
       def enqueue_after_transaction_commit? = false
 
-      # Continuations ask after each step.
+      # Active Job's continuations call this after each step, to learn whether to pause.
       def stopping?(_job = nil)
         run = Muster.current_run
         !run.nil? && (run.draining? || !run.stop_reason.nil?)
@@ -36,11 +37,13 @@ module ActiveJob
 
       private
 
-      def submission(job, at)
+      def build_submission(job, at)
         options = { **job.muster_options, **(at ? { at:, delay: nil } : {}) }
         data = job.serialize
-        # Otherwise, a second submit under the key would be a conflict.
-        data = data.except(*Muster::ActiveJob::Envelope::ONE_OF_A_KIND) if options[:idempotency_key]
+        # Fields that differ between submits would make a repeated submit conflict with its key.
+        if options[:idempotency_key]
+          data = data.except(*Muster::ActiveJob::Envelope::PER_SUBMIT_FIELDS)
+        end
         Muster::ActiveJob::Envelope.submission(data, **options).tap do |submission|
           submission.on_stored = proc { job.provider_job_id = _1.id }
         end

@@ -10,28 +10,30 @@ module Muster
       CONSTANTS, AUTOLOAD = %i[constants autoload?].map { Module.instance_method(_1) }
 
       class << self
-        # A namespace that is loaded brings entries of its own.
+        # Repeats until no job is left, since a loaded namespace brings autoloads of its own.
         def load_jobs
           seen = {}.compare_by_identity
           seen[::ActiveJob::QueueAdapters] = true # their wrappers are for other systems
           until (owners = ObjectSpace.each_object(Module).reject { seen.key?(_1) }).empty?
             owners.each { seen[_1] = true }
-            jobs = owners.flat_map { |owner| job_entries(owner).map { [owner, _1] } }
-            break if jobs.each { |owner, name| load_constant(owner, name) }.empty?
+            jobs = owners.flat_map { |owner| autoloaded_jobs(owner).map { [owner, _1] } }
+            break if jobs.empty?
+
+            jobs.each { |owner, name| load_constant(owner, name) }
           end
         end
 
         private
 
-        def job_entries(owner)
+        def autoloaded_jobs(owner)
           CONSTANTS.bind_call(owner, false).select do |name|
             path = AUTOLOAD.bind_call(owner, name, false)
-            path && sources(path).any? { File.binread(_1, HEAD)&.match?(JOB) }
+            path && source_files(path).any? { File.binread(_1, HEAD)&.match?(JOB) }
           end
         end
 
-        # The entry's file, and those in the folder of its namespace.
-        def sources(path)
+        # The file of an autoload, and the files in the folder of its namespace.
+        def source_files(path)
           _, file = $LOAD_PATH.resolve_feature_path(path)
           folder = (file || path).delete_suffix(".rb")
           [*file, *Dir.glob("**/*.rb", base: folder).map { "#{folder}/#{_1}" }]

@@ -2,12 +2,12 @@
 
 module Muster
   module ActiveJob
-    # Between the hash that Active Job serializes and a job of muster's, whose kind is the class.
-    # Its args begin with the arguments, and leave out what says nothing.
+    # Converts between the hash that Active Job serializes and a muster job, whose kind is the
+    # class. The job's args begin with the arguments, and leave out default values.
     module Envelope
       KNOWN_TO_MUSTER = %w[job_class provider_job_id queue_name].freeze
-      # These differ between two submits of one job, and between the runs of a schedule.
-      ONE_OF_A_KIND = %w[job_id enqueued_at scheduled_at].freeze
+      # These fields differ between two submits of one job, and between the runs of a schedule.
+      PER_SUBMIT_FIELDS = %w[job_id enqueued_at scheduled_at].freeze
       DEFAULTS = { "arguments" => [], "executions" => 0, "exception_executions" => {} }.freeze
 
       class << self
@@ -15,21 +15,22 @@ module Muster
           data = Literals.encode(data)
           args = data.except(*KNOWN_TO_MUSTER).reject { |key, value| DEFAULTS[key] == value }
           Submission.new(data["job_class"], { **data.slice("arguments"), **args },
-                         { queue: data["queue_name"], priority: priority(data), **options })
+                         { queue: data["queue_name"], priority: clamp_priority(data), **options })
         end
 
-        # The class is the kind, which is registered, whatever the args say.
+        # Rebuilds Active Job's hash for a run. The class always comes from the kind, so args cannot
+        # name one that is not registered.
         def open(run, kind = run.kind, id = run.id)
           known = KNOWN_TO_MUSTER.zip([kind, id, run.queue]).to_h
-          DEFAULTS.merge({ "job_id" => id }, fields(run.args), saved(run), known)
+          DEFAULTS.merge({ "job_id" => id }, args_to_fields(run.args), saved(run), known)
         end
 
-        # What has changed in earlier attempts, such as the counts of `retry_on`.
+        # The fields that earlier attempts have changed, such as the counts of `retry_on`.
         def saved(run) = run.checkpoint.is_a?(Hash) ? run.checkpoint["active_job"].to_h : {}
 
         private
 
-        def priority(data)
+        def clamp_priority(data)
           given = data["priority"]&.to_i or return
           unless given.between?(0, 9) || @warned
             @warned = true
@@ -39,8 +40,8 @@ module Muster
           given.clamp(0, 9)
         end
 
-        # Schedules and other languages send only the arguments.
-        def fields(args)
+        # Returns args as Active Job's fields. Schedules and other languages send only arguments.
+        def args_to_fields(args)
           case args
           when nil, {} then {}
           when Array then { "arguments" => args }

@@ -4,8 +4,8 @@ require "bigdecimal"
 
 module Muster
   module ActiveJob
-    # Between what Active Job has serialized and JSON. Active Job passes on some numbers and strings
-    # that JSON lacks; they travel as text, under the key that Active Job reserves for serializers.
+    # Converts between Active Job's serialized data and JSON. Some of its numbers and strings are
+    # not valid JSON; they travel as text, under the key that Active Job reserves for serializers.
     module Literals
       TAG = "_aj_serialized"
       PARSERS = {
@@ -21,7 +21,7 @@ module Muster
           when Hash then value.to_h { |key, item| [key.to_s, encode(item)] }
           when Array then value.map { encode(_1) }
           when String, Integer, Float, BigDecimal, nil, true, false
-            Values.storable?(value) ? value : tagged(value)
+            Values.storable?(value) ? value : encode_tagged(value)
           else JSON.parse(value.to_json) # from a job's own `serialize`; as with other adapters
           end
         end
@@ -29,7 +29,7 @@ module Muster
         # Returns a copy, which the job may change.
         def decode(value)
           case value
-          when Hash then untagged(value) || value.transform_values { decode(_1) }
+          when Hash then decode_tagged(value) || value.transform_values { decode(_1) }
           when Array then value.map { decode(_1) }
           else value.dup
           end
@@ -37,14 +37,14 @@ module Muster
 
         private
 
-        def tagged(value)
+        def encode_tagged(value)
           return { TAG => "muster:#{value.class}", "value" => value.to_s } if value.is_a?(Numeric)
 
           { TAG => "muster:bytes", "value" => [value].pack("m0"),
             "encoding" => value.encoding.name }
         end
 
-        def untagged(hash)
+        def decode_tagged(hash)
           value = PARSERS[hash[TAG]]&.call(hash["value"])
           value.is_a?(String) ? value.force_encoding(hash["encoding"]) : value
         end

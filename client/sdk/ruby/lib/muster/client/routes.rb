@@ -2,7 +2,7 @@
 
 module Muster
   class Client
-    # The requests behind Management.
+    # The HTTP requests for the methods of Management: schedules, lists and `api`.
     module Routes
       MAX_PAGE = 1000 # jobs
 
@@ -25,7 +25,7 @@ module Muster
         api("PUT", "schedules?#{query(source:, allow_empty:)}", JSON.generate(entries))
       end
 
-      # Each broker has a row for its part of a queue.
+      # Sums the rows of each queue, since each broker reports its own part.
       def list_queues
         api("GET", "queues").group_by { _1["queue"] }.map do |queue, rows|
           counts = QUEUE_COUNTS.to_h { |name| [name, rows.sum { _1[name.name].to_i }] }
@@ -34,12 +34,12 @@ module Muster
         end
       end
 
-      # A page may have fewer jobs than were asked for, although there are more.
+      # Reads page after page. A short page need not be the last.
       def list_jobs(filter, limit)
         jobs = []
         loop do
           page = api("GET", "jobs?#{query(**filter, limit: [limit - jobs.size, MAX_PAGE].min)}")
-          jobs.concat(page["jobs"].map { job(_1) })
+          jobs.concat(page["jobs"].map { parse_job(_1) })
           return jobs if jobs.size >= limit || !page["next"]
 
           filter = filter.merge(before: page["next"])

@@ -2,7 +2,7 @@
 
 module Muster
   class Fake
-    # Nothing is counted along the way: the states of the members say it all.
+    # A batch in the fake. Its counts are computed from the members' states when needed.
     class Batch
       attr_reader :members
 
@@ -16,7 +16,8 @@ module Muster
       def exists? = @sealed || members.any?
 
       def info
-        counts = { pending: 0, parked: 0, completed: 0, lost: 0, **members.map(&:standing).tally }
+        counts = { pending: 0, parked: 0, completed: 0, lost: 0 }
+        members.each { counts[_1.batch_category] += 1 }
         BatchInfo.new(name: @name, state: state(counts), members: members.size, **counts)
       end
 
@@ -36,9 +37,10 @@ module Muster
 
       def state(counts)
         return "open" unless @sealed
+        return "running" if counts[:pending].positive?
+        return "failed" if counts[:lost].positive?
 
-        { pending: "running", lost: "failed", parked: "parked" }
-          .find { |standing, _| counts[standing].positive? }&.last || "completed"
+        counts[:parked].positive? ? "parked" : "completed"
       end
     end
   end

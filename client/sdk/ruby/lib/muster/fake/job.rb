@@ -39,16 +39,16 @@ module Muster
         steps.last
       end
 
-      # The jobs of a line run in order. A unique key without a group is a line of its own.
-      def line = ([queue, group_key] if options[:ordered] || own_group?)
+      # The key of the job's ordered group, or nil. A unique key without a group makes its own.
+      def ordered_group = ([queue, group_key] if options[:ordered] || own_group?)
 
-      def holds_up?(other_line)
-        return false if waiting || line != other_line
+      def holds_up?(group)
+        return false if waiting || ordered_group != group
 
         state == "parked" ? !(options[:skip_parked] || own_group?) : !ended?
       end
 
-      def absorbs?(other)
+      def merges?(other)
         [queue, kind, unique_key] == [other.queue, other.kind, other.unique_key] && !ended? &&
           (!started_at || options[:unique_until] == "ended")
       end
@@ -58,16 +58,16 @@ module Muster
         filter.all? { |key, value| key == :before ? id < value.to_s : own[key] == value.to_s }
       end
 
-      # How it counts in its batch.
-      def standing
+      # The count of its batch to which the job belongs.
+      def batch_category
         return :pending unless ended?
         return :completed if error in { code: "not_needed" }
 
         state == "cancelled" ? :lost : state.to_sym
       end
 
-      # Returns whether it has stopped waiting for these batches.
-      def judge(batches)
+      # Makes the job ready, or cancels it, if its batches say so. Returns whether its wait is over.
+      def apply_verdict(batches)
         code = verdict(batches) or return false
         self.waiting = false
         self.state = code == "go" ? "ready" : "cancelled"
@@ -79,10 +79,13 @@ module Muster
         raise Error.new("job #{id} is completed", code: "wrong_state") if state == "completed"
 
         self.waiting = false
-        @run ? @run.stop("cancel") : self.state = "cancelled"
+        return @run.stop("cancel") if @run
+
+        self.state = "cancelled"
       end
 
-      # Returns the error, or nil. The block gets the Submission of a failure handler that is due.
+      # Runs one attempt, and returns its error or nil. If the job has failed for good, the block
+      # gets the Submission of its failure handler.
       def attempt(&submit)
         unless collector? || Muster.handlers.key?(kind)
           raise Error, "there is no job #{kind}; load its class"
@@ -92,10 +95,11 @@ module Muster
         self.state = "running"
         self.started_at ||= Time.now
         @log = self.awaited = nil
-        @run = Run.new(copy(job_line)) { take_report(_1) }
+        @run = Run.new(copy(job_line)) { apply_report(_1) }
         answer = @run.perform
-        take_answer(*(@run.stop_reason && !answer.key?(:ok) ? [:discard] : answer.first))
-        give_up(&submit) if state == "parked"
+        answer = { discard: true } if @run.stop_reason && !answer.key?(:ok)
+        apply_answer(*answer.first)
+        fail_for_good(&submit) if state == "parked"
         @run.error.tap { @run = nil }
       end
 
@@ -104,7 +108,7 @@ module Muster
       def own_group? = unique_key && !options[:group_key]
       def copy(value) = JSON.parse(JSON.generate(value))
 
-      def give_up
+      def fail_for_good
         self.state = "cancelled" if options[:discard_failed]
         return if options[:on_failure] in nil | "none"
 
@@ -129,7 +133,7 @@ module Muster
         end
       end
 
-      def take_report(report)
+      def apply_report(report)
         case report
         in { log: } then @log = "#{@log}#{log}"
         in { checkpoint: } then self.checkpoint = copy(checkpoint)
@@ -140,7 +144,7 @@ module Muster
         end
       end
 
-      def take_answer(type, value = nil)
+      def apply_answer(type, value = nil)
         outcome, self.state = OUTCOMES.fetch(type)
         fault = outcome == "failed" ? value : { code: nil, message: nil }
         fail_with(fault) if outcome == "failed"

@@ -2,7 +2,7 @@
 
 module Muster
   class Fake
-    # What Client::Routes asks muster for. Schedules are kept, and never run.
+    # The fake's version of Client::Routes. Schedules are kept, and never run.
     module Routes
       FILTERS = %i[kind queue state group_key batch unique_key idempotency_key before].freeze
 

@@ -14,7 +14,7 @@ module Muster
         @route = decode(@path).squeeze("/").chomp("/")
       end
 
-      # The status, code and detail with which to refuse it, or nil.
+      # The status, code and detail with which to refuse the request, or nil.
       def refusal
         if verb != "GET" && !same_origin?
           [403, "denied", "pages of other sites cannot change anything here"]
@@ -27,11 +27,16 @@ module Muster
         end
       end
 
-      # The page's links are relative, and so need the final slash. Rails adds it to PATH_INFO.
-      def bare? = route.empty? && !(@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/].end_with?("/")
+      # Whether this is the mount point without a final slash, which the page's relative links need.
+      # Rails adds the slash to PATH_INFO, so the original path decides.
+      def bare?
+        route.empty? && !(@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/].end_with?("/")
+      end
+
       def home = "#{@env["SCRIPT_NAME"]}/home#{"?#{@query}" unless @query.empty?}"
 
-      # With `brief`, a job's events end at once, and the browser resumes them.
+      # The path and query for muster web. `brief` makes a job's stream of events end at once, so
+      # that it holds no thread; the browser then resumes it.
       def target
         query = @query.split("&")
         if route.match?(%r{\A/v1/jobs/[^/]+/events\z})
@@ -46,12 +51,14 @@ module Muster
 
       def decode(text) = text.gsub(/%\h\h/) { _1[1, 2].hex.chr }
 
-      # No name in muster has a %, so one that is left is a second encoding.
+      # Whether the address is unsafe to pass on. No name in muster has a %, so one that is left
+      # after decoding means that the path was encoded twice.
       def malformed?
         (@path + @query).match?(/[^!-~]|#/) || route.match?(%r{[^!-~]|[%\\?]|\A[^/]|/\.\.?(/|\z)})
       end
 
-      # Browsers send the application's cookie with the requests of any site, but say which it is.
+      # Whether the request comes from a page of this site. Browsers also send the application's
+      # cookie with the requests of other sites.
       def same_origin?
         site, origin = @env.values_at("HTTP_SEC_FETCH_SITE", "HTTP_ORIGIN")
         return false if site && !%w[same-origin none].include?(site)
