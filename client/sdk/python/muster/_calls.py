@@ -13,9 +13,9 @@ from ._rows import post_signal
 from ._run import COLLECTOR_KIND, Run, current
 from ._values import to_json
 
-# The defaults of its queue must not end a collector, or its caller would wait forever.
+# A queue's default limits must not end a collector, or its caller would wait forever.
 _NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d", "max_attempts": 1000}
-_AWAY = "unreachable", "no_broker", "shard_away", "shutting_down", "busy", "timeout"
+_TEMPORARY_CODES = "unreachable", "no_broker", "shard_away", "shutting_down", "busy", "timeout"
 _NO_RESULTS = "batch_failed", "hidden_result", "invalid", "invalid_result", "too_big"
 _NO_LONGER_WAITING = "not_found", "gone", "wrong_state", "too_late", "key_conflict"
 
@@ -29,19 +29,27 @@ def check_child(child: object) -> Submission[Any]:
 
 
 def _check_group(run: Run, children: list[Submission[Any]]) -> None:
-    """An ordered job holds up its group while it waits, so a child there would never start."""
+    """Refuses a child in the caller's ordered group, where it would never start."""
     places = {(child.options.get("queue", "default"), child.options.get("group_key"))
               for child in children}
     if run.group_key is None or (run.queue, run.group_key) not in places:
         return
-    if (config.fake._find(run.id)._is_ordered if config.fake
-            else request("GET", f"/v1/jobs/{run.id}", lambda job: bool(job.get("ordered")))):
+    if _is_ordered(run.id):
         raise InvalidError("its job would wait for the caller in the ordered group "
                            f"{run.group_key}; give it another group_key or queue")
 
 
+def _is_ordered(id: str) -> bool:
+    if config.fake:
+        return config.fake._find(id)._is_ordered
+    return request("GET", f"/v1/jobs/{id}", lambda job: bool(job.get("ordered")))
+
+
 def start_call(run: Run, name: str, origin: str, children: list[Submission[Any]]) -> None:
-    """Submits what earlier runs have not. Tries again while muster is away."""
+    """Submits the children and the collector, unless an earlier run has.
+
+    It retries while muster is unreachable.
+    """
     batch = f"{run.id}/{origin}"
     while True:
         try:
@@ -53,13 +61,13 @@ def start_call(run: Run, name: str, origin: str, children: list[Submission[Any]]
             if error.code == "key_conflict":
                 raise InvalidError("an earlier run has called other jobs; compute their args "
                                    "in a step") from error
-            if error.code not in _AWAY:
+            if error.code not in _TEMPORARY_CODES:
                 raise
         run.raise_if_stopped()
 
 
 def _is_sealed(batch: str) -> bool:
-    """The collector seals the batch, so all jobs are submitted by then."""
+    """Whether all jobs of the call are submitted. The collector comes last, and seals the batch."""
     try:
         return get_batch(batch).state != "open"
     except MusterError as error:
@@ -73,12 +81,15 @@ def _submit_children(batch: str, children: list[Submission[Any]]) -> list[str]:
         "batch": batch, "keep_result": True, "idempotency_key": f"{batch}/{number}"})
         for number, child in enumerate(children, 1)]
     # An inline fake must not run them here, where their errors would become the caller's.
-    sent = _submit_to_fake(config.fake, members, False)[0] if config.fake else submit_many(members)
+    if config.fake:
+        sent, _ = _submit_to_fake(config.fake, members, alone=False)
+    else:
+        sent = submit_many(members)
     return [each.id for each in sent]
 
 
 def _submit_collector(run: Run, name: str, batch: str, ids: list[str]) -> None:
-    """Passes by the application's hooks, which might move it to another queue or group."""
+    """Submits the collector without the application's hooks, which might change its queue."""
     job = {"kind": COLLECTOR_KIND, "args": {"id": run.id, "name": name, "ids": ids},
            "queue": run.queue, "after": [batch], "expect": len(ids), "run_if": "ended",
            "idempotency_key": batch, **_NO_LIMITS}
@@ -88,7 +99,8 @@ def _submit_collector(run: Run, name: str, batch: str, ids: list[str]) -> None:
         request("POST", "/v1/jobs", dict, body=job)
 
 
-def _results(batch: str, ids: list[str]) -> list[Any]:
+def _read_child_results(batch: str, ids: list[str]) -> list[Any]:
+    """Returns the children's results in the order of `ids`. Snoozes while one is parked."""
     info = get_batch(batch)
     if info.lost or info.state == "failed":
         raise MusterError(f"a job of batch {batch} was cancelled, expired or deleted",
@@ -98,7 +110,7 @@ def _results(batch: str, ids: list[str]) -> list[Any]:
     try:
         results = dict(batch_results(batch))
     except MusterError as error:
-        if error.code == "disk_reserve":  # they were dropped, so trying again cannot help
+        if error.code == "disk_reserve":  # the results were dropped for good
             error.code = "batch_failed"
         raise
     if hidden := next((id for id in ids if '"[hidden]"' in to_json(results[id])), None):
@@ -107,7 +119,7 @@ def _results(batch: str, ids: list[str]) -> list[Any]:
     return [results[id] for id in ids]
 
 
-def _signal(id: str, name: str, **outcome: object) -> None:
+def _signal_caller(id: str, name: str, **outcome: object) -> None:
     origin = current().after[0].removeprefix(f"{id}/")
     try:
         post_signal(id, {"name": name, "origin": origin, **outcome})
@@ -119,11 +131,11 @@ def _signal(id: str, name: str, **outcome: object) -> None:
 def _collect(id: str, name: str, ids: list[str], **newer: object) -> None:
     """Closes the step `name` of the job `id` with the results of its children."""
     try:
-        _signal(id, name, value=_results(current().after[0], ids))
+        _signal_caller(id, name, value=_read_child_results(current().after[0], ids))
     except MusterError as error:
         if error.code not in _NO_RESULTS:
             raise
-        _signal(id, name, error={"code": error.code, "message": str(error)})
+        _signal_caller(id, name, error={"code": error.code, "message": str(error)})
 
 
 collector: Job[..., None] = Job(_collect, COLLECTOR_KIND)

@@ -19,7 +19,7 @@ from ._info import BatchInfo, JobInfo, parse_batch, parse_job
 from ._options import Duration, Options, check_name, check_options, milliseconds
 from ._outbox import Entry, outbox
 from ._run import running
-from ._values import carry, load
+from ._values import dump_checked, load
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -100,7 +100,7 @@ def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[A
     `args` is plain JSON.
     """
     check_name(kind, "the kind")
-    data = carry(args, Any, f"{kind}: args")
+    data = dump_checked(args, Any, f"{kind}: args")
     return Submission(kind, data, resolve_options(kind, options, lambda: args))
 
 
@@ -318,7 +318,7 @@ aget_job, acancel, aget_batch = async_twin(get_job), async_twin(cancel), async_t
 
 def _result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:
     if config.fake:
-        yield config.fake._results(name)
+        yield config.fake._batch_results(name)
         return
     after = ""
     while after is not None:

@@ -20,7 +20,7 @@ class FakeSteps:
         return [*map(_as_row, self._find(id).steps)]
 
     def write(self, id: str, change: Row) -> Row:
-        step = self._step(id, change["name"], change["type"])
+        step = self._find_or_add(id, change["name"], change["type"])
         if step.type != change["type"]:
             raise MusterError(f"step {step.name}: it was stored as {step.type}; rename it")
         if step.state != "open":
@@ -28,18 +28,18 @@ class FakeSteps:
         if step.type == "run":
             step.tries += 1
         if step.type == "run" or change["state"] != "open":
-            _set(step, change["state"], change.get("result"), change.get("error"))
+            _set_outcome(step, change["state"], change.get("result"), change.get("error"))
         else:
             self.awaited[id] = step
         if "timeout_ms" in change and not step.until:
             step.until = datetime.now(timezone.utc) + timedelta(milliseconds=change["timeout_ms"])
         row = _as_row(step) | {"left_ms": 0}
-        if step.type == "sleep":  # it is skipped, but the job is replayed as after a real one
-            _set(step, "done")
+        if step.type == "sleep":  # the sleep takes no time, but the job is still replayed
+            _set_outcome(step, "done")
         return row
 
     def signal(self, id: str, signal: dict[str, Any]) -> bool:
-        """Returns whether it is a duplicate."""
+        """Closes a step with a signal. Returns whether the signal is a duplicate."""
         job, name = self._find(id), signal["name"]
         outcome = signal.get("value"), signal.get("error")
         if any(step.name == name and step.type != "run" and step.state in ("done", "failed")
@@ -47,12 +47,12 @@ class FakeSteps:
             return True
         if job.ended and job.state != "parked":
             raise MusterError(f"step {name}: job {id} is {job.state}", "wrong_state")
-        step = self._step(id, name, "wait")
+        step = self._find_or_add(id, name, "wait")
         if step.state == "timeout":
             raise MusterError(f"step {name}: it has timed out", "too_late")
         if step.state != "open" or step.type == "run":
             raise MusterError(f"step {name}: it has another value", "key_conflict")
-        _set(step, "failed" if "error" in signal else "done", *outcome)
+        _set_outcome(step, "failed" if "error" in signal else "done", *outcome)
         self.wake(id)
         return False
 
@@ -68,20 +68,22 @@ class FakeSteps:
         if waits := [(step.until, id) for id, step in self.awaited.items()
                      if step.until and step.state == "open"]:
             id = min(waits)[1]
-            _set(self.awaited[id], "timeout")
+            _set_outcome(self.awaited[id], "timeout")
             self.wake(id)
         return bool(waits)
 
-    def _step(self, id: str, name: str, type: Any) -> StepInfo:
-        """Makes the step if it is new."""
+    def _find_or_add(self, id: str, name: str, type: Any) -> StepInfo:
+        """Returns the job's step of this name, and adds it if it is new."""
         steps = self._find(id).steps
-        if not (step := next((step for step in steps if step.name == name), None)):
-            steps.append(step := StepInfo(name, type, "open", f"1.{len(steps) + 1}",
-                                          started_at=datetime.now(timezone.utc)))
+        step = next((step for step in steps if step.name == name), None)
+        if not step:
+            step = StepInfo(name, type, "open", f"1.{len(steps) + 1}",
+                            started_at=datetime.now(timezone.utc))
+            steps.append(step)
         return step
 
 
-def _set(step: StepInfo, state: Any, result: Any = None, error: Any = None) -> None:
+def _set_outcome(step: StepInfo, state: Any, result: Any = None, error: Any = None) -> None:
     step.state, step.result, step.error = state, copy.deepcopy(result), error
     step.ended_at = None if state == "open" else datetime.now(timezone.utc)
 

@@ -20,7 +20,7 @@ from ._options import (
     options_from_celery,
 )
 from ._run import current
-from ._values import carry, hints_of, load, signature_of
+from ._values import dump_checked, hints_of, load, signature_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -101,7 +101,8 @@ class Job(Generic[P, R]):
         if bound := bind(self.function, self._signature, args, named):
             data = self._dump_arguments(bound.arguments)
         else:
-            data = {name: carry(value, self._hints.get(name, Any), f"{self.kind}: {name}", depth=1)
+            data = {name: dump_checked(value, self._hints.get(name, Any), f"{self.kind}: {name}",
+                                       depth=1)
                     for name, value in {_UNNAMED: args, **named}.items()}
 
         def arguments() -> Mapping[str, Any]:
@@ -130,7 +131,7 @@ class Job(Generic[P, R]):
         data: Any = {}
         for name, value in arguments.items():
             depth = 0 if self._takes_raw_args or name == self._kwargs_name else 1
-            data[name] = carry(value, self._hints[name], f"{self.kind}: {name}", depth)
+            data[name] = dump_checked(value, self._hints[name], f"{self.kind}: {name}", depth)
         if self._takes_raw_args:
             return next(iter(data.values()), {})
         if self._kwargs_name in data:

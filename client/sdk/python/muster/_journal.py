@@ -13,10 +13,11 @@ Row = dict[str, Any]  # a step, as muster's JSON has it
 
 
 class Journal:
-    """Shared by all threads and tasks of the run."""
+    """The state of a run's steps, which all its threads and tasks share."""
 
     def __init__(self) -> None:
-        self.rows: dict[str, Row | None] | None = None  # as the run found them; None if it is new
+        # The stored rows by name, once they are loaded. A new step's row is None.
+        self.rows: dict[str, Row | None] | None = None
         self.loading = threading.Lock()
         self.idle: Future[None] = Future()  # done while no step is running
         self.idle.set_result(None)
@@ -28,7 +29,11 @@ class Journal:
         self._lock = threading.Lock()
 
     def end_with(self, ending: Exception) -> None:
-        """The first ending stays, but a snooze must not hide the error of a parallel step."""
+        """Sets the exception that ends the run.
+
+        The first one stays, except that an error replaces a snooze, which must not hide the failure
+        of a parallel step.
+        """
         with self._lock:
             if self.ending is None or (isinstance(self.ending, Snooze)
                                        and not isinstance(ending, Snooze)):
@@ -43,8 +48,8 @@ class Journal:
             other, other_type = next(iter(self._running.items()), (None, None))
             if other is None:
                 self.idle = Future()
-                self.idle.set_running_or_notify_cancel()  # or a cancelled task would cancel it
-            elif not type == other_type == "run":
+                self.idle.set_running_or_notify_cancel()  # a waiter cannot cancel it now
+            elif type != "run" or other_type != "run":
                 raise InvalidError(f"it overlaps step {other}; only run() may overlap run()")
             self._names.add(name)
             self._running[name] = type

@@ -17,10 +17,12 @@ from threading import Event, current_thread, main_thread
 from typing import TYPE_CHECKING, Any
 
 from ._config import config
-from ._errors import ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap
+from ._errors import (
+    ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap_group,
+)
 from ._journal import Journal
 from ._options import milliseconds
-from ._values import carry, dump, load, to_json
+from ._values import dump, dump_checked, load, to_json
 
 if TYPE_CHECKING:
     from ._job import Job
@@ -89,7 +91,8 @@ class Run:
         """Records how far the job has got. The next attempt gets this JSON as `checkpoint`."""
         if value is None:
             raise InvalidError("the checkpoint is None; save a value that says what is done")
-        self._send_report(checkpoint=_check_size(carry(value, Any, "checkpoint"), "the checkpoint"))
+        data = dump_checked(value, Any, "checkpoint")
+        self._send_report(checkpoint=_check_size(data, "the checkpoint"))
 
     def log(self, text: str) -> None:
         """Writes a line to the job's log, as `logging` does."""
@@ -246,7 +249,7 @@ class Run:
             os._exit(status)
 
     def _is_failure(self, error: BaseException) -> bool:
-        error = unwrap(error)
+        error = unwrap_group(error)
         return isinstance(error, Park) or (not isinstance(error, (Snooze, Discard))
                                            and self._stop_reason in (None, "timeout"))
 
@@ -263,7 +266,7 @@ class Run:
         return f"[not stored: {reason}]"
 
     def _answer_for_error(self, raised: BaseException) -> Line:
-        error = unwrap(raised)
+        error = unwrap_group(raised)
         if error is not raised:  # the exception group may also hold real errors
             self._log_traceback(raised)
         if isinstance(error, Discard):
@@ -280,7 +283,7 @@ class Run:
         self._failure = raised if self._is_failure(error) else None
         is_retried = self._stop_reason or isinstance(error, (ArgsError, self._retry_only))
         outcome = "error" if is_retried and not isinstance(error, Park) else "park"
-        return {outcome: fault_of(error)}
+        return {outcome: describe_error(error)}
 
     def _log_traceback(self, error: BaseException) -> None:
         trace = traceback.TracebackException.from_exception(error)
@@ -289,7 +292,7 @@ class Run:
         self.log("".join(trace.format()).rstrip())
 
 
-def fault_of(error: BaseException) -> Line:
+def describe_error(error: BaseException) -> Line:
     code = str(error.code) if isinstance(error, (Park, ArgsError)) else type(error).__name__
     return {"code": code[:256], "message": _error_message(error, code)[:_TEXT_MAX]}
 

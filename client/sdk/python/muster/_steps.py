@@ -21,26 +21,27 @@ from ._calls import check_child, start_call
 from ._client import Submission
 from ._config import config
 from ._errors import (
-    Discard, EndOfRun, InvalidError, MusterError, Park, Release, Snooze, StepError, unwrap,
+    Discard, EndOfRun, InvalidError, MusterError, Park, Release, Snooze, StepError, unwrap_group,
 )
 from ._job import Job
 from ._journal import Journal, Row
 from ._options import Duration, milliseconds
 from ._outbox import outbox
 from ._rows import check_step_name, read_rows, write_row
-from ._run import Run, _check_size, fault_of
-from ._values import carry, hints_of, load
+from ._run import Run, _check_size, describe_error
+from ._values import dump_checked, hints_of, load
 
 P = ParamSpec("P")
 T = TypeVar("T")
 Begin = Callable[[Row | None], Awaitable[Row]]  # gets the step's open row, and returns the new one
 
 _STEPS_MAX = 1000
-_inside = contextvars.ContextVar[tuple[Journal | None, str]]("muster.step", default=(None, ""))
+_current_step = contextvars.ContextVar[tuple[Journal | None, str]](
+    "muster.step", default=(None, ""))
 
 
 def open_atomic_blocks() -> list[Any]:
-    """Those of Django in this thread, except for the ones that a TestCase has around each test."""
+    """Django's open atomic blocks in this thread, except those of a TestCase around each test."""
     db = sys.modules.get("django.db")
     if not db or sys.modules["django"].VERSION < (4, 1) or not (
             sys.modules["django.conf"].settings.configured):
@@ -56,8 +57,8 @@ def _result_type(work: Any) -> Any:
     return hints_of.__wrapped__(function).get("return", Any)  # the cache would keep closures
 
 
-def _prepared(job: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Iterable[Any]:
-    """A generator, so that wrong arguments raise within the step."""
+def _prepare_child(job: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Iterable[Any]:
+    """Yields the call's one submission. As a generator, it raises only within the step."""
     if isinstance(job, Submission) and not args and not kwargs:
         yield job
     elif hasattr(job, "prepare"):
@@ -67,22 +68,22 @@ def _prepared(job: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Iterab
                            "or muster.prepare(kind, args)")
 
 
-class _Logic:
+class _StepsBase:
     """What `Steps` and `AsyncSteps` share. They differ only in how they wait."""
 
     def __init__(self, run: Run, journal: Journal) -> None:
         self._run, self._journal = run, journal
 
-    async def _block(self, function: Callable[..., T], *args: object) -> T:
+    async def _call_blocking(self, function: Callable[..., T], *args: object) -> T:
         """Calls a function that waits for muster."""
         return function(*args)
 
     async def _await_parallel_steps(self) -> None:
-        """Nothing cancels a thread, so it is enough that the run waits for them at its end."""
+        """Does nothing here: threads are not cancelled, so the run waits for them at its end."""
 
     async def _step(self, name: str, type: str, begin: Begin,
                     convert: Callable[[Any], Any] = lambda result: result) -> Any:
-        """Returns the step's value, or raises StepError. All else ends the run."""
+        """Returns the step's value, or raises StepError. Any other outcome ends the run."""
         journal = self._journal
         if journal.is_closed or self._run._answer:
             logging.getLogger("muster").warning(
@@ -90,26 +91,27 @@ class _Logic:
                 "before a wait, and before the handler returns",
                 self._run.id, self._run.kind, name)
             raise EndOfRun(name)
-        with ExitStack() as running, suppress(EndOfRun):  # it runs until its ending is noted
+        # The step counts as running until end_with() has been called.
+        with ExitStack() as running, suppress(EndOfRun):
             try:
                 if journal.ending is None:
-                    self._check(name)
+                    self._check_placement(name)
                     running.enter_context(journal.running(name, type))
-                    row = await self._closed_row(name, type, begin)
+                    row = await self._replay_or_perform(name, type, begin)
                     value = convert(row["result"]) if row["state"] == "done" else None
             except Exception as error:
-                journal.end_with(_as_ending(name, error))
+                journal.end_with(_park_if_misuse(name, error))
         if journal.ending is not None:
-            if _inside.get()[0] is not journal:  # or it would wait for the step around it
+            if _current_step.get()[0] is not journal:  # a nested step would await its outer one
                 await self._await_parallel_steps()
             raise EndOfRun(name)
         if row["state"] == "failed":
             raise StepError(name, row["error"]["code"], row["error"]["message"])
         return value
 
-    def _check(self, name: str) -> None:
+    def _check_placement(self, name: str) -> None:
         check_step_name(name)
-        journal, outer = _inside.get()
+        journal, outer = _current_step.get()
         if journal is self._journal:
             raise InvalidError(f"it is inside of step {outer}; put it before or after that step")
         if any(block not in self._run._outer_blocks for block in open_atomic_blocks()):
@@ -122,9 +124,9 @@ class _Logic:
                 self._journal.rows = {row["name"]: row for row in read_rows(self._run)}
             return self._journal.rows
 
-    async def _closed_row(self, name: str, type: str, begin: Begin) -> Row:
+    async def _replay_or_perform(self, name: str, type: str, begin: Begin) -> Row:
         if (rows := self._journal.rows) is None:
-            rows = await self._block(self._load_rows)
+            rows = await self._call_blocking(self._load_rows)
         row = rows.setdefault(name, None)
         if not row and len(rows) > _STEPS_MAX:
             raise InvalidError(f"a job can have {_STEPS_MAX} steps; go on in another job")
@@ -133,7 +135,7 @@ class _Logic:
             raise InvalidError(f"it was stored as {row['type']}, and is now {type}; rename it")
         if row and row["state"] != "open":
             return row
-        if self._journal.ending is not None:  # a parallel step was quicker
+        if self._journal.ending is not None:  # a parallel step has ended the run
             raise EndOfRun(name)
         self._run.raise_if_stopped()
         row = await begin(row)
@@ -141,9 +143,9 @@ class _Logic:
             raise Snooze(f"{row['left_ms']}ms")
         return row
 
-    async def _write(self, name: str, type: str, state: str, **more: object) -> Row:
+    async def _write_row(self, name: str, type: str, state: str, **more: object) -> Row:
         change: Row = {"name": name, "type": type, "state": state, **more}
-        row = await self._block(write_row, self._run, change)
+        row = await self._call_blocking(write_row, self._run, change)
         news = "waiting" if row["state"] == "open" else row["state"]
         self._run.log(f"step {name}: {'failed' if 'error' in more else news}")
         return row
@@ -159,21 +161,22 @@ class _Logic:
             if config.is_draining and self._journal.has_worked:  # each run gets one step further
                 raise Release
             began = time.monotonic()
-            value, error = await self._work(name, work)
+            value, error = await self._call_work(name, work)
             took_ms = round(1000 * (time.monotonic() - began))
             if error is not None:
                 tries = 1 + (row["tries"] if row else 0)
                 is_last = attempts is not None and (tries >= attempts
-                                                    or isinstance(unwrap(error), Park))
-                return await self._fail(name, error, is_last, took_ms)
-            result = _check_size(carry(value, hint, "the value"), "the value")
+                                                    or isinstance(unwrap_group(error), Park))
+                return await self._store_failure(name, error, is_last, took_ms)
+            result = _check_size(dump_checked(value, hint, "the value"), "the value")
             self._journal.has_worked = True
-            return await self._write(name, "run", "done", result=result, took_ms=took_ms)
+            return await self._write_row(name, "run", "done", result=result, took_ms=took_ms)
         return await self._step(name, "run", begin, lambda data: load(data, hint, "the value"))
 
-    async def _work(self, name: str, work: Callable[[str], Any]) -> tuple[Any, Exception | None]:
+    async def _call_work(self, name: str,
+                         work: Callable[[str], Any]) -> tuple[Any, Exception | None]:
         """Returns the function's value, or its error."""
-        outside = _inside.set((self._journal, name))
+        outside = _current_step.set((self._journal, name))
         try:
             value = work(f"{self._run.id}/{name}")
             if inspect.isawaitable(value) and isinstance(self, AsyncSteps):
@@ -182,18 +185,18 @@ class _Logic:
             self._run._exit_if_forked(error)
             return None, error
         finally:
-            _inside.reset(outside)
+            _current_step.reset(outside)
         self._run._exit_if_forked(None)
         if inspect.iscoroutine(value):
             value.close()
             raise InvalidError("its function returns a coroutine; use `await asteps.run(...)`")
         return value, None
 
-    async def _fail(self, name: str, error: Exception, is_last: bool, took_ms: int) -> Row:
+    async def _store_failure(self, name: str, error: Exception, is_last: bool, took_ms: int) -> Row:
         """Stores the error, and ends the run with it unless the step is now closed."""
-        if not isinstance(unwrap(error), (Snooze, Discard)) and not self._run._stop_reason:
-            row = await self._write(name, "run", "failed" if is_last else "open",
-                                    error=fault_of(unwrap(error)), took_ms=took_ms)
+        if not isinstance(unwrap_group(error), (Snooze, Discard)) and not self._run._stop_reason:
+            row = await self._write_row(name, "run", "failed" if is_last else "open",
+                                        error=describe_error(unwrap_group(error)), took_ms=took_ms)
             if row["state"] != "open":
                 return row
         self._journal.end_with(error)
@@ -202,10 +205,11 @@ class _Logic:
     async def _wait_step(self, name: str, type: str, duration: Duration) -> Any:
         async def begin(row: Row | None) -> Row:
             if duration is None and type == "wait":
-                return await self._write(name, type, "open")
+                return await self._write_row(name, type, "open")
             # The time until a deadline is negative when a run computes it again after the wait.
             left = max(duration, timedelta()) if isinstance(duration, timedelta) else duration
-            return await self._write(name, type, "open", timeout_ms=milliseconds(left, "the time"))
+            timeout_ms = milliseconds(left, "the time")
+            return await self._write_row(name, type, "open", timeout_ms=timeout_ms)
         return await self._step(name, type, begin)
 
     async def _call_step(self, name: str, jobs: Iterable[Submission[Any]]) -> list[Any]:
@@ -213,14 +217,14 @@ class _Logic:
             children = [*map(check_child, jobs)]
         except (InvalidError, TypeError) as error:
             children = []
-            self._journal.end_with(_as_ending(name, InvalidError(str(error))))
+            self._journal.end_with(_park_if_misuse(name, InvalidError(str(error))))
 
         async def begin(row: Row | None) -> Row:
             if not row and not children:
-                return await self._write(name, "call", "done", result=[])
-            row = await self._write(name, "call", "open")
+                return await self._write_row(name, "call", "done", result=[])
+            row = await self._write_row(name, "call", "open")
             if row["state"] == "open":
-                await self._block(start_call, self._run, name, row["origin"], children)
+                await self._call_blocking(start_call, self._run, name, row["origin"], children)
             return row
 
         def convert(results: Any) -> list[Any]:
@@ -234,15 +238,15 @@ class _Logic:
         return results
 
 
-def _as_ending(name: str, error: Exception) -> Exception:
-    """Parks the job for a mistake that another attempt would only repeat."""
+def _park_if_misuse(name: str, error: Exception) -> Exception:
+    """Turns a misuse of steps into a Park, since another attempt would only repeat it."""
     if isinstance(error, MusterError) and error.code in ("invalid", "too_big"):
         shown = name if str(name).isprintable() else ascii(name)
         return Park(f"step {shown}: {str(error).removeprefix(f'step {name}: ')}", "invalid_step")
     return error
 
 
-def _complete(coroutine: Coroutine[Any, Any, Any]) -> Any:
+def _run_sync(coroutine: Coroutine[Any, Any, Any]) -> Any:
     """Runs a coroutine that never suspends."""
     try:
         coroutine.send(None)
@@ -250,7 +254,7 @@ def _complete(coroutine: Coroutine[Any, Any, Any]) -> Any:
         return end.value
 
 
-class Steps(_Logic):
+class Steps(_StepsBase):
     """`muster.current().steps`. Any thread of the job may use it.
 
     A step that is closed returns its stored value. One that has to wait, fails or is misused ends
@@ -262,16 +266,16 @@ class Steps(_Logic):
 
         An error fails the job's attempt. The error of try number `attempts` raises StepError.
         """
-        value: T = _complete(self._run_step(name, work, attempts))
+        value: T = _run_sync(self._run_step(name, work, attempts))
         return value
 
     def sleep(self, name: str, duration: Duration) -> None:
-        """Goes on after this time, in a later run."""
-        _complete(self._wait_step(name, "sleep", duration))
+        """Ends this run. The job continues here after `duration`."""
+        _run_sync(self._wait_step(name, "sleep", duration))
 
     def wait(self, name: str, *, timeout: Duration = None) -> Any:
         """Returns the value of the signal `name` as JSON, or None after the timeout."""
-        return _complete(self._wait_step(name, "wait", timeout))
+        return _run_sync(self._wait_step(name, "wait", timeout))
 
     @overload
     def call(self, name: str, job: Job[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
@@ -281,15 +285,15 @@ class Steps(_Logic):
 
     def call(self, name: str, job: Any, /, *args: Any, **kwargs: Any) -> Any:
         """Submits the job once, and returns its result. Raises StepError if there will be none."""
-        return self.call_many(name, _prepared(job, args, kwargs))[0]
+        return self.call_many(name, _prepare_child(job, args, kwargs))[0]
 
     def call_many(self, name: str, jobs: Iterable[Submission[T]]) -> list[T]:
-        """As call(), for prepared jobs. The results have their order."""
-        results: list[T] = _complete(self._call_step(name, jobs))
+        """As call(), for several prepared jobs. The results are in the order of the jobs."""
+        results: list[T] = _run_sync(self._call_step(name, jobs))
         return results
 
 
-class AsyncSteps(_Logic):
+class AsyncSteps(_StepsBase):
     """`muster.current().asteps`: the same for coroutines. A step's function may be async."""
 
     @overload
@@ -316,16 +320,16 @@ class AsyncSteps(_Logic):
     async def call(self, name: str, job: Submission[T], /) -> T: ...
 
     async def call(self, name: str, job: Any, /, *args: Any, **kwargs: Any) -> Any:
-        return (await self.call_many(name, _prepared(job, args, kwargs)))[0]
+        return (await self.call_many(name, _prepare_child(job, args, kwargs)))[0]
 
     async def call_many(self, name: str, jobs: Iterable[Submission[T]]) -> list[T]:
         return await self._call_step(name, jobs)
 
-    async def _block(self, function: Callable[..., T], *args: object) -> T:
+    async def _call_blocking(self, function: Callable[..., T], *args: object) -> T:
         context = contextvars.copy_context()  # for the hooks around a submit
         return await asyncio.wrap_future(
             outbox().step_threads.submit(lambda: context.run(function, *args)))
 
     async def _await_parallel_steps(self) -> None:
-        """A TaskGroup would cancel them as soon as this step raises."""
+        """Waits for the other steps, which a TaskGroup would cancel as soon as this one raises."""
         await asyncio.wrap_future(self._journal.idle)

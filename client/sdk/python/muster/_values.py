@@ -192,7 +192,7 @@ def _copy_plain_json(value: Any, depth: int) -> Any:
     raise _NeedsDump
 
 
-def carry(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
+def dump_checked(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
     """As dump(), but refuses what load() would not restore."""
     try:
         data = _copy_plain_json(value, depth)

@@ -387,7 +387,7 @@ class Fake:
             "failed" if lost else "parked" if parked else "completed",
             count.total(), pending, parked, count["completed"], lost)
 
-    def _results(self, name: str) -> list[tuple[str, Any]]:
+    def _batch_results(self, name: str) -> list[tuple[str, Any]]:
         return [(job.id, job.result) for job in self._members[self._get_batch(name).name]
                 if job.state == "completed" and job.options.get("keep_result")]
 

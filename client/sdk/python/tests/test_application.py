@@ -214,7 +214,7 @@ def test_a_handler_that_waits_for_a_slot_warns_once(monkeypatch, caplog, wait, s
     now, states = [0], [state] * 7 + ["completed"]
     clock = type("Clock", (), {"monotonic": lambda: now[0], "time": time.time})
     monkeypatch.setattr(_client, "time", clock)
-    monkeypatch.setattr(_client, "_poll", poll)
+    monkeypatch.setattr(_client, "_poll_job", poll)
     line = {"id": "parent", "kind": "k", "queue": "q", "attempt": 1, "token": "t", "args": {}}
     with caplog.at_level(logging.WARNING):
         muster.Run(line, muster.Job(lambda: wait("child").id, "k"), print)._perform()

@@ -187,19 +187,19 @@ def random_value(seeded: random.Random, depth: int = 0) -> Any:
 def test_the_quick_way_gives_what_the_careful_way_gives(monkeypatch):
     def outcome(value: Any, hint: Any, depth: int) -> str:
         try:
-            return _values.to_json(_values.carry(value, hint, "args", depth))
+            return _values.to_json(_values.dump_checked(value, hint, "args", depth))
         except muster.InvalidError as error:
             return str(error)
 
     def refuse(*_: object) -> None:
-        raise _values._Unusual
+        raise _values._NeedsDump
 
     seeded = random.Random(1)
     hints = [Any, Any, Any, dict, dict[str, Any], list[Any], set[int], tuple[Any, ...], float,
              Optional[date], Color, Tree]
     cases = [(random_value(seeded), seeded.choice(hints), seeded.randrange(2)) for _ in range(5000)]
     quick = [outcome(*case) for case in cases]
-    monkeypatch.setattr(_values, "_copy_ordinary", refuse)
+    monkeypatch.setattr(_values, "_copy_plain_json", refuse)
     assert quick == [outcome(*case) for case in cases]
 
 

@@ -4,7 +4,7 @@ import { backend, batchResults, getBatch, getJob } from "./client.js";
 import { invalid, MusterError, Snooze } from "./errors.js";
 import { Job, type Run, store } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
-import { checkOptions, type JobOptions, keysOf, mergeOptions } from "./options.js";
+import { checkOptions, type JobOptions, computeKeyOptions, mergeOptions } from "./options.js";
 import type { StepOutcome, StepRow } from "./steps.js";
 
 interface Children<Args, Result, Input> {
@@ -21,21 +21,21 @@ interface Collection {
 }
 
 const HIDDEN = "[hidden]";
-/** The defaults of its queue must not end a collector, or its caller would wait forever. */
+/** A queue's default limits must not end a collector, or its caller would wait forever. */
 const NO_LIMITS = { expiresIn: "3650d", totalTimeout: "3650d", maxAttempts: 1000 };
-/** The results cannot reach the caller, whose step then fails. */
+/** The errors that keep the results from the caller, whose step then fails. */
 const UNDELIVERABLE_CODES = ["batch_failed", "too_big", "hidden_result", "invalid_result"];
-/** The caller has ended, or its step has. */
+/** The errors that say that the caller, or its step, has already ended. */
 const UNWANTED_CODES = ["wrong_state", "too_late", "key_conflict", "not_found", "gone"];
 
-/** A waiting job holds up its ordered group, so a child in that group would never start. */
+/** Refuses a child in the caller's ordered group, where it would never start. */
 export async function checkGroup<Args, Result, Input>(
   caller: Run,
   { job, args, options }: Children<Args, Result, Input>,
 ): Promise<void> {
   const merged = mergeOptions(job.options, options as JobOptions);
   if (caller.groupKey === undefined || (merged.queue ?? "default") !== caller.queue) return;
-  const keys = keysOf(job.kind, merged, args) ?? [checkOptions(job.kind, merged)];
+  const keys = computeKeyOptions(job.kind, merged, args) ?? [checkOptions(job.kind, merged)];
   if (!keys.some(({ groupKey }) => groupKey === caller.groupKey)) return;
   const { ordered, uniqueKey } = await getJob(caller.id);
   // A unique key without a group is an ordered group of its own.
@@ -46,7 +46,10 @@ export async function checkGroup<Args, Result, Input>(
     );
 }
 
-/** Safe to repeat: each job has a key, and the collector, which comes last, seals the batch. */
+/**
+ * Submits the children, and then the collector, which seals the batch. Each job has an idempotency
+ * key, so this is safe to repeat.
+ */
 export async function submitChildren<Args, Result, Input>(
   { id, queue }: Run,
   { name, origin }: StepRow,
@@ -64,7 +67,7 @@ export async function submitChildren<Args, Result, Input>(
     idempotencyKey: batch,
   });
   const collection: Collection = { id, name, ids: sent.map((child) => child.id) };
-  // Not through submit(), since the application's hooks are for its own jobs.
+  // The collector bypasses submit(), since the application's hooks are for its own jobs.
   await store({
     definition: collector,
     args: [encode(collection, "args")],
@@ -77,12 +80,12 @@ export async function submitChildren<Args, Result, Input>(
   });
 }
 
-function hasHidden(value: unknown): boolean {
+function containsMaskedValue(value: unknown): boolean {
   if (typeof value !== "object" || !value) return value === HIDDEN;
-  return Object.values(value).some(hasHidden);
+  return Object.values(value).some(containsMaskedValue);
 }
 
-/** The results as JSON, in the order of `ids`. */
+/** Returns the children's results as JSON, in the order of `ids`. Snoozes while one is parked. */
 async function readResults(batch: string, ids: readonly string[]): Promise<string> {
   const { state, lost } = await getBatch(batch);
   if (lost || state === "failed")
@@ -90,7 +93,7 @@ async function readResults(batch: string, ids: readonly string[]): Promise<strin
   if (state !== "completed") throw new Snooze("1m"); // somebody may retry a parked child
   const results = new Map<string, unknown>();
   for await (const { id, result } of batchResults(batch)) {
-    if (hasHidden(result))
+    if (containsMaskedValue(result))
       throw new MusterError(
         "hidden_result",
         `\`muster web --hide\` masks a key in the result of job ${id}; rename that key`,

@@ -135,7 +135,7 @@ export const CAUSES_MAX = 20;
  * Finds a Park, Snooze, Hold or Discard in an error or its causes, since libraries wrap what a
  * callback throws.
  */
-export function findVerdict(error: unknown): Park | Snooze | Hold | Discard | undefined {
+export function findControlError(error: unknown): Park | Snooze | Hold | Discard | undefined {
   for (let depth = 0; error != null && depth <= CAUSES_MAX; depth++) {
     if ([Park, Snooze, Hold, Discard].some((type) => error instanceof type)) return error as Error;
     error = (error as Error).cause;
@@ -145,7 +145,7 @@ export function findVerdict(error: unknown): Park | Snooze | Hold | Discard | un
 
 /** Whether a run that threw `error` has failed. `stop` is why the worker stopped it, if it did. */
 export function isFailure(error: unknown, stop: unknown): boolean {
-  const verdict = findVerdict(error);
+  const verdict = findControlError(error);
   if (verdict) return verdict instanceof Park;
   return stop !== "drain" && stop !== "cancel" && stop !== "abandon";
 }

@@ -9,7 +9,7 @@ type Row = StepRow & StepInfo;
 
 const timeIn = (ms: number) => new Date(Date.now() + ms).toISOString();
 
-/** A handler may change the value that it gets. */
+/** Copies a row, since a handler may change the value that it gets. */
 const copy = (row: Row): Row => ({ ...row, result: decode(encode(row.result, "result")) });
 
 export class FakeSteps {
@@ -40,8 +40,8 @@ export class FakeSteps {
     if (row.state !== "open") return copy(row);
     if (type === "run") row = { ...row, tries: row.tries + 1 };
     else this.#awaited = name;
-    row = this.#put(row, type === "sleep" ? "done" : state, outcome);
-    if (row.state !== "open") this.#job.failures = 0; // progress forgives them
+    row = this.#updateRow(row, type === "sleep" ? "done" : state, outcome);
+    if (row.state !== "open") this.#job.failures = 0; // a closed step resets the count
     return copy(row);
   }
 
@@ -57,12 +57,12 @@ export class FakeSteps {
     if (row.state === "timeout" || row.type === "sleep") throw refuse("too_late", "its time is up");
     if (row.type === "run") throw refuse("key_conflict", "it does work, and takes no signal");
     if (row.state !== "open") throw refuse("key_conflict", "it has ended with another value");
-    this.#put(row, error ? "failed" : "done", error ? { error } : { result });
+    this.#updateRow(row, error ? "failed" : "done", error ? { error } : { result });
     return { duplicate: false };
   }
 
   timeOut(): void {
-    if (this.blocker) this.#put(this.blocker, "timeout", {});
+    if (this.blocker) this.#updateRow(this.blocker, "timeout", {});
   }
 
   #newRow(name: string, type: Row["type"], timeoutMs?: number): Row {
@@ -74,7 +74,7 @@ export class FakeSteps {
     };
   }
 
-  #put(old: Row, state: Row["state"], { result = "null", error }: StepOutcome): Row {
+  #updateRow(old: Row, state: Row["state"], { result = "null", error }: StepOutcome): Row {
     const endedAt = state === "open" ? null : timeIn(0);
     const row = { ...old, state, endedAt, result: decode(result), error: error ?? null };
     this.#rows.set(row.name, row);

@@ -7,7 +7,7 @@ import {
   checkName,
   checkOptions,
   type JobOptions,
-  keysOf,
+  computeKeyOptions,
   mergeOptions,
   SUBMIT_ONLY_OPTIONS,
   type SubmitOptions,
@@ -173,7 +173,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
           schema ? await encodeChecked(schema, value, root, jsonb) : encode(value, root, { jsonb }),
         );
       }
-      const keys = keysOf(kind, submission.options, all);
+      const keys = computeKeyOptions(kind, submission.options, all);
       const jobs = { definition: this, args, options, keys, many };
       if (!jsonb) return store(jobs);
       if (typeof sql !== "function")

@@ -169,8 +169,8 @@ function checkOption(name: keyof SubmitOptions, value: unknown, what: string): u
 }
 
 /**
- * Checks names and types, and leaves functions of the args to `keysOf()`. Ranges, and which options
- * go together, are left to muster, so that they are written in one place.
+ * Checks names and types, and leaves functions of the args to `computeKeyOptions()`. Ranges, and
+ * which options go together, are left to muster, so that they are written in one place.
  */
 export function checkOptions(kind: string, options: SubmitOptions): CheckedOptions {
   const checked: Record<string, unknown> = {};
@@ -189,7 +189,7 @@ export function checkOptions(kind: string, options: SubmitOptions): CheckedOptio
 }
 
 /** Calls the options that are functions with the args of each job; undefined if there are none. */
-export function keysOf(
+export function computeKeyOptions(
   kind: string,
   options: SubmitOptions,
   all: readonly unknown[],

@@ -5,7 +5,7 @@ import { bare, describeError, isError, TEXT_MAX, withBareErrors } from "./bare-e
 import { collector } from "./call.js";
 import { parseDuration } from "./duration.js";
 import {
-  findVerdict,
+  findControlError,
   Hold,
   invalid,
   isFailure,
@@ -351,7 +351,7 @@ export class JobRun implements Run {
 
   #answerForError(error: unknown): Answer {
     try {
-      const control = findVerdict(error);
+      const control = findControlError(error);
       if (control instanceof Hold) return holdAnswer(control);
       if (control instanceof Release) return ["release", "true"];
       if (control instanceof Snooze) return snoozeAnswer(control);

@@ -4,7 +4,7 @@ import { describeError } from "./bare-error.js";
 import { checkGroup, submitChildren } from "./call.js";
 import { backend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
-import { findVerdict, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
+import { findControlError, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
 import { TOO_OLD_CODES } from "./http.js";
 import type { Job, StoredResult } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
@@ -15,11 +15,11 @@ import { checkStepName, type StepChange, type StepRow, type Steps } from "./step
 /** The work of a `run` step while it is being done. */
 interface Work {
   name: string;
-  /** It has begun another step. That counts even if it catches the error. */
+  /** Set if the work has begun another step, which fails it even if it catches the error. */
   misuse?: Park;
 }
 
-/** Does what a step that has not ended needs. `row` is what earlier runs have stored. */
+/** Performs a step that is still open. `row` is what earlier runs have stored. */
 type Perform = (row: StepRow | undefined) => Promise<StepRow>;
 
 const STEPS_MAX = 1000;
@@ -28,7 +28,7 @@ const MISUSE_CODES = ["invalid", "too_big", "key_conflict", "too_few_members"];
 const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for its jobs" };
 const currentWork = new AsyncLocalStorage<Work>();
 
-const never = () => new Promise<never>(() => {});
+const neverSettles = () => new Promise<never>(() => {});
 
 /** The time until a deadline is negative when a run computes it again after the wait. */
 function parseTimeLeft(time: Duration, what: string): number {
@@ -41,7 +41,10 @@ function misuse(name: string, why: string): Park {
   return new Park(why.startsWith("step ") ? why : `step ${name}: ${why}`, { code: "invalid_step" });
 }
 
-/** For what the library and muster refuse; errors of a step's own work must not pass here. */
+/**
+ * Runs `action`, and turns a refusal by the library or muster into a Park. A step's own work must
+ * not run in here.
+ */
 async function parkIfRefused<T>(name: string, action: () => T | Promise<T>): Promise<T> {
   try {
     return await action();
@@ -54,11 +57,11 @@ async function parkIfRefused<T>(name: string, action: () => T | Promise<T>): Pro
 export class StepRunner implements Steps {
   readonly #run: JobRun;
   readonly #names = new Set<string>();
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #pending = new Set<Promise<unknown>>();
   readonly #working = new Set<Work>();
   #rows: Promise<Map<string, StepRow>> | undefined;
   #newRows = 0;
-  /** The step that began last is a sleep, wait or call. */
+  /** Whether the step that began last is a sleep, wait or call. */
   #lastWaits = false;
   #hasWorked = false;
   #closed = false;
@@ -67,10 +70,10 @@ export class StepRunner implements Steps {
     this.#run = run;
   }
 
-  /** No more steps begin. Resolves when those under way are stored. */
+  /** Lets no more steps begin, and resolves when the running ones are stored. */
   close(): Promise<unknown> {
     this.#closed = true;
-    return Promise.all(this.#underWay);
+    return Promise.all(this.#pending);
   }
 
   run<Value>(
@@ -83,14 +86,12 @@ export class StepRunner implements Steps {
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
       // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
-      return this.#work(name, work, (attempts ?? Infinity) - (row?.tries ?? 0));
+      return this.#doWork(name, work, (attempts ?? Infinity) - (row?.tries ?? 0));
     });
   }
 
   async sleep(name: string, time: Duration): Promise<void> {
-    await this.#step(name, "sleep", () =>
-      parkIfRefused(name, () => this.#open(name, "sleep", parseTimeLeft(time, "the time"))),
-    );
+    await this.#waitStep(name, "sleep", () => parseTimeLeft(time, "the time"));
   }
 
   wait<Value>(
@@ -98,9 +99,13 @@ export class StepRunner implements Steps {
     { timeout }: { timeout?: Duration | undefined } = {},
   ): Promise<Value | undefined> {
     const toMs = () => (timeout === undefined ? undefined : parseTimeLeft(timeout, "timeout"));
-    return this.#step(name, "wait", () =>
-      parkIfRefused(name, () => this.#open(name, "wait", toMs())),
-    );
+    return this.#waitStep(name, "wait", toMs);
+  }
+
+  /** The time is parsed within the step, so that a wrong one parks the job. */
+  #waitStep<Value>(name: string, type: "sleep" | "wait", toMs: () => number | undefined) {
+    const open = () => this.#open(name, type, toMs());
+    return this.#step<Value>(name, type, () => parkIfRefused(name, open));
   }
 
   async call<Args, Result, Input>(
@@ -137,26 +142,28 @@ export class StepRunner implements Steps {
       outer.misuse = misuse(name, `it is inside of step ${outer.name}; move it out`);
       throw outer.misuse;
     }
-    if (this.#closed || this.#run.ended) return this.#ignore(name);
-    const outcome = this.#settle(name, type, perform).catch((error) => this.#run.end(error));
-    this.#underWay.add(outcome);
+    if (this.#closed || this.#run.ended) return this.#skipLateStep(name);
+    const outcome = this.#replayOrPerform(name, type, perform).catch((error) =>
+      this.#run.end(error),
+    );
+    this.#pending.add(outcome);
     const row = await outcome;
-    this.#underWay.delete(outcome);
-    if (!row) return never();
+    this.#pending.delete(outcome);
+    if (!row) return neverSettles();
     if (row.state === "failed") throw new StepError(name, row.error);
     return (row.state === "timeout" ? undefined : row.result) as Value;
   }
 
-  #ignore(name: string): Promise<never> {
+  #skipLateStep(name: string): Promise<never> {
     const advice = "await all other work before a sleep, wait or call, and before returning";
     if (this.#lastWaits || this.#run.ended)
       console.warn(`muster: step ${name} of job ${this.#run.id} came after its run; ${advice}`);
-    return never();
+    return neverSettles();
   }
 
   /** Returns the row of a step that has ended, or throws what ends the run. */
-  async #settle(name: string, type: StepRow["type"], perform: Perform): Promise<StepRow> {
-    this.#admit(name, type);
+  async #replayOrPerform(name: string, type: StepRow["type"], perform: Perform): Promise<StepRow> {
+    this.#checkAndRegister(name, type);
     this.#rows ??= this.#replay();
     const rows = await this.#rows;
     const stored = rows.get(name);
@@ -164,8 +171,11 @@ export class StepRunner implements Steps {
     if (stored && stored.type !== type && !isSkipped)
       throw misuse(name, `it was stored as a ${stored.type}, and is now a ${type}; rename it`);
     if (stored && stored.state !== "open") return stored;
-    if (!stored && rows.size + ++this.#newRows > STEPS_MAX)
-      throw misuse(name, `a job can have ${STEPS_MAX} steps; go on in another job`);
+    if (!stored) {
+      this.#newRows++;
+      if (rows.size + this.#newRows > STEPS_MAX)
+        throw misuse(name, `a job can have ${STEPS_MAX} steps; go on in another job`);
+    }
     await parkIfRefused(name, () => checkStepName(name));
     this.#run.throwIfStopped();
     const row = await perform(stored);
@@ -175,8 +185,8 @@ export class StepRunner implements Steps {
     return row;
   }
 
-  #admit(name: string, type: StepRow["type"]): void {
-    if (this.#underWay.size && (type !== "run" || this.#lastWaits))
+  #checkAndRegister(name: string, type: StepRow["type"]): void {
+    if (this.#pending.size && (type !== "run" || this.#lastWaits))
       throw misuse(name, "it overlaps another step, but a sleep, wait or call must run alone");
     if (this.#names.has(name))
       throw misuse(name, "the name is used twice; in a loop, put a number into it");
@@ -184,8 +194,10 @@ export class StepRunner implements Steps {
     this.#lastWaits = type !== "run";
   }
 
-  /** Returns the row if it is closed. Otherwise it throws what the work has thrown. */
-  async #work(
+  /**
+   * Does a step's work, and returns the row if it is closed. Otherwise it throws the work's error.
+   */
+  async #doWork(
     name: string,
     action: (step: { key: string }) => unknown,
     triesLeft: number,
@@ -204,11 +216,11 @@ export class StepRunner implements Steps {
       this.#run.throwIfInterrupted();
     } catch (thrown) {
       const error = work.misuse ?? thrown;
-      const verdict = findVerdict(error);
-      const isTry = verdict ? verdict instanceof Park && !work.misuse : !this.#run.stopped;
+      const control = findControlError(error);
+      const isTry = control ? control instanceof Park && !work.misuse : !this.#run.stopped;
       if (!isTry) throw error;
       // With `attempts`, the handler deals with a failure for good, which a Park is, too.
-      const state = triesLeft <= 1 || (verdict && triesLeft < Infinity) ? "failed" : "open";
+      const state = triesLeft <= 1 || (control && triesLeft < Infinity) ? "failed" : "open";
       const row = await write(() => ({ state, error: describeError(error) }));
       if (row.state !== "open") return row;
       this.#run.write(`step ${name}: failed in try ${row.tries}\n`);
@@ -220,13 +232,13 @@ export class StepRunner implements Steps {
     return write(() => ({ state: "done", result: encode(value ?? null, "result", FOR_LINE) }));
   }
 
-  /** Every run that waits must write this: a signal ends only the snooze that follows it. */
+  /** Stores a step as open. Each waiting run must, since a signal ends only the snooze after it. */
   #open(name: string, type: StepRow["type"], timeout_ms?: number): Promise<StepRow> {
     return this.#write({ name, type, state: "open", timeout_ms });
   }
 
   #write(change: StepChange): Promise<StepRow> {
-    return backend().writeStep(this.#run, change).catch(this.#rethrow);
+    return backend().writeStep(this.#run, change).catch(this.#stopIfOutdated);
   }
 
   async #replay(): Promise<Map<string, StepRow>> {
@@ -234,13 +246,13 @@ export class StepRunner implements Steps {
       return new Map((await backend().replay(this.#run)).map((row) => [row.name, row]));
     } catch (error) {
       const { code, message } = error as MusterError;
-      if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#rethrow(error);
+      if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#stopIfOutdated(error);
       const advice = "if muster web or the broker is too old for steps, upgrade it";
       throw new MusterError(code, `the job's steps cannot be read: ${message}; ${advice}`);
     }
   }
 
-  readonly #rethrow = (error: unknown): never => {
+  readonly #stopIfOutdated = (error: unknown): never => {
     // This run no longer counts, so its end is no failure for an error tracker.
     if ((error as MusterError).code === "wrong_state" && !this.#run.stopped)
       this.#run.stop("abandon");

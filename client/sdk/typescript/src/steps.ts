@@ -45,9 +45,9 @@ export interface Steps {
 
 /** What a run reads of a step, with the keys of the HTTP API. */
 export interface StepRow extends Omit<StepInfo, "startedAt" | "endedAt" | "until"> {
-  /** No other step of the job has it, not even after a retry from the start. */
+  /** Identifies the step within its job, and is not reused even after a retry from the start. */
   origin: string;
-  /** Of an open sleep, wait or call: how long to snooze. */
+  /** For an open sleep, wait or call: how long to snooze. */
   left_ms: number | null;
 }
 

@@ -16,7 +16,7 @@ from django.utils import timezone
 
 from .. import Job, JobFailure, Snooze, current, job
 from .._config import config
-from .._errors import unwrap
+from .._errors import unwrap_group
 from .._job import F, refuse_generator, registry
 from .._options import check_retry_only
 from . import _placement, _results
@@ -70,7 +70,7 @@ def _finish_task(result: TaskResult, value: Any = None, error: BaseException | N
     run._exit_if_forked(error)
     if run._journal and run._journal.ending is not None:
         value, error = None, run._journal.ending
-    if error is not None and isinstance(unwrap(error), Snooze):
+    if error is not None and isinstance(unwrap_group(error), Snooze):
         return None
     failed = error is not None  # an exception with __len__ may be false
     if failed:

@@ -52,9 +52,9 @@ module Muster
       SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
     end
 
-    def find(id) = parse_job(ask("GET", job_path(id), "attempts"))
-    def cancel(id) = parse_job(ask("POST", "#{job_path(id)}/cancel", "attempts"))
-    def batch(name) = build(BatchInfo, ask("GET", batch_path(name), "members"))
+    def find(id) = parse_job(fetch_json("GET", job_path(id), "attempts"))
+    def cancel(id) = parse_job(fetch_json("POST", "#{job_path(id)}/cancel", "attempts"))
+    def batch(name) = build(BatchInfo, fetch_json("GET", batch_path(name), "members"))
 
     def wait(id, seconds)
       deadline = HTTP::Deadline.new(seconds)
@@ -63,7 +63,7 @@ module Muster
         patience = HTTP::Deadline.new(PATIENCE)
         wait = [deadline.left, run ? PATIENCE : POLL].min
         limit = [wait + @config.timeout, deadline.left + 1].min
-        job = parse_job(ask("GET", job_path(id), "attempts", wait:, limit:))
+        job = parse_job(fetch_json("GET", job_path(id), "attempts", wait:, limit:))
         return job if job.ended? || deadline.left.zero?
         next unless run && job.state == "ready" && patience.left.zero?
 
@@ -75,7 +75,7 @@ module Muster
     def each_result(name)
       query = ""
       while query
-        page = ask("GET", "#{batch_path(name)}/results#{query}", "results")
+        page = fetch_json("GET", "#{batch_path(name)}/results#{query}", "results")
         page["results"].each { yield build(BatchResult, _1) }
         query = page["next"] && "?after=#{page["next"]}"
       end
@@ -144,7 +144,7 @@ module Muster
     # Generates an idempotency key. Sequential keys are cheaper for the broker than random ones.
     def next_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
-    def ask(method, path, expected, **options)
+    def fetch_json(method, path, expected, **options)
       call(method, path, **options) { parse(_1, expected) }
     end
 
@@ -178,7 +178,7 @@ module Muster
         %i[error progress].each { job[_1] &&= job[_1].transform_keys(&:to_sym) }
         %i[created_at run_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }
         job.attempts.each { _1.transform_keys!(&:to_sym) }
-        job.steps = job.steps.to_a.map { step_row(_1) }
+        job.steps = job.steps.to_a.map { parse_step(_1) }
       end
     end
   end

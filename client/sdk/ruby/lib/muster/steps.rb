@@ -47,19 +47,21 @@ module Muster
         raise Pause.new(release: true) if @worked && @run.draining?
 
         @worked = true
-        attempt(row, attempts, &work)
+        try_work(row, attempts, &work)
       end
     end
 
     # Ends this run. The job continues here after `duration`.
     def sleep(name, duration)
-      step(name, "sleep") { |row| open_row(row, duration, "the time to sleep") }
+      step(name, "sleep") { |row| open_with_timeout(row, duration, "the time to sleep") }
       nil
     end
 
     # Returns the value of the signal of this name, or nil after the timeout.
     def wait(name, timeout: nil)
-      step(name, "wait") { |row| timeout ? open_row(row, timeout, "timeout") : write(row) }
+      step(name, "wait") do |row|
+        timeout ? open_with_timeout(row, timeout, "timeout") : write_row(row)
+      end
     end
 
     # Returns the result of a new job, or raises StepError. `job` is a class, or a kind whose args
@@ -72,23 +74,24 @@ module Muster
     # As `call`, with a job for each element. Returns the results in the order of the list.
     def call_many(name, job, list, **options)
       step(name, "call") do |row|
-        call = parking(name) { Call.new(@run, job, list, options) }
+        call = park_if_refused(name) { Call.new(@run, job, list, options) }
         # The list of an earlier run may have had jobs.
-        next write(row, state: "done", result: []) if call.empty? && !row[:origin]
+        next write_row(row, state: "done", result: []) if call.empty? && !row[:origin]
 
-        stored = write(row)
-        parking(name) { call.submit(stored) } if stored[:state] == "open"
+        stored = write_row(row)
+        park_if_refused(name) { call.submit(stored) } if stored[:state] == "open"
         stored
       end
     end
 
-    # For Run and Active Job: see Tracker.
+    # Run and Active Job call these two when the handler ends. Tracker describes them.
     def settle = @tracker.settle
     def close = @tracker.close
 
     private
 
-    # Unless the step is closed, the block gets its row, and returns the one that is then stored.
+    # Returns a step's result, or raises. If the step is open, the block gets its row, performs the
+    # step, and returns the row as stored.
     def step(name, type)
       row = @tracker.track(name, type) do |known|
         next known unless known[:state] == "open"
@@ -100,19 +103,19 @@ module Muster
       row[:state] == "failed" ? raise(StepError.new(row[:name], **row[:error])) : row[:result]
     end
 
-    def attempt(row, attempts, &work)
+    def try_work(row, attempts, &work)
       start = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond)
-      result, error = perform(row[:name], &work)
+      result, error = call_work(row[:name], &work)
       took_ms = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond) - start
-      return write(row, state: "done", result:, took_ms:) unless error
+      return write_row(row, state: "done", result:, took_ms:) unless error
 
       last = attempts && (row[:tries] + 1 >= attempts || error.is_a?(Park))
-      stored = write(row, state: last ? "failed" : "open", error: @run.fault(error), took_ms:)
+      stored = write_row(row, state: last ? "failed" : "open", error: @run.fault(error), took_ms:)
       stored[:state] == "open" ? raise(error) : stored
     end
 
-    # Returns the block's value and its error.
-    def perform(name)
+    # Calls the step's block. Returns its value and nil, or nil and its error.
+    def call_work(name)
       jumped = true
       result = yield "#{@run.id}/#{name}"
       jumped = false
@@ -121,22 +124,24 @@ module Muster
       jumped = false
       @run.stop_reason || !@run.failure(e) ? raise : [nil, e]
     ensure
-      # A replay could not repeat the jump. Ruby also leaves a block this way to kill its thread.
+      # `return`, `break` and `throw` are refused, since a replay could not repeat them. A thread
+      # that is being killed also leaves the block in this way.
       if jumped && Thread.current.status != "aborting"
         raise Steps.misuse(name, "return, break or throw has left its block; use next")
       end
     end
 
-    # The time until a deadline is negative when a run computes it again after the wait.
-    def open_row(row, duration, what)
+    # Stores a sleep or wait. A time that is computed again after its deadline is negative.
+    def open_with_timeout(row, duration, what)
       duration = 0 if duration.is_a?(Numeric) && duration.to_f.negative?
-      write(row, timeout_ms: parking(row[:name]) { Options.duration(duration, what).to_i })
+      timeout_ms = park_if_refused(row[:name]) { Options.duration(duration, what).to_i }
+      write_row(row, timeout_ms:)
     end
 
     # Returns the stored row, which need not be what was sent.
-    def write(row, state: "open", **fields)
+    def write_row(row, state: "open", **fields)
       name, type = row.values_at(:name, :type)
-      stored = parking(name) do
+      stored = park_if_refused(name) do
         @run.storable(fields[:result], "the block's value")
         Muster.backend.write_step(@run, { name:, type:, state:, **fields })
       end
@@ -150,7 +155,7 @@ module Muster
       row[:state] == "open" ? "waiting" : row[:state]
     end
 
-    def parking(name)
+    def park_if_refused(name)
       yield
     rescue Error => e
       REFUSALS.include?(e.code) ? raise(Steps.misuse(name, e.message)) : raise

@@ -23,6 +23,9 @@ module Muster
         fault ? raise(Error, "#{name}#{fault}") : value
       end
 
+      # A deep copy, as the value would arrive after JSON.
+      def copy(value) = JSON.parse(JSON.generate(value))
+
       def storable?(value) = fault_in(value, 0, true).nil?
 
       # The bytes of parsed JSON as msgpack, which is what the broker's max-payload counts.

@@ -10,7 +10,7 @@ module ActiveJob
 
       def enqueue_at(job, timestamp)
         attempt = Muster::ActiveJob::Attempt.of(job)
-        submission = attempt ? attempt.again(job, timestamp) : build_submission(job, timestamp)
+        submission = attempt ? attempt.reenqueue(job, timestamp) : build_submission(job, timestamp)
         outcome, = Muster.submit_all([submission]) if submission
         raise outcome if outcome.is_a?(Muster::SubmitError)
       end

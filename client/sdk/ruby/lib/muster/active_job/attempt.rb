@@ -12,17 +12,18 @@ module Muster
       FIRST_SUBMIT_ONLY = %i[idempotency_key unique_key unique_until debounce debounce_max delay at
                              after run_if expect group_key].freeze
 
-      # Parks the job for an error that Active Job's error trackers have seen as itself.
+      # Parks the job. Error trackers get the original error, which Active Job has shown them too.
       class GivenUp < Park
         def failure = cause
       end
 
       ActiveSupport::Notifications
         .subscribe(/\A(enqueue_retry|retry_stopped|discard)\.active_job\z/) do |name, *, payload|
-          Attempt.of(payload[:job])&.note(name.delete_suffix(".active_job"), payload[:error])
+          decision = name.delete_suffix(".active_job")
+          Attempt.of(payload[:job])&.record_decision(decision, payload[:error])
         end
 
-      # This thread's attempt, if that is of this job.
+      # Returns this thread's attempt if it runs this job, and otherwise nil.
       def self.of(job)
         attempt = Thread.current.thread_variable_get(:muster_attempt)
         attempt if attempt && job.provider_job_id == attempt.run.id
@@ -41,8 +42,8 @@ module Muster
         of(job)&.run&.settle_steps
       end
 
-      # Rails and the tools that watch it take any exception for an error. The Run still ends with
-      # the Pause. A job within another one's `perform` must pass it on.
+      # Hides a Pause from Rails and its subscribers, which take any exception for an error. The Run
+      # still ends with it. A job within another one's `perform` must pass it on.
       def self.hide_pause(job, &perform)
         settle_steps(job, &perform)
       rescue Pause
@@ -66,18 +67,18 @@ module Muster
         Thread.current.thread_variable_set(:muster_attempt, outer)
       end
 
-      def note(decision, error)
+      def record_decision(decision, error)
         @decision = decision
         return unless error
 
-        # `muster dev` shows the last line of the log.
+        # The message is put on one line, since `muster dev` shows the last line of the log.
         message = Values.text(error.message).split.join(" ")
         run.log("#{decision.tr("_", " ")}: #{error.class}: #{message}")
       end
 
-      # The job has enqueued itself: a retry or a continuation. It stays the same job, so it keeps
-      # its ID, its batch and its place in a group. Returns a Submission if that cannot be.
-      def again(job, at)
+      # Handles a job that enqueues itself, for a retry or a continuation. It stays the same job, to
+      # keep its ID, batch and place in a group. If it cannot, this returns a new Submission.
+      def reenqueue(job, at)
         data = job.serialize
         changes = Literals.encode(data).reject { |key, value| value == @data[key] }
         state = Envelope.saved(run).merge(changes)

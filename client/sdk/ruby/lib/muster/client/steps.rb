@@ -4,27 +4,27 @@ module Muster
   class Client
     # The requests behind Muster::Steps and signals. All of them are safe to repeat.
     module Steps
-      # What a muster web or a broker answers that is older than steps.
+      # The error codes of a muster web or a broker that is too old for steps.
       UNSUPPORTED = %w[not_found unknown_type unknown_field malformed version].freeze
 
-      def replay(run) = ask_as(run, "replay", "steps", {})["steps"].map { step_row(_1) }
-      def write_step(run, fields) = step_row(ask_as(run, "steps", "state", fields))
+      def replay(run) = post_for_run(run, "replay", "steps", {})["steps"].map { parse_step(_1) }
+      def write_step(run, fields) = parse_step(post_for_run(run, "steps", "state", fields))
 
       # Returns whether the job already had this signal.
       def send_signal(id, fields)
         body = JSON.generate(fields)
-        ask("POST", "#{job_path(id)}/signals", "duplicate", body:)["duplicate"]
+        fetch_json("POST", "#{job_path(id)}/signals", "duplicate", body:)["duplicate"]
       end
 
       private
 
       # Repeats the request while muster is away, until the run is stopped.
-      def ask_as(run, route, expected, fields)
+      def post_for_run(run, route, expected, fields)
         pauses ||= HTTP::Deadline.new(Float::INFINITY)
         @http.request("POST", "#{job_path(run.id)}/#{route}", HTTP::Deadline.new(@config.timeout),
                       body: JSON.generate({ token: run.token, **fields })) { parse(_1, expected) }
       rescue HTTP::Failure => e
-        raise unsupported(e) if UNSUPPORTED.include?(e.code)
+        raise too_old_error(e) if UNSUPPORTED.include?(e.code)
 
         # The run is outdated or cancelled, which error trackers must not take for a failure.
         run.stop("abandon") if e.code == "wrong_state" && !run.stop_reason
@@ -33,12 +33,12 @@ module Muster
         raise Error.new(e.message, code: e.code), cause: e.cause
       end
 
-      def unsupported(failure)
+      def too_old_error(failure)
         Error.new("muster web or the broker is too old for steps; upgrade both " \
                   "(#{failure.message})", code: failure.code)
       end
 
-      def step_row(json)
+      def parse_step(json)
         row = json.transform_keys(&:to_sym)
         row.merge!(error: row[:error]&.transform_keys(&:to_sym))
       end

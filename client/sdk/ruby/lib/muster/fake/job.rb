@@ -95,7 +95,7 @@ module Muster
         self.state = "running"
         self.started_at ||= Time.now
         @log = self.awaited = nil
-        @run = Run.new(copy(job_line)) { apply_report(_1) }
+        @run = Run.new(Values.copy(job_line)) { apply_report(_1) }
         answer = @run.perform
         answer = { discard: true } if @run.stop_reason && !answer.key?(:ok)
         apply_answer(*answer.first)
@@ -106,7 +106,6 @@ module Muster
       private
 
       def own_group? = unique_key && !options[:group_key]
-      def copy(value) = JSON.parse(JSON.generate(value))
 
       def fail_for_good
         self.state = "cancelled" if options[:discard_failed]
@@ -136,7 +135,7 @@ module Muster
       def apply_report(report)
         case report
         in { log: } then @log = "#{@log}#{log}"
-        in { checkpoint: } then self.checkpoint = copy(checkpoint)
+        in { checkpoint: } then self.checkpoint = Values.copy(checkpoint)
         in { progress: }
           done, total = progress.values_at(:done, :total)
           percent = 100.0 * done / total if done && total&.positive?
@@ -150,7 +149,7 @@ module Muster
         fail_with(fault) if outcome == "failed"
         self.awaited = nil unless type == :snooze
         self.error = nil if type == :ok
-        self.result = copy(value) if type == :ok
+        self.result = Values.copy(value) if type == :ok
         self.finished_at = Time.now if ended?
         attempts << { attempt: attempts.size + 1, outcome:, log: @log, **fault }
       end

@@ -2,7 +2,7 @@
 
 module Muster
   class Fake
-    # What Client::Steps asks muster for. No time passes: a sleep ends with the run that began it.
+    # The fake's version of Client::Steps. No time passes: a sleep ends with the run that began it.
     module Steps
       def replay(run) = find(run.id).steps.map { copy_row(_1) }
 
@@ -20,8 +20,9 @@ module Muster
         job = find(id)
         name = fields[:name]
         closed = { state: fields[:error] ? "failed" : "done", error: fields[:error],
-                   result: copy(fields[:value]) }
-        return true if (row = job.step(name)) && row[:type] != "run" && row >= closed
+                   result: Values.copy(fields[:value]) }
+        row = job.step(name)
+        return true if row && row[:type] != "run" && row >= closed
 
         check_signal(job, name, row)
         (row || job.add_step(name, "wait")).merge!(closed, ended_at: Time.now)
@@ -31,11 +32,11 @@ module Muster
 
       private
 
-      def copy(value) = JSON.parse(JSON.generate(value))
-      def copy_row(row) = { **row, result: copy(row[:result]), left_ms: 0 }
+      def copy_row(row) = { **row, result: Values.copy(row[:result]), left_ms: 0 }
 
       def update_row(row, fields)
-        row.merge!(state: fields[:state], result: copy(fields[:result]), error: fields[:error])
+        row.merge!(state: fields[:state], result: Values.copy(fields[:result]),
+                   error: fields[:error])
         row[:tries] += 1 if row[:type] == "run"
         row[:until] ||= Time.now + (fields[:timeout_ms] / 1000r) if fields[:timeout_ms]
         row[:ended_at] = Time.now unless row[:state] == "open"

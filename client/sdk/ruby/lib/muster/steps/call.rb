@@ -8,7 +8,7 @@ module Muster
         raise Error, "the list is of class #{list.class}; use an array" unless list in Enumerable
 
         @run = run
-        @children = list.map { submission(job, _1, options) }.to_a
+        @children = list.map { build_submission(job, _1, options) }.to_a
         return unless @children.any? { in_own_group?(_1.options) } && ordered_caller?
 
         raise Error, "it would wait forever for a job in its own ordered group; use another group"
@@ -16,7 +16,8 @@ module Muster
 
       def empty? = @children.empty?
 
-      # Safe to repeat, since the row's origin determines the batch and all keys.
+      # Submits the children and the collector. The row's origin determines the batch and all keys,
+      # so this is safe to repeat.
       def submit(row)
         batch = "#{@run.id}/#{row[:origin]}"
         return if sealed?(batch)
@@ -31,7 +32,7 @@ module Muster
 
       private
 
-      def submission(job, args, options)
+      def build_submission(job, args, options)
         options = options.transform_keys(Job::Submitter::ALIASES)
         return job.muster_submission(args, **options) if job.respond_to?(:muster_submission)
         raise Error, "#{job} is no job; use a job's class or a kind" unless job in String | Symbol

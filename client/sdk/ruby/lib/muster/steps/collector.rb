@@ -7,12 +7,12 @@ module Muster
     module Collector
       KIND = "muster.collect"
       HIDDEN = "[hidden]"
-      # The defaults of its queue must not end it, or the caller would wait forever.
+      # A queue's default limits must not end a collector, or the caller would wait forever.
       OPTIONS = { run_if: :ended, expires_in: "3650d", total_timeout: "3650d",
                   max_attempts: 1000 }.freeze
-      # The call has no results to return.
+      # The errors that keep the results from the caller, whose step then fails.
       FAILURES = %w[batch_failed hidden_result invalid_result too_big].freeze
-      # The caller no longer waits.
+      # The errors that say that the caller no longer waits.
       OBSOLETE = %w[wrong_state too_late key_conflict not_found gone].freeze
 
       class << self
@@ -26,19 +26,19 @@ module Muster
           id, name, ids = run.args.values_at("id", "name", "ids")
           batch = run.after.first
           origin = batch.delete_prefix("#{id}/")
-          signal(id, name:, origin:, value: results(batch, ids))
+          signal_caller(id, name:, origin:, value: read_results(batch, ids))
         rescue Error => e
           raise unless FAILURES.include?(e.code)
 
-          signal(id, name:, origin:, error: { code: e.code, message: e.message })
+          signal_caller(id, name:, origin:, error: { code: e.code, message: e.message })
         end
 
         private
 
-        def results(batch, ids)
+        def read_results(batch, ids)
           check_batch(Muster.batch(batch))
           kept = Muster.batch_results(batch).to_h { [_1.id, _1] }
-          ids.map { |id| kept[id]&.result.tap { check_visible(_1, id) } }
+          ids.map { |id| kept[id]&.result.tap { check_not_masked(_1, id) } }
         rescue Error => e
           # A broker whose disk was nearly full has dropped the results, so a retry cannot help.
           e.code == "disk_reserve" ? raise(Error.new(e.message, code: "batch_failed")) : raise
@@ -52,17 +52,17 @@ module Muster
           raise Snooze, "1m" unless batch.state == "completed" # a parked job may be retried
         end
 
-        def check_visible(value, id)
+        def check_not_masked(value, id)
           case value
-          when Hash then check_visible(value.values, id)
-          when Array then value.each { check_visible(_1, id) }
+          when Hash then check_not_masked(value.values, id)
+          when Array then value.each { check_not_masked(_1, id) }
           when HIDDEN
             raise Error.new("`muster web --hide` masks a key in the result of job #{id}; rename " \
                             "that key", code: "hidden_result")
           end
         end
 
-        def signal(id, **fields)
+        def signal_caller(id, **fields)
           Muster.backend.send_signal(id, fields)
           nil
         rescue Error => e

@@ -58,10 +58,11 @@ module Muster
         name = check_name(name)
         @rows ||= Muster.backend.replay(@run).to_h { [_1[:name], _1] }
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
-        problem = wrong_place(type) || wrong_row(row, type)
+        problem = placement_problem(type) || row_problem(row, type)
         raise Steps.misuse(name, problem) if problem
 
-        @used[name] = @active[Fiber.current] = row
+        @active[Fiber.current] = row
+        @used[name] = row
       end
 
       def leave(row)
@@ -75,7 +76,7 @@ module Muster
         raise Steps.misuse(name, e.message)
       end
 
-      def wrong_place(type)
+      def placement_problem(type)
         outer = @active[Fiber.current]
         other = @active.each_value.find { type != "run" || _1[:type] != "run" }
         if outer then "it is inside of step #{outer[:name]}; move it out of that block"
@@ -86,12 +87,13 @@ module Muster
         end
       end
 
-      # A signal that comes first makes a closed wait, which also skips a sleep of that name.
+      # Whether the row can serve this type of step. An early signal is stored as a closed wait,
+      # which also skips a sleep of that name.
       def fits?(row, type)
         row[:type] == type || (type == "sleep" && row[:type] == "wait" && row[:state] != "open")
       end
 
-      def wrong_row(row, type)
+      def row_problem(row, type)
         if @used.key?(row[:name]) then "the name is used twice; in a loop, number the names"
         elsif !fits?(row, type) then "it was stored as #{row[:type]}, not as #{type}; rename it"
         elsif @rows.size > MAX_STEPS then "a job may have #{MAX_STEPS} steps; split the job"
