@@ -282,7 +282,7 @@ class Real(RealCase):
         self.wait_asleep(job, "call")
         self.muster("run-now", job)
         self.assertFits(self.ended(client, job), {"state": "parked"})
-        old, = self.children(job)
+        old, = self.child_jobs(job)
         outdated, = self.collectors(job)
         self.muster("retry", "--from-start", job)
         wait_for(lambda: len(self.collectors(job)) == 2, "the new call")
