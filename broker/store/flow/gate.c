@@ -275,7 +275,9 @@ static int end_in_job_batch(struct store *s, const struct lane *lane, const stru
                             const struct end_row *end)
 {
     bool completed = end && end->state == JOB_COMPLETED;
-    bool not_needed = end && !end->by_hand && job->head.flags & JOB_NOT_NEEDED;
+    /* The core may have expired the job before it learned that the job was not needed. */
+    bool not_needed =
+        end && end->state == JOB_CANCELLED && !end->by_hand && job->head.flags & JOB_NOT_NEEDED;
     enum member_state to = may_still_run(end) ? MEMBER_STOPPING : MEMBER_LOST;
     if (completed || not_needed)
         to = MEMBER_COMPLETED;

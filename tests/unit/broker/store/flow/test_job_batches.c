@@ -182,6 +182,18 @@ static void test_a_waiter_is_judged_if_a_commit_returns_to_the_same_state(void *
     assert_int_equal(flags_of(fx, report), GOES);
 }
 
+static void test_a_waiter_that_expires_as_it_becomes_unneeded_is_lost(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit_members(fx, "b", 1), alarm = submit_waiter(fx, "c", "b", RUN_IF_FAILED);
+    fx_end(fx, id, 1, JOB_COMPLETED);
+    unblock(fx, 8, false);
+    assert_int_equal(flags_of(fx, alarm), NO_NEED);
+    fx_end(fx, alarm, 1, JOB_EXPIRED);
+    commit(fx);
+    assert_int_equal(batch_of(fx, "c").lost, 1);
+}
+
 static void test_a_waiter_that_is_not_needed_counts_as_completed(void **state)
 {
     struct fixture *fx = *state;
@@ -528,6 +540,7 @@ int main(void)
         BOTH(test_members_stay_plain_and_a_day_later_no_row_is_left),
         ON(memory, test_each_condition_for_each_fate_of_a_member),
         ON(memory, test_a_waiter_is_judged_if_a_commit_returns_to_the_same_state),
+        ON(memory, test_a_waiter_that_expires_as_it_becomes_unneeded_is_lost),
         ON(memory, test_a_waiter_that_is_not_needed_counts_as_completed),
         ON(lmdb, test_a_cancelled_run_is_pending_until_it_has_stopped),
         ON(memory, test_a_cancelled_run_is_pending_until_it_has_stopped),
