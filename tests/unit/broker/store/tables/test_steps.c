@@ -167,7 +167,7 @@ static void a_signal_finds_a_job_that_the_core_does_not_have(void **state)
 static void the_number_of_steps_is_limited(void **state)
 {
     struct fixture *fx = *state;
-    char name[16];
+    char name[32];
     fx->rehearsals = INT32_MAX / 2; /* rehearsals would take too long here */
     uint64_t id = submit(fx);
     fx_step_wait(fx, id, 1, "open", STEP_NO_TIMEOUT);
