@@ -70,8 +70,8 @@ void http_wake(struct request *r)
     (void)r;
 }
 
-void http_end_revoked_streams(struct http *h, bool (*holds)(const struct request *r))
+void http_end_revoked_streams(struct http *h, bool (*is_valid)(const struct request *r))
 {
     (void)h;
-    (void)holds;
+    (void)is_valid;
 }

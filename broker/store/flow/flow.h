@@ -75,7 +75,8 @@ int job_batches_seal_awaited(struct store *s, const struct op *op,
 /* Updates the counts and the source position of the job batches. Call after the submitted jobs are
  * stored; `fresh` is how many of them were new. */
 int job_batches_record_submit(struct store *s, const struct op *op, const struct lane *lane,
-                              const struct job_batch_outcome *a, uint64_t fresh) MUSTER_MUSTCHECK;
+                              const struct job_batch_outcome *result,
+                              uint64_t fresh) MUSTER_MUSTCHECK;
 
 /* ---- job_batch_rows.c: reading job batches. Call flow_flush() first. These functions may also
  * return MUSTER_ENOTFOUND, and the slices that they return are valid until the next write. ---- */
