@@ -82,7 +82,7 @@ int main(int argc, char **argv)
     else if (verdict == OPTIONS_MIGRATE)
         status = offline_migrate(config.store);
     else if (verdict == OPTIONS_PROBE)
-        status = probe_run(config.data);
+        status = probe_check_liveness(config.data);
     config_fini(&config);
     return status;
 }

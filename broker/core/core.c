@@ -252,7 +252,7 @@ void core_on_tick(struct core *core, const struct event *event)
     sessions_tick(core);
     doubt_tick(core);
     limiters_tick(core);
-    run_clock_tick(core);
+    time_out_overdue_runs(core);
     due_tick(core);
     overdue_tick(core);
     waiters_tick(core);
@@ -263,7 +263,7 @@ void core_on_tick(struct core *core, const struct event *event)
     if (core->now_ms - core->sampled_ms >= 1000) {
         core->sampled_ms = core->now_ms;
         health_tick(core);
-        logs_tick(core);
+        logs_expire_questions(core);
     }
 }
 

@@ -16,6 +16,6 @@ bool failure_handler_submit(struct core *core, const struct job *failed, struct 
 /* Called when the store has stored or refused the job of a schedule's run. */
 void fire_submitted(struct core *core, const struct op *op);
 /* Drops the pending LOG requests of a client whose key has changed. */
-void logs_drop_client(struct core *core, route_t client);
+void logs_drop_client_questions(struct core *core, route_t client);
 
 #endif

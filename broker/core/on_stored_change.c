@@ -5,7 +5,7 @@
 /* Notifies everything that waits for the end of a job, once that end is durable. Parking counts as
  * an end; a parked job comes here again after another run, and with JOB_STATE_COUNT when it is
  * deleted. */
-static void job_ended(struct core *core, const struct job *job, const struct done_row *end)
+static void notify_job_ended(struct core *core, const struct job *job, const struct done_row *end)
 {
     if (job->head.flags & JOB_NOTIFY)
         done_tell(core, job, end);
@@ -35,7 +35,7 @@ static void place_stored_job(struct core *core, struct job *job, const struct op
             row.code = op->update.attempt->code;
             row.message = op->update.attempt->message;
         }
-        job_ended(core, job, &row);
+        notify_job_ended(core, job, &row);
         job_forget(core, job);
     }
 }
@@ -49,7 +49,8 @@ static void forget_deleted_job(struct core *core, struct job *job)
 }
 
 /* Counts one of the job's changes as stored. `ended_run`: the change has ended a run. */
-static void count_stored_change(struct core *core, struct job *job, uint32_t lane, bool ended_run)
+static void count_down_pending_change(struct core *core, struct job *job, uint32_t lane,
+                                      bool ended_run)
 {
     CORE_CHECK(core, job->changes > 0, "the store has answered a change that its job never had");
     job->changes--;
@@ -71,7 +72,7 @@ void on_stored_update(struct core *core, struct op *op)
         job_set_args(job, op->memory, r->args, r->checkpoint);
     if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
         (void)job_leave(core, job); /* the store has postponed or blocked this start */
-    count_stored_change(core, job, job->head.lane, op->update.ran);
+    count_down_pending_change(core, job, job->head.lane, op->update.ran);
     if (job->changes == 0 && job->place == PLACE_NONE) {
         if (op->result == MUSTER_ENOTFOUND)
             forget_deleted_job(core, job);
@@ -104,14 +105,14 @@ void on_stored_end(struct core *core, struct op *op)
         struct job *job = row->job;
         CORE_CHECK(core, row->id == job->head.id, "a stored end belongs to another job");
         count_and_publish_end(core, row, job);
-        job_ended(core, job,
-                  &(struct done_row){.number = row->done_number,
-                                     .id = row->id,
-                                     .state = row->state,
-                                     .result = row->result,
-                                     .code = row->code,
-                                     .message = row->message});
-        count_stored_change(core, job, row->lane, row->ran);
+        notify_job_ended(core, job,
+                         &(struct done_row){.number = row->done_number,
+                                            .id = row->id,
+                                            .state = row->state,
+                                            .result = row->result,
+                                            .code = row->code,
+                                            .message = row->message});
+        count_down_pending_change(core, job, row->lane, row->ran);
         if (job->changes == 0 && job->place == PLACE_NONE)
             job_forget(core, job);
     }

@@ -51,7 +51,7 @@ enum { LIST_ANY = -1, LIST_FAILED = -2, LIST_PENDING = -3, LIST_WITH_FAILURES = 
 
 /* In the store, running jobs are ready; only the core knows better. */
 struct running_job {
-    uint64_t id; /* first, for order_u64() */
+    uint64_t id; /* first, for compare_u64() */
     struct slice worker;
 };
 

@@ -94,13 +94,13 @@ static inline bool job_batch_is_complete(const struct job_batch *b)
 }
 
 /* Whether no job refers to the batch any more. */
-static inline bool job_batch_is_idle(const struct job_batch *b)
+static inline bool job_batch_is_unreferenced(const struct job_batch *b)
 {
     return !b->pending && !b->parked && !b->waiters;
 }
 
 /* Returns how many batches a job is in or waits for. */
-static inline uint8_t job_count_batches(const struct job_spec *spec)
+static inline uint8_t job_count_own_and_awaited(const struct job_spec *spec)
 {
     uint8_t awaited = (uint8_t)job_batch_names_count(spec->after);
     return spec->batch.len ? (uint8_t)(awaited + 1) : awaited;

@@ -43,7 +43,7 @@ static inline struct job_spec job_keys_shift(struct job_keys *rest, const struct
 }
 
 /* Whether the job's group is only the one that job_keys_shift() derives from its unique key. */
-static inline bool job_group_is_key(const struct job_spec *spec)
+static inline bool job_group_is_unique_key(const struct job_spec *spec)
 {
     return spec->ordered && spec->skip_parked && spec->unique_key.len &&
            slice_eq(spec->group_key, spec->unique_key);

@@ -62,7 +62,8 @@ enum {
 };
 
 /* Fills `ret` with pointers to the spec's slices, so that a caller can copy or move their data. */
-static inline void job_spec_slices(struct job_spec *spec, struct slice *ret[JOB_SPEC_SLICES])
+static inline void job_spec_slice_pointers(struct job_spec *spec,
+                                           struct slice *ret[JOB_SPEC_SLICES])
 {
 #define SPEC_NUMBER(bit, type, member, usual)
 #define SPEC_BACKOFF(bit, member)
@@ -72,7 +73,7 @@ static inline void job_spec_slices(struct job_spec *spec, struct slice *ret[JOB_
 }
 
 /* Returns the total length of the spec's slices. */
-static inline size_t job_spec_bytes(const struct job_spec *spec)
+static inline size_t job_spec_slices_length(const struct job_spec *spec)
 {
     size_t bytes = 0;
 #define SPEC_NUMBER(bit, type, member, usual)

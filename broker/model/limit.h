@@ -63,7 +63,8 @@ static inline bool limit_is_set(const struct limit *l)
 
 /* Applies the change to *l and *h. Returns false and changes nothing if a burst would be left
  * without a rate. A job can only lengthen a hold; a person's hold replaces it. */
-static inline bool limit_apply(const struct limit_change *change, struct limit *l, struct hold *h)
+static inline bool limit_apply_change(const struct limit_change *change, struct limit *l,
+                                      struct hold *h)
 {
     const struct limit *to = &change->to.limit;
     uint32_t rate_count = change->parts & LIMIT_RATE ? to->rate_count : l->rate_count;
@@ -97,7 +98,7 @@ static inline bool limit_apply(const struct limit_change *change, struct limit *
 
 /* Returns the time that `starts` starts take at this rate; `starts` is at most a burst. The time is
  * rounded up, so that the rate is never exceeded. */
-static inline uint64_t rate_span_ns(const struct limit *l, uint64_t starts)
+static inline uint64_t rate_ns_for_starts(const struct limit *l, uint64_t starts)
 {
     return starts * ((l->rate_period_ms * NS_PER_MS + l->rate_count - 1) / l->rate_count);
 }
@@ -107,7 +108,7 @@ static inline uint64_t rate_span_ns(const struct limit *l, uint64_t starts)
 static inline uint32_t limit_burst(const struct limit *l)
 {
     uint64_t burst = l->burst ? l->burst : (uint64_t)l->rate_count * 100 / l->rate_period_ms;
-    uint64_t most = RATE_AHEAD_NS / rate_span_ns(l, 1);
+    uint64_t most = RATE_AHEAD_NS / rate_ns_for_starts(l, 1);
     burst = burst < most ? burst : most;
     if (burst > UINT32_MAX)
         return UINT32_MAX;
@@ -121,21 +122,21 @@ static inline uint64_t rate_next_ms(const struct limit *l, uint64_t paid_ns, uin
     uint32_t burst = limit_burst(l);
     if (reserved >= burst)
         return UINT64_MAX;
-    uint64_t saved = rate_span_ns(l, burst - 1 - reserved);
+    uint64_t saved = rate_ns_for_starts(l, burst - 1 - reserved);
     return paid_ns > saved ? (paid_ns - saved + NS_PER_MS - 1) / NS_PER_MS : 0;
 }
 
 /* Returns `paid_ns` after one more start. */
 static inline uint64_t rate_charge(const struct limit *l, uint64_t paid_ns, uint64_t now_ms)
 {
-    return (paid_ns > now_ms * NS_PER_MS ? paid_ns : now_ms * NS_PER_MS) + rate_span_ns(l, 1);
+    return (paid_ns > now_ms * NS_PER_MS ? paid_ns : now_ms * NS_PER_MS) + rate_ns_for_starts(l, 1);
 }
 
 /* Returns the `paid_ns` at which no starts are saved up. A stored value beyond this stems from a
  * slower rate, or from a clock that was set back, and should be lowered to it. */
 static inline uint64_t rate_spent_ns(const struct limit *l, uint64_t now_ms)
 {
-    return now_ms * NS_PER_MS + rate_span_ns(l, limit_burst(l));
+    return now_ms * NS_PER_MS + rate_ns_for_starts(l, limit_burst(l));
 }
 
 #endif

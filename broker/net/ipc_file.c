@@ -24,7 +24,7 @@ static int open_socket(void)
 }
 
 /* Returns why the path cannot be used, or NULL if it is free or nobody listens there any more. */
-static const char *why_in_use(const char *path, const struct sockaddr_un *address)
+static const char *why_path_unusable(const char *path, const struct sockaddr_un *address)
 {
     struct stat status;
     if (lstat(path, &status))
@@ -61,7 +61,7 @@ static const char *bind_and_listen(int fd, const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     (void)snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
-    const char *in_use = why_in_use(path, &address);
+    const char *in_use = why_path_unusable(path, &address);
     if (in_use)
         return in_use;
     (void)unlink(path);

@@ -59,7 +59,7 @@ static void replace(struct broker *b, struct keyring **newer, struct revoked *re
 {
     struct event event = {.type = EV_REVOKE};
     keyring_replace(b->keys, newer, note_gone, revoked);
-    qsort(revoked->owners, revoked->count, sizeof *revoked->owners, order_u64);
+    qsort(revoked->owners, revoked->count, sizeof *revoked->owners, compare_u64);
     event.revoke.owners = revoked->owners;
     event.revoke.count = revoked->count;
     loop_step(b, &event);

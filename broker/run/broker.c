@@ -36,7 +36,7 @@ void broker_check_store(struct broker *b)
     }
 }
 
-void broker_stop(struct broker *b, int status)
+void broker_begin_shutdown(struct broker *b, int status)
 {
     b->stopping = true;
     b->stop_status = status;
@@ -55,6 +55,6 @@ void broker_read_signals(struct broker *b)
         }
         if (!b->stopping)
             log_write(LEVEL_INFO, "stopping", LOG_FIELDS(log_number("signal", info.ssi_signo)));
-        broker_stop(b, EXIT_STOPPED);
+        broker_begin_shutdown(b, EXIT_STOPPED);
     }
 }

@@ -98,7 +98,7 @@ struct broker {
 /* Sets `now_ms` and `wall_ms`. */
 void broker_read_clocks(struct broker *b);
 /* Reads nothing new, finishes what was read, and then ends with this exit status. */
-void broker_stop(struct broker *b, int status);
+void broker_begin_shutdown(struct broker *b, int status);
 /* SIGHUP asks for a reload in the next turn; other signals stop the broker. */
 void broker_read_signals(struct broker *b);
 /* If the store has failed, logs why, and ends the broker after this turn. */

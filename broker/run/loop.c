@@ -142,7 +142,7 @@ static void read_store(struct broker *b)
 
 void loop_watch(struct broker *b)
 {
-    uint32_t topics = feed_watched(b->feed) | sql_views_topics(b->sql_views);
+    uint32_t topics = feed_watched(b->feed) | sql_views_watched_topics(b->sql_views);
     struct event event = {.type = EV_WATCH, .watch = {.topics = topics}};
     loop_step(b, &event);
 }
@@ -214,9 +214,9 @@ static void read_intake(struct broker *b)
 
 static void update_sql_views(struct broker *b)
 {
-    uint32_t before = sql_views_topics(b->sql_views);
-    bool asks = sql_views_turn(b);
-    if (sql_views_topics(b->sql_views) != before)
+    uint32_t before = sql_views_watched_topics(b->sql_views);
+    bool asks = sql_views_poll_query_due(b);
+    if (sql_views_watched_topics(b->sql_views) != before)
         loop_watch(b);
     if (asks) {
         struct event event = sql_views_next_query(b->sql_views);
@@ -322,9 +322,9 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     probe_record_heartbeat(b->config->data, outage_reason(b) ? PROBE_WAITING : PROBE_SERVING,
                            b->now_ms);
     standby_watch_check(b);
-    health_report_check_inbox(b);
+    warn_if_inbox_late(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)
-        broker_stop(b, EXIT_HANDOVER);
+        broker_begin_shutdown(b, EXIT_HANDOVER);
 }
 
 int loop_run(struct broker *b)

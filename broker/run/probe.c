@@ -58,7 +58,7 @@ static int read_heartbeat(const char *data, struct flock *ret)
     return error;
 }
 
-int probe_run(const char *data)
+int probe_check_liveness(const char *data)
 {
     struct flock heartbeat;
     int error = read_heartbeat(data, &heartbeat);

@@ -11,6 +11,6 @@ enum probe_state { PROBE_STARTING = 1, PROBE_STANDBY, PROBE_SERVING, PROBE_WAITI
  * one thread at a time. `now_ms` is from clock_ms(). */
 void probe_record_heartbeat(const char *data, enum probe_state state, uint64_t now_ms);
 /* Prints the state of the broker that uses `data`, and returns the exit status. */
-int probe_run(const char *data);
+int probe_check_liveness(const char *data);
 
 #endif

@@ -107,7 +107,7 @@ static void look_at_memory(struct broker *b)
         return;
     log_write(LEVEL_ERROR, "the memory limit is reached; stopping to be restarted",
               LOG_FIELDS(log_number("bytes", used), log_number("limit", b->max_memory)));
-    broker_stop(b, EXIT_STORE);
+    broker_begin_shutdown(b, EXIT_STORE);
 }
 
 /* A deleted file can still be written and read, so nothing fails until the broker stops. */

@@ -186,11 +186,11 @@ static int await_store(struct parts *p, const struct config *c)
     (void)pthread_mutex_init(&p->broker.serving.lock, NULL);
     p->broker.serving.until_ms = SERVING_ALWAYS;
     p->broker.fence = fence_new();
-    if (!p->broker.fence || (c->store && standby_begin(&standby, &p->broker)))
+    if (!p->broker.fence || (c->store && standby_start_signal_thread(&standby, &p->broker)))
         return fail(EXIT_STORE, "cannot start", "out of memory");
     int status = open_store(p, c);
     if (c->store)
-        standby_end(&standby);
+        standby_stop_signal_thread(&standby);
     return status;
 }
 

@@ -125,7 +125,7 @@ static int read_doubt(struct booting *x, const struct cursor *c)
     bool advanced;
     *to = r;
     to->args = to->checkpoint = SLICE_EMPTY;
-    error = checkpoint_is_of(x->s, r.head.id, r.head.run, &advanced);
+    error = checkpoint_is_from_run(x->s, r.head.id, r.head.run, &advanced);
     if (error)
         return error;
     if (advanced)

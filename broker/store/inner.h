@@ -259,7 +259,7 @@ struct slice log_tail(struct slice log, size_t max);
 int checkpoint_read(struct store *s, uint64_t id, struct page *page,
                     struct slice *ret) MUSTER_MUSTCHECK;
 /* Whether this run has written the checkpoint. */
-int checkpoint_is_of(struct store *s, uint64_t id, uint32_t run, bool *ret) MUSTER_MUSTCHECK;
+int checkpoint_is_from_run(struct store *s, uint64_t id, uint32_t run, bool *ret) MUSTER_MUSTCHECK;
 int checkpoint_bytes(struct store *s, uint64_t id, uint64_t *ret) MUSTER_MUSTCHECK;
 int checkpoint_drop(struct store *s, uint64_t id) MUSTER_MUSTCHECK;
 
@@ -355,7 +355,7 @@ int deadlines_add_submit(struct store *s, const struct op *op) MUSTER_MUSTCHECK;
 int deadlines_add(struct store *s, const struct job_head *head,
                   const struct job_spec *spec) MUSTER_MUSTCHECK;
 /* Frees what is known of them, so that OP_OVERDUE reads all jobs again. */
-void deadlines_forget(struct store *s);
+void deadlines_reset(struct store *s);
 
 /* ---- operations: return 0 or a fatal error; a refused submit sets op->result ---- */
 

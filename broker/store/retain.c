@@ -45,7 +45,7 @@ static int trim_job(struct store *s, uint64_t at_ms, uint64_t id)
     struct job_head head = r.head;
     error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &lane);
     if (!error && job_is_gated(&r.spec))
-        error = gate_end(s, lane, &r, NULL);
+        error = gate_on_job_end(s, lane, &r, NULL);
     if (!error)
         error = place_leave(s, lane, &head);
     if (!error)

@@ -72,7 +72,7 @@ static void add_batch_changes(struct need *n, uint64_t count)
 /* A waiter is in the line of each of its batches, and its own batch notes their names. */
 static void add_batches(struct need *n, uint64_t rows, const struct job_spec *spec)
 {
-    uint64_t batches = job_count_batches(spec);
+    uint64_t batches = job_count_own_and_awaited(spec);
     add_batch_changes(n, batches);
     n->bytes += spec->after.len ? rows * batches * KEY_BYTES + 2 * AFTER_MAX_BYTES : 0;
 }
@@ -81,7 +81,7 @@ static void add_batches(struct need *n, uint64_t rows, const struct job_spec *sp
 static void add_submit(struct need *n, const struct op *op, struct store *s)
 {
     uint64_t rows = op->submit.count;
-    uint64_t spec = op->submit.spec ? job_spec_bytes(op->submit.spec) : 0;
+    uint64_t spec = op->submit.spec ? job_spec_slices_length(op->submit.spec) : 0;
     const struct lane *lane = lane_row_find(s, op->submit.lane);
     uint64_t queue = lane ? lane->queue_name.len : 0;
     n->bytes += 2 * op->submit.args.len + rows * (ROW_BYTES + 2 * spec);

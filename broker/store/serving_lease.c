@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-uint32_t standbys_ready(const struct standbys *all)
+uint32_t standbys_count_ready(const struct standbys *all)
 {
     uint32_t ready = 0;
     for (uint32_t i = 0; i < all->count; i++)
@@ -25,7 +25,7 @@ void serving_set_problem(struct serving *s, enum serving_part part, const char *
     (void)pthread_mutex_unlock(&s->lock);
 }
 
-uint64_t serving_oldest_problem(struct serving *s, char ret_why[SERVING_WHY_BYTES])
+uint64_t serving_oldest_problem_age(struct serving *s, char ret_why[SERVING_WHY_BYTES])
 {
     uint64_t oldest_ms = 0;
     (void)pthread_mutex_lock(&s->lock);

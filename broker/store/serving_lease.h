@@ -36,7 +36,7 @@ static inline bool standby_is_ready(const struct standby_host *standby)
 }
 
 /* Returns how many standbys are ready to take over. */
-uint32_t standbys_ready(const struct standbys *all);
+uint32_t standbys_count_ready(const struct standbys *all);
 
 /* Written by the store's threads, read by the loop. */
 struct serving {
@@ -77,9 +77,9 @@ static inline bool serving_is_past_shutdown(const struct serving *s)
 void serving_set_problem(struct serving *s, enum serving_part part, const char *why);
 /* Returns the age of the oldest current problem in ms, and copies its description. Returns 0 if
  * there is none. */
-uint64_t serving_oldest_problem(struct serving *s, char ret_why[SERVING_WHY_BYTES]);
+uint64_t serving_oldest_problem_age(struct serving *s, char ret_why[SERVING_WHY_BYTES]);
 
-static inline struct standbys serving_standbys(struct serving *s)
+static inline struct standbys serving_copy_standbys(struct serving *s)
 {
     (void)pthread_mutex_lock(&s->lock);
     struct standbys standbys = s->standbys;

@@ -42,14 +42,14 @@ static int tx_abort(struct store *s)
 {
     engine_abort(s->engine);
     clients_forget(s);
-    flow_forget(s);
+    flow_discard_edits(s);
     history_aborted(s);
     int error = engine_begin(s->engine);
     if (error)
         return store_failed(s, error);
     error = state_load(s);
-    deadlines_forget(s);
-    mixed_forget(s);
+    deadlines_reset(s);
+    mixed_reset(s);
     engine_abort(s->engine);
     return error;
 }
@@ -73,7 +73,7 @@ static int tx_commit(struct store *s, struct batch *last)
     if (!error && last)
         error = flow_index_report(s, last);
     if (!error && last)
-        error = miscount_report(s, last);
+        error = miscount_copy_to_batch(s, last);
     if (!error)
         error = clients_flush(s);
     if (!error)
@@ -93,7 +93,7 @@ static int tx_commit(struct store *s, struct batch *last)
     s->id_high = s->id_high_new;
     s->schedule_high = s->schedule_high_new;
     clients_forget(s);
-    flow_forget(s);
+    flow_discard_edits(s);
     history_committed(s);
     return 0;
 }
@@ -264,7 +264,7 @@ int store_log_flush(struct store *s, char *why, size_t why_size)
 void store_log_end(struct store *s)
 {
     if (s->logs && s->engine)
-        s->engine = wal_end(s->engine);
+        s->engine = wal_unwrap_engine(s->engine);
     s->logs = false;
 }
 
@@ -286,8 +286,8 @@ static int load(struct store *s, void *arg)
     if (!error)
         error = history_load(s);
     if (!error) {
-        deadlines_forget(s);
-        mixed_forget(s);
+        deadlines_reset(s);
+        mixed_reset(s);
         s->id_high_new = s->id_high;
         s->schedule_high_new = s->schedule_high;
         retain_time(s, s->options.now_ms);
@@ -361,10 +361,10 @@ struct engine *store_detach(struct store **store)
     struct engine *engine = s->engine;
     *store = NULL;
     clients_forget(s);
-    flow_forget(s);
+    flow_discard_edits(s);
     state_clear(s);
-    deadlines_forget(s);
-    mixed_forget(s);
+    deadlines_reset(s);
+    mixed_reset(s);
     history_fini(&s->history);
     idmap_fini(&s->lanes);
     strmap_fini(&s->queues);

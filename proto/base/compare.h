@@ -10,7 +10,7 @@ static inline uint64_t min_u64(uint64_t a, uint64_t b)
 }
 
 /* For qsort() and bsearch(). */
-static inline int order_u64(const void *a, const void *b)
+static inline int compare_u64(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
     return (x > y) - (x < y);

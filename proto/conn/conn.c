@@ -117,7 +117,7 @@ static int open_socket(struct conn *c, const char *address)
 }
 
 /* Tries the next address, starting from c->at. Returns CONN_DOWN if none is left. */
-static enum conn_event try_address(struct conn *c, uint64_t now)
+static enum conn_event connect_to_next_address(struct conn *c, uint64_t now)
 {
     for (; c->at < c->addresses.count; c->at++) {
         if (!open_socket(c, c->addresses.text[c->at])) {
@@ -134,7 +134,7 @@ static enum conn_event try_address(struct conn *c, uint64_t now)
 /* Starts a round over all addresses. The address that worked last is moved to the front. If our
  * user closed that connection while it worked, the broker there was of no use, so the address is
  * moved to the end instead. */
-static enum conn_event start_tries(struct conn *c, uint64_t now)
+static enum conn_event start_connect_round(struct conn *c, uint64_t now)
 {
     struct addresses *a = &c->addresses;
     size_t at = 0, end = a->count - 1;
@@ -148,7 +148,7 @@ static enum conn_event start_tries(struct conn *c, uint64_t now)
         memcpy(a->text[c->closed_while_up ? end : 0], c->last, sizeof c->last);
     }
     c->at = c->keys_tried = 0;
-    return try_address(c, now);
+    return connect_to_next_address(c, now);
 }
 
 /* Tries the same address with the broker's next possible key, or the next address. */
@@ -163,7 +163,7 @@ static enum conn_event try_next_key_or_address(struct conn *c, bool other_key, u
         c->keys_tried = 0;
         c->at++;
     }
-    return try_address(c, now);
+    return connect_to_next_address(c, now);
 }
 
 /* ---- names ---- */
@@ -174,7 +174,7 @@ static bool collect_dns_answer(struct conn *c, int *ret_error)
 {
     struct addresses found;
     *ret_error = EAI_AGAIN;
-    if (!c->lookup || !dns_lookup_answer(c->lookup, &found, ret_error))
+    if (!c->lookup || !dns_lookup_poll_answer(c->lookup, &found, ret_error))
         return false;
     dns_lookup_end(&c->lookup);
     if (*ret_error)
@@ -195,7 +195,7 @@ static enum conn_event poll_dns_lookup(struct conn *c, uint64_t now)
     c->due_ms = UINT64_MAX;
     if (!resolved && error != EAI_AGAIN)
         c->addresses.count = 0;
-    return c->addresses.count ? start_tries(c, now) : on_dns_failed(c, error);
+    return c->addresses.count ? start_connect_round(c, now) : on_dns_failed(c, error);
 }
 
 static enum conn_event on_dns_thread_failed(struct conn *c)
@@ -204,7 +204,7 @@ static enum conn_event on_dns_thread_failed(struct conn *c)
     return CONN_DOWN;
 }
 
-static enum conn_event find_addresses(struct conn *c, uint64_t now)
+static enum conn_event resolve_and_connect(struct conn *c, uint64_t now)
 {
     struct hosts hosts;
     struct addresses found;
@@ -214,18 +214,18 @@ static enum conn_event find_addresses(struct conn *c, uint64_t now)
     if (!hosts_split(c->endpoint, &hosts)) { /* an ipc:// endpoint needs no lookup */
         c->addresses.count = 1;
         (void)snprintf(c->addresses.text[0], ADDRESS_BYTES, "%s", c->endpoint);
-        return start_tries(c, now);
+        return start_connect_round(c, now);
     }
     if (addresses_parse_all_numeric(&hosts, &found)) {
         c->addresses = found;
-        return start_tries(c, now);
+        return start_connect_round(c, now);
     }
     if (collect_dns_answer(c, &error)) /* the lookup of the previous try has answered meanwhile */
-        return start_tries(c, now);
+        return start_connect_round(c, now);
     if (c->lookup)
-        dns_lookup_again(c->lookup);
+        dns_lookup_retry(c->lookup);
     else if (dns_lookup_begin(&c->lookup, &hosts))
-        return c->addresses.count ? start_tries(c, now) : on_dns_thread_failed(c);
+        return c->addresses.count ? start_connect_round(c, now) : on_dns_thread_failed(c);
     c->resolving = true;
     c->due_ms = now + (c->addresses.count ? LOOKUP_KNOWN_MS : LOOKUP_MS);
     return CONN_NOTHING;
@@ -288,7 +288,7 @@ static enum conn_event on_try_timeout(struct conn *c, uint64_t now)
 enum conn_event conn_step(struct conn *c, uint64_t now)
 {
     if (c->opening)
-        return find_addresses(c, now);
+        return resolve_and_connect(c, now);
     if (c->resolving)
         return poll_dns_lookup(c, now);
     if (!c->socket)

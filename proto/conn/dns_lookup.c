@@ -103,7 +103,7 @@ struct dns_lookup {
 };
 
 /* Unlocks the lookup, and frees it if its owner has ended it and no thread is left. */
-static void unlock_and_release(struct dns_lookup *l)
+static void unlock_and_free_if_unused(struct dns_lookup *l)
 {
     bool last = !l->wanted && l->threads == 0;
     (void)pthread_mutex_unlock(&l->lock);
@@ -128,7 +128,7 @@ static void *lookup_thread(void *arg)
         l->found = found;
         (void)thread_wake(l->fd);
     }
-    unlock_and_release(l);
+    unlock_and_free_if_unused(l);
     return NULL;
 }
 
@@ -172,7 +172,7 @@ int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of)
     return MUSTER_ENOMEM;
 }
 
-void dns_lookup_again(struct dns_lookup *l)
+void dns_lookup_retry(struct dns_lookup *l)
 {
     (void)pthread_mutex_lock(&l->lock);
     if (!l->answered && l->threads < THREADS_MAX && !start_thread(l))
@@ -185,7 +185,7 @@ int dns_lookup_fd(const struct dns_lookup *l)
     return l->fd;
 }
 
-bool dns_lookup_answer(struct dns_lookup *l, struct addresses *ret, int *ret_error)
+bool dns_lookup_poll_answer(struct dns_lookup *l, struct addresses *ret, int *ret_error)
 {
     (void)pthread_mutex_lock(&l->lock);
     bool answered = l->answered;
@@ -205,5 +205,5 @@ void dns_lookup_end(struct dns_lookup **lookup)
     *lookup = NULL;
     (void)pthread_mutex_lock(&l->lock);
     l->wanted = false;
-    unlock_and_release(l);
+    unlock_and_free_if_unused(l);
 }

@@ -37,11 +37,11 @@ int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of) MUSTER_MUS
 /* Starts another thread for the same lookup. A name server that is back answers new queries at
  * once, but old ones only when the resolver repeats them. Does nothing if enough threads are
  * running. */
-void dns_lookup_again(struct dns_lookup *l);
+void dns_lookup_retry(struct dns_lookup *l);
 /* Returns a descriptor that is readable when there is an answer. */
 int dns_lookup_fd(const struct dns_lookup *l);
 /* Returns false if there is no answer yet. *ret_error is the same as from addresses_resolve(). */
-bool dns_lookup_answer(struct dns_lookup *l, struct addresses *ret, int *ret_error);
+bool dns_lookup_poll_answer(struct dns_lookup *l, struct addresses *ret, int *ret_error);
 /* Gives up the lookup, if any, and sets *lookup to NULL. It never waits; running threads end by
  * themselves. */
 void dns_lookup_end(struct dns_lookup **lookup);

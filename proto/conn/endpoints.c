@@ -8,7 +8,7 @@
 #include "proto/base/text/words.h"
 #include "proto/conn/endpoint_parse.h"
 
-static int set_invalid(char *why, size_t why_size, const char *what)
+static int fail_with_reason(char *why, size_t why_size, const char *what)
 {
     (void)snprintf(why, why_size, "%s", what);
     return MUSTER_EINVAL;
@@ -47,7 +47,7 @@ static void trim_hosts(char *endpoint)
 static int add_endpoint(struct endpoints *e, struct slice text, char *why, size_t why_size)
 {
     if (e->count == ENDPOINTS_MAX)
-        return set_invalid(why, why_size, "more than 256 brokers");
+        return fail_with_reason(why, why_size, "more than 256 brokers");
     char **grown = realloc(e->list, (e->count + 1) * sizeof *grown);
     if (!grown)
         return MUSTER_ENOMEM;
@@ -81,7 +81,7 @@ int endpoints_add_or_default(struct endpoints *e, const char *const *given, size
         return endpoints_add(e, value && *value ? value : otherwise, why, why_size);
     for (size_t i = 0; i < count; i++) {
         if (!given || !given[i])
-            return set_invalid(why, why_size, "a broker is missing: NULL");
+            return fail_with_reason(why, why_size, "a broker is missing: NULL");
         int error = endpoints_add(e, given[i], why, why_size);
         if (error)
             return error;

@@ -378,7 +378,7 @@ int json_to_msgpack_wide(const char *text, size_t len, struct buf *out, char *wh
     if (error != MUSTER_EINVAL)
         return error;
     buf_init(&widened, 2 * len + 2);
-    error = json_widen_big_ints(slice_of(text, len), &widened);
+    error = json_big_ints_to_floats(slice_of(text, len), &widened);
     if (!error)
         error = json_to_msgpack((const char *)widened.data, widened.len, out, why, why_size);
     buf_fini(&widened);

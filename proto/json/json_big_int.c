@@ -17,7 +17,7 @@ static struct slice strip_mark(struct slice text)
 }
 
 /* Prints a single value as msgpack_to_json() does, so that the same rules apply. */
-static void print_packed(struct buf *packed, struct buf *out)
+static void print_and_free_msgpack(struct buf *packed, struct buf *out)
 {
     int error = packed->error ? packed->error : msgpack_to_json(buf_slice(packed), out);
     out->error = out->error ? out->error : error;
@@ -29,16 +29,16 @@ static void print_quoted(struct slice text, struct buf *out)
     struct buf packed;
     buf_init(&packed, out->max);
     wire_str(&packed, text);
-    print_packed(&packed, out);
+    print_and_free_msgpack(&packed, out);
 }
 
 /* A mark followed by digits is an integer; two marks are a string that begins with one. */
-static void print_string(const json_t *value, struct buf *out)
+static void print_string_or_big_int(const json_t *value, struct buf *out)
 {
     struct slice text = slice_of(json_string_value(value), json_string_length(value));
-    bool marked = json_has_mark(text);
+    bool marked = json_has_big_int_mark(text);
     text = marked ? strip_mark(text) : text;
-    if (marked && !json_has_mark(text))
+    if (marked && !json_has_big_int_mark(text))
         (void)buf_append(out, text.data, text.len);
     else
         print_quoted(text, out);
@@ -56,7 +56,7 @@ static void print_scalar(const json_t *value, struct buf *out)
         wire_bool(&packed, json_is_true(value));
     else
         wire_nil(&packed);
-    print_packed(&packed, out);
+    print_and_free_msgpack(&packed, out);
 }
 
 static void print_value(const json_t *value, struct buf *out);
@@ -95,7 +95,7 @@ static void print_value(const json_t *value, struct buf *out)
     else if (json_is_array(value))
         print_array(value, out);
     else if (json_is_string(value))
-        print_string(value, out);
+        print_string_or_big_int(value, out);
     else
         print_scalar(value, out);
 }

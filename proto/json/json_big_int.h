@@ -7,7 +7,7 @@
 
 #define JSON_MARK "\xef\xb7\x90" /* U+FDD0, which Unicode reserves for internal use */
 
-static inline bool json_has_mark(struct slice text)
+static inline bool json_has_big_int_mark(struct slice text)
 {
     size_t len = sizeof JSON_MARK - 1;
     return text.len >= len && memcmp(text.data, JSON_MARK, len) == 0;

@@ -90,7 +90,7 @@ static uint32_t parse_escape(struct parser *p)
 }
 
 /* Skips to the next quote or backslash, and returns the text before it. */
-static bool skip_literal_text(struct parser *p, struct slice *ret)
+static bool read_unescaped_text(struct parser *p, struct slice *ret)
 {
     const uint8_t *start = p->left.data;
     for (;;) {
@@ -108,7 +108,7 @@ static bool skip_literal_text(struct parser *p, struct slice *ret)
 static bool parse_string(struct parser *p, struct slice *ret)
 {
     p->unescaped.len = 0;
-    while (skip_literal_text(p, ret)) {
+    while (read_unescaped_text(p, ret)) {
         bool ended = skip_byte(p, '"');
         if (ended && p->unescaped.len == 0)
             return true;
@@ -217,7 +217,7 @@ static void move_header_into_place(struct buf *out, size_t at, size_t end)
 }
 
 /* Converts what follows an opening bracket or brace. */
-static bool convert_entries(struct parser *p, bool object, int depth)
+static bool convert_array_or_object(struct parser *p, bool object, int depth)
 {
     size_t head_at = p->out->len, first_key = p->key_count;
     uint32_t count = 0;
@@ -249,9 +249,9 @@ static bool convert_value(struct parser *p, int depth)
             return false;
         wire_str(p->out, text);
     } else if (skip_byte(p, '{')) {
-        return convert_entries(p, true, depth);
+        return convert_array_or_object(p, true, depth);
     } else if (skip_byte(p, '[')) {
-        return convert_entries(p, false, depth);
+        return convert_array_or_object(p, false, depth);
     } else if (skip_word(p, "true")) {
         wire_bool(p->out, true);
     } else if (skip_word(p, "false")) {

@@ -39,7 +39,7 @@ static int compare_pointers(const void *a, const void *b)
 }
 
 /* Frees what the parser still holds: the pointers that are in the log an odd number of times. */
-static void free_held(struct buf *log)
+static void free_leaked_allocations(struct buf *log)
 {
     void **pointers = (void **)(void *)log->data;
     size_t count = log->len / sizeof *pointers;
@@ -77,7 +77,7 @@ int json_load(struct slice text, size_t flags, json_t **ret, json_error_t *probl
     int error = parse_with_setjmp(text, flags, ret, problem);
     parser = NULL;
     if (error == MUSTER_ENOMEM)
-        free_held(&p.log);
+        free_leaked_allocations(&p.log);
     buf_fini(&p.log);
     return error;
 }

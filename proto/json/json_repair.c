@@ -128,7 +128,7 @@ static size_t word_length(struct slice s)
     return len;
 }
 
-static void repair_word(struct repairer *r)
+static void copy_or_quote_word(struct repairer *r)
 {
     size_t len = word_length(r->left);
     bool quoted = is_out_of_range(slice_of(r->left.data, len), r->out);
@@ -142,7 +142,7 @@ static void repair_word(struct repairer *r)
 /* ---- arrays and objects ---- */
 
 /* Returns the length of the array or object at the beginning of the text. */
-static size_t nested_length(struct slice s)
+static size_t container_length(struct slice s)
 {
     size_t at = 0, depth = 0;
 
@@ -161,7 +161,7 @@ static size_t nested_length(struct slice s)
 
 static void quote_nested_value(struct repairer *r)
 {
-    const uint8_t *end = r->left.data + nested_length(r->left);
+    const uint8_t *end = r->left.data + container_length(r->left);
 
     (void)buf_append(r->out, "\"", 1);
     while (r->left.data < end) {
@@ -185,7 +185,7 @@ int json_repair(struct slice text, struct buf *out)
         } else if (c == '"') {
             repair_string(&r);
         } else if (is_word_character(c)) {
-            repair_word(&r);
+            copy_or_quote_word(&r);
         } else {
             if (opens)
                 r.depth++;
@@ -197,7 +197,7 @@ int json_repair(struct slice text, struct buf *out)
     return out->error;
 }
 
-int json_widen_big_ints(struct slice text, struct buf *out)
+int json_big_ints_to_floats(struct slice text, struct buf *out)
 {
     struct repairer r = {text, out, 0};
 

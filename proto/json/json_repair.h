@@ -13,7 +13,7 @@ int json_repair(struct slice text, struct buf *out) MUSTER_MUSTCHECK;
 
 /* Copies the text, in which integers beyond 64 bits become floats. Returns 0 or the buffer's error.
  */
-int json_widen_big_ints(struct slice text, struct buf *out) MUSTER_MUSTCHECK;
+int json_big_ints_to_floats(struct slice text, struct buf *out) MUSTER_MUSTCHECK;
 
 /* Returns the position after the string that begins at `at`; past the end of the text if the string
  * does not end. */

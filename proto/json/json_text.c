@@ -228,7 +228,7 @@ static int put_map(struct wire_reader *r, uint32_t pairs, const struct writer *w
 static void put_text(const struct writer *w, struct slice text)
 {
     put(w->out, "\"");
-    if (w->marked && json_has_mark(text))
+    if (w->marked && json_has_big_int_mark(text))
         put(w->out, JSON_MARK);
     put_inside(w->out, text);
     put(w->out, "\"");

@@ -25,7 +25,7 @@ uint32_t job_batch_names_count(struct slice names)
     return count;
 }
 
-bool job_batch_names_have(struct slice names, struct slice name)
+bool job_batch_names_contain(struct slice names, struct slice name)
 {
     while (names.len)
         if (slice_eq(job_batch_names_shift(&names), name))
@@ -84,7 +84,7 @@ int job_batch_names_check(struct slice names, char why[JOB_BATCH_WHY_SIZE])
         struct slice name = job_batch_names_shift(&names);
         if (job_batch_name_check(name, why))
             return MUSTER_EINVAL;
-        if (job_batch_names_have(names, name))
+        if (job_batch_names_contain(names, name))
             return format_error(why, MUSTER_EINVAL, "%.*s is there twice", SHOWN(name));
     }
     return 0;

@@ -16,7 +16,7 @@
 /* Removes the first name from a comma-separated list, and returns it. */
 struct slice job_batch_names_shift(struct slice *names);
 uint32_t job_batch_names_count(struct slice names);
-bool job_batch_names_have(struct slice names, struct slice name);
+bool job_batch_names_contain(struct slice names, struct slice name);
 
 /* These check a value of the option `batch`, and one of `after`. They return 0, or MUSTER_EINVAL
  * with the reason. */

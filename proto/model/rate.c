@@ -10,7 +10,7 @@
 
 #define SHOWN_MAX 40 /* how many bytes of the text a message quotes */
 
-static int set_invalid(const char *text, const char *what, char *why)
+static int fail_with_reason(const char *text, const char *what, char *why)
 {
     (void)snprintf(why, RATE_WHY_SIZE, "\"%.*s\" %s", SHOWN_MAX, text, what);
     return MUSTER_EINVAL;
@@ -33,20 +33,20 @@ int rate_read(const char *text, uint64_t *ret_count, uint64_t *ret_period_ms,
     if (digits && digits < 10 && !text[digits] && count) {
         (void)snprintf(what, sizeof what, "has no period; write %.9s/s, %.9s/1m or %.9s/1h", text,
                        text, text);
-        return set_invalid(text, what, why);
+        return fail_with_reason(text, what, why);
     }
     if (!digits || text[digits] != '/' || parse_period(text + digits + 1, &period_ms))
-        return set_invalid(text, "is not a rate such as 5/s, 600/1m or 1/10s", why);
+        return fail_with_reason(text, "is not a rate such as 5/s, 600/1m or 1/10s", why);
     if (!count)
-        return set_invalid(text, "allows no starts; to start nothing, set the concurrency to 0",
-                           why);
+        return fail_with_reason(
+            text, "allows no starts; to start nothing, set the concurrency to 0", why);
     if (!period_ms)
-        return set_invalid(text, "has a period of 0; write a rate such as 5/s or 600/1m", why);
+        return fail_with_reason(text, "has a period of 0; write a rate such as 5/s or 600/1m", why);
     if (count > RATE_COUNT_MAX || period_ms > RATE_PERIOD_MAX_MS) {
         duration_format(RATE_PERIOD_MAX_MS, longest);
         (void)snprintf(what, sizeof what, "is out of range: at most %d starts, in at most %s",
                        RATE_COUNT_MAX, longest);
-        return set_invalid(text, what, why);
+        return fail_with_reason(text, what, why);
     }
     *ret_count = count;
     *ret_period_ms = period_ms;

@@ -119,7 +119,7 @@ static enum flags_result run_common_flag(const struct parser *p, const struct fl
 
 /* ---- mistakes; no message repeats a value, which may be secret ---- */
 
-static enum flags_result refuse_unknown(const struct parser *p, struct slice name)
+static enum flags_result refuse_unknown_option(const struct parser *p, struct slice name)
 {
     struct nearest n;
     nearest_init(&n, name);
@@ -142,7 +142,7 @@ static enum flags_result refuse_long_option(const struct parser *p, const char *
         if (strncmp(flag_at(p, i)->name, word + 2, (size_t)len) == 0)
             matches[count++] = flag_at(p, i)->name;
     if (count == 0)
-        return refuse_unknown(p, slice_of(word + 2, (size_t)len));
+        return refuse_unknown_option(p, slice_of(word + 2, (size_t)len));
     if (count == 1)
         (void)snprintf(p->why, p->why_size, "--%s takes no value", matches[0]);
     else
@@ -159,7 +159,7 @@ static enum flags_result refuse_short_option(const struct parser *p, const char 
     return FLAGS_WRONG;
 }
 
-static enum flags_result refuse_no_value(const struct parser *p, const struct flag *f)
+static enum flags_result refuse_missing_value(const struct parser *p, const struct flag *f)
 {
     (void)snprintf(p->why, p->why_size, "--%s needs a value: %s --%s %s", f->name, p->line->program,
                    f->name, f->value);
@@ -232,7 +232,7 @@ static enum flags_result parse_flag(const struct parser *p, int argc, char **arg
         return run_common_flag(p, f);
     bool separate = optarg && optarg == argv[*at + 1];
     if (code == ':' || (separate && p->line->refuses_flag_as_value && !strncmp(optarg, "--", 2)))
-        return refuse_no_value(p, f);
+        return refuse_missing_value(p, f);
     if (separate)
         (*at)++;
     return p->line->set_flag(p->user, index, optarg ? optarg : "true", p->why, p->why_size)

@@ -31,7 +31,7 @@ void program_refuse(const struct program *p, const char *why)
 
 /* Fills in a flag for each setting, and --config if the program has a file. Returns their
  * number. */
-static size_t fill_flags(const struct setting_table *t, struct flag *flags)
+static size_t build_flags_from_settings(const struct setting_table *t, struct flag *flags)
 {
     assert(t->count <= SETTINGS_MAX);
     for (size_t i = 0; i < t->count; i++) {
@@ -80,7 +80,7 @@ static void read_flags(struct option_reader *r, int argc, char **argv)
         .arguments = p->words,
         .about = p->about,
         .flags = flags,
-        .count = fill_flags(p->settings, flags),
+        .count = build_flags_from_settings(p->settings, flags),
         .set_flag = set_flag,
         .add_argument = add_argument,
     };
@@ -91,7 +91,7 @@ static void read_flags(struct option_reader *r, int argc, char **argv)
         program_refuse(p, why);
 }
 
-static void read_variables(struct option_reader *r)
+static void read_environment(struct option_reader *r)
 {
     const struct setting_table *t = r->program->settings;
     for (size_t i = 0; i < t->count; i++) {
@@ -121,7 +121,7 @@ const char *program_options_read(const struct program *p, int argc, char **argv,
     struct option_reader r = {.program = p, .config = config, .checked = checked};
     char why[700] = "";
     read_flags(&r, argc, argv);
-    read_variables(&r);
+    read_environment(&r);
     if (r.file && settings_read_file(p->settings, r.file, store_file_value, &r, why, sizeof why))
         program_refuse(p, why);
     return r.file;

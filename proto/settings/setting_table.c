@@ -82,7 +82,7 @@ const char *setting_kind_name(enum setting_kind kind)
     return kinds[kind].name;
 }
 
-static bool is_text(const struct setting *row)
+static bool is_text_setting(const struct setting *row)
 {
     return row->kind <= SETTING_NAME;
 }
@@ -158,7 +158,7 @@ int setting_set(void *config, const struct setting *row, const char *value, char
                 size_t why_size)
 {
     void *field = (char *)config + row->offset;
-    if (is_text(row))
+    if (is_text_setting(row))
         return set_text(field, row, value, why, why_size);
     if (kinds[row->kind].names)
         return set_choice(field, row, value, why, why_size);
@@ -181,7 +181,7 @@ void settings_fini(const struct setting_table *t, void *config)
 {
     for (const struct setting *row = t->rows; row < t->rows + t->count; row++) {
         char **field = (char **)(void *)((char *)config + row->offset);
-        if (!is_text(row))
+        if (!is_text_setting(row))
             continue;
         free(*field);
         *field = NULL;

@@ -153,7 +153,7 @@ int job_options_check_given(struct job_options_given given, bool flags,
             return explain_broken_rule(&unordered, flags, why);
         has |= group | JOB_OPTION_BIT(JOB_OPTION_ordered);
     }
-    if (given.batch.len && job_batch_names_have(given.after, given.batch))
+    if (given.batch.len && job_batch_names_contain(given.after, given.batch))
         return explain_broken_rule(&circle, flags, why);
     for (const struct rule *r = rules; r < rules + sizeof rules / sizeof rules[0]; r++)
         if (has & JOB_OPTION_BIT(r->first) && r->needs == !(has & JOB_OPTION_BIT(r->second)))

@@ -14,16 +14,16 @@ enum { TEXTS = 1 + JOB_SPEC_SLICES };
 
 /* Fills `ret` with pointers to all slices of `d`. Each copy of the defaults has to copy their data,
  * too. */
-static void list_slices(struct defaults *d, struct slice *ret[TEXTS])
+static void collect_slice_pointers(struct defaults *d, struct slice *ret[TEXTS])
 {
     ret[0] = &d->name;
-    job_spec_slices(&d->asked.spec, ret + 1);
+    job_spec_slice_pointers(&d->asked.spec, ret + 1);
 }
 
 static void free_defaults(struct defaults *d)
 {
     struct slice *texts[TEXTS];
-    list_slices(d, texts);
+    collect_slice_pointers(d, texts);
     for (size_t i = 0; i < TEXTS; i++)
         slice_free_copy(*texts[i]);
     free(d);
@@ -68,8 +68,8 @@ static const struct defaults *find_defaults(const struct strmap *map, struct sli
     return map->count ? strmap_get(map, name) : NULL;
 }
 
-void defaults_fill(const struct core *core, struct slice queue, struct slice kind,
-                   struct job_request *asked)
+void defaults_apply_to_request(const struct core *core, struct slice queue, struct slice kind,
+                               struct job_request *asked)
 {
     uint32_t said = asked->said, defaulted = 0;
     const struct defaults *d = find_defaults(&core->defaults.of_kinds, kind);
@@ -96,7 +96,7 @@ static struct defaults *clone_defaults(const struct defaults *from)
     if (!d)
         return NULL;
     *d = *from;
-    list_slices(d, texts);
+    collect_slice_pointers(d, texts);
     for (size_t i = 0; i < TEXTS; i++) {
         *texts[i] = slice_copy(*texts[i]);
         all = all && texts[i]->data;
@@ -108,7 +108,7 @@ static struct defaults *clone_defaults(const struct defaults *from)
 }
 
 /* Replaces the defaults with the same name. If `from` has no options, they are only removed. */
-static void replace_in_memory(struct core *core, const struct defaults *from)
+static void replace_defaults_in_memory(struct core *core, const struct defaults *from)
 {
     struct strmap *map = from->of_kind ? &core->defaults.of_kinds : &core->defaults.of_queues;
     struct defaults *old = strmap_remove(map, from->name);
@@ -125,10 +125,10 @@ static void replace_in_memory(struct core *core, const struct defaults *from)
 void defaults_boot(struct core *core, const struct boot *boot)
 {
     for (uint32_t i = 0; i < boot->defaults_count && !core->failed; i++)
-        replace_in_memory(core, &boot->defaults[i]);
+        replace_defaults_in_memory(core, &boot->defaults[i]);
 }
 
-static void write_to_store(struct core *core, const struct defaults *d)
+static void add_defaults_op(struct core *core, const struct defaults *d)
 {
     struct slice *texts[TEXTS];
     struct defaults *row = batch_alloc(core_batch(core), sizeof *row);
@@ -137,7 +137,7 @@ static void write_to_store(struct core *core, const struct defaults *d)
         return;
     }
     *row = *d;
-    list_slices(row, texts);
+    collect_slice_pointers(row, texts);
     for (size_t i = 0; i < TEXTS; i++)
         *texts[i] = core_keep(core, *texts[i]);
     core_op(core, OP_DEFAULTS)->defaults.row = row;
@@ -150,7 +150,7 @@ static void copy_for_reply(struct core *core, uint64_t after, const struct defau
 {
     struct slice *texts[TEXTS];
     *to = *from;
-    list_slices(to, texts);
+    collect_slice_pointers(to, texts);
     for (size_t i = 0; i < TEXTS; i++)
         *texts[i] = core_copy(core, after, *texts[i]);
 }
@@ -174,12 +174,12 @@ void core_on_defaults_set(struct core *core, const struct event *e)
     (void)copy_missing_options(&now.asked, &set->asked);
     (void)copy_missing_options(&now.asked, &rest);
     if (old || now.asked.said)
-        write_to_store(core, &now);
+        add_defaults_op(core, &now);
     struct defaults *row = core_memory(core, all->batch, sizeof *row);
     if (!row)
         return;
     copy_for_reply(core, all->batch, &now, row);
-    replace_in_memory(core, &now);
+    replace_defaults_in_memory(core, &now);
     struct action *a = core_emit_after(core, all->batch, ACT_REPLY_DEFAULTS, e->route, e->request);
     a->defaults.rows = row;
     a->defaults.count = 1;

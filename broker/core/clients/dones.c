@@ -94,7 +94,7 @@ void core_on_done_ack(struct core *core, const struct event *e)
 {
     struct client *c = client_on(core, e->route);
     if (!c || e->done_ack.number <= c->done_taken || e->done_ack.number > c->done_last) {
-        ignore(core, c ? WHY_ENDS_KNOWN : WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, c ? WHY_ENDS_KNOWN : WHY_NOT_GREETED, 0, 0);
         return;
     }
     client_touch(core, c);

@@ -65,7 +65,7 @@ bool failure_handler_submit(struct core *core, const struct job *failed, struct 
                  JOB_OPTION_BIT(JOB_OPTION_on_failure);
     asked.spec.meta = format_failure_meta(failed->head.id, code, message, meta);
     asked.spec.traceparent = failed->spec->traceparent;
-    defaults_fill(core, queue, lane->kind, &asked);
+    defaults_apply_to_request(core, queue, lane->kind, &asked);
     if (asked.expires_in_ms)
         asked.spec.expires_ms = core->wall_ms + asked.expires_in_ms;
     struct own_job job = {.id = core_draw_ids(core, 1),

@@ -27,8 +27,8 @@ void defaults_boot(struct core *core, const struct boot *boot);
 bool defaults_exist(const struct core *core);
 /* Adds the defaults of the kind, then of the queue, for options that were not given, and records
  * that in the spec. The defaults are borrowed. */
-void defaults_fill(const struct core *core, struct slice queue, struct slice kind,
-                   struct job_request *asked);
+void defaults_apply_to_request(const struct core *core, struct slice queue, struct slice kind,
+                               struct job_request *asked);
 
 /* ---- lane_for.c ---- */
 /* Finds the lane, or creates it and writes its row and its queue's. Returns NULL if LANES_MAX is
@@ -36,7 +36,7 @@ void defaults_fill(const struct core *core, struct slice queue, struct slice kin
 struct lane *lane_find_or_create(struct core *core, struct slice queue, struct slice kind);
 /* Logs a warning now and then if the lane has no worker, but its kind has one in other queues.
  * `lane` may be NULL. lane_find_or_create() calls this itself. */
-void warn_if_unserved(struct core *core, struct lane *lane);
+void warn_if_served_elsewhere(struct core *core, struct lane *lane);
 
 /* ---- submits.c, dones.c ---- */
 /* A job that no client submits: the run of a schedule, or the handler of a failure. */
@@ -68,8 +68,8 @@ void request_read_jobs(struct core *core, struct request *request, const uint64_
                        uint32_t count);
 /* Reads the jobs of a request again, after their pending changes. With `changed`, the request has
  * been carried out, and what is read then is the reply. `ids` are copied. */
-void request_read_again(struct core *core, const struct request *like, bool changed,
-                        const uint64_t *ids, uint32_t count);
+void request_reread_jobs(struct core *core, const struct request *like, bool changed,
+                         const uint64_t *ids, uint32_t count);
 /* Returns false, and sends UNKNOWN, if the sender has not sent HELLO on its connection. */
 bool request_check_session(struct core *core, const struct event *event);
 /* Replies with `error` and the text of `why`. */

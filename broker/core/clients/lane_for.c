@@ -27,7 +27,7 @@ static struct lane *lane_create(struct core *core, struct slice queue, struct sl
     return lane;
 }
 
-void warn_if_unserved(struct core *core, struct lane *lane)
+void warn_if_served_elsewhere(struct core *core, struct lane *lane)
 {
     if (!lane || lane->servers > 0 || core->now_ms < lane->warn_ms)
         return;
@@ -46,6 +46,6 @@ struct lane *lane_find_or_create(struct core *core, struct slice queue, struct s
     struct lane *lane = lane_find(core, queue, kind);
     if (!lane)
         lane = lane_create(core, queue, kind);
-    warn_if_unserved(core, lane);
+    warn_if_served_elsewhere(core, lane);
     return lane;
 }

@@ -12,7 +12,7 @@ static void reply_with_limit(struct core *core, uint64_t after, const struct eve
         return;
     *copy = *view;
     copy->row.name = core_copy(core, after, view->row.name);
-    copy->row.hold = hold_for_display(core, view->row.hold);
+    copy->row.hold = hold_to_unix_time(core, view->row.hold);
     struct action *a = core_emit_after(core, after, ACT_REPLY_LIMITS, e->route, e->request);
     a->limits.views = copy;
     a->limits.count = 1;

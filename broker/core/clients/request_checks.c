@@ -4,7 +4,7 @@
 
 void request_refuse(struct core *core, const struct event *e, int error, enum ignore_reason why)
 {
-    ignore(core, why, 0, 0);
+    report_ignored(core, why, 0, 0);
     struct action *a = core_emit(core, ACT_REPLY_CODE, e->route, e->request);
     a->reply.error = error;
     a->reply.text = ignore_reason_text(why);
@@ -18,7 +18,7 @@ bool request_check_session(struct core *core, const struct event *e)
         return true; /* the broker itself asks */
     struct client *c = client_on(core, e->route);
     if (!c) {
-        ignore(core, WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, WHY_NOT_GREETED, 0, 0);
         core_emit(core, ACT_CLIENT_UNKNOWN, e->route, 0);
         return false;
     }
@@ -44,8 +44,8 @@ void request_read_jobs(struct core *core, struct request *r, const uint64_t *ids
     core_add_read_cost(core, count + core->lane_count);
 }
 
-void request_read_again(struct core *core, const struct request *like, bool changed,
-                        const uint64_t *ids, uint32_t count)
+void request_reread_jobs(struct core *core, const struct request *like, bool changed,
+                         const uint64_t *ids, uint32_t count)
 {
     struct request *r = batch_alloc(core_batch(core), sizeof *r);
     if (r) {

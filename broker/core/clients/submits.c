@@ -22,7 +22,7 @@ struct submit_note { /* what the core needs when an OP_SUBMIT is stored */
 static struct action *busy(struct core *core, route_t route, uint64_t number, int reason,
                            uint32_t retry_ms, enum ignore_reason why)
 {
-    ignore(core, why, 0, 0);
+    report_ignored(core, why, 0, 0);
     struct action *a = core_emit(core, ACT_BUSY, route, 0);
     a->busy.number = number;
     a->busy.reason = reason;
@@ -80,7 +80,7 @@ static bool number_is_new(struct core *core, struct client *c, const struct even
     const struct submit_entry *entry = client_entry(c, number);
     if (entry) {
         core->stats.duplicate_submits++;
-        ignore(core, WHY_SUBMIT_KNOWN, 0, 0);
+        report_ignored(core, WHY_SUBMIT_KNOWN, 0, 0);
         if (entry->stored)
             acknowledge(core, c, entry);
         return false;
@@ -262,7 +262,7 @@ void submit_own(struct core *core, const struct own_job *job)
 static bool is_first(struct core *core, struct client *c, const struct event *e)
 {
     if (!c || !c->known) {
-        ignore(core, WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, WHY_NOT_GREETED, 0, 0);
         core_emit(core, ACT_CLIENT_UNKNOWN, e->route, 0);
         return false;
     }
@@ -294,7 +294,7 @@ void core_on_submit(struct core *core, const struct event *e)
         begin_debounce(&filled.submit.asked);
     if (e->submit.at_ms || e->submit.asked.spec.debounce_ms)
         filled.submit.asked.said |= JOB_OPTION_BIT(JOB_OPTION_delay); /* it gives a time */
-    defaults_fill(core, e->submit.queue, e->submit.kind, &filled.submit.asked);
+    defaults_apply_to_request(core, e->submit.queue, e->submit.kind, &filled.submit.asked);
     take_in(core, c, &filled, lane);
 }
 
@@ -525,11 +525,11 @@ void core_on_client_hello(struct core *core, const struct event *e)
         struct action *a = core_emit(core, ACT_CLIENT_ERROR, e->route, e->request);
         a->failure.error = MUSTER_EDENIED;
         a->failure.text = ignore_reason_text(WHY_OTHER_KEY);
-        ignore(core, WHY_OTHER_KEY, 0, 0);
+        report_ignored(core, WHY_OTHER_KEY, 0, 0);
         return;
     }
     if (e->client_hello.number <= c->hello) {
-        ignore(core, WHY_OLD_HELLO, 0, 0);
+        report_ignored(core, WHY_OLD_HELLO, 0, 0);
         return;
     }
     if (c->route)
@@ -558,7 +558,7 @@ void core_on_client_heartbeat(struct core *core, const struct event *e)
 {
     struct client *c = client_on(core, e->route);
     if (!c) {
-        ignore(core, WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, WHY_NOT_GREETED, 0, 0);
         core_emit(core, ACT_CLIENT_UNKNOWN, e->route, 0);
         return;
     }
@@ -570,11 +570,11 @@ void core_on_client_goodbye(struct core *core, const struct event *e)
 {
     struct client *c = client_on(core, e->route);
     if (!c) {
-        ignore(core, WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, WHY_NOT_GREETED, 0, 0);
         return;
     }
     struct op *op = core_op(core, OP_CLIENT_DROP);
     memcpy(op->client.session, c->id, SESSION_ID_BYTES);
-    logs_drop_client(core, e->route);
+    logs_drop_client_questions(core, e->route);
     client_free(core, c);
 }

@@ -47,7 +47,7 @@ static void forget(struct core *core, struct waiter *w)
 
 static void finish(struct core *core, struct waiter *w)
 {
-    request_read_again(core, &w->request, true, w->ids, w->count);
+    request_reread_jobs(core, &w->request, true, w->ids, w->count);
     forget(core, w);
 }
 

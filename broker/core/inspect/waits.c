@@ -157,7 +157,7 @@ struct slice format_queues_serving_kind(struct core *core, const struct lane *la
     return len ? core_copy(core, 0, slice_of(text, len)) : SLICE_EMPTY;
 }
 
-static void explain_other_queues(const struct explainer *ex, const struct lane *lane)
+static void explain_served_elsewhere(const struct explainer *ex, const struct lane *lane)
 {
     struct slice queues = ex->whole ? format_queues_serving_kind(ex->core, lane) : SLICE_EMPTY;
     if (queues.len)
@@ -167,7 +167,7 @@ static void explain_other_queues(const struct explainer *ex, const struct lane *
 
 /* Covers workers whose free slots are all reserved for other queues. The general text would call
  * them busy. */
-static void explain_queue_slots(const struct explainer *ex, const struct lane *lane)
+static void explain_reserved_slots(const struct explainer *ex, const struct lane *lane)
 {
     LIST_FOREACH (it, &ex->core->hungry) {
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
@@ -186,7 +186,7 @@ static void explain_busy_lane(const struct explainer *ex, const struct lane *lan
 {
     bool limited = explain_lane_limit(ex, lane);
     if (!limited && ex->view->waits == WAITS_NO_CREDIT)
-        explain_queue_slots(ex, lane);
+        explain_reserved_slots(ex, lane);
 }
 
 /* ---- groups ---- */
@@ -292,7 +292,7 @@ struct count_text {
 };
 
 /* Formats a number with commas, as in "19,998". */
-static struct count_text format_count(uint64_t count)
+static struct count_text format_with_commas(uint64_t count)
 {
     struct count_text with_commas = {""};
     char digits[sizeof with_commas.text], *to = with_commas.text;
@@ -316,13 +316,13 @@ static void explain_job_batch(const struct explainer *ex)
         return; /* the reader may not be allowed to see the batch */
     if (b->parked)
         (void)snprintf(parked, sizeof parked, ", %s parked; see muster parked list --batch %.*s",
-                       format_count(b->parked).text, SLICE_FMT(name));
+                       format_with_commas(b->parked).text, SLICE_FMT(name));
     set_explanation(ex, WAITS_BATCH, 0, "it waits for %sbatch %.*s: %s of %s completed%s",
                     run_if == RUN_IF_FAILED  ? "a failure in "
                     : run_if == RUN_IF_ENDED ? "the end of "
                                              : "",
-                    SLICE_FMT(name), format_count(b->completed).text, format_count(b->members).text,
-                    parked);
+                    SLICE_FMT(name), format_with_commas(b->completed).text,
+                    format_with_commas(b->members).text, parked);
 }
 
 /* ---- steps ---- */
@@ -366,5 +366,5 @@ void view_explain(struct core *core, struct job_view *view, bool whole)
     else if (reason_implies_workers(view->waits))
         explain_busy_lane(&ex, lane);
     if (view->waits == WAITS_NO_WORKER)
-        explain_other_queues(&ex, lane);
+        explain_served_elsewhere(&ex, lane);
 }

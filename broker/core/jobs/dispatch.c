@@ -21,7 +21,7 @@ void take_slot(struct core *core, struct job *job, struct session *s)
     session_count_slot(s, lane->queue, 1);
     core->out++;
     lane->queue->out++;
-    limiters_count(core, lane, LIMITED_TAKES_SLOT);
+    lane_record_limiter_step(core, lane, LIMITED_TAKES_SLOT);
     run_clock_add(core, job);
     if (job_is_suspect(job))
         suspects_add(core, job);
@@ -47,7 +47,7 @@ static void end_unsent(struct core *core, struct job *job, enum limited_step ste
     const struct lane *lane = lane_at(core, job->head.lane);
     job->unsent = false;
     lane->queue->uncommitted_ends++;
-    limiters_count(core, lane, step);
+    lane_record_limiter_step(core, lane, step);
 }
 
 void ungrant(struct core *core, struct job *job)
@@ -71,7 +71,7 @@ void ungrant(struct core *core, struct job *job)
     core->dispatch_wanted = true; /* a slot is free, even if there was credit before */
     if (job->place == PLACE_OUT)
         lane->queue->out--;
-    limiters_count(core, lane, LIMITED_FREES_SLOT);
+    lane_record_limiter_step(core, lane, LIMITED_FREES_SLOT);
     if (job->unsent)
         start_failures_on_withdrawal(core, job->session, job);
     job->session = NULL;
@@ -102,7 +102,7 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
 {
     struct band *aside[ASIDE_MAX], *found = NULL;
     uint32_t count = 0;
-    if (!heap_top(&q->open) || !queue_open_at(s, q))
+    if (!heap_top(&q->open) || !queue_has_room_at_session(s, q))
         return NULL;
     while (!found && heap_top(&q->open) && count < ASIDE_MAX) {
         struct band *band = CONTAINER_OF(heap_top(&q->open), struct band, node);
@@ -212,7 +212,7 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
     } else if (job->head.flags & JOB_CHARGED) {
         change_requeue(core, job);
     } else if (job->head.flags & JOB_SPENT || job_begins(job) ||
-               unblock_is_stale(&core->unblock, job)) {
+               is_admission_stale(&core->unblock, job)) {
         bool keeps_slot =
             job_begins_flow(job); /* prefetched jobs would arrive first, and take it */
         change_regrant(core, job);
@@ -228,7 +228,8 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         gather(core, s, job);
     }
     if (job->place == PLACE_OUT) {
-        limiters_count(core, band->lane, job->unsent ? LIMITED_AWAITS_COMMIT : LIMITED_STARTS);
+        lane_record_limiter_step(core, band->lane,
+                                 job->unsent ? LIMITED_AWAITS_COMMIT : LIMITED_STARTS);
         meter_latency(core, band->lane->queue, LATENCY_WAIT, core_us_since(core, job->head.due_ms));
         if (s->faults.count > 0)
             start_failures_on_grant(core, s, job);
@@ -247,7 +248,7 @@ static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
         struct session *s = CONTAINER_OF(it, struct session, hungry);
         if (core->bands_ready == 0)
             return any;
-        if (prefetch && (s->start_batch > core->batch_stored || suspects_wait_for_session(core, s)))
+        if (prefetch && (s->start_batch > core->batch_stored || suspects_any_fits_session(core, s)))
             continue;
         uint32_t most = prefetch || s->slots > s->credit ? s->credit : s->slots;
         for (uint32_t i = 0; i < chunk && s->out < most && core->out < core->options.out_max; i++) {

@@ -22,7 +22,8 @@ void apply_handler_hold(struct core *core, const struct job *job, const struct r
     change.to.hold.until_ms = core_smooth_ms(core) + (ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS);
     change.to.hold.by = job->head.id;
     lane->queue->holds++;
-    if (end->hold == HOLD_GROUP && job->spec->group_key.len && !job_group_is_key(job->spec)) {
+    if (end->hold == HOLD_GROUP && job->spec->group_key.len &&
+        !job_group_is_unique_key(job->spec)) {
         change.to.scope = LIMIT_OF_GROUP;
         change.to.group = job->spec->group_key;
         (void)add_group_limit_op(core, change);
@@ -36,7 +37,7 @@ void apply_handler_hold(struct core *core, const struct job *job, const struct r
     (void)limiter_change(core, &change);
 }
 
-struct hold hold_for_display(const struct core *core, struct hold hold)
+struct hold hold_to_unix_time(const struct core *core, struct hold hold)
 {
     uint64_t left_ms = core_ms_until(core, hold.until_ms);
     return left_ms ? (struct hold){core->wall_ms + left_ms, hold.by} : (struct hold){0};

@@ -23,7 +23,7 @@ const char *event_name(enum event_type type)
     return type < EV_COUNT ? names[type] : "";
 }
 
-void report_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run)
+void call_ignored_hook(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run)
 {
     const struct session *s = session_on(core, core->handling.route);
     const struct ignored ignored = {.why = why,

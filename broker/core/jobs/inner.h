@@ -7,15 +7,15 @@
 #include "broker/model/bug.h"
 
 /* ---- ignore_reasons.c ---- */
-/* Calls options.ignored, which must be set. Use ignore() instead. */
-void report_ignored(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
+/* Calls options.ignored, which must be set. Use report_ignored() instead. */
+void call_ignored_hook(const struct core *core, enum ignore_reason why, uint64_t id, uint32_t run);
 /* Reports that the event being handled has no effect, or none on this job and run. `id` and `run`
  * are 0 if the event is not about a job. */
-static inline void ignore(const struct core *core, enum ignore_reason why, uint64_t id,
-                          uint32_t run)
+static inline void report_ignored(const struct core *core, enum ignore_reason why, uint64_t id,
+                                  uint32_t run)
 {
     if (core->options.ignored && !core->failed)
-        report_ignored(core, why, id, run);
+        call_ignored_hook(core, why, id, run);
 }
 
 /* ---- out.c: actions and batches ---- */
@@ -235,8 +235,8 @@ void start_failures_on_success(struct core *core, struct session *s, const struc
  * jobs. */
 bool start_failures_is_shunned(const struct session *s, struct slice kind);
 /* Whether a session with start failures may get the first job of the band. */
-bool start_failures_allows(const struct core *core, const struct session *s,
-                           const struct band *band, bool prefetch);
+bool start_failures_allow_job(const struct core *core, const struct session *s,
+                              const struct band *band, bool prefetch);
 /* Records the job as a trial, if the session gets only trials of its kind. */
 void start_failures_on_grant(struct core *core, struct session *s, const struct job *job);
 /* Allows the next trial at once, because this job was never sent and has shown nothing. */

@@ -29,7 +29,7 @@ bool job_move(struct core *core, struct job *job, enum job_event event)
     }
     enum ignore_reason why = table[job->head.state][event].why;
     if (why)
-        ignore(core, why, job->head.id, job->head.run);
+        report_ignored(core, why, job->head.id, job->head.run);
     else
         job->head.state = table[job->head.state][event].to;
     return !why;
@@ -201,7 +201,7 @@ struct job_spec *spec_take(struct core *core, const struct job_spec *like)
         core->default_spec->refs++;
         return core->default_spec;
     }
-    struct job_spec *spec = malloc(sizeof *spec + job_spec_bytes(like));
+    struct job_spec *spec = malloc(sizeof *spec + job_spec_slices_length(like));
     if (!spec) {
         core_fail(core, "out of memory for a job's options");
         return NULL;
@@ -210,7 +210,7 @@ struct job_spec *spec_take(struct core *core, const struct job_spec *like)
     spec->refs = 1;
     uint8_t *at = (uint8_t *)(spec + 1);
     struct slice *slices[JOB_SPEC_SLICES];
-    job_spec_slices(spec, slices);
+    job_spec_slice_pointers(spec, slices);
     for (size_t i = 0; i < JOB_SPEC_SLICES; i++) {
         if (slices[i]->len)
             slices[i]->data = memcpy(at, slices[i]->data, slices[i]->len);

@@ -15,7 +15,7 @@ struct limiter *limiter_find(const struct core *core, enum limit_scope scope, st
 struct limit_view limiter_view(const struct core *core, const struct limiter *l)
 {
     struct limit_view view = {l->row, l->used};
-    view.row.hold = hold_for_display(core, l->row.hold);
+    view.row.hold = hold_to_unix_time(core, l->row.hold);
     return view;
 }
 
@@ -31,7 +31,7 @@ static void refresh_bands(struct core *core, const struct limiter *l)
     }
 }
 
-static void set_closed(struct core *core, struct limiter *l, enum waits_reason closed)
+static void set_closed_reason(struct core *core, struct limiter *l, enum waits_reason closed)
 {
     bool was_open = l->closed == WAITS_NONE, is_open = closed == WAITS_NONE;
     l->closed = (uint8_t)closed;
@@ -68,12 +68,12 @@ static void refresh_limiter(struct core *core, struct limiter *l)
         set_wake_time(core, l, until);
     else
         set_wake_time(core, l, next > now ? next : UINT64_MAX);
-    set_closed(core, l,
-               until                                            ? WAITS_HOLD
-               : limit->capped && l->used >= limit->concurrency ? WAITS_LIMIT
-               : limit->capped && !core->limiters.counted       ? WAITS_RESTART
-               : next > now                                     ? WAITS_RATE
-                                                                : WAITS_NONE);
+    set_closed_reason(core, l,
+                      until                                            ? WAITS_HOLD
+                      : limit->capped && l->used >= limit->concurrency ? WAITS_LIMIT
+                      : limit->capped && !core->limiters.counted       ? WAITS_RESTART
+                      : next > now                                     ? WAITS_RATE
+                                                                       : WAITS_NONE);
 }
 
 /* A start that waits for a commit is charged to the rate only when the job is sent. Otherwise a
@@ -113,7 +113,7 @@ void limiter_attach_lane(struct core *core, struct lane *lane)
         list_push_back(&lane->limiter->lanes, &lane->of_kind);
 }
 
-static void count_running_jobs(const struct core *core, struct limiter *l)
+static void init_usage_counts(const struct core *core, struct limiter *l)
 {
     LIST_FOREACH (s, &core->sessions) {
         LIST_FOREACH (it, &CONTAINER_OF(s, const struct session, link)->jobs) {
@@ -155,13 +155,13 @@ static struct limiter *limiter_new(struct core *core, enum limit_scope scope, st
     for (uint32_t i = 0; scope == LIMIT_OF_KIND && i < core->lane_cap; i++)
         if (core->lanes[i] && slice_eq(core->lanes[i]->kind, name))
             limiter_attach_lane(core, core->lanes[i]);
-    count_running_jobs(core, l);
+    init_usage_counts(core, l);
     return l;
 }
 
 /* The limiter must be open, because the bands that a closed one holds back would never be
  * refreshed. */
-static void limiter_drop(struct core *core, struct limiter *l)
+static void detach_and_free_limiter(struct core *core, struct limiter *l)
 {
     CORE_CHECK(core, !l->closed && !heap_has(&l->node), "a limit in force was to be dropped");
     struct queue *q = queue_find(core, l->row.name);
@@ -190,7 +190,7 @@ static void set_limit_and_hold(struct core *core, struct limiter *l, const struc
     refresh_limiter(core, l);
     core->dispatch_wanted = true; /* even an open limiter may now have more room */
     if (!limit_is_set(&to->limit) && !to->hold.until_ms)
-        limiter_drop(core, l);
+        detach_and_free_limiter(core, l);
 }
 
 static size_t count_limiters(const struct limiters *all)
@@ -208,7 +208,7 @@ enum ignore_reason limiter_change(struct core *core, const struct limit_change *
     if (l)
         to = l->row;
     bool had_limit = limit_is_set(&to.limit);
-    if (!limit_apply(change, &to.limit, &to.hold))
+    if (!limit_apply_change(change, &to.limit, &to.hold))
         return WHY_BURST_ALONE;
     if (!had_limit && limit_is_set(&to.limit) && core->limiters.with_limits >= LIMITS_MAX)
         return WHY_LIMITS_FULL;

@@ -57,8 +57,8 @@ enum limited_step {
 void limiter_count(struct core *core, struct limiter *l, enum limited_step step);
 
 /* Calls limiter_count() for the limiters of the lane's queue and kind. */
-static inline void limiters_count(struct core *core, const struct lane *lane,
-                                  enum limited_step step)
+static inline void lane_record_limiter_step(struct core *core, const struct lane *lane,
+                                            enum limited_step step)
 {
     if (lane->queue->limiter)
         limiter_count(core, lane->queue->limiter, step);
@@ -75,7 +75,7 @@ enum hold_scope { HOLD_NONE, HOLD_GROUP, HOLD_KIND, HOLD_QUEUE };
 void apply_handler_hold(struct core *core, const struct job *job, const struct run_end *end,
                         const struct access *access);
 /* Converts a hold to Unix time, for clients. A hold that is over becomes all 0. */
-struct hold hold_for_display(const struct core *core, struct hold hold);
+struct hold hold_to_unix_time(const struct core *core, struct hold hold);
 /* Adds an OP_GROUP_LIMIT with a copy of the change. */
 struct op *add_group_limit_op(struct core *core, struct limit_change change);
 

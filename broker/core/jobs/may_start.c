@@ -15,7 +15,7 @@ bool may_start(struct core *core, struct session *s, const struct band *band, bo
             return false;
         s->handled = band->lane->serial;
     }
-    if (s->faults.count > 0 && !start_failures_allows(core, s, band, prefetch))
+    if (s->faults.count > 0 && !start_failures_allow_job(core, s, band, prefetch))
         return false;
     if (s->suspects > 0 && band_head(band) && !suspects_allow_job(s, band_head(band))) {
         core->refused = band_head(band);
@@ -53,7 +53,7 @@ uint32_t lane_room(const struct lane *lane)
 
 /* Returns the Unix time at which the oldest batch was sealed whose answers are not all processed,
  * or the current time if there is none. */
-static uint64_t answered_until_ms(const struct core *core)
+static uint64_t oldest_pending_batch_ms(const struct core *core)
 {
     const struct batch *b = core->stored;
     if (!b && core->in_flight_count > 0)
@@ -67,7 +67,7 @@ bool is_expired(const struct core *core, const struct job_head *head, const stru
     if (!spec->expires_ms)
         return false;
     bool absorbs = spec->unique_key.len && !(head->flags & JOB_STARTED);
-    return (absorbs ? answered_until_ms(core) : core->wall_ms) >= spec->expires_ms;
+    return (absorbs ? oldest_pending_batch_ms(core) : core->wall_ms) >= spec->expires_ms;
 }
 
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec)
@@ -96,5 +96,5 @@ enum waits_reason lane_wait_reason(const struct core *core, const struct lane *l
             session_queue_room(s, lane->queue) > 0)
             return WAITS_BEHIND;
     }
-    return suspects_reserve_all_servers(core, lane) ? WAITS_APART : WAITS_NO_CREDIT;
+    return are_all_servers_reserved(core, lane) ? WAITS_APART : WAITS_NO_CREDIT;
 }

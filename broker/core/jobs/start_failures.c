@@ -70,7 +70,8 @@ static void remove_oldest_failure(struct core *core, struct session *s)
     remove_failure(core, s, oldest);
 }
 
-static struct start_failure *add_failure(struct core *core, struct session *s, struct slice kind)
+static struct start_failure *create_failure_record(struct core *core, struct session *s,
+                                                   struct slice kind)
 {
     if (s->faults.count >= (s->all_kinds ? ANY_KIND_MAX : KINDS_PER_WORKER))
         remove_oldest_failure(core, s);
@@ -131,7 +132,7 @@ void start_failures_add(struct core *core, struct session *s, const struct job *
     struct slice kind = lane_at(core, job->head.lane)->kind;
     struct start_failure *f = strmap_get(&s->faults, kind);
     if (!f)
-        f = add_failure(core, s, kind);
+        f = create_failure_record(core, s, kind);
     if (!f) {
         core_fail(core, "out of memory for a session");
         return;
@@ -166,8 +167,8 @@ void start_failures_on_success(struct core *core, struct session *s, const struc
     remove_failure(core, s, f);
 }
 
-bool start_failures_allows(const struct core *core, const struct session *s,
-                           const struct band *band, bool prefetch)
+bool start_failures_allow_job(const struct core *core, const struct session *s,
+                              const struct band *band, bool prefetch)
 {
     const struct start_failure *f = strmap_get(&s->faults, band->lane->kind);
     const struct job *head = band_head(band);

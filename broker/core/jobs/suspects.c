@@ -9,7 +9,7 @@
  * losses, but the other suspects wait longer. */
 #define SPLIT 4
 
-static uint32_t split_share(uint32_t count)
+static uint32_t quarter_at_least_one(uint32_t count)
 {
     return count < SPLIT ? 1 : count / SPLIT;
 }
@@ -17,24 +17,24 @@ static uint32_t split_share(uint32_t count)
 /* Returns how many suspects the session may run if this job is one of them: a quarter of its slots,
  * and a quarter of that after each further loss. After 1 comes 0, which reserves the session for
  * this job. */
-static uint32_t max_suspects_with(const struct session *s, const struct job *job)
+static uint32_t max_suspects_for_job(const struct session *s, const struct job *job)
 {
-    uint32_t share = split_share(s->slots);
+    uint32_t share = quarter_at_least_one(s->slots);
     for (uint32_t loss = MAX_LOSSES; loss <= job->head.losses && share > 0; loss++)
-        share = share == 1 ? 0 : split_share(share);
+        share = share == 1 ? 0 : quarter_at_least_one(share);
     return share;
 }
 
 bool suspects_allow_job(const struct session *s, const struct job *job)
 {
     return s->suspects == 0 || !job_is_suspect(job) ||
-           s->suspects < min_u64(s->suspects_max, max_suspects_with(s, job));
+           s->suspects < min_u64(s->suspects_max, max_suspects_for_job(s, job));
 }
 
 void suspects_add(struct core *core, struct job *job)
 {
     struct session *s = job->session;
-    uint32_t share = max_suspects_with(s, job);
+    uint32_t share = max_suspects_for_job(s, job);
     job->suspect = true;
     if (s->suspects++ == 0 || share < s->suspects_max)
         s->suspects_max = share;
@@ -64,7 +64,7 @@ static bool can_run_suspect(const struct core *core, const struct session *s, co
     return suspects_allow_job(s, job) && session_handles(s, lane_at(core, job->head.lane));
 }
 
-bool suspects_wait_for_session(const struct core *core, struct session *s)
+bool suspects_any_fits_session(const struct core *core, struct session *s)
 {
     if (s->apart_seen == core->apart_serial)
         return false;
@@ -90,12 +90,12 @@ void suspects_requeue(struct core *core)
 {
     LIST_FOREACH (it, &core->hungry) {
         struct session *s = CONTAINER_OF(it, struct session, hungry);
-        if (s->out < s->slots && suspects_wait_for_session(core, s))
+        if (s->out < s->slots && suspects_any_fits_session(core, s))
             requeue_suspects_for(core, s);
     }
 }
 
-bool suspects_reserve_all_servers(const struct core *core, const struct lane *lane)
+bool are_all_servers_reserved(const struct core *core, const struct lane *lane)
 {
     uint32_t reserved = 0;
     LIST_FOREACH (it, &core->sessions) {

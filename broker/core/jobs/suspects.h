@@ -29,8 +29,8 @@ void suspects_set_aside(struct core *core, struct job *job);
 void suspects_requeue(struct core *core);
 /* Whether the session would admit a suspect that is set aside. If so, the session must not
  * prefetch. */
-bool suspects_wait_for_session(const struct core *core, struct session *s);
+bool suspects_any_fits_session(const struct core *core, struct session *s);
 /* Whether all servers of the lane are reserved for suspects. */
-bool suspects_reserve_all_servers(const struct core *core, const struct lane *lane);
+bool are_all_servers_reserved(const struct core *core, const struct lane *lane);
 
 #endif

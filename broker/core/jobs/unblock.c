@@ -94,7 +94,7 @@ uint64_t unblock_deadline(const struct core *core)
     return min_u64(run_list_due_ms(core), core->now_ms + core_ms_until(core, u->agenda_ms));
 }
 
-static uint64_t free_credit_for_lane(const struct core *core, const struct lane *lane)
+static uint64_t sum_unused_credit(const struct core *core, const struct lane *lane)
 {
     uint64_t sum = 0;
     LIST_FOREACH (it, &core->hungry) {
@@ -111,7 +111,7 @@ static uint32_t count_jobs_wanted(const struct core *core, const struct band *ba
 {
     if (!lane_open(band->lane) || !band->complete)
         return 0;
-    uint64_t wanted = 1 + min_u64(free_credit_for_lane(core, band->lane), lane_room(band->lane));
+    uint64_t wanted = 1 + min_u64(sum_unused_credit(core, band->lane), lane_room(band->lane));
     uint64_t has = (uint64_t)band->resident + band->unblocking;
     return (uint32_t)min_u64(wanted > has ? wanted - has : 0,
                              band->turns ? UNBLOCK_MAX : band->freed);
@@ -137,7 +137,7 @@ static uint32_t collect_hungry_bands(struct core *core, struct hungry_band *band
     return wanted;
 }
 
-static struct band *band_of_entry(const struct core *core, const struct hungry_band *hungry)
+static struct band *find_hungry_band(const struct core *core, const struct hungry_band *hungry)
 {
     return lane_at(core, hungry->lane)->bands[hungry->priority];
 }
@@ -182,7 +182,7 @@ void unblock_add_op(struct core *core)
     /* Raising the marks now saves a commit. But a mark also passes all jobs that are being
      * submitted, which a restart would put in doubt, so this is done only while those are few. */
     for (uint32_t i = 0; i < count && core->uncommitted <= UNCOMMITTED_FEW; i++)
-        mark_raise(core, band_of_entry(core, &bands[i]),
+        mark_raise(core, find_hungry_band(core, &bands[i]),
                    first_seq + ID_STEP * (uint64_t)(most - 1));
     const void *kept = core_keep(core, slice_of(bands, count * sizeof *bands)).data;
     struct op *op = core_op(core, OP_UNBLOCK);
@@ -207,7 +207,7 @@ void on_stored_unblock(struct core *core, struct op *op)
     core->unblock.behind = op->unblock.more || op->unblock.unsettled;
     core->unblock.unsettled = core->unblock.unsettled || op->unblock.unsettled;
     for (uint32_t i = 0; i < op->unblock.band_count; i++) {
-        struct band *band = band_of_entry(core, &op->unblock.bands[i]);
+        struct band *band = find_hungry_band(core, &op->unblock.bands[i]);
         CORE_CHECK(core, band->unblocking >= op->unblock.bands[i].want,
                    "a band has counted fewer jobs than it has asked for");
         band->unblocking -= op->unblock.bands[i].want;

@@ -32,7 +32,7 @@ void unblock_on_job_change(struct core *core, const struct job *job);
 void unblock_mark_ready_stale(struct core *core);
 /* Whether the job was admitted under limits that may have changed, so that the store has to confirm
  * its start. */
-static inline bool unblock_is_stale(const struct unblock *u, const struct job *job)
+static inline bool is_admission_stale(const struct unblock *u, const struct job *job)
 {
     return job->head.flags & JOB_GROUPED && job->head.seq < u->stale_seq;
 }

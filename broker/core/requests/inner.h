@@ -22,7 +22,7 @@ uint64_t figures_deadline(const struct core *core);
 /* ---- logs.c: logs of jobs, for people ---- */
 /* Replies to a LOG, after the store has read the job. */
 void reply_with_stored_log(struct core *core, const struct request *request, struct job_view *view);
-void logs_tick(struct core *core); /* once a second */
+void logs_expire_questions(struct core *core); /* once a second */
 void logs_fini(struct core *core);
 
 #endif

@@ -7,11 +7,11 @@ static void apply_parked_action(struct core *core, struct job *job, enum parked_
     bool delayed = job->head.state == JOB_SCHEDULED && !(job->head.flags & JOB_BLOCKED);
     bool from_start = action == PARKED_FROM_START || action == PARKED_RETRY_FROM_START;
     if (job->changes > 0 && job->place == PLACE_NONE)
-        ignore(core, WHY_CHANGING, job->head.id, 0);
+        report_ignored(core, WHY_CHANGING, job->head.id, 0);
     else if (action == PARKED_RUN_DELAYED && delayed)
         due_early(core, job);
     else if (action == PARKED_RUN_DELAYED)
-        ignore(core, WHY_NOT_DELAYED, job->head.id, 0);
+        report_ignored(core, WHY_NOT_DELAYED, job->head.id, 0);
     else if (action == PARKED_DELETE)
         change_delete(core, job);
     else if (parked_runs_now(action) && delayed && job_has_failed(&job->head))
@@ -26,11 +26,11 @@ bool apply_order_to_job(struct core *core, const struct request *r, const struct
     if (!job)
         job = job_from_view(core, view);
     if (!job) {
-        ignore(core, view->error ? WHY_NO_JOB : WHY_HAS_ENDED, view->id, 0);
+        report_ignored(core, view->error ? WHY_NO_JOB : WHY_HAS_ENDED, view->id, 0);
         return false;
     }
     if (!request_may_access(core, r, lane_at(core, job->head.lane)->queue->name)) {
-        ignore(core, WHY_NO_ACCESS, view->id, 0);
+        report_ignored(core, WHY_NO_ACCESS, view->id, 0);
         job_seen(core, job);
         return false;
     }

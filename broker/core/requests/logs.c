@@ -18,7 +18,7 @@ struct log_question { /* a question that was forwarded to a worker */
     uint64_t deadline; /* monotonic */
 };
 
-static struct log_question *question_at(struct list *link)
+static struct log_question *question_of_link(struct list *link)
 {
     return CONTAINER_OF(link, struct log_question, link);
 }
@@ -49,7 +49,7 @@ static uint32_t current_attempt_number(const struct job *job)
     return job->place == PLACE_STOPPING ? job->head.attempts : job->head.attempts + 1;
 }
 
-static void forward_to_worker(struct core *core, const struct event *e, const struct job *job)
+static void ask_worker_for_log(struct core *core, const struct event *e, const struct job *job)
 {
     const struct session *s = job->session;
     if (s->route && !s->shows_logs) {
@@ -93,7 +93,7 @@ void core_on_log(struct core *core, const struct event *e)
     bool runs = job && !job->unsent && (job->place == PLACE_OUT || job->place == PLACE_STOPPING);
     if (runs && access_reaches(core, e->access, job) &&
         (!e->log.attempt || e->log.attempt == current_attempt_number(job))) {
-        forward_to_worker(core, e, job);
+        ask_worker_for_log(core, e, job);
         return;
     }
     struct request *r = request_new(core, e);
@@ -109,14 +109,14 @@ void core_on_log_part(struct core *core, const struct event *e)
     if (!check_worker_session(core, e))
         return;
     LIST_FOREACH (it, &core->log_questions) {
-        struct log_question *q = question_at(it);
+        struct log_question *q = question_of_link(it);
         if (q->number != e->request || q->worker != e->route)
             continue;
         reply_with_running_log(core, q, e->log_part.offset, e->log_part.bytes);
         free_question(core, q);
         return;
     }
-    ignore(core, WHY_NO_QUESTION, 0, 0);
+    report_ignored(core, WHY_NO_QUESTION, 0, 0);
 }
 
 /* ---- runs that have ended ---- */
@@ -166,10 +166,10 @@ void reply_with_stored_log(struct core *core, const struct request *r, struct jo
 
 /* ---- questions that cannot be answered ---- */
 
-void logs_drop_client(struct core *core, route_t client)
+void logs_drop_client_questions(struct core *core, route_t client)
 {
     LIST_FOREACH_SAFE (it, &core->log_questions) {
-        struct log_question *q = question_at(it);
+        struct log_question *q = question_of_link(it);
         if (q->client == client)
             free_question(core, q);
     }
@@ -182,10 +182,10 @@ static bool worker_still_has_run(const struct core *core, const struct log_quest
     return job && job->head.run == q->run && job->session && job->session->route == q->worker;
 }
 
-void logs_tick(struct core *core)
+void logs_expire_questions(struct core *core)
 {
     LIST_FOREACH_SAFE (it, &core->log_questions) {
-        struct log_question *q = question_at(it);
+        struct log_question *q = question_of_link(it);
         if (q->deadline > core->now_ms && worker_still_has_run(core, q))
             continue;
         reply_with_running_log(core, q, q->offset, SLICE_EMPTY);
@@ -196,5 +196,5 @@ void logs_tick(struct core *core)
 void logs_fini(struct core *core)
 {
     LIST_FOREACH_SAFE (it, &core->log_questions)
-        free(question_at(it));
+        free(question_of_link(it));
 }

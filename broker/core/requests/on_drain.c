@@ -11,7 +11,7 @@ void core_on_drain(struct core *core, const struct event *e)
         struct session *s = CONTAINER_OF(it, struct session, link);
         if (!session_meant(s, e->drain.who))
             continue;
-        drain_set(core, s, e->drain.drained);
+        session_set_drained(core, s, e->drain.drained);
         after = s->batch > after ? s->batch : after;
         found = true;
     }

@@ -96,7 +96,7 @@ static void name_running(struct core *core, struct op *op)
                 jobs[count++] = (struct running_job){job->head.id, worker};
         }
     }
-    qsort(jobs, count, sizeof *jobs, order_u64);
+    qsort(jobs, count, sizeof *jobs, compare_u64);
     op->list.running = jobs;
     op->list.running_count = count;
 }
@@ -304,7 +304,7 @@ static void order_jobs(struct core *core, struct request *r, const struct job_vi
     for (uint32_t i = 0; i < count; i++)
         effects[i] = apply_order_to_job(core, r, &views[i]) ? ORDER_CHANGED : ORDER_UNCHANGED;
     r->effects = slice_of(effects, count);
-    request_read_again(core, r, true, ids, count);
+    request_reread_jobs(core, r, true, ids, count);
 }
 
 /* A job's current place does not match a record from before its last change: a run that has just
@@ -337,7 +337,7 @@ void on_stored_jobs(struct core *core, struct op *op)
         order_jobs(core, r, op->jobs.views, op->jobs.ids, op->jobs.count);
     } else if (expire_seen(core, op->jobs.views, op->jobs.count) ||
                read_too_early(core, r, op->jobs.views, op->jobs.count)) {
-        request_read_again(core, r, r->changed, op->jobs.ids, op->jobs.count);
+        request_reread_jobs(core, r, r->changed, op->jobs.ids, op->jobs.count);
     } else if (r->type != EV_WAIT || r->changed ||
                !waiters_hold(core, r, op->jobs.views, op->jobs.count)) {
         reply_views(core, r, op->jobs.views, op->jobs.count);
@@ -356,7 +356,7 @@ static void list_again(struct core *core, struct request *r, const struct op *op
     if (r->type == EV_PARKED)
         order_jobs(core, r, op->list.views, ids, count);
     else
-        request_read_again(core, r, true, ids, count);
+        request_reread_jobs(core, r, true, ids, count);
 }
 
 void on_stored_list(struct core *core, struct op *op)

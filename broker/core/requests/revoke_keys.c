@@ -27,7 +27,7 @@ static void revoke_clients(struct core *core, const struct event *e)
         if (c->route) {
             idmap_remove(&core->clients_by_route, c->route);
             waiters_forget(core, c->route);
-            logs_drop_client(core, c->route);
+            logs_drop_client_questions(core, c->route);
         }
         c->route = 0;
         c->access = &access_none;

@@ -13,14 +13,14 @@ static bool is_failed_try(const struct step_request *request)
 
 /* Returns false, and sends a refusal, if the job is in memory and the request's run is not its
  * current one. */
-static bool check_run(struct core *core, const struct event *e, const struct job *job)
+static bool check_run_is_current(struct core *core, const struct event *e, const struct job *job)
 {
     const struct step_request *request = &e->step.request;
     enum ignore_reason why =
         job ? result_refused(core, job, request->run, job->session, e->access) : WHY_NONE;
     if (why == WHY_NONE)
         return true;
-    ignore(core, why, request->id, request->run);
+    report_ignored(core, why, request->id, request->run);
     struct action *a = core_emit(core, ACT_REPLY_CODE, e->route, e->request);
     a->reply.error = MUSTER_ESTATE;
     a->reply.text = STEP_NOT_RUNNING_TEXT; /* the reason could reveal a job of another queue */
@@ -55,14 +55,14 @@ static void add_step_op(struct core *core, const struct event *e, enum op_type t
 void core_on_steps(struct core *core, const struct event *e)
 {
     const struct job *job = job_find(core, e->step.request.id);
-    if (request_check_session(core, e) && check_run(core, e, job))
+    if (request_check_session(core, e) && check_run_is_current(core, e, job))
         add_step_op(core, e, OP_STEPS, job);
 }
 
 void core_on_step(struct core *core, const struct event *e)
 {
     struct job *job = job_find(core, e->step.request.id);
-    if (!request_check_session(core, e) || !check_run(core, e, job))
+    if (!request_check_session(core, e) || !check_run_is_current(core, e, job))
         return;
     if (job && !is_failed_try(&e->step.request))
         change_forgive(core, job);

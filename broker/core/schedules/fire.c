@@ -139,7 +139,7 @@ static struct fire_note *fire(struct core *core, struct schedule *s, const struc
     struct lane *lane = lane_find_or_create(core, s->def.queue, s->def.kind);
     struct fire_note *note = lane ? note_new(core, s, item, VERDICT_FIRED, item->reason) : NULL;
     struct job_request asked = s->def.asked;
-    defaults_fill(core, s->def.queue, s->def.kind, &asked);
+    defaults_apply_to_request(core, s->def.queue, s->def.kind, &asked);
     struct job_spec *spec = note ? spec_of(core, s, &asked, item->nominal_ms) : NULL;
     if (!spec)
         return NULL;
@@ -183,7 +183,7 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
     if (alone || item->overlap == OVERLAP_ALLOW)
         return fire(core, s, item, ret_refusal);
     /* The earlier run may have been submitted before any worker was there. */
-    warn_if_unserved(core, lane_find(core, s->def.queue, s->def.kind));
+    warn_if_served_elsewhere(core, lane_find(core, s->def.queue, s->def.kind));
     if (item->overlap == OVERLAP_QUEUE_ONE && !s->waiting_ms)
         return decide(core, s, item, VERDICT_WAITING, item->reason);
     if (item->overlap != OVERLAP_CANCEL_OLD)

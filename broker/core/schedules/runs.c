@@ -90,7 +90,7 @@ void run_ended(struct core *core, uint64_t id)
 static void read_runs(struct core *core, struct schedule *s, const struct fire_item *item)
 {
     struct request like = {.type = EV_FIRE, .schedule = s->number};
-    request_read_again(core, &like, false, s->runs, s->run_count);
+    request_reread_jobs(core, &like, false, s->runs, s->run_count);
     s->reading = true;
     s->held = *item;
 }

@@ -36,7 +36,7 @@ struct scheduler {
 
 /* Returns how many files have come after this one: 0 for the current file, s->count for an unknown
  * one. */
-static uint32_t file_age(const struct source *s, uint64_t hash)
+static uint32_t count_newer_files(const struct source *s, uint64_t hash)
 {
     uint32_t at = 0;
     while (at < s->count && s->hashes[at] != hash)
@@ -140,7 +140,7 @@ static struct slice source_name(const struct source *s)
     return slice_of(s->key.data + SCOPE_BYTES, s->key.len - SCOPE_BYTES);
 }
 
-static void store_source(struct core *core, struct source *s, bool drop)
+static void store_or_drop_source(struct core *core, struct source *s, bool drop)
 {
     uint8_t hashes[FILES_KEPT * sizeof(uint64_t)];
     for (uint32_t i = 0; i < s->count; i++)
@@ -175,7 +175,7 @@ static void evict_unused_sources(struct core *core)
         remove_departed_schedulers(core, s);
         if (!list_empty(&s->readers))
             continue;
-        store_source(core, s, true);
+        store_or_drop_source(core, s, true);
         source_free(core, s);
     }
 }
@@ -236,24 +236,25 @@ static void make_file_current(struct core *core, struct scheduler *r)
         return;
     }
     if (!has_current_file(r)) {
-        uint32_t at = file_age(s, r->hash);
+        uint32_t at = count_newer_files(s, r->hash);
         if (at == s->count && s->count < FILES_KEPT)
             s->count++;
         if (at == FILES_KEPT)
             at--;
         memmove(&s->hashes[1], &s->hashes[0], at * sizeof s->hashes[0]);
         s->hashes[0] = r->hash;
-        store_source(core, s, false);
+        store_or_drop_source(core, s, false);
     }
     reply_to_scheduler(core, r, 0, NULL);
 }
 
 static bool has_peer_with_newer_file(const struct core *core, const struct scheduler *r)
 {
-    uint32_t age = file_age(r->source, r->hash);
+    uint32_t age = count_newer_files(r->source, r->hash);
     LIST_FOREACH (it, &r->source->readers) {
         const struct scheduler *other = CONTAINER_OF(it, struct scheduler, link);
-        if (file_age(r->source, other->hash) < age && was_active_since(core, other, r->asked_ms))
+        if (count_newer_files(r->source, other->hash) < age &&
+            was_active_since(core, other, r->asked_ms))
             return true;
     }
     return false;
@@ -271,7 +272,7 @@ void core_on_schedule_file(struct core *core, const struct event *e)
     if (!r)
         return;
     uint64_t now = core_serving_ms(core);
-    bool replaced = !has_current_file(r) && file_age(s, r->hash) < s->count;
+    bool replaced = !has_current_file(r) && count_newer_files(s, r->hash) < s->count;
     r->until = is_only_scheduler(core, r) ? now : now + core->options.lease_ms;
     if (r->until < core->schedules.files_from)
         r->until = core->schedules.files_from;

@@ -73,7 +73,7 @@ static int take_def(struct core *core, struct schedule *s, const struct schedule
     struct slice *of_spec[JOB_SPEC_SLICES];
     for (size_t i = 0; i < sizeof slices / sizeof slices[0]; i++)
         rebase(slices[i], def->bytes, blob->bytes);
-    job_spec_slices(&s->def.asked.spec, of_spec);
+    job_spec_slice_pointers(&s->def.asked.spec, of_spec);
     for (size_t i = 0; i < JOB_SPEC_SLICES; i++)
         rebase(of_spec[i], def->bytes, blob->bytes);
     return 0;

@@ -3,7 +3,7 @@
  * continue, and the worker itself returns those that it has not started. */
 #include "broker/core/workers/inner.h"
 
-void drain_set(struct core *core, struct session *s, bool drained)
+void session_set_drained(struct core *core, struct session *s, bool drained)
 {
     if (s->drained == drained)
         return;

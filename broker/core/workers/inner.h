@@ -54,9 +54,9 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
 void results_acknowledge(struct core *core, struct session *s);
 
 /* ---- run_timeouts.c ---- */
-void run_clock_tick(struct core *core);
+void time_out_overdue_runs(struct core *core);
 
 /* ---- drain.c ---- */
-void drain_set(struct core *core, struct session *s, bool drained);
+void session_set_drained(struct core *core, struct session *s, bool drained);
 
 #endif

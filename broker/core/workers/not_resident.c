@@ -52,7 +52,7 @@ bool not_resident_is_full(const struct core *core)
     return core->not_resident >= NOT_RESIDENT_MAX;
 }
 
-static struct slice result_at(const struct event *e, uint32_t at)
+static struct slice result_value_at(const struct event *e, uint32_t at)
 {
     struct slice lengths = e->results.result_lengths;
     size_t offset = 0;
@@ -80,7 +80,7 @@ void not_resident_look_up_results(struct core *core, struct session *s, const st
         entry->id = jobs->ids[i] = job_refs_id(&e->results.jobs, at);
         entry->run = job_refs_run(&e->results.jobs, at);
         entry->outcome = e->results.outcomes.len ? e->results.outcomes.data[at] : OUTCOME_COMPLETED;
-        entry->end = run_end_of(e, at, result_at(e, at));
+        entry->end = run_end_of(e, at, result_value_at(e, at));
         entry->end.worker = worker;
     }
 }
@@ -119,11 +119,11 @@ static void adopt_or_abandon(struct core *core, struct session *s, const struct 
                              const struct not_resident_job *entry, struct job *job)
 {
     if (!s || s->hello != jobs->hello || !s->route) {
-        ignore(core, WHY_OLD_HELLO, entry->id, entry->run);
+        report_ignored(core, WHY_OLD_HELLO, entry->id, entry->run);
         return;
     }
     if (!job)
-        ignore(core, WHY_NO_JOB, entry->id, entry->run);
+        report_ignored(core, WHY_NO_JOB, entry->id, entry->run);
     if (job && held_keep(core, s, jobs->access, job, entry->run, entry->ms))
         session_refresh(core, s);
     else

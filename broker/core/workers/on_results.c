@@ -159,7 +159,7 @@ enum ignore_reason result_refused(const struct core *core, const struct job *job
 void result_stale(struct core *core, enum ignore_reason why, uint64_t id, uint32_t run)
 {
     core->stats.stale_results++;
-    ignore(core, why, id, run);
+    report_ignored(core, why, id, run);
 }
 
 static void hold_frame(struct core *core, struct results *r)
@@ -219,7 +219,7 @@ static void one(struct core *core, struct results *r, uint32_t at)
     session_after(r->s, job);
     enum ignore_reason refused = result_refused(core, job, run, r->s, r->s->access);
     if (job->place == PLACE_STOPPING && job->session == r->s && job->head.run == run) {
-        ignore(core, WHY_STOPPED, id, run);
+        report_ignored(core, WHY_STOPPED, id, run);
         struct run_end end = run_end_of(e, at, SLICE_EMPTY);
         if (end.log.len)
             hold_frame(core, r);
@@ -280,7 +280,7 @@ void core_on_results(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);
     if (!s || e->results.hello != s->hello) {
-        ignore(core, s ? WHY_OLD_HELLO : WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, s ? WHY_OLD_HELLO : WHY_NOT_GREETED, 0, 0);
         core_emit(core, ACT_WORKER_UNKNOWN, e->route, 0);
         return;
     }
@@ -291,7 +291,7 @@ void core_on_results(struct core *core, const struct event *e)
      * again. */
     if (e->results.number > s->results_next ||
         (next && not_resident_is_full(core) && any_missing(core, e))) {
-        ignore(core, next ? WHY_LATE_FULL : WHY_RESULTS_GAP, 0, 0);
+        report_ignored(core, next ? WHY_LATE_FULL : WHY_RESULTS_GAP, 0, 0);
         core_emit(core, ACT_WORKER_UNKNOWN, e->route, 0);
         return;
     }
@@ -309,7 +309,7 @@ void core_on_results(struct core *core, const struct event *e)
         finish(core, &r);
         session_refresh(core, s);
     } else {
-        ignore(core, WHY_RESULTS_KNOWN, 0, 0);
+        report_ignored(core, WHY_RESULTS_KNOWN, 0, 0);
     }
     results_acknowledge(core, s);
 }

@@ -8,7 +8,7 @@
 
 static void unknown(struct core *core, route_t route)
 {
-    ignore(core, WHY_NOT_GREETED, 0, 0);
+    report_ignored(core, WHY_NOT_GREETED, 0, 0);
     core_emit(core, ACT_WORKER_UNKNOWN, route, 0);
 }
 
@@ -165,7 +165,7 @@ bool held_keep(struct core *core, struct session *s, const struct access *access
     if (!refused && job->head.state == JOB_PARKED && job->head.flags & JOB_GROUPED)
         refused = WHY_SLOT_GONE;
     if (refused) {
-        ignore(core, refused, job->head.id, run);
+        report_ignored(core, refused, job->head.id, run);
         return false;
     }
     if (!job->session)
@@ -322,20 +322,21 @@ void core_on_worker_hello(struct core *core, const struct event *e)
         struct action *a = core_emit(core, ACT_WORKER_ERROR, e->route, e->request);
         a->failure.error = MUSTER_EDENIED;
         a->failure.text = ignore_reason_text(WHY_OTHER_KEY);
-        ignore(core, WHY_OTHER_KEY, 0, 0);
+        report_ignored(core, WHY_OTHER_KEY, 0, 0);
         return;
     }
     if (!s)
         return;
     if (e->worker_hello.number <= s->hello || e->worker_hello.number < s->hello_pending) {
-        ignore(core, WHY_OLD_HELLO, 0, 0); /* from an older connection, read late */
+        report_ignored(core, WHY_OLD_HELLO, 0, 0); /* from an older connection, read late */
         return;
     }
     bool first = e->worker_hello.part == 0 && e->worker_hello.held.count > 0;
     if (first && not_resident_is_full(core))
         s->hello_ignored = e->worker_hello.number;
     if (e->worker_hello.number == s->hello_ignored) {
-        ignore(core, WHY_LATE_FULL, 0, 0); /* with all its parts; the worker will try again */
+        report_ignored(core, WHY_LATE_FULL, 0,
+                       0); /* with all its parts; the worker will try again */
         return;
     }
     uint32_t parts = e->worker_hello.parts ? e->worker_hello.parts : 1;
@@ -348,7 +349,7 @@ void core_on_worker_hello(struct core *core, const struct event *e)
         struct action *a = core_emit(core, ACT_WORKER_ERROR, e->route, e->request);
         a->failure.error = MUSTER_EPROTO;
         a->failure.text = ignore_reason_text(WHY_HELLO_PARTS);
-        ignore(core, WHY_HELLO_PARTS, 0, 0);
+        report_ignored(core, WHY_HELLO_PARTS, 0, 0);
         s->hello_pending = 0;
         return;
     }
@@ -364,7 +365,7 @@ void core_on_credit(struct core *core, const struct event *e)
         if (!s)
             unknown(core, e->route);
         else
-            ignore(core, WHY_OLD_HELLO, 0, 0);
+            report_ignored(core, WHY_OLD_HELLO, 0, 0);
         return;
     }
     session_touch(core, s);
@@ -394,7 +395,7 @@ void core_on_worker_goodbye(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);
     if (!s) {
-        ignore(core, WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, WHY_NOT_GREETED, 0, 0);
         return;
     }
     while (!list_empty(&s->jobs)) {

@@ -8,7 +8,7 @@ struct session *check_worker_session(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);
     if (!s) {
-        ignore(core, WHY_NOT_GREETED, 0, 0);
+        report_ignored(core, WHY_NOT_GREETED, 0, 0);
         core_emit(core, ACT_WORKER_UNKNOWN, e->route, 0);
         return NULL;
     }
@@ -17,8 +17,8 @@ struct session *check_worker_session(struct core *core, const struct event *e)
 }
 
 /* Returns WHY_NONE if the session still has this run, as far as is known. */
-static enum ignore_reason why_report_refused(const struct core *core, const struct job *job,
-                                             uint32_t run, const struct session *s)
+static enum ignore_reason report_refusal_reason(const struct core *core, const struct job *job,
+                                                uint32_t run, const struct session *s)
 {
     enum ignore_reason why = result_refused(core, job, run, s, s->access);
     return !why && job->place != PLACE_OUT ? WHY_NOT_GIVEN : why;
@@ -77,9 +77,9 @@ void core_on_progress(struct core *core, const struct event *e)
         };
         text_at += len;
         struct job *job = job_find(core, id);
-        enum ignore_reason why = job ? why_report_refused(core, job, run, s) : WHY_NO_JOB;
+        enum ignore_reason why = job ? report_refusal_reason(core, job, run, s) : WHY_NO_JOB;
         if (why) {
-            ignore(core, why, id, run);
+            report_ignored(core, why, id, run);
             continue;
         }
         set_job_progress(core, job, &p);
@@ -95,9 +95,9 @@ static bool accept_checkpoint(struct core *core, struct session *s, struct check
 {
     struct job *job = job_find(core, c->id);
     c->known = job && job->head.state != JOB_PARKED;
-    enum ignore_reason why = c->known ? why_report_refused(core, job, c->run, s) : WHY_NONE;
+    enum ignore_reason why = c->known ? report_refusal_reason(core, job, c->run, s) : WHY_NONE;
     if (why) {
-        ignore(core, why, c->id, c->run);
+        report_ignored(core, why, c->id, c->run);
         session_after(s, job); /* a crash could undo the change that outdated the checkpoint */
     } else if (c->known) {
         job->head.flags |= JOB_ADVANCED;

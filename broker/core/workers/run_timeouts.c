@@ -21,7 +21,7 @@ static void time_out_run(struct core *core, struct job *job)
     tell_abandon(core, s, id, run, after);
 }
 
-void run_clock_tick(struct core *core)
+void time_out_overdue_runs(struct core *core)
 {
     uint64_t now = core_serving_ms(core);
     uint64_t last = now / 1000;

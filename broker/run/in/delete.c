@@ -29,7 +29,7 @@ int translate_delete(struct translation *r)
 {
     const struct msg_delete *m = &r->msg->delete;
     if (!m->ids.len)
-        return refuse(r, MUSTER_EINVAL, "DELETE needs ids");
+        return refuse_message(r, MUSTER_EINVAL, "DELETE needs ids");
     about_ids(r, "delete finished", m->ids);
     if (m->queues.count)
         narrow_access(r, &m->queues);

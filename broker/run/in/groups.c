@@ -34,7 +34,7 @@ int translate_groups(struct translation *r)
     const struct msg_groups *m = &r->msg->groups;
     int error = check_name(r, "queue", m->queue);
     if (!error)
-        error = check_access(r, m->queue);
+        error = check_queue_access(r, m->queue);
     if (error)
         return error;
     uint32_t limit = m->limit ? (uint32_t)m->limit : LIST_DEFAULT;

@@ -8,9 +8,9 @@
 
 static void reply_to_handover(struct broker *b, const struct action *a)
 {
-    struct standbys standbys = serving_standbys(&b->serving);
+    struct standbys standbys = serving_copy_standbys(&b->serving);
     buf_reset(&b->body);
-    if (!standbys_ready(&standbys)) {
+    if (!standbys_count_ready(&standbys)) {
         apply_reply(b, a->route, a->request, MUSTER_ENOTFOUND,
                     standbys.count
                         ? "the standby lags behind and cannot take over; check its host and its log"

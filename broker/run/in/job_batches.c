@@ -109,9 +109,9 @@ int translate_job_batches(struct translation *r)
         return 0;
     }
     if (m->state.len && state == JOB_BATCH_STATE_COUNT)
-        return refuse(r, MUSTER_EINVAL,
-                      "state: a batch is open, running, parked, failed or completed");
-    int error = check_pattern(r, "name", m->name);
+        return refuse_message(r, MUSTER_EINVAL,
+                              "state: a batch is open, running, parked, failed or completed");
+    int error = check_name_or_pattern(r, "name", m->name);
     if (error)
         return error;
     if (m->queues.count)

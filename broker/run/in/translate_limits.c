@@ -5,7 +5,7 @@
 #define BIT(field) MSG_BIT(limit_set, field)
 #define RATE_BITS  (BIT(rate_count) | BIT(rate_period_ms))
 
-static uint8_t limit_parts_of(uint64_t fields)
+static uint8_t fields_to_limit_parts(uint64_t fields)
 {
     return (fields & BIT(concurrency) ? LIMIT_CONCURRENCY : 0) |
            (fields & RATE_BITS ? LIMIT_RATE : 0) | (fields & BIT(burst) ? LIMIT_BURST : 0) |
@@ -25,42 +25,49 @@ static int parse_limit_scope(struct translation *r, const struct msg_limit_set *
     to->group = m->group_key;
     const char *what = m->kind.len ? "kind" : "queue";
     const char *part = of_group ? " group=" : m->each_group ? " each_group" : "";
-    set_audit_text(r, "%s limit %s=%.*s%s%.*s", limit_parts_of(m->has) ? "set" : "unset", what,
-                   SLICE_FMT(to->name), part, SLICE_FMT(to->group));
+    set_audit_text(r, "%s limit %s=%.*s%s%.*s", fields_to_limit_parts(m->has) ? "set" : "unset",
+                   what, SLICE_FMT(to->name), part, SLICE_FMT(to->group));
     if (!m->kind.len == !m->queue.len)
-        return refuse(r, MUSTER_EINVAL, "a limit is for either a queue or a kind: name one");
+        return refuse_message(r, MUSTER_EINVAL,
+                              "a limit is for either a queue or a kind: name one");
     if (m->kind.len && (of_group || m->each_group))
-        return refuse(r, MUSTER_EINVAL, "groups belong to a queue: name it instead of the kind");
+        return refuse_message(r, MUSTER_EINVAL,
+                              "groups belong to a queue: name it instead of the kind");
     if (of_group && m->each_group)
-        return refuse(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
+        return refuse_message(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
     if (of_group && (!m->group_key.len || !utf8_is_text(m->group_key)))
-        return refuse(r, MUSTER_EINVAL, "group_key: must be 1 to 256 bytes of UTF-8 without NUL");
+        return refuse_message(r, MUSTER_EINVAL,
+                              "group_key: must be 1 to 256 bytes of UTF-8 without NUL");
     int error = check_name(r, what, to->name);
     if (error || access_is_whole(&r->sender->access))
         return error;
     if (m->queue.len)
-        return check_access(r, m->queue);
-    return refuse(r, MUSTER_EDENIED,
-                  "the key %s is for some queues only, and the limit of a kind concerns all",
-                  r->sender->name);
+        return check_queue_access(r, m->queue);
+    return refuse_message(
+        r, MUSTER_EDENIED,
+        "the key %s is for some queues only, and the limit of a kind concerns all",
+        r->sender->name);
 }
 
 static int check_limit_values(struct translation *r, const struct msg_limit_set *m)
 {
-    if (!limit_parts_of(m->has | m->unset))
-        return refuse(r, MUSTER_EINVAL, "nothing to set or unset");
+    if (!fields_to_limit_parts(m->has | m->unset))
+        return refuse_message(r, MUSTER_EINVAL, "nothing to set or unset");
     if (m->has & RATE_BITS && (!m->rate_count || !m->rate_period_ms))
-        return refuse(r, MUSTER_EINVAL,
-                      "rate: needs a count and a period, both above 0; to start nothing, set the "
-                      "concurrency to 0");
+        return refuse_message(
+            r, MUSTER_EINVAL,
+            "rate: needs a count and a period, both above 0; to start nothing, set the "
+            "concurrency to 0");
     if (m->has & BIT(burst) && !m->burst)
-        return refuse(r, MUSTER_EINVAL, "burst: must be at least 1");
+        return refuse_message(r, MUSTER_EINVAL, "burst: must be at least 1");
     if (m->has & BIT(max_waiting) && !m->max_waiting)
-        return refuse(r, MUSTER_EINVAL, "max_waiting: must be at least 1");
+        return refuse_message(r, MUSTER_EINVAL, "max_waiting: must be at least 1");
     if (m->max_waiting && r->event->limit_set.to.scope != LIMIT_OF_QUEUE)
-        return refuse(r, MUSTER_EINVAL, "max_waiting: is for a queue, not for kinds or groups");
+        return refuse_message(r, MUSTER_EINVAL,
+                              "max_waiting: is for a queue, not for kinds or groups");
     if (m->each_group && m->hold_ms)
-        return refuse(r, MUSTER_EINVAL, "hold: cannot be for each group; hold the queue instead");
+        return refuse_message(r, MUSTER_EINVAL,
+                              "hold: cannot be for each group; hold the queue instead");
     return 0;
 }
 
@@ -69,7 +76,7 @@ int translate_limit_set(struct translation *r)
     const struct msg_limit_set *m = &r->msg->limit_set;
     struct limit_change *change = &r->event->limit_set;
     *change = (struct limit_change){
-        .parts = limit_parts_of(m->has | m->unset),
+        .parts = fields_to_limit_parts(m->has | m->unset),
         .to.limit = {.capped = m->has & BIT(concurrency),
                      .concurrency = (uint32_t)m->concurrency,
                      .rate_count = (uint32_t)m->rate_count,

@@ -42,8 +42,8 @@ static int parse_number_option(struct translation *r, enum job_option option, ui
     const struct job_option_row *row = &job_option_rows[option];
     uint32_t small = (uint32_t)value;
     if (value < row->least)
-        return refuse(r, MUSTER_EINVAL, "%s: at least %" PRIu64 "%s", row->key, row->least,
-                      row->kind == JOB_OPTION_IS_DURATION ? " ms" : "");
+        return refuse_message(r, MUSTER_EINVAL, "%s: at least %" PRIu64 "%s", row->key, row->least,
+                              row->kind == JOB_OPTION_IS_DURATION ? " ms" : "");
     if (members[option].bytes == sizeof small)
         memcpy(ret, &small, sizeof small);
     else
@@ -56,7 +56,8 @@ static int parse_traceparent(struct translation *r, enum job_option option,
 {
     const char *fault = from->len ? traceparent_check(*from) : NULL;
     memcpy(ret, from, sizeof *from);
-    return fault ? refuse(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault) : 0;
+    return fault ? refuse_message(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault)
+                 : 0;
 }
 
 static int parse_failure_handler(struct translation *r, enum job_option option,
@@ -80,7 +81,7 @@ static void parse_backoff(const uint64_t *from, uint64_t has, uint64_t first, st
 }
 
 /* Returns the bits of the option's fields in the message. A backoff has four. */
-static uint64_t message_bits_of(enum job_option option, const struct job_option_place *place)
+static uint64_t option_field_bits(enum job_option option, const struct job_option_place *place)
 {
     return job_option_rows[option].kind == JOB_OPTION_IS_BACKOFF ? place->bit * 0xf : place->bit;
 }
@@ -104,7 +105,7 @@ static int parse_option(struct translation *r, enum job_option option,
         (const void *)((const char *)&job_option_rows[option] + a->places);
     const void *from = (const char *)a->message + place->at;
     void *to = (char *)ret + members[option].at;
-    uint64_t bits = members[option].bytes ? message_bits_of(option, place) : 0;
+    uint64_t bits = members[option].bytes ? option_field_bits(option, place) : 0;
     if (a->no_default & bits || (a->has & bits && is_option_given(option, from)))
         ret->said |= JOB_OPTION_BIT(option);
     if (!(a->has & bits))
@@ -170,7 +171,7 @@ static uint32_t fields_to_option_bits(uint64_t fields)
 {
     uint32_t options = 0;
     for (enum job_option i = 0; i < JOB_OPTIONS; i++)
-        if (fields & message_bits_of(i, &job_option_rows[i].defaults))
+        if (fields & option_field_bits(i, &job_option_rows[i].defaults))
             options |= JOB_OPTION_BIT(i);
     return options;
 }
@@ -184,7 +185,7 @@ int translate_defaults_set(struct translation *r)
     struct slice name = of_kind ? m->kind : m->queue;
     set_audit_text(r, "%s defaults %s=%.*s", m->unset ? "unset" : "set", what, SLICE_FMT(name));
     if (m->kind.len && m->queue.len)
-        return refuse(r, MUSTER_EINVAL, "use either kind or queue, not both");
+        return refuse_message(r, MUSTER_EINVAL, "use either kind or queue, not both");
     int error = check_name(r, what, name);
     /* Every field that is present counts, even with the built-in value, because a kind's default
      * overrides the queue's. */
@@ -195,6 +196,6 @@ int translate_defaults_set(struct translation *r)
     set->of_kind = of_kind;
     r->event->defaults.unset = fields_to_option_bits(m->unset);
     if (!error && !set->asked.said && !r->event->defaults.unset)
-        error = refuse(r, MUSTER_EINVAL, "nothing to set or unset");
+        error = refuse_message(r, MUSTER_EINVAL, "nothing to set or unset");
     return error;
 }

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-int refuse(struct translation *r, int error, const char *format, ...)
+int refuse_message(struct translation *r, int error, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -25,28 +25,29 @@ int check_name(struct translation *r, const char *field, struct slice name)
 {
     if (name_valid(name))
         return 0;
-    return refuse(r, MUSTER_EINVAL,
-                  "%s: a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a letter or "
-                  "digit",
-                  field, NAME_MAX_BYTES);
+    return refuse_message(
+        r, MUSTER_EINVAL,
+        "%s: a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a letter or "
+        "digit",
+        field, NAME_MAX_BYTES);
 }
 
-int check_filter(struct translation *r, const char *field, struct slice name)
+int check_optional_name(struct translation *r, const char *field, struct slice name)
 {
     return name.len ? check_name(r, field, name) : 0;
 }
 
-int check_pattern(struct translation *r, const char *field, struct slice pattern)
+int check_name_or_pattern(struct translation *r, const char *field, struct slice pattern)
 {
     return access_pattern_valid(pattern) ? 0 : check_name(r, field, pattern);
 }
 
-int check_access(struct translation *r, struct slice queue)
+int check_queue_access(struct translation *r, struct slice queue)
 {
     if (access_covers(&r->sender->access, queue))
         return 0;
-    return refuse(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"", r->sender->name,
-                  SLICE_FMT(queue));
+    return refuse_message(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"",
+                          r->sender->name, SLICE_FMT(queue));
 }
 
 int set_answer_fn(struct translation *r, answer_fn *answer)

@@ -17,15 +17,15 @@ struct translation {
 };
 
 /* Writes `why` and returns `error`, which refuses the frame. */
-int refuse(struct translation *r, int error, const char *format, ...)
+int refuse_message(struct translation *r, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 int check_name(struct translation *r, const char *field, struct slice name);
 
-int check_filter(struct translation *r, const char *field, struct slice name);
+int check_optional_name(struct translation *r, const char *field, struct slice name);
 /* The same for a filter that may end in a *. */
-int check_pattern(struct translation *r, const char *field, struct slice pattern);
+int check_name_or_pattern(struct translation *r, const char *field, struct slice pattern);
 /* Whether the sender's key includes the queue. */
-int check_access(struct translation *r, struct slice queue);
+int check_queue_access(struct translation *r, struct slice queue);
 /* Limits the event's rights to those of the sender's queues that match `queues`. */
 void narrow_access(struct translation *r, const struct strs *queues);
 /* Describes an order for the audit log. */
@@ -56,7 +56,7 @@ int set_answer_fn(struct translation *r, answer_fn *answer);
 struct op *set_answer_fn_and_op(struct translation *r, answer_fn *answer, enum op_type read,
                                 uint64_t read_cost);
 
-/* Each fills in the event for its message, and returns 0 or the result of refuse(). */
+/* Each fills in the event for its message, and returns 0 or the result of refuse_message(). */
 #define RECEIVED(side, message, take, event, worker, client, monitor, admin, whole, audited)       \
     int take(struct translation *r);
 #include "broker/run/in/received.def"

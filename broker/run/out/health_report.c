@@ -34,8 +34,8 @@ __attribute__((format(printf, 3, 4))) static void add_finding(struct findings *f
     f->list[f->count++].code = code;
 }
 
-static void find_unhealthy_reasons(struct findings *f, const struct broker *b,
-                                   const struct intake_status *intake)
+static void add_unhealthy_reasons(struct findings *f, const struct broker *b,
+                                  const struct intake_status *intake)
 {
     struct health health;
     core_get_health(b->core, &health);
@@ -49,8 +49,8 @@ static void find_unhealthy_reasons(struct findings *f, const struct broker *b,
         add_finding(f, health.reasons[i].code, "%s", health.reasons[i].text);
 }
 
-static void find_warnings(struct findings *f, const struct broker *b,
-                          const struct intake_status *intake)
+static void add_warnings(struct findings *f, const struct broker *b,
+                         const struct intake_status *intake)
 {
     const struct standby_watch_warning *standby = standby_watch_warning(b);
     uint64_t served_ms = b->now_ms - b->started_ms;
@@ -95,7 +95,8 @@ static void count_refusing_queue(struct refusing_queues *queues, struct slice na
     queues->count++;
 }
 
-static void find_full_queues(struct findings *f, const struct queue_view *queues, uint32_t count)
+static void add_full_queue_warnings(struct findings *f, const struct queue_view *queues,
+                                    uint32_t count)
 {
     struct refusing_queues parked = {0}, waiting = {0};
     for (uint32_t i = 0; i < count; i++) {
@@ -124,7 +125,7 @@ static void put_findings(struct map_writer *map, const char *key, const struct f
     }
 }
 
-void health_report_check_inbox(struct broker *b)
+void warn_if_inbox_late(struct broker *b)
 {
     if (!b->intake || b->now_ms < b->inbox_looked_ms + CHECK_MS)
         return;
@@ -138,13 +139,14 @@ void health_report_check_inbox(struct broker *b)
     b->inbox_late = late;
 }
 
-void health_report(struct buf *out, const struct broker *b, const struct intake_status *intake,
-                   const struct queue_view *queues, uint32_t count)
+void health_report_write(struct buf *out, const struct broker *b,
+                         const struct intake_status *intake, const struct queue_view *queues,
+                         uint32_t count)
 {
     struct findings reasons = {0}, warnings = {0};
-    find_unhealthy_reasons(&reasons, b, intake);
-    find_warnings(&warnings, b, intake);
-    find_full_queues(&warnings, queues, count);
+    add_unhealthy_reasons(&reasons, b, intake);
+    add_warnings(&warnings, b, intake);
+    add_full_queue_warnings(&warnings, queues, count);
     struct map_writer map = wire_map_begin(out);
     put_bool(&map, "healthy", reasons.count == 0);
     put_findings(&map, "reasons", &reasons);

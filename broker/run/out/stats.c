@@ -151,14 +151,14 @@ static uint64_t refused(const struct broker *b)
 /* nil: without PostgreSQL there are no standbys. */
 static void put_standbys(struct map_writer *map, struct broker *b)
 {
-    struct standbys all = serving_standbys(&b->serving);
+    struct standbys all = serving_copy_standbys(&b->serving);
     uint64_t lag_ms = 0;
     for (uint32_t i = 0; i < all.count; i++)
         lag_ms = all.list[i].lag_ms > lag_ms ? all.list[i].lag_ms : lag_ms;
     put_seconds(map, "standby_lag_s", all.count > 0, lag_ms);
     struct buf *out = put_key(map, "standbys");
     if (b->config->store)
-        wire_array(out, standbys_ready(&all));
+        wire_array(out, standbys_count_ready(&all));
     else
         wire_nil(out);
     for (uint32_t i = 0; i < all.count; i++)
@@ -204,7 +204,7 @@ static void put_process(struct map_writer *map, struct broker *b, const struct c
     put_text(map, "host", slice_str(host));
     put_standbys(map, b);
     put_float(map, "uptime_s", (double)(b->now_ms - b->started_ms) / 1000);
-    health_report(put_key(map, "health"), b, &intake, queues, count);
+    health_report_write(put_key(map, "health"), b, &intake, queues, count);
     put_sql_jobs(map, b, &intake);
     put_number(map, "rss_anon_bytes", resources_memory());
     put_number(map, "frames_dropped", dropped(b));

@@ -101,7 +101,7 @@ static void reply_with_stats(struct broker *b, route_t route)
                                      .reply = {.body = buf_slice(body)}});
 }
 
-static void answer_message(struct broker *b, route_t route)
+static void answer_during_outage(struct broker *b, route_t route)
 {
     struct fence *f = b->fence;
     switch (f->msg.type) {
@@ -153,7 +153,7 @@ static void answer_clients(struct broker *b)
         if (!router_receive(b->sides[SIDE_CLIENT], &route, &key, &frame))
             return;
         if (key && key->roles && decode_frame(b, frame))
-            answer_message(b, route);
+            answer_during_outage(b, route);
         blob_unref(frame);
     }
 }

@@ -99,7 +99,7 @@ static void mark_stopped(struct intake *x, uint64_t since_ms, const char *why)
 }
 
 /* Records and logs whether the intake works. `why` is NULL if it does. */
-static void update_status(struct intake *x, const char *why)
+static void set_stopped_or_working(struct intake *x, const char *why)
 {
     pthread_mutex_lock(&x->lock);
     x->query_since_ms = 0;
@@ -168,7 +168,7 @@ static int refuse_row(struct intake *x, uint64_t id, struct slice kind, const ch
     return 0;
 }
 
-static int finish_draft(struct intake *x)
+static int add_draft_as_submit(struct intake *x)
 {
     if (!x->draft.count)
         return 0;
@@ -223,11 +223,11 @@ static int on_inbox_row(void *user, const struct inbox_row *row)
         x->awaited[x->awaited_count++] = awaited;
         return 0;
     }
-    int error = x->one_by_one ? finish_draft(x) : 0;
+    int error = x->one_by_one ? add_draft_as_submit(x) : 0;
     if (!error)
         error = draft_add(&x->draft, row, why, sizeof why);
     if (error == MUSTER_EFULL) {
-        error = finish_draft(x);
+        error = add_draft_as_submit(x);
         if (!error)
             error = draft_add(&x->draft, row, why, sizeof why);
     }
@@ -260,7 +260,7 @@ static int refuse_job_at(struct intake *x, const struct submit *s, uint32_t at, 
 }
 
 /* Brings the next full scan forward, which finds the jobs that were refused for now. */
-static void retry_later(struct intake *x, uint32_t retry_ms)
+static void schedule_rescan(struct intake *x, uint32_t retry_ms)
 {
     uint64_t now_ms = clock_ms();
     x->full_scan_ms = min_u64(x->full_scan_ms, now_ms + retry_ms);
@@ -270,14 +270,14 @@ static void retry_later(struct intake *x, uint32_t retry_ms)
 
 static void retry_submit_later(struct intake *x, const struct submit *s)
 {
-    retry_later(x, s->retry_ms);
+    schedule_rescan(x, s->retry_ms);
     if (s->retry_ms >= HELD_MS && s->error != MUSTER_EPARKED_FULL && s->error != MUSTER_ELANES)
         memcpy(x->held_why, s->why, sizeof x->held_why);
 }
 
 /* Marks the SUBMIT's refused rows in the inbox, or plans a retry. Sets *ret_one_by_one if one of
  * its several jobs can never be accepted or may have held up the others. */
-static int process_answer(struct intake *x, const struct submit *s, bool *ret_one_by_one)
+static int process_submit_answer(struct intake *x, const struct submit *s, bool *ret_one_by_one)
 {
     int error = 0;
     if (s->error && s->retry_ms)
@@ -289,7 +289,7 @@ static int process_answer(struct intake *x, const struct submit *s, bool *ret_on
     for (uint32_t i = s->first; i < s->first + s->count && !s->error && !error; i++) {
         char why[JOB_BATCH_WHY_SIZE];
         if (x->outcomes[i] == SUBMIT_QUEUE_FULL)
-            retry_later(x, HELD_MS);
+            schedule_rescan(x, HELD_MS);
         else if (x->outcomes[i] == SUBMIT_CONFLICT)
             error =
                 refuse_job_at(x, s, i, "another job of this queue has the same idempotency key");
@@ -304,12 +304,12 @@ static int process_answer(struct intake *x, const struct submit *s, bool *ret_on
  * job. */
 static bool is_blocking_row_stored(struct intake *x)
 {
-    qsort(x->awaited, x->awaited_count, sizeof x->awaited[0], order_u64);
+    qsort(x->awaited, x->awaited_count, sizeof x->awaited[0], compare_u64);
     for (const struct submit *s = x->submits; s < x->submits + x->count; s++) {
         for (uint32_t i = s->first; i < s->first + s->count && !s->error; i++) {
             uint64_t id = slice_u64_at(buf_slice(&x->ids), i);
             if (x->outcomes[i] <= SUBMIT_DUPLICATE &&
-                bsearch(&id, x->awaited, x->awaited_count, sizeof id, order_u64))
+                bsearch(&id, x->awaited, x->awaited_count, sizeof id, compare_u64))
                 return true;
         }
     }
@@ -317,7 +317,7 @@ static bool is_blocking_row_stored(struct intake *x)
 }
 
 /* Frees the frames that the loop has not received. */
-static void drop_frames(struct intake *x)
+static void free_submit_frames(struct intake *x)
 {
     for (uint32_t i = 0; i < x->count; i++)
         blob_unref(x->submits[i].frame);
@@ -352,13 +352,13 @@ static int read_and_submit(struct intake *x)
     buf_reset(&x->ids);
     int error = inbox_read(x->inbox, x->limit, on_inbox_row, x);
     if (!error)
-        error = finish_draft(x);
+        error = add_draft_as_submit(x);
     if (error)
-        drop_frames(x);
+        free_submit_frames(x);
     if (error || !pass_to_loop_and_wait(x))
         return error;
     for (uint32_t i = 0; i < x->count && !error; i++)
-        error = process_answer(x, &x->submits[i], &one_by_one);
+        error = process_submit_answer(x, &x->submits[i], &one_by_one);
     x->one_by_one = one_by_one;
     plan_next_read(x);
     return error;
@@ -407,7 +407,7 @@ static int update_sleep_state(struct intake *x, uint64_t now_ms, int *ret_wait_m
 }
 
 /* Returns false if the thread has to stop. */
-static bool begin_round(struct intake *x)
+static bool mark_query_start(struct intake *x)
 {
     pthread_mutex_lock(&x->lock);
     x->query_since_ms = clock_ms();
@@ -418,7 +418,7 @@ static bool begin_round(struct intake *x)
 
 static void reset_after_error(struct intake *x, int error)
 {
-    update_status(x, error == MUSTER_ENOMEM ? err_text(error) : inbox_error(x->inbox));
+    set_stopped_or_working(x, error == MUSTER_ENOMEM ? err_text(error) : inbox_error(x->inbox));
     x->found = false;
     x->began_ms = x->full_scan_ms = 0;
 }
@@ -426,7 +426,7 @@ static void reset_after_error(struct intake *x, int error)
 static void *intake_thread_main(void *arg)
 {
     struct intake *x = arg;
-    while (begin_round(x)) {
+    while (mark_query_start(x)) {
         int wait_ms = RETRY_MS;
         int error = begin_full_scan_if_due(x, clock_ms());
         if (!error)
@@ -440,7 +440,7 @@ static void *intake_thread_main(void *arg)
         if (error)
             reset_after_error(x, error);
         else
-            update_status(x, *x->held_why ? x->held_why : NULL);
+            set_stopped_or_working(x, *x->held_why ? x->held_why : NULL);
         if (wait_ms)
             inbox_wait(x->inbox, x->stop_fd, wait_ms);
     }
@@ -568,7 +568,7 @@ void intake_stop(struct intake **intake)
     (void)eventfd_write(x->stop_fd, 1);
     pthread_join(x->thread, NULL);
     if (eventfd_read(x->submits_fd, &given) == 0)
-        drop_frames(x);
+        free_submit_frames(x);
     intake_free(x);
     *intake = NULL;
 }

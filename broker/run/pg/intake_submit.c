@@ -64,7 +64,8 @@ void draft_reset(struct draft *d)
 
 /* ---- options ---- */
 
-static int put_backoff(struct slice text, struct msg_submit *ret, char *why, size_t why_size)
+static int parse_backoff_option(struct slice text, struct msg_submit *ret, char *why,
+                                size_t why_size)
 {
     char copy[128], problem[BACKOFF_WHY_SIZE];
     struct backoff b;
@@ -79,7 +80,7 @@ static int put_backoff(struct slice text, struct msg_submit *ret, char *why, siz
 
 /* A delay and `expires_in` count from the submit, so this subtracts the time that the job has
  * waited for its transaction or for a broker. */
-static void put_number(struct draft *d, enum job_option option, uint64_t value)
+static void set_number_option(struct draft *d, enum job_option option, uint64_t value)
 {
     const struct job_option_row *row = &job_option_rows[option];
     if (value && (option == JOB_OPTION_delay || option == JOB_OPTION_expires_in)) {
@@ -94,8 +95,8 @@ static void put_number(struct draft *d, enum job_option option, uint64_t value)
     d->asked.has |= row->submit.bit;
 }
 
-static int put_option(struct draft *d, struct slice key, const struct wire_token *value, char *why,
-                      size_t why_size)
+static int set_submit_option(struct draft *d, struct slice key, const struct wire_token *value,
+                             char *why, size_t why_size)
 {
     enum job_option option = job_option_find(key);
     if (slice_is(key, "temporary_keys") && value->kind == WIRE_UINT) {
@@ -114,9 +115,9 @@ static int put_option(struct draft *d, struct slice key, const struct wire_token
         return MUSTER_EINVAL;
     }
     if (row->kind == JOB_OPTION_IS_BACKOFF)
-        return put_backoff(value->bytes, &d->asked, why, why_size);
+        return parse_backoff_option(value->bytes, &d->asked, why, why_size);
     if (!text)
-        put_number(d, option, value->uint);
+        set_number_option(d, option, value->uint);
     else if (job_option_is_builtin_default(option, value->bytes.len))
         d->asked.no_default |= row->submit.bit;
     else
@@ -124,7 +125,7 @@ static int put_option(struct draft *d, struct slice key, const struct wire_token
     return 0;
 }
 
-static int put_options(struct draft *d, struct slice json, char *why, size_t why_size)
+static int parse_json_options(struct draft *d, struct slice json, char *why, size_t why_size)
 {
     struct wire_token map, key, value;
     buf_reset(&d->packed);
@@ -135,7 +136,7 @@ static int put_options(struct draft *d, struct slice json, char *why, size_t why
     bool well_formed = !wire_read(&r, &map) && map.kind == WIRE_MAP;
     for (uint32_t i = 0; well_formed && !error && i < map.count; i++) {
         well_formed = !wire_read(&r, &key) && !wire_read(&r, &value);
-        error = well_formed ? put_option(d, key.bytes, &value, why, why_size) : 0;
+        error = well_formed ? set_submit_option(d, key.bytes, &value, why, why_size) : 0;
     }
     if (!well_formed)
         snprintf(why, why_size, "options: must be an object");
@@ -179,7 +180,7 @@ static int begin_draft(struct draft *d, const struct inbox_row *row, char *why, 
     d->waited_ms = rounded_wait_ms(row);
     d->timed = false;
     d->asked = (struct msg_submit){.queue = slice_str("default")};
-    int error = put_options(d, row->options, why, why_size);
+    int error = parse_json_options(d, row->options, why, why_size);
     if (error)
         return error;
     return append_slice(&d->kind, row->kind) || append_slice(&d->options, row->options)
@@ -204,7 +205,7 @@ static size_t count_json_values(struct slice json)
     return count;
 }
 
-static int pack_args(struct draft *d, struct slice json, char *why, size_t why_size)
+static int args_to_msgpack(struct draft *d, struct slice json, char *why, size_t why_size)
 {
     char problem[200] = "";
     buf_reset(&d->one);
@@ -222,7 +223,7 @@ static int pack_args(struct draft *d, struct slice json, char *why, size_t why_s
 
 int draft_add(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
 {
-    int error = pack_args(d, row->args, why, why_size);
+    int error = args_to_msgpack(d, row->args, why, why_size);
     if (!error && !d->count)
         error = begin_draft(d, row, why, why_size);
     else if (!error && !fits_in_draft(d, row))

@@ -14,7 +14,7 @@ void outage_check(struct broker *b)
 {
     struct outage *outage = &b->outage;
     char why[SERVING_WHY_BYTES] = "";
-    uint64_t ms = serving_oldest_problem(&b->serving, why);
+    uint64_t ms = serving_oldest_problem_age(&b->serving, why);
     bool is_down = ms >= REPORT_AFTER_MS;
     if (is_down)
         snprintf(outage->reason, sizeof outage->reason, "nothing can be stored for %llu s: %s",

@@ -81,7 +81,7 @@ static void replace_nuls(struct buf *json)
     }
 }
 
-static int write_page(struct sql_views *s)
+static int write_page_to_views(struct sql_views *s)
 {
     buf_reset(&s->text);
     if (msgpack_to_json(buf_slice(&s->jobs), &s->text))
@@ -114,7 +114,7 @@ static void *writer_thread_main(void *arg)
 {
     struct sql_views *s = arg;
     while (await_page(s)) {
-        s->error = write_page(s);
+        s->error = write_page_to_views(s);
         (void)pthread_mutex_lock(&s->lock);
         s->given = false;
         (void)pthread_mutex_unlock(&s->lock);
@@ -134,7 +134,7 @@ static void pass_page_to_thread(struct sql_views *s)
 
 /* ---- changes ---- */
 
-uint32_t sql_views_topics(const struct sql_views *s)
+uint32_t sql_views_watched_topics(const struct sql_views *s)
 {
     _Static_assert(TOPIC_JOB_SUBMITTED == 0, "topics of jobs come first");
     return s && s->watches ? (2u << TOPIC_JOB_EXPIRED) - 1 : 0;
@@ -150,7 +150,7 @@ static void record_change(struct sql_views *s, uint64_t id, uint64_t wall_ms)
 
 void sql_views_on_event(struct sql_views *s, const struct action *event, uint64_t wall_ms)
 {
-    if (sql_views_topics(s) >> event->event.topic & 1u)
+    if (sql_views_watched_topics(s) >> event->event.topic & 1u)
         record_change(s, event->event.id, wall_ms);
 }
 
@@ -205,7 +205,7 @@ static struct event make_get_event(struct sql_views *s)
     s->asked = s->count < s->limit ? s->count : s->limit;
     for (uint32_t i = 0; i < s->asked; i++)
         ids[i] = s->changes[(s->first + i) % CHANGES_MAX].id;
-    qsort(ids, s->asked, sizeof ids[0], order_u64);
+    qsort(ids, s->asked, sizeof ids[0], compare_u64);
     buf_reset(&s->ids);
     for (uint32_t i = 0; i < s->asked; last = ids[i++])
         if (ids[i] != last)
@@ -229,14 +229,14 @@ static void drop_requested_changes(struct sql_views *s)
     s->asked = 0;
 }
 
-static void on_changed_jobs(struct sql_views *s, uint64_t wall_ms)
+static void finish_changes_page(struct sql_views *s, uint64_t wall_ms)
 {
     drop_requested_changes(s);
     s->page.complete_ms = s->count ? s->changes[s->first].wall_ms - 1 : wall_ms;
 }
 
 /* The last page of a round also covers all older jobs, which removes them from the views. */
-static void on_newest_jobs(struct sql_views *s, const struct action *a, uint64_t now_ms)
+static void advance_round(struct sql_views *s, const struct action *a, uint64_t now_ms)
 {
     s->round.seen += a->reply.count;
     bool last = !a->reply.more || s->round.seen >= s->keep;
@@ -272,9 +272,9 @@ void sql_views_on_answer(struct broker *b, const struct action *a)
         wire_array(&b->body, 0);
     }
     if (s->round.runs)
-        on_newest_jobs(s, a, b->now_ms);
+        advance_round(s, a, b->now_ms);
     else
-        on_changed_jobs(s, b->wall_ms);
+        finish_changes_page(s, b->wall_ms);
     if (a->reply.count)
         adjust_page_limit(s, a->reply.count, b->body.len);
     struct buf body = s->jobs;
@@ -317,7 +317,7 @@ uint64_t sql_views_deadline(const struct sql_views *s)
     return next_ms < next_round_ms(s) ? next_ms : next_round_ms(s);
 }
 
-bool sql_views_turn(struct broker *b)
+bool sql_views_poll_query_due(struct broker *b)
 {
     struct sql_views *s = b->sql_views;
     eventfd_t written;

@@ -18,7 +18,7 @@ void sql_views_stop(struct sql_views **sql_views);
 /* The other functions accept NULL, which means that there are no such views. */
 
 /* Returns the topics whose events the views need, as bits of enum topic. */
-uint32_t sql_views_topics(const struct sql_views *s);
+uint32_t sql_views_watched_topics(const struct sql_views *s);
 /* Records that the event's job has changed. */
 void sql_views_on_event(struct sql_views *s, const struct action *event, uint64_t wall_ms);
 /* These two record changes that cause no events: checkpoints and deletions (`ids` is a COL64), and
@@ -32,8 +32,8 @@ void sql_views_on_answer(struct broker *b, const struct action *a);
 /* Returns a descriptor that is readable when a page has been written; -1 if there are no views. */
 int sql_views_fd(const struct sql_views *s);
 uint64_t sql_views_deadline(const struct sql_views *s);
-/* Call once per turn; sql_views_topics() may change. Returns true if a query is due. */
-bool sql_views_turn(struct broker *b);
+/* Call once per turn; sql_views_watched_topics() may change. Returns true if a query is due. */
+bool sql_views_poll_query_due(struct broker *b);
 /* Returns the event that asks the core for the next page of jobs. `s` must not be NULL. */
 struct event sql_views_next_query(struct sql_views *s);
 

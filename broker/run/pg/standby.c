@@ -54,7 +54,7 @@ static void *standby_thread_main(void *arg)
     return NULL;
 }
 
-int standby_begin(struct standby *s, struct broker *b)
+int standby_start_signal_thread(struct standby *s, struct broker *b)
 {
     s->broker = b;
     s->stop_fd = eventfd(0, EFD_CLOEXEC);
@@ -65,7 +65,7 @@ int standby_begin(struct standby *s, struct broker *b)
     return MUSTER_ENOMEM;
 }
 
-void standby_end(struct standby *s)
+void standby_stop_signal_thread(struct standby *s)
 {
     (void)eventfd_write(s->stop_fd, 1);
     pthread_join(s->thread, NULL);

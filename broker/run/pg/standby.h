@@ -15,7 +15,7 @@ struct standby {
     pthread_t thread;
 };
 
-int standby_begin(struct standby *s, struct broker *b) MUSTER_MUSTCHECK;
-void standby_end(struct standby *s);
+int standby_start_signal_thread(struct standby *s, struct broker *b) MUSTER_MUSTCHECK;
+void standby_stop_signal_thread(struct standby *s);
 
 #endif

@@ -29,20 +29,21 @@ static enum standby_watch_state best_standby_state(const struct standbys *all)
 }
 
 /* Whether `holds` has been true at every call for `ms`. */
-static bool has_held_for(const struct broker *b, uint64_t *since_ms, bool holds, uint64_t ms)
+static bool track_condition_duration(const struct broker *b, uint64_t *since_ms, bool holds,
+                                     uint64_t ms)
 {
     if (!holds || !*since_ms)
         *since_ms = holds ? b->now_ms : 0;
     return holds && b->now_ms - *since_ms >= ms;
 }
 
-static void log_standby_state(struct broker *b, enum standby_watch_state state)
+static void log_standby_changes(struct broker *b, enum standby_watch_state state)
 {
     struct standby_watch *watch = &b->standby_watch;
     bool first = !watch->expected && state == STANDBY_READY;
     watch->expected = watch->expected || state != STANDBY_NONE;
-    bool wrong = has_held_for(b, &watch->unready_since_ms,
-                              watch->expected && state != STANDBY_READY, WARN_AFTER_MS);
+    bool wrong = track_condition_duration(b, &watch->unready_since_ms,
+                                          watch->expected && state != STANDBY_READY, WARN_AFTER_MS);
     if (wrong && state != watch->reported)
         log_write(LEVEL_WARN, warnings[state].text, LOG_NO_FIELDS);
     if (first || (state == STANDBY_READY && watch->reported != STANDBY_READY))
@@ -59,11 +60,11 @@ static void hand_over_if_disk_full(struct broker *b, enum standby_watch_state st
         log_write(LEVEL_WARN, "the broker's own disk is full, not the database's: free space there",
                   LOG_FIELDS(log_text("data", b->config->data)));
     watch->reported_full = full;
-    if (!has_held_for(b, &watch->handover_since_ms, full && state == STANDBY_READY,
-                      HANDOVER_AFTER_MS))
+    if (!track_condition_duration(b, &watch->handover_since_ms, full && state == STANDBY_READY,
+                                  HANDOVER_AFTER_MS))
         return;
     log_write(LEVEL_WARN, "handing over to a standby that has disk space", LOG_NO_FIELDS);
-    broker_stop(b, EXIT_HANDOVER);
+    broker_begin_shutdown(b, EXIT_HANDOVER);
 }
 
 void standby_watch_check(struct broker *b)
@@ -76,9 +77,9 @@ void standby_watch_check(struct broker *b)
         watch->unready_since_ms = watch->handover_since_ms = 0;
         return;
     }
-    struct standbys standbys = serving_standbys(&b->serving);
+    struct standbys standbys = serving_copy_standbys(&b->serving);
     enum standby_watch_state state = best_standby_state(&standbys);
-    log_standby_state(b, state);
+    log_standby_changes(b, state);
     hand_over_if_disk_full(b, state);
 }
 

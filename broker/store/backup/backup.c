@@ -61,7 +61,7 @@ static int source_failed(struct copying *c, int error)
 static int check_spare(struct copying *c)
 {
     uint64_t spare, reserve;
-    int error = engine_lmdb_spare(c->from, MARGIN_BYTES, &spare, &reserve);
+    int error = engine_lmdb_available_bytes(c->from, MARGIN_BYTES, &spare, &reserve);
     if (error) {
         snprintf(c->why, c->why_size, "%s", c->from->error);
         return error;
@@ -86,7 +86,7 @@ static bool same_filesystem(const char *a, const char *b)
 static int check_target(struct copying *c, uint64_t bytes)
 {
     uint64_t spare, reserve, room = folder_disk(c->b->directory).free;
-    int error = engine_lmdb_spare(c->from, bytes + MARGIN_BYTES, &spare, &reserve);
+    int error = engine_lmdb_available_bytes(c->from, bytes + MARGIN_BYTES, &spare, &reserve);
     if (error)
         return source_failed(c, error);
     bool same = same_filesystem(c->b->data, c->b->directory);

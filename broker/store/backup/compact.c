@@ -84,13 +84,13 @@ static int copy_tables(struct compacting *x)
 static int truncate_unused_end(struct compacting *x)
 {
     uint64_t used;
-    int error = engine_lmdb_used(x->from, &used);
+    int error = engine_lmdb_used_bytes(x->from, &used);
     if (error)
         return describe_error(x, error, x->from, x->old);
     return truncate(x->old, (off_t)used) ? file_failed(x->why, x->why_size, "cut", x->old) : 0;
 }
 
-static int copy_file(struct compacting *x)
+static int write_compacted_copy(struct compacting *x)
 {
     int error = engine_lmdb_file(&x->from, x->old, FILE_READ, x->why, x->why_size);
     if (!error)
@@ -104,7 +104,7 @@ static int copy_file(struct compacting *x)
     return error ? error : file_sync(x->new, x->why, x->why_size);
 }
 
-static int copy_guarded(struct compacting *x)
+static int copy_catching_faults(struct compacting *x)
 {
     struct guard g;
     guard_arm(&g);
@@ -112,7 +112,7 @@ static int copy_guarded(struct compacting *x)
         snprintf(x->why, x->why_size, "the data file is damaged: %s", guard_text());
         return MUSTER_EDAMAGED;
     }
-    int error = copy_file(x);
+    int error = write_compacted_copy(x);
     guard_leave(&g);
     return error;
 }
@@ -123,7 +123,7 @@ static uint64_t file_size(const char *path)
     return stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
-static int replace_data_file(struct compacting *x)
+static int compact_and_replace_file(struct compacting *x)
 {
     const char *data = x->c->data;
     int error = file_path(x->old, data, DATA_FILE, x->why, x->why_size);
@@ -133,7 +133,7 @@ static int replace_data_file(struct compacting *x)
         return error;
     x->c->before = file_size(x->old);
     (void)unlink(x->new); /* left by an interrupted run */
-    error = copy_guarded(x);
+    error = copy_catching_faults(x);
     if (!error)
         error = file_rename(data, DATA_UNREADY, DATA_FILE, x->why, x->why_size);
     if (error) {
@@ -170,7 +170,7 @@ int compact_run(struct compact *c, char *why, size_t why_size)
     if (!error)
         error = lmdb_file_claim(c->data, CLAIM_WRITE, &lock, why, why_size);
     if (!error)
-        error = replace_data_file(&x);
+        error = compact_and_replace_file(&x);
     if (lock >= 0)
         close(lock);
     return error;

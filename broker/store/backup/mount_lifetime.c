@@ -45,7 +45,7 @@ static int find_mount_id(const char *directory)
     return id;
 }
 
-static void find_mounts(int id, struct mount *ret_root, struct mount *ret_folder)
+static void find_root_and_folder_mounts(int id, struct mount *ret_root, struct mount *ret_folder)
 {
     char *line = NULL;
     size_t size = 0;
@@ -64,17 +64,17 @@ static void find_mounts(int id, struct mount *ret_root, struct mount *ret_folder
         (void)fclose(file);
 }
 
-static bool is_in_memory(const struct mount *m)
+static bool is_memory_filesystem(const struct mount *m)
 {
     return strcmp(m->type, "tmpfs") == 0 || strcmp(m->type, "ramfs") == 0;
 }
 
 /* Whether systemd has created the mount for this service, or the mount is in memory that the host
  * cannot see. */
-static bool is_private(const struct mount *root, const struct mount *m)
+static bool is_service_private_mount(const struct mount *root, const struct mount *m)
 {
     return strstr(m->root, "/systemd-private-") ||
-           (root->from_host && !m->from_host && is_in_memory(m));
+           (root->from_host && !m->from_host && is_memory_filesystem(m));
 }
 
 /* systemd deletes a service's runtime directory when the service stops. */
@@ -90,8 +90,9 @@ enum mount_lifetime mount_lifetime_of(const char *directory)
     struct mount root = {0}, folder = {0};
     int id = find_mount_id(directory);
     if (id)
-        find_mounts(id, &root, &folder);
-    if (is_in_runtime_directory(directory) || (folder.id && is_private(&root, &folder)))
+        find_root_and_folder_mounts(id, &root, &folder);
+    if (is_in_runtime_directory(directory) ||
+        (folder.id && is_service_private_mount(&root, &folder)))
         return MOUNT_UNTIL_STOP;
-    return is_in_memory(&folder) ? MOUNT_UNTIL_REBOOT : MOUNT_PERMANENT;
+    return is_memory_filesystem(&folder) ? MOUNT_UNTIL_REBOOT : MOUNT_PERMANENT;
 }

@@ -10,20 +10,20 @@
 #define ID_SKEW_MS   600000ull /* maximum difference between the clocks of two hosts */
 #define COUNTER_BITS 14        /* bits of the id counter below its milliseconds */
 
-static uint64_t elapsed_ms(const struct raise *r)
+static uint64_t ms_since_backup(const struct raise *r)
 {
     return r->now_ms > r->taken_ms ? r->now_ms - r->taken_ms : 0;
 }
 
-uint64_t raised_epoch(const struct raise *r)
+uint64_t compute_raised_epoch(const struct raise *r)
 {
-    return r->epoch + elapsed_ms(r) + EPOCH_GAP;
+    return r->epoch + ms_since_backup(r) + EPOCH_GAP;
 }
 
-static uint64_t raised_id(const struct raise *r)
+static uint64_t compute_raised_id(const struct raise *r)
 {
     uint64_t counter = r->id_high >> SHARD_BITS, clock = r->taken_ms << COUNTER_BITS;
-    uint64_t since = (elapsed_ms(r) + ID_SKEW_MS) << COUNTER_BITS;
+    uint64_t since = (ms_since_backup(r) + ID_SKEW_MS) << COUNTER_BITS;
     counter = min_u64((counter > clock ? counter : clock) + since, ID_MAX >> SHARD_BITS);
     return counter << SHARD_BITS | (r->id_high & ((1u << SHARD_BITS) - 1));
 }
@@ -81,11 +81,11 @@ static int add_unknown_worker(struct store *s)
     return row_put(s, &e, TABLE_WORKER, key_session(&k, zeros), PUT_SET);
 }
 
-int raise_numbers(struct store *s, const struct raise *r)
+int raise_epoch_and_ids(struct store *s, const struct raise *r)
 {
-    int error = meta_put_number(s, META_EPOCH, raised_epoch(r));
+    int error = meta_put_number(s, META_EPOCH, compute_raised_epoch(r));
     if (!error)
-        error = meta_put_number(s, META_ID_HIGH, raised_id(r));
+        error = meta_put_number(s, META_ID_HIGH, compute_raised_id(r));
     if (!error)
         error = raise_client_end_numbers(s);
     return error ? error : add_unknown_worker(s);

@@ -14,8 +14,8 @@ struct raise {
 
 /* Returns an epoch that the original broker cannot have reached. The first start uses a higher
  * one. */
-uint64_t raised_epoch(const struct raise *r);
+uint64_t compute_raised_epoch(const struct raise *r);
 /* Writes the raised numbers in the current transaction. `s` needs only its engine and scratch. */
-int raise_numbers(struct store *s, const struct raise *r) MUSTER_MUSTCHECK;
+int raise_epoch_and_ids(struct store *s, const struct raise *r) MUSTER_MUSTCHECK;
 
 #endif

@@ -30,11 +30,11 @@ static int raise_all(struct restoring *x)
                                 .id_high = found->verify.id_high,
                                 .taken_ms = found->manifest.taken_ms,
                                 .now_ms = x->r->now_ms};
-    x->r->epoch = raised_epoch(&raise);
+    x->r->epoch = compute_raised_epoch(&raise);
     int error = engine_begin(s->engine);
     if (error)
         return error;
-    error = raise_numbers(s, &raise);
+    error = raise_epoch_and_ids(s, &raise);
     if (!error)
         return engine_commit(s->engine);
     engine_abort(s->engine);

@@ -116,11 +116,11 @@ int verify_schedule_gone(struct verify *v, struct slice key, struct slice value)
 int verify_ledger(struct verify *v, struct slice key, struct slice value);
 int verify_limit(struct verify *v, struct slice key, struct slice value);
 int verify_group(struct verify *v, struct slice key, struct slice value);
-int verify_line(struct verify *v, struct slice key, struct slice value);
-int verify_turn(struct verify *v, struct slice key, struct slice value);
+int verify_line_row(struct verify *v, struct slice key, struct slice value);
+int verify_flow_index_row(struct verify *v, struct slice key, struct slice value);
 int verify_stopping(struct verify *v, struct slice key, struct slice value);
 int verify_batch(struct verify *v, struct slice key, struct slice value);
-int verify_unfinished(struct verify *v, struct slice key, struct slice value);
+int verify_unfinished_row(struct verify *v, struct slice key, struct slice value);
 int verify_result(struct verify *v, struct slice key, struct slice value);
 int verify_step(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
@@ -141,7 +141,7 @@ static inline uint64_t verify_weight(struct slice key)
     return hash_bytes(key) | 1;
 }
 /* Reports the problem unless all is `good`. Returns the lookup's error if that is fatal. */
-int verify_demand(struct verify *v, enum table table, struct slice key, int error, bool good,
-                  const char *problem);
+int verify_report_unless(struct verify *v, enum table table, struct slice key, int error, bool good,
+                         const char *problem);
 
 #endif

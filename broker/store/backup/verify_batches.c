@@ -3,7 +3,7 @@
 #include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow.h"
 
-static uint64_t weight_of_number(uint64_t number)
+static uint64_t hash_batch_number(uint64_t number)
 {
     struct key k;
     return verify_weight(key_u64(&k, number));
@@ -24,13 +24,14 @@ static int check_blocked_waiter(struct verify *v, struct slice key, const struct
             error =
                 row_get(v->reader, TABLE_LINE, key_waiter(&k, job_batch.number, job->head.id), &d);
         if (error)
-            return verify_demand(v, TABLE_JOB, key, error, false, "it is not in its batch's line");
+            return verify_report_unless(v, TABLE_JOB, key, error, false,
+                                        "it is not in its batch's line");
         enum waiter_verdict one = job_batch_waiter_verdict(&job_batch, job->spec.run_if);
         all = one > all ? one : all;
         swept = swept || (job_batch.sweep_from && job_batch.sweep_from <= job->head.id);
     }
-    return verify_demand(v, TABLE_JOB, key, 0, swept || all == WAITER_WAITS,
-                         "it is blocked, and its batches do not keep it back");
+    return verify_report_unless(v, TABLE_JOB, key, 0, swept || all == WAITER_WAITS,
+                                "it is blocked, and its batches do not keep it back");
 }
 
 int verify_job_in_batches(struct verify *v, struct slice key, const struct record *job,
@@ -54,21 +55,23 @@ int verify_waiter_in_line(struct verify *v, struct slice key)
     struct record job;
     struct job_batch job_batch;
     bool good = false;
-    int error = job_get(v->reader, line_id(key), &job);
+    int error = job_get(v->reader, line_key_job_id(key), &job);
     struct slice names = !error && job_waits_for_batches(&job.head) ? job.spec.after : SLICE_EMPTY;
     while (names.len && !error && !good) {
         error = job_batch_read(v->reader, job_batch_names_shift(&names), &job_batch);
         good = !error && job_batch.number == key_u64_at(key, 0);
     }
-    return verify_demand(v, TABLE_LINE, key, error, good, "no such job waits for this batch");
+    return verify_report_unless(v, TABLE_LINE, key, error, good,
+                                "no such job waits for this batch");
 }
 
 int verify_batch_on_agenda(struct verify *v, struct slice key)
 {
     struct job_batch job_batch;
-    int error = job_batch_read(v->reader, agenda_job_batch(key), &job_batch);
-    return verify_demand(v, TABLE_TURN, key, error, !error && job_batch.agenda_ms == agenda_ms(key),
-                         "no batch has this time");
+    int error = job_batch_read(v->reader, agenda_key_batch_name(key), &job_batch);
+    return verify_report_unless(v, TABLE_TURN, key, error,
+                                !error && job_batch.agenda_ms == agenda_ms(key),
+                                "no batch has this time");
 }
 
 int verify_batch(struct verify *v, struct slice key, struct slice value)
@@ -79,7 +82,7 @@ int verify_batch(struct verify *v, struct slice key, struct slice value)
     if (key.len > NAME_MAX_BYTES || !frame_open(TABLE_BATCH, key, value, &d) ||
         !job_batch_decode(&d, &job_batch))
         return verify_damaged(v, TABLE_BATCH, key);
-    uint64_t weight = verify_weight(key), by_number = weight_of_number(job_batch.number);
+    uint64_t weight = verify_weight(key), by_number = hash_batch_number(job_batch.number);
     verify_saw_id(v, job_batch.number);
     v->batches.pending -= job_batch.pending * weight;
     v->batches.parked -= job_batch.parked * weight;
@@ -91,14 +94,14 @@ int verify_batch(struct verify *v, struct slice key, struct slice value)
     v->batches.in_state[job_batch_state(&job_batch)]++;
     v->batches.unfinished +=
         job_batch_state(&job_batch) < JOB_BATCH_FAILED ? weight * by_number : 0;
-    if (!job_batch.sweep_from && !job_batch_is_idle(&job_batch))
+    if (!job_batch.sweep_from && !job_batch_is_unreferenced(&job_batch))
         return 0;
     uint64_t at_ms = job_batch.sweep_from ? AGENDA_WAITERS_MS : job_batch.agenda_ms;
     int error = row_get(v->reader, TABLE_TURN, key_agenda(&k, at_ms, key), &d);
-    return verify_demand(v, TABLE_BATCH, key, error, !error, "it is not on the agenda");
+    return verify_report_unless(v, TABLE_BATCH, key, error, !error, "it is not on the agenda");
 }
 
-int verify_unfinished(struct verify *v, struct slice key, struct slice value)
+int verify_unfinished_row(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     if (key.len != sizeof(uint64_t) || !frame_open(TABLE_UNFINISHED, key, value, &d))
@@ -119,7 +122,7 @@ int verify_result(struct verify *v, struct slice key, struct slice value)
     struct kept_result r;
     if (!frame_open(TABLE_RESULT, key, value, &d) || !result_decode(&d, key, &r))
         return verify_damaged(v, TABLE_RESULT, key);
-    v->batches.results += weight_of_number(key_u64_at(key, 0));
+    v->batches.results += hash_batch_number(key_u64_at(key, 0));
     return 0;
 }
 

@@ -22,8 +22,8 @@ static int read_group_of_job(struct verify *v, const struct record *job, struct 
     return key.len ? group_read(v->reader, key, ret) : MUSTER_ENOTFOUND;
 }
 
-int verify_demand(struct verify *v, enum table table, struct slice key, int error, bool good,
-                  const char *problem)
+int verify_report_unless(struct verify *v, enum table table, struct slice key, int error, bool good,
+                         const char *problem)
 {
     if (error && error != MUSTER_ENOTFOUND && error != MUSTER_EDAMAGED)
         return error;
@@ -48,8 +48,8 @@ int verify_job_in_group(struct verify *v, struct slice key, const struct record 
     if (!ready || !job->spec.ordered)
         return 0;
     int error = read_group_of_job(v, job, &g);
-    return verify_demand(v, TABLE_JOB, key, error, !error && g.state.owner == job->head.id,
-                         "it is ordered and ready, and does not own its group");
+    return verify_report_unless(v, TABLE_JOB, key, error, !error && g.state.owner == job->head.id,
+                                "it is ordered and ready, and does not own its group");
 }
 
 /* A group that waits only for a time or a worker would be forgotten without a row in the flow
@@ -67,19 +67,20 @@ static int check_index_row(struct verify *v, struct slice key, struct slice queu
     if (g->index_key_len == KEY_BAND_INDEX_BYTES &&
         (error || memcmp(key_band_index(&k, &first, g->state.active).data, g->index_key,
                          g->index_key_len) != 0))
-        return verify_demand(v, TABLE_GROUP, key, error, false,
-                             "its turn is not that of its first job");
+        return verify_report_unless(v, TABLE_GROUP, key, error, false,
+                                    "its turn is not that of its first job");
     if (!g->index_key_len) {
         error = error ? error : group_effective_limit(v->reader, queue, &g->state, &limit);
         if (error || group_find_obstacle(&g->state, &limit, first.id, first.ordered, 0).until_ms ==
                          UINT64_MAX)
-            return verify_demand(v, TABLE_GROUP, key, error, true, "");
+            return verify_report_unless(v, TABLE_GROUP, key, error, true, "");
     }
     /* After the limit for each group has changed, one row stands for all groups that are not yet
      * reindexed. */
-    struct slice index_row = g->index_key_len ? key_group_index(&k, g, key) : key_sweep(&k, queue);
+    struct slice index_row =
+        g->index_key_len ? key_group_index(&k, g, key) : key_queue_sweep(&k, queue);
     error = row_get(v->reader, TABLE_TURN, index_row, &d);
-    return verify_demand(v, TABLE_GROUP, key, error, !error, "its turn is not there");
+    return verify_report_unless(v, TABLE_GROUP, key, error, !error, "its turn is not there");
 }
 
 int verify_group(struct verify *v, struct slice key, struct slice value)
@@ -105,16 +106,16 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
     if (!error)
         return 0; /* the owner was cancelled, and its run may not have stopped */
     if (error != MUSTER_ENOTFOUND)
-        return verify_demand(v, TABLE_GROUP, key, error, true, "");
+        return verify_report_unless(v, TABLE_GROUP, key, error, true, "");
     error = job_get(v->reader, g.state.owner, &owner);
     bool good = !error && owner.spec.ordered && slice_eq(group_key_of_job(v, &owner, &k), key);
-    return verify_demand(v, TABLE_GROUP, key, error, good,
-                         "its owner is not one of its ordered jobs");
+    return verify_report_unless(v, TABLE_GROUP, key, error, good,
+                                "its owner is not one of its ordered jobs");
 }
 
 /* Each row names a different blocked job. So no row is missing if there are as many rows as blocked
  * jobs. */
-int verify_line(struct verify *v, struct slice key, struct slice value)
+int verify_line_row(struct verify *v, struct slice key, struct slice value)
 {
     struct key k;
     struct dec d;
@@ -134,34 +135,35 @@ int verify_line(struct verify *v, struct slice key, struct slice value)
     bool good = !error && (job.head.flags & (JOB_BLOCKED | JOB_AWAITS)) == JOB_BLOCKED &&
                 job.head.lane == r.lane && job.head.priority == r.priority &&
                 job.spec.ordered == r.ordered && slice_eq(key_line(&k, g.line, &r), key);
-    return verify_demand(v, TABLE_LINE, key, error, good, "no such job is blocked in this line");
+    return verify_report_unless(v, TABLE_LINE, key, error, good,
+                                "no such job is blocked in this line");
 }
 
 /* The row stands for the groups of its queue that follow `position`. */
 static int verify_sweep(struct verify *v, struct slice key, struct slice position)
 {
-    struct slice all = agenda_group(key);
+    struct slice all = agenda_key_group(key);
     return key_starts(position, all.data, all.len) ? 0 : verify_damaged(v, TABLE_TURN, key);
 }
 
-int verify_turn(struct verify *v, struct slice key, struct slice value)
+int verify_flow_index_row(struct verify *v, struct slice key, struct slice value)
 {
     struct key k;
     struct dec d;
     struct flow_index_record r;
     struct group_record g;
     bool good = key.len > KEY_AGENDA_BYTES && frame_open(TABLE_TURN, key, value, &d);
-    if (good && key_u32_at(key, 0) == 0 && agenda_job_batch(key).len)
+    if (good && key_u32_at(key, 0) == 0 && agenda_key_batch_name(key).len)
         return verify_batch_on_agenda(v, key);
     if (good && key_u32_at(key, 0) == 0 && agenda_ms(key) != AGENDA_SWEEP_MS)
-        r.group = agenda_group(key);
+        r.group = agenda_key_group(key);
     else if (!good || !flow_index_decode(&d, &r))
         return verify_damaged(v, TABLE_TURN, key);
     else if (key_u32_at(key, 0) == 0)
         return verify_sweep(v, key, r.group);
     int error = group_read(v->reader, r.group, &g);
     good = !error && slice_eq(key_group_index(&k, &g, r.group), key);
-    return verify_demand(v, TABLE_TURN, key, error, good, "no group has this turn");
+    return verify_report_unless(v, TABLE_TURN, key, error, good, "no group has this turn");
 }
 
 int verify_stopping(struct verify *v, struct slice key, struct slice value)
@@ -180,7 +182,7 @@ int verify_stopping(struct verify *v, struct slice key, struct slice value)
     if (q)
         q->balance.active += verify_weight(r.group);
     int error = row_get(v->reader, TABLE_JOB, key, &d);
-    return verify_demand(v, TABLE_STOPPING, key, error, error != 0, "its job has not ended");
+    return verify_report_unless(v, TABLE_STOPPING, key, error, error != 0, "its job has not ended");
 }
 
 int verify_limit(struct verify *v, struct slice key, struct slice value)
@@ -197,5 +199,6 @@ int verify_unique_key(struct verify *v, struct slice key, uint64_t id)
     int error = job_get(v->reader, id, &job);
     bool good = error || (job.spec.unique_key.len <= KEY_MAX_BYTES &&
                           slice_eq(key_unique(&k, job.head.lane, job.spec.unique_key), key));
-    return verify_demand(v, TABLE_KEY, key, error, good, "its job does not have this unique key");
+    return verify_report_unless(v, TABLE_KEY, key, error, good,
+                                "its job does not have this unique key");
 }

@@ -16,7 +16,7 @@ static int check_parked_bytes(struct verify *v, struct slice key, const struct s
     struct parked_record parked;
     bool listed;
     int error = verify_look_up(v, TABLE_PARKED, key, &d, &listed);
-    if (listed && parked_decode(&d, &parked) && parked.bytes < step_totals_space(totals))
+    if (listed && parked_decode(&d, &parked) && parked.bytes < step_totals_bytes(totals))
         verify_problem(v, TABLE_PARKED, key, "its bytes do not cover the job's steps");
     return error;
 }
@@ -31,10 +31,10 @@ static int check_steps(struct verify *v, struct slice key, const struct job_head
     if (!error)
         error = steps_read(v->reader, job, 0, page, &list);
     if (!error)
-        error = step_awaited(v->reader, job, page, &awaited);
+        error = step_read_awaited(v->reader, job, page, &awaited);
     if (error || !totals_match(&totals, &list))
-        return verify_demand(v, TABLE_JOB, key, error, false,
-                             "its steps do not match their totals");
+        return verify_report_unless(v, TABLE_JOB, key, error, false,
+                                    "its steps do not match their totals");
     if (job->flags & JOB_ASLEEP && !steps_allow_sleep(job, awaited))
         verify_problem(v, TABLE_JOB, key, "it is asleep, but does not wait for an open step");
     return job->state == JOB_PARKED ? check_parked_bytes(v, key, &totals) : 0;
@@ -50,7 +50,7 @@ int verify_job_steps(struct verify *v, struct slice key, const struct job_head *
     return error;
 }
 
-static int check_totals(struct verify *v, struct slice key, struct slice value)
+static int check_totals_row(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     struct step_totals totals;
@@ -60,8 +60,8 @@ static int check_totals(struct verify *v, struct slice key, struct slice value)
     v->steps.id = key_u64_at(key, 0);
     v->steps.left = totals.count;
     int error = job_get(v->reader, v->steps.id, &job);
-    return verify_demand(v, TABLE_STEP, key, error, !error && job.head.flags & JOB_STEPS,
-                         "no such job has steps");
+    return verify_report_unless(v, TABLE_STEP, key, error, !error && job.head.flags & JOB_STEPS,
+                                "no such job has steps");
 }
 
 /* Finds surplus rows of steps. Missing rows are found when their job is checked. */
@@ -69,7 +69,7 @@ int verify_step(struct verify *v, struct slice key, struct slice value)
 {
     struct step step;
     if (key.len == sizeof(uint64_t))
-        return check_totals(v, key, value);
+        return check_totals_row(v, key, value);
     if (!step_row_decode(key, value, &step))
         return verify_damaged(v, TABLE_STEP, key);
     if (v->steps.id == key_u64_at(key, 0) && v->steps.left > 0)

@@ -62,7 +62,7 @@ int recorder_drop(struct engine *e, enum table table)
 }
 
 /* The cursor is opened on the inner engine, so its moves bypass the recorder. */
-int recorder_open(struct cursor *c)
+int recorder_open_cursor(struct cursor *c)
 {
     return cursor_open(c, c->engine->copy, c->table);
 }

@@ -28,7 +28,7 @@ int recorder_put(struct engine *e, enum table table, struct slice key, struct sl
                  enum put_mode mode);
 int recorder_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value);
 int recorder_drop(struct engine *e, enum table table);
-int recorder_open(struct cursor *c);
+int recorder_open_cursor(struct cursor *c);
 uint64_t recorder_spread(struct engine *e, uint64_t places);
 
 #endif

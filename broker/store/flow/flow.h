@@ -25,19 +25,19 @@ static inline bool job_is_gated(const struct job_spec *spec)
 
 /* Call for a new job, before its row is written. If the job is ready, the gate may change `head` to
  * block it. */
-int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
-                const struct job_spec *spec) MUSTER_MUSTCHECK;
+int gate_on_submit(struct store *s, const struct lane *lane, struct job_head *head,
+                   const struct job_spec *spec) MUSTER_MUSTCHECK;
 /* Call before an OP_UPDATE replaces the head of `old` with `head`. Updates the counts of the job's
  * group and job batch, and may change `head` to block the job. */
-int gate_update(struct store *s, const struct lane *lane, const struct op *op,
-                const struct record *old, struct job_head *head) MUSTER_MUSTCHECK;
+int gate_on_job_update(struct store *s, const struct lane *lane, const struct op *op,
+                       const struct record *old, struct job_head *head) MUSTER_MUSTCHECK;
 /* Call when a job leaves the store. `end` is NULL if the job is deleted because of its age or size.
  * Afterwards, the slices of `job` are invalid. */
-int gate_end(struct store *s, const struct lane *lane, struct record *job,
-             const struct end_row *end) MUSTER_MUSTCHECK;
+int gate_on_job_end(struct store *s, const struct lane *lane, struct record *job,
+                    const struct end_row *end) MUSTER_MUSTCHECK;
 /* Call for OP_STOPPED. Releases what a cancelled run holds in its group and job batch, unless the
  * run `goes_on`. Does nothing for a job that has neither. */
-int gate_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
+int gate_on_run_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
 
 /* ---- groups.c: table GROUP ---- */
 
@@ -45,7 +45,7 @@ int gate_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
  * tables or the flow index. */
 int flow_flush(struct store *s) MUSTER_MUSTCHECK;
 /* Discards the groups and job batches in memory, at the end of a transaction. */
-void flow_forget(struct store *s);
+void flow_discard_edits(struct store *s);
 /* Reads a group's stored row. Returns MUSTER_ENOTFOUND if the group has none. */
 int group_read(struct store *s, struct slice key, struct group_record *ret) MUSTER_MUSTCHECK;
 /* Finds the limit that applies to a group: its own, or else the queue's limit for each group. */
@@ -55,7 +55,7 @@ int group_effective_limit(struct store *s, struct slice queue, const struct grou
 /* ---- mixed.c ---- */
 
 /* Frees the in-memory state of groups with several kinds, so that their lines are read again. */
-void mixed_forget(struct store *s);
+void mixed_reset(struct store *s);
 
 /* ---- job_batch_submit.c: the steps of an OP_SUBMIT whose jobs have batches ---- */
 
@@ -83,8 +83,8 @@ int job_batches_record_submit(struct store *s, const struct op *op, const struct
 
 int job_batch_read(struct store *s, struct slice name, struct job_batch *ret) MUSTER_MUSTCHECK;
 /* Reads the first job batch whose name is not below `from` and shares its first `same` bytes. */
-int job_batch_first(struct store *s, struct slice from, size_t same, struct key *ret_name,
-                    struct job_batch *ret) MUSTER_MUSTCHECK;
+int job_batch_seek(struct store *s, struct slice from, size_t same, struct key *ret_name,
+                   struct job_batch *ret) MUSTER_MUSTCHECK;
 /* Reads the job batch's first kept result whose job ID is above `after`. */
 int job_batch_next_result(struct store *s, const struct job_batch *job_batch, uint64_t after,
                           struct kept_result *ret) MUSTER_MUSTCHECK;
@@ -101,8 +101,8 @@ int group_rebuild(struct store *s, struct slice key,
  * members and waiters. */
 int job_batch_rebuild(struct store *s, struct slice name,
                       const struct job_batch *job_batch) MUSTER_MUSTCHECK;
-/* Like gate_submit(), for a salvaged job that has passed the gate before. A ready job stays ready
- * if its group allows that. */
+/* Like gate_on_submit(), for a salvaged job that has passed the gate before. A ready job stays
+ * ready if its group allows that. */
 int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *head,
                      const struct job_spec *spec) MUSTER_MUSTCHECK;
 
@@ -123,7 +123,7 @@ static inline void queue_count_down(struct store *s, const struct queue *queue, 
 }
 
 /* Sets b->miscount to the wrong count that the transaction has found, if any. Call at its end. */
-int miscount_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
+int miscount_copy_to_batch(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
 
 /* ---- flow_index.c: table TURN, which indexes groups by what they wait for ---- */
 

@@ -15,7 +15,7 @@ int line_seek(struct store *s, const struct group_record *group, const struct li
     int error = row_first(s, TABLE_LINE, key_line(&start, group->line, from), 8, &k, &d);
     if (error || (k.len == KEY_LINE_BYTES && k.bytes[8] == LINE_OF_JOB_BATCH))
         return error ? error : MUSTER_ENOTFOUND; /* a job batch's line may have the same number */
-    bool good = line_decode(&d, key_slice(&k), ret) && k.bytes[8] == line_priority(ret);
+    bool good = line_decode(&d, key_slice(&k), ret) && k.bytes[8] == line_sort_priority(ret);
     return good ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
 }
 
@@ -28,22 +28,22 @@ int line_first(struct store *s, const struct group_record *group, struct line_re
 
 /* ---- writing ---- */
 
-int flow_index_note_band(struct store *s, uint64_t band)
+int flow_index_mark_band_changed(struct store *s, uint64_t band)
 {
     return idmap_put(&s->flow.bands, band, s) != 0 ? store_nomem(s) : 0;
 }
 
 /* Call when a row of the index is added or removed, so that the commit reports its band. */
-static int note_band_of_key(struct store *s, struct slice key)
+static int mark_key_band_changed(struct store *s, struct slice key)
 {
     uint32_t lane = key_u32_at(key, 0);
-    return flow_index_note_band(s, lane ? band_number(lane, key.data[4]) : 0);
+    return flow_index_mark_band_changed(s, lane ? pack_lane_and_priority(lane, key.data[4]) : 0);
 }
 
 int flow_index_put(struct store *s, struct slice key, const struct flow_index_record *record)
 {
     struct enc e;
-    int error = note_band_of_key(s, key);
+    int error = mark_key_band_changed(s, key);
     if (!error)
         error = row_begin(s, FLOW_INDEX_BOUND, &e);
     if (error)
@@ -55,7 +55,7 @@ int flow_index_put(struct store *s, struct slice key, const struct flow_index_re
 
 int flow_index_drop(struct store *s, struct slice key)
 {
-    int error = note_band_of_key(s, key);
+    int error = mark_key_band_changed(s, key);
     return error ? error : row_drop(s, TABLE_TURN, key);
 }
 
@@ -79,7 +79,7 @@ static int move_index_row(struct store *s, struct group_edit *g, struct slice ke
 }
 
 /* A group without jobs stays on the agenda until its hold is over and its rate has recovered. */
-static int reindex_without_line(struct store *s, struct group_edit *g)
+static int reindex_empty_line(struct store *s, struct group_edit *g)
 {
     struct key k;
     const struct group_state *state = &g->record.state;
@@ -104,7 +104,7 @@ int group_reindex(struct store *s, struct group_edit *g)
         group_report_miscount(s, g, "reserved starts");
     if (error == MUSTER_ENOTFOUND) {
         error = mixed_reindex(s, g, GROUP_OWNED);
-        return error ? error : reindex_without_line(s, g);
+        return error ? error : reindex_empty_line(s, g);
     }
     if (error)
         return error;
@@ -128,7 +128,8 @@ int group_reindex(struct store *s, struct group_edit *g)
 int agenda_put_queue_sweep(struct store *s, struct slice queue, struct slice after)
 {
     struct key k;
-    return flow_index_put(s, key_sweep(&k, queue), &(struct flow_index_record){.group = after});
+    return flow_index_put(s, key_queue_sweep(&k, queue),
+                          &(struct flow_index_record){.group = after});
 }
 
 /* ---- reading ---- */
@@ -151,7 +152,7 @@ int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct ke
     return read_band_row(s, key_mark(&from, lane, priority), ret_key, ret);
 }
 
-int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key, struct dec *ret)
+int agenda_seek(struct store *s, uint64_t from_ms, struct key *ret_key, struct dec *ret)
 {
     struct key from;
     int error = row_first(s, TABLE_TURN, key_agenda(&from, from_ms, SLICE_EMPTY), 4, ret_key, ret);
@@ -188,7 +189,7 @@ static int fill_report(struct store *s, struct flow_report *ret)
     struct key k;
     struct dec d;
     struct flow_index_record row;
-    int error = agenda_first(s, 0, &k, &d);
+    int error = agenda_seek(s, 0, &k, &d);
     ret->agenda_ms = error ? UINT64_MAX : agenda_ms(key_slice(&k));
     if (s->mixed.surveying)
         ret->agenda_ms = 0;
@@ -212,7 +213,7 @@ int flow_index_report(struct store *s, struct batch *b)
     if (s->flow.first || s->flow.edits)
         return store_misuse(s, "the flow index was reported before it was written",
                             s->flow.edited.count);
-    int error = s->mixed.surveying ? flow_index_note_band(s, 0) : 0;
+    int error = s->mixed.surveying ? flow_index_mark_band_changed(s, 0) : 0;
     if (error || !s->flow.bands.count)
         return error;
     error = mixed_enqueue_sublines(s);
@@ -228,7 +229,7 @@ int flow_index_report(struct store *s, struct batch *b)
 }
 
 /* Skips from band to band, so that the time does not depend on the number of groups. */
-static int note_all_bands(struct store *s)
+static int mark_all_bands_changed(struct store *s)
 {
     struct key from, k;
     struct dec d;
@@ -239,7 +240,7 @@ static int note_all_bands(struct store *s)
             return error == MUSTER_ENOTFOUND ? 0 : error;
         if (k.len != KEY_BAND_INDEX_BYTES || k.bytes[4] >= PRIORITY_COUNT)
             return store_damaged(s, TABLE_TURN, key_slice(&k));
-        error = note_band_of_key(s, key_slice(&k));
+        error = mark_key_band_changed(s, key_slice(&k));
         if (error)
             return error;
         key_mark(&from, key_u32_at(key_slice(&k), 0), k.bytes[4] + 1);
@@ -250,15 +251,15 @@ int flow_index_boot(struct store *s, struct page *page, struct boot *boot)
 {
     struct key k;
     struct dec d;
-    mixed_forget(s); /* the new core learns of the sublines' bands as they are rebuilt */
+    mixed_reset(s); /* the new core learns of the sublines' bands as they are rebuilt */
     int error = row_first(s, TABLE_STOPPING, SLICE_EMPTY, 0, &k, &d);
     boot->stopping = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)
-        error = note_all_bands(s);
+        error = mark_all_bands_changed(s);
     if (error)
         return error;
     boot->flow.bands = page_alloc(page, s->flow.bands.count * sizeof(*boot->flow.bands));
     error = boot->flow.bands ? fill_report(s, &boot->flow) : store_nomem(s);
-    flow_forget(s);
+    flow_discard_edits(s);
     return error;
 }

@@ -77,7 +77,7 @@ void line_encode(struct enc *e, const struct line_record *r)
 
 bool line_decode(struct dec *d, struct slice key, struct line_record *ret)
 {
-    ret->id = key.len == KEY_LINE_BYTES ? line_id(key) : 0;
+    ret->id = key.len == KEY_LINE_BYTES ? line_key_job_id(key) : 0;
     ret->due_ms = dec_var(d);
     ret->lane = (uint32_t)dec_upto(d, UINT32_MAX);
     ret->priority = (uint8_t)dec_upto(d, PRIORITY_COUNT - 1);

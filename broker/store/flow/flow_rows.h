@@ -68,7 +68,7 @@ static inline struct slice key_group(struct key *k, struct slice queue, struct s
 }
 
 /* Ordered jobs are sorted in a line by their IDs, whatever their priority. */
-static inline uint8_t line_priority(const struct line_record *job)
+static inline uint8_t line_sort_priority(const struct line_record *job)
 {
     return job->ordered ? 0 : job->priority;
 }
@@ -77,7 +77,7 @@ static inline uint8_t line_priority(const struct line_record *job)
 static inline struct slice key_line(struct key *k, uint64_t line, const struct line_record *job)
 {
     key_u64(k, line);
-    key_add_u8(k, line_priority(job));
+    key_add_u8(k, line_sort_priority(job));
     key_add_u64(k, job->id);
     return key_slice(k);
 }
@@ -88,7 +88,7 @@ static inline struct slice key_waiter(struct key *k, uint64_t batch, uint64_t id
     return key_line(k, batch, &(struct line_record){.id = id, .priority = LINE_OF_JOB_BATCH});
 }
 
-static inline uint64_t line_id(struct slice key)
+static inline uint64_t line_key_job_id(struct slice key)
 {
     return key_u64_at(key, KEY_LINE_BYTES - sizeof(uint64_t));
 }
@@ -114,7 +114,7 @@ static inline struct slice key_agenda(struct key *k, uint64_t at_ms, struct slic
 }
 
 /* Builds the key of the agenda's row that stands for all groups of a queue. */
-static inline struct slice key_sweep(struct key *k, struct slice queue)
+static inline struct slice key_queue_sweep(struct key *k, struct slice queue)
 {
     struct key all;
     return key_agenda(k, AGENDA_SWEEP_MS, key_group(&all, queue, SLICE_EMPTY));
@@ -126,15 +126,15 @@ static inline uint64_t agenda_ms(struct slice key)
     return key_u64_at(key, 4);
 }
 
-static inline struct slice agenda_group(struct slice key)
+static inline struct slice agenda_key_group(struct slice key)
 {
     return slice_of(key.data + KEY_AGENDA_BYTES, key.len - KEY_AGENDA_BYTES);
 }
 
 /* The name of the job batch in a key on the agenda; empty if the row is a group's. */
-static inline struct slice agenda_job_batch(struct slice key)
+static inline struct slice agenda_key_batch_name(struct slice key)
 {
-    struct slice name = agenda_group(key);
+    struct slice name = agenda_key_group(key);
     return memchr(name.data, 0, name.len) ? SLICE_EMPTY : name;
 }
 

@@ -40,7 +40,7 @@ static int add_to_group(struct store *s, struct group_edit *g, const struct job_
     struct line_record job = line_record_of(head, ordered);
     bool blocked = head->flags & JOB_BLOCKED;
     bool ready = head->state == JOB_READY;
-    int error = blocked || ready ? mixed_enter(s, g, &job, blocked) : 0;
+    int error = blocked || ready ? mixed_track_job(s, g, &job, blocked) : 0;
     if (ready)
         r->state.active++;
     if (head->flags & JOB_RESERVED)
@@ -76,8 +76,8 @@ static int remove_from_group(struct store *s, struct group_edit *g, const struct
     return row_drop(s, TABLE_LINE, key_slice(&k));
 }
 
-int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
-              const struct job_head *head, bool ordered)
+int gate_update_group_counts(struct store *s, struct group_edit *g, const struct job_head *old,
+                             const struct job_head *head, bool ordered)
 {
     int error = remove_from_group(s, g, old, ordered);
     return error ? error : add_to_group(s, g, head, ordered);
@@ -85,7 +85,7 @@ int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
 
 /* ---- the gate ---- */
 
-void gate_admit(struct group_edit *g, struct job_head *head, bool ordered)
+void gate_mark_ready(struct group_edit *g, struct job_head *head, bool ordered)
 {
     head->state = JOB_READY;
     head->flags &= ~(uint32_t)GATE_FLAGS;
@@ -101,7 +101,7 @@ static void clear_owner(struct group_edit *g, uint64_t id)
         g->record.state.owner = 0;
 }
 
-void gate_block(struct job_head *head)
+void gate_mark_blocked(struct job_head *head)
 {
     head->state = JOB_SCHEDULED;
     head->flags = (head->flags & ~(uint32_t)GATE_FLAGS) | JOB_BLOCKED;
@@ -115,22 +115,22 @@ static void admit_or_block(const struct store *s, struct group_edit *g, struct j
     const struct group_state *state = &g->record.state;
     if (!state->active && !state->blocked &&
         group_verdict(s, g, head->id, ordered).obstacle == GROUP_FREE)
-        gate_admit(g, head, ordered);
+        gate_mark_ready(g, head, ordered);
     else
-        gate_block(head);
+        gate_mark_blocked(head);
 }
 
 /* A job can stay ready for any length of time, so the rate is charged only when it starts. If the
  * limits no longer allow the start, the job goes back to the line. So does a job that has not
  * reserved a start under the rate, because it may have been prefetched. */
-static void confirm_start(const struct store *s, struct group_edit *g, struct job_head *head,
-                          const struct job_spec *spec)
+static void confirm_start_or_block(const struct store *s, struct group_edit *g,
+                                   struct job_head *head, const struct job_spec *spec)
 {
     struct group_state *state = &g->record.state;
     struct limit limit = group_limit(state, &g->each_group);
     if (group_verdict(s, g, head->id, spec->ordered).obstacle != GROUP_FREE ||
         (limit.rate_count && !(head->flags & JOB_RESERVED))) {
-        gate_block(head);
+        gate_mark_blocked(head);
         job_undo_total(head);
         return;
     }
@@ -140,11 +140,11 @@ static void confirm_start(const struct store *s, struct group_edit *g, struct jo
 }
 
 /* Makes a job ready or blocks it. The job must be due, and not in any line. */
-static int pass_gate(struct store *s, const struct lane *lane, const struct job_spec *spec,
-                     struct job_head *head)
+static int admit_or_block_due_job(struct store *s, const struct lane *lane,
+                                  const struct job_spec *spec, struct job_head *head)
 {
     struct group_edit *g;
-    int error = head->flags & JOB_AWAITS ? job_batch_waiter_check(s, spec, head) : 0;
+    int error = head->flags & JOB_AWAITS ? job_batch_waiter_set_state(s, spec, head) : 0;
     if (!error && job_waits_for_batches(head))
         return job_batch_waiter_link(s, spec->after, head->id);
     if (error || !is_in_group(head))
@@ -156,27 +156,27 @@ static int pass_gate(struct store *s, const struct lane *lane, const struct job_
     return add_to_group(s, g, head, spec->ordered);
 }
 
-int gate_submit(struct store *s, const struct lane *lane, struct job_head *head,
-                const struct job_spec *spec)
+int gate_on_submit(struct store *s, const struct lane *lane, struct job_head *head,
+                   const struct job_spec *spec)
 {
     if (spec->group_key.len)
         head->flags |= JOB_GROUPED;
     if (spec->after.len)
         head->flags |= JOB_AWAITS;
-    return head->state == JOB_READY ? pass_gate(s, lane, spec, head) : 0;
+    return head->state == JOB_READY ? admit_or_block_due_job(s, lane, spec, head) : 0;
 }
 
 int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
                         struct job_head *head)
 {
-    int error = job_batch_waiter_check(s, spec, head);
+    int error = job_batch_waiter_set_state(s, spec, head);
     if (error || job_waits_for_batches(head))
         return error;
     error = job_batch_waiter_unlink(s, spec->after, head->id);
     if (error || head->state != JOB_READY)
         return error;
     head->due_ms = s->now_ms;
-    return pass_gate(s, lane, spec, head);
+    return admit_or_block_due_job(s, lane, spec, head);
 }
 
 /* Whether a debounce has postponed the job. Like any delayed job, it joins the line when it is
@@ -186,8 +186,8 @@ static bool is_postponed(const struct job_head *head, const struct job_spec *spe
     return head->state == JOB_SCHEDULED && spec->unique_key.len && !(head->flags & JOB_STARTED);
 }
 
-static int update_in_group(struct store *s, const struct lane *lane, const struct op *op,
-                           const struct record *old, struct job_head *head)
+static int apply_update_to_group(struct store *s, const struct lane *lane, const struct op *op,
+                                 const struct record *old, struct job_head *head)
 {
     struct group_edit *g;
     bool ordered = old->spec.ordered;
@@ -196,7 +196,7 @@ static int update_in_group(struct store *s, const struct lane *lane, const struc
         error = remove_from_group(s, g, &old->head, ordered);
     if (error)
         return error;
-    mixed_leave(s, g, &old->head, op->update.ran);
+    mixed_untrack_job(s, g, &old->head, op->update.ran);
     if (head->state != JOB_READY) {
         head->flags &= ~(uint32_t)GATE_FLAGS;
         if (is_postponed(head, &old->spec))
@@ -204,7 +204,7 @@ static int update_in_group(struct store *s, const struct lane *lane, const struc
     } else if (old->head.state != JOB_READY || op->update.requeue) {
         admit_or_block(s, g, head, ordered);
     } else if (op->update.starts) {
-        confirm_start(s, g, head, &old->spec);
+        confirm_start_or_block(s, g, head, &old->spec);
     }
     if (head->state == JOB_PARKED && old->spec.skip_parked)
         clear_owner(g, head->id);
@@ -216,8 +216,8 @@ static enum member_state member_state_of(const struct job_head *head)
     return head->state == JOB_PARKED ? MEMBER_PARKED : MEMBER_PENDING;
 }
 
-int gate_update(struct store *s, const struct lane *lane, const struct op *op,
-                const struct record *old, struct job_head *head)
+int gate_on_job_update(struct store *s, const struct lane *lane, const struct op *op,
+                       const struct record *old, struct job_head *head)
 {
     const struct job_spec *spec = &old->spec;
     int error = 0;
@@ -228,10 +228,10 @@ int gate_update(struct store *s, const struct lane *lane, const struct op *op,
     if (error)
         return error;
     if (!(head->flags & JOB_AWAITS))
-        return is_in_group(head) ? update_in_group(s, lane, op, old, head) : 0;
+        return is_in_group(head) ? apply_update_to_group(s, lane, op, old, head) : 0;
     error = job_waits_for_batches(head) ? job_batch_waiter_unlink(s, spec->after, head->id) : 0;
     head->flags &= ~(uint32_t)JOB_BLOCKED;
-    return error || head->state != JOB_READY ? error : pass_gate(s, lane, spec, head);
+    return error || head->state != JOB_READY ? error : admit_or_block_due_job(s, lane, spec, head);
 }
 
 /* ---- ends: a cancelled run counts in its group and job batch until it has stopped ---- */
@@ -253,8 +253,9 @@ static bool may_still_run(const struct end_row *end)
 }
 
 /* Removes an ended job from its group, and sets `stopping->group` to the group's key. */
-static int end_in_group(struct store *s, const struct lane *lane, const struct record *job,
-                        const struct end_row *end, struct stopping_record *stopping)
+static int remove_ended_from_group(struct store *s, const struct lane *lane,
+                                   const struct record *job, const struct end_row *end,
+                                   struct stopping_record *stopping)
 {
     struct group_edit *g;
     int error = edit_group_of_job(s, lane, &job->spec, &g);
@@ -262,7 +263,7 @@ static int end_in_group(struct store *s, const struct lane *lane, const struct r
         error = remove_from_group(s, g, &job->head, job->spec.ordered);
     if (error)
         return error;
-    mixed_leave(s, g, &job->head, end && end->ran);
+    mixed_untrack_job(s, g, &job->head, end && end->ran);
     stopping->group = g->key;
     if (may_still_run(end))
         g->record.state.active++;
@@ -271,8 +272,8 @@ static int end_in_group(struct store *s, const struct lane *lane, const struct r
     return 0;
 }
 
-static int end_in_job_batch(struct store *s, const struct lane *lane, const struct record *job,
-                            const struct end_row *end)
+static int record_member_end(struct store *s, const struct lane *lane, const struct record *job,
+                             const struct end_row *end)
 {
     bool completed = end && end->state == JOB_COMPLETED;
     /* The core may have expired the job before it learned that the job was not needed. */
@@ -291,38 +292,38 @@ static int end_in_job_batch(struct store *s, const struct lane *lane, const stru
 
 /* Points `name` to a copy in `to`, so that it stays valid after writes. Returns false if the name
  * is too long. */
-static bool copy_name(struct slice *name, uint8_t *to, size_t size)
+static bool move_name_to_buffer(struct slice *name, uint8_t *to, size_t size)
 {
     if (name->len && name->len <= size)
         name->data = memcpy(to, name->data, name->len);
     return name->len <= size;
 }
 
-int gate_end(struct store *s, const struct lane *lane, struct record *job,
-             const struct end_row *end)
+int gate_on_job_end(struct store *s, const struct lane *lane, struct record *job,
+                    const struct end_row *end)
 {
     struct key k;
     uint8_t batch[NAME_MAX_BYTES], after[AFTER_MAX_BYTES];
     struct job_spec *spec = &job->spec;
-    if (!copy_name(&spec->batch, batch, sizeof batch) ||
-        !copy_name(&spec->after, after, sizeof after))
+    if (!move_name_to_buffer(&spec->batch, batch, sizeof batch) ||
+        !move_name_to_buffer(&spec->after, after, sizeof after))
         return store_damaged(s, TABLE_JOB, key_u64(&k, job->head.id));
     uint64_t epoch = end && end->ran ? s->epoch + 1 : s->epoch;
     struct stopping_record stopping = {.epoch = epoch, .batch = spec->batch};
-    int error = is_in_group(&job->head) ? end_in_group(s, lane, job, end, &stopping) : 0;
+    int error = is_in_group(&job->head) ? remove_ended_from_group(s, lane, job, end, &stopping) : 0;
     if (!error && job_waits_for_batches(&job->head))
         error = job_batch_waiter_unlink(s, spec->after, job->head.id);
     if (!error)
         error = job_batch_waiter_count_down(s, spec->after);
     if (!error && spec->batch.len)
-        error = end_in_job_batch(s, lane, job, end);
+        error = record_member_end(s, lane, job, end);
     if (!error && may_still_run(end) && (stopping.group.len || stopping.batch.len))
         error = stopping_put(s, job->head.id, &stopping);
     spec->batch = spec->after = SLICE_EMPTY;
     return error;
 }
 
-static int release_stopping(struct store *s, struct slice key, const struct stopping_record *r)
+static int release_stopping_run(struct store *s, struct slice key, const struct stopping_record *r)
 {
     struct group_edit *g = NULL;
     int error =
@@ -338,7 +339,7 @@ static int release_stopping(struct store *s, struct slice key, const struct stop
     return row_drop(s, TABLE_STOPPING, key);
 }
 
-int gate_stopped(struct store *s, uint64_t id, bool goes_on)
+int gate_on_run_stopped(struct store *s, uint64_t id, bool goes_on)
 {
     struct key k;
     struct dec d;
@@ -349,7 +350,7 @@ int gate_stopped(struct store *s, uint64_t id, bool goes_on)
     if (!stopping_decode(&d, &r))
         return store_damaged(s, TABLE_STOPPING, key_slice(&k));
     r.epoch = s->epoch + 1;
-    return goes_on ? stopping_put(s, id, &r) : release_stopping(s, key_slice(&k), &r);
+    return goes_on ? stopping_put(s, id, &r) : release_stopping_run(s, key_slice(&k), &r);
 }
 
 int gate_release_stopping(struct store *s, uint32_t most, bool *ret_more)
@@ -367,7 +368,7 @@ int gate_release_stopping(struct store *s, uint32_t most, bool *ret_more)
             return 0;
         if (over) {
             most--;
-            error = release_stopping(s, key_slice(&k), &r);
+            error = release_stopping_run(s, key_slice(&k), &r);
         }
         if (error)
             return error;

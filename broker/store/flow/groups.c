@@ -134,9 +134,9 @@ int flow_flush(struct store *s)
     return error ? error : job_batches_flush(s);
 }
 
-void flow_forget(struct store *s)
+void flow_discard_edits(struct store *s)
 {
-    job_batches_forget(s);
+    job_batches_discard_edits(s);
     while (s->flow.first)
         free_first_group(&s->flow);
     idmap_fini(&s->flow.bands);
@@ -167,7 +167,7 @@ int op_group_limit(struct store *s, struct batch *b, struct op *op)
     if (error)
         return error;
     struct group_state *state = &g->record.state;
-    op->result = limit_apply(change, &state->own, &state->hold) ? 0 : MUSTER_EINVAL;
+    op->result = limit_apply_change(change, &state->own, &state->hold) ? 0 : MUSTER_EINVAL;
     expire_hold_and_rate(s, g);
     *view = (struct limit_view){.row = change->to, .used = state->active};
     view->row.limit = state->own;

@@ -32,12 +32,12 @@ static inline uint64_t group_waiting_since(const struct group_edit *g,
 }
 
 /* Makes the job's head ready. An ordered job becomes the owner of its group. */
-void gate_admit(struct group_edit *g, struct job_head *head, bool ordered);
+void gate_mark_ready(struct group_edit *g, struct job_head *head, bool ordered);
 /* Makes the job's head blocked. The caller adds the job to the line. */
-void gate_block(struct job_head *head);
+void gate_mark_blocked(struct job_head *head);
 /* Updates the group's counts and line for the new head of a job. */
-int gate_move(struct store *s, struct group_edit *g, const struct job_head *old,
-              const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;
+int gate_update_group_counts(struct store *s, struct group_edit *g, const struct job_head *old,
+                             const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;
 /* Puts a blocked waiter through the gate again. If its job batches still block it, nothing changes.
  * The slices of `spec` must stay valid after writes. */
 int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
@@ -46,7 +46,7 @@ int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct j
  * *ret_more says whether more are left. */
 int gate_release_stopping(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
 
-static inline uint64_t band_number(uint32_t lane, uint8_t priority)
+static inline uint64_t pack_lane_and_priority(uint32_t lane, uint8_t priority)
 {
     return (uint64_t)lane << 8 | priority;
 }
@@ -56,7 +56,7 @@ static inline uint64_t band_number(uint32_t lane, uint8_t priority)
 int line_seek(struct store *s, const struct group_record *group, const struct line_record *from,
               struct line_record *ret) MUSTER_MUSTCHECK;
 /* Makes the commit report this band to the core. With band 0, it reports only the agenda. */
-int flow_index_note_band(struct store *s, uint64_t band) MUSTER_MUSTCHECK;
+int flow_index_mark_band_changed(struct store *s, uint64_t band) MUSTER_MUSTCHECK;
 /* Reads the first group that waits for a worker in the band. Returns MUSTER_ENOTFOUND if there is
  * none. */
 int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
@@ -66,8 +66,8 @@ int flow_index_put(struct store *s, struct slice key,
                    const struct flow_index_record *record) MUSTER_MUSTCHECK;
 int flow_index_drop(struct store *s, struct slice key) MUSTER_MUSTCHECK;
 /* Reads the agenda's first row at or after `from_ms`. Returns MUSTER_ENOTFOUND if there is none. */
-int agenda_first(struct store *s, uint64_t from_ms, struct key *ret_key,
-                 struct dec *ret) MUSTER_MUSTCHECK;
+int agenda_seek(struct store *s, uint64_t from_ms, struct key *ret_key,
+                struct dec *ret) MUSTER_MUSTCHECK;
 /* Puts a row on the agenda that makes OP_UNBLOCK reindex the queue's groups whose keys follow
  * `after`. */
 int agenda_put_queue_sweep(struct store *s, struct slice queue,
@@ -78,12 +78,13 @@ int agenda_put_queue_sweep(struct store *s, struct slice queue,
 struct subline;
 /* Notices whether a job gives its group a second kind, and adds a blocked job to its subline. Call
  * before the job is counted as ready or blocked. */
-int mixed_enter(struct store *s, struct group_edit *g, const struct line_record *job,
-                bool blocked) MUSTER_MUSTCHECK;
+int mixed_track_job(struct store *s, struct group_edit *g, const struct line_record *job,
+                    bool blocked) MUSTER_MUSTCHECK;
 /* Call when a blocked job of the group has become ready. */
-void mixed_on_admit(const struct store *s, const struct group_edit *g);
+void mixed_count_fresh_job(const struct store *s, const struct group_edit *g);
 /* Call when a job of the group changes or ends. `ran` says whether a worker had the job. */
-void mixed_leave(const struct store *s, struct group_edit *g, const struct job_head *old, bool ran);
+void mixed_untrack_job(const struct store *s, struct group_edit *g, const struct job_head *old,
+                       bool ran);
 uint64_t mixed_idle_count(const struct store *s, struct slice key);
 /* Updates a group's sublines, as part of group_reindex(). `obstacle` is what blocks the group's
  * unordered jobs. */
@@ -94,7 +95,7 @@ int mixed_reindex(struct store *s, const struct group_edit *g,
 int mixed_enqueue_sublines(struct store *s) MUSTER_MUSTCHECK;
 /* Recounts the idle jobs of groups from the list of running jobs in an OP_UNBLOCK. Call
  * flow_flush() before and afterwards. */
-int mixed_count_idle(struct store *s, struct op *op) MUSTER_MUSTCHECK;
+int mixed_recount_idle_jobs(struct store *s, struct op *op) MUSTER_MUSTCHECK;
 /* Rebuilds some more sublines from the stored lines after a start. Call flow_flush() afterwards. */
 int mixed_load_sublines(struct store *s) MUSTER_MUSTCHECK;
 /* Returns the first subline that waits for the band, or NULL. *ret_key is the key that it would
@@ -128,7 +129,7 @@ int job_batch_find(struct store *s, struct slice name, struct job_batch *ret) MU
 int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
                    struct job_batch_edit **ret) MUSTER_MUSTCHECK;
 int job_batches_flush(struct store *s) MUSTER_MUSTCHECK;
-void job_batches_forget(struct store *s);
+void job_batches_discard_edits(struct store *s);
 /* Moves a member from one of the job batch's counts to another. After a submit, only this function
  * changes those counts. */
 int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum member_state from,
@@ -150,8 +151,8 @@ static inline void job_batch_seal(const struct store *s, struct job_batch *job_b
  * after writes ---- */
 
 /* Checks the job batches of a waiter that is due, and makes its head ready, blocked or unwanted. */
-int job_batch_waiter_check(struct store *s, const struct job_spec *spec,
-                           struct job_head *head) MUSTER_MUSTCHECK;
+int job_batch_waiter_set_state(struct store *s, const struct job_spec *spec,
+                               struct job_head *head) MUSTER_MUSTCHECK;
 /* Adds the waiter to the line of each of its job batches that has not completed. */
 int job_batch_waiter_link(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
 int job_batch_waiter_unlink(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;

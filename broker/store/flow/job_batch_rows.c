@@ -63,8 +63,8 @@ int job_batch_read(struct store *s, struct slice name, struct job_batch *ret)
     return job_batch_decode(&d, ret) ? 0 : store_damaged(s, TABLE_BATCH, name);
 }
 
-int job_batch_first(struct store *s, struct slice from, size_t same, struct key *ret_name,
-                    struct job_batch *ret)
+int job_batch_seek(struct store *s, struct slice from, size_t same, struct key *ret_name,
+                   struct job_batch *ret)
 {
     struct dec d;
     int error = row_first(s, TABLE_BATCH, from, same, ret_name, &d);

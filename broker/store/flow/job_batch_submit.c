@@ -8,7 +8,7 @@
 #include "broker/store/flow/inner.h"
 
 /* A job batch that does not exist is returned with all fields 0, including its number. */
-static int find_or_empty(struct store *s, struct slice name, struct job_batch *ret)
+static int find_batch_or_empty(struct store *s, struct slice name, struct job_batch *ret)
 {
     int error = name.len ? job_batch_find(s, name, ret) : MUSTER_ENOTFOUND;
     if (error)
@@ -16,7 +16,7 @@ static int find_or_empty(struct store *s, struct slice name, struct job_batch *r
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static bool is_denied(const struct op *op, const struct job_batch *job_batch)
+static bool is_batch_access_denied(const struct op *op, const struct job_batch *job_batch)
 {
     return job_batch->number && !access_covers(op->access, job_batch->queue);
 }
@@ -28,20 +28,21 @@ static struct slice source_job_batch_name(const struct op *op)
 }
 
 /* Keeps the first reason for a refusal, except that SUBMIT_DENIED replaces any other. */
-static void refuse_if(bool wrong, enum submit_outcome why, struct job_batch_outcome *result)
+static void set_refusal_if(bool wrong, enum submit_outcome why, struct job_batch_outcome *result)
 {
     if (wrong && (result->outcome == SUBMIT_NEW || why == SUBMIT_DENIED))
         result->outcome = (uint8_t)why;
 }
 
-static int check_source(struct store *s, const struct op *op, struct job_batch_outcome *result)
+static int check_source_position(struct store *s, const struct op *op,
+                                 struct job_batch_outcome *result)
 {
     struct job_batch job_batch;
     const struct job_batch_terms *terms = &op->submit.terms;
-    int error = find_or_empty(s, source_job_batch_name(op), &job_batch);
+    int error = find_batch_or_empty(s, source_job_batch_name(op), &job_batch);
     bool fits = (!job_batch.number || job_batch.source == terms->source) &&
                 terms->position <= job_batch.position;
-    refuse_if(!fits, SUBMIT_BATCH_CONFLICT, result);
+    set_refusal_if(!fits, SUBMIT_BATCH_CONFLICT, result);
     uint64_t ahead = fits ? job_batch.position - terms->position : 0;
     result->known = ahead < op->submit.count ? (uint32_t)ahead : op->submit.count;
     return error;
@@ -51,21 +52,21 @@ int job_batches_check_submit(struct store *s, const struct op *op, struct job_ba
 {
     const struct job_spec *spec = op->submit.spec;
     struct job_batch own, job_batch;
-    int error = op->submit.terms.source ? check_source(s, op, ret) : 0;
+    int error = op->submit.terms.source ? check_source_position(s, op, ret) : 0;
     if (!error)
-        error = find_or_empty(s, spec->batch, &own);
+        error = find_batch_or_empty(s, spec->batch, &own);
     if (error)
         return error;
-    refuse_if(is_denied(op, &own), SUBMIT_DENIED, ret);
-    refuse_if(own.cancelled || (own.sealed_ms && !own.pending), SUBMIT_BATCH_ENDED, ret);
+    set_refusal_if(is_batch_access_denied(op, &own), SUBMIT_DENIED, ret);
+    set_refusal_if(own.cancelled || (own.sealed_ms && !own.pending), SUBMIT_BATCH_ENDED, ret);
     for (struct slice names = spec->after; names.len && !error;) {
         struct slice name = job_batch_names_shift(&names);
-        error = find_or_empty(s, name, &job_batch);
-        refuse_if(is_denied(op, &job_batch), SUBMIT_DENIED, ret);
-        refuse_if(job_batch.members < op->submit.terms.expect, SUBMIT_TOO_FEW_MEMBERS, ret);
+        error = find_batch_or_empty(s, name, &job_batch);
+        set_refusal_if(is_batch_access_denied(op, &job_batch), SUBMIT_DENIED, ret);
+        set_refusal_if(job_batch.members < op->submit.terms.expect, SUBMIT_TOO_FEW_MEMBERS, ret);
         bool leads_back =
             own.sealed_ms && job_batch.low <= own.number && !job_batch_is_complete(&job_batch);
-        refuse_if(leads_back || slice_eq(name, spec->batch), SUBMIT_BATCH_CYCLE, ret);
+        set_refusal_if(leads_back || slice_eq(name, spec->batch), SUBMIT_BATCH_CYCLE, ret);
     }
     if (ret->outcome == SUBMIT_DENIED)
         ret->known = 0;
@@ -75,22 +76,22 @@ int job_batches_check_submit(struct store *s, const struct op *op, struct job_ba
 /* A new job batch gets the submit's first job ID as its number. Several batches that one submit
  * creates thus share a number. That is harmless: all but the jobs' own batch are empty and
  * completed, so they have no rows that are keyed by number. */
-static int find_or_create(struct store *s, const struct lane *lane, struct slice name, uint64_t id,
-                          struct job_batch_edit **ret)
+static int find_or_create_batch(struct store *s, const struct lane *lane, struct slice name,
+                                uint64_t id, struct job_batch_edit **ret)
 {
     const struct job_batch fresh = {
         .number = id, .low = id, .created_ms = s->now_ms, .queue = lane->queue_name};
     return job_batch_edit(s, name, &fresh, ret);
 }
 
-static int add_awaited(struct store *s, struct job_batch_edit *own,
-                       const struct job_batch_edit *awaited)
+static int add_awaited_batch(struct store *s, struct job_batch_edit *own,
+                             const struct job_batch_edit *awaited)
 {
     struct job_batch *job_batch = &own->record;
     uint32_t count = job_batch_names_count(job_batch->after);
     if (!job_batch_is_complete(&awaited->record) && awaited->record.low < job_batch->low)
         job_batch->low = awaited->record.low;
-    if (count == AFTER_NAMES_MAX || job_batch_names_have(job_batch->after, awaited->name))
+    if (count == AFTER_NAMES_MAX || job_batch_names_contain(job_batch->after, awaited->name))
         return 0;
     int error = count > 0 ? buf_append(&own->after, ",", 1) : 0;
     if (!error)
@@ -106,19 +107,20 @@ int job_batches_seal_awaited(struct store *s, const struct op *op, const struct 
     const struct job_spec *spec = op->submit.spec;
     struct job_batch_edit *own = NULL, *e;
     int error =
-        spec->batch.len ? find_or_create(s, lane, spec->batch, op->submit.first_id, &own) : 0;
+        spec->batch.len ? find_or_create_batch(s, lane, spec->batch, op->submit.first_id, &own) : 0;
     for (struct slice names = spec->after; names.len && !error;) {
-        error = find_or_create(s, lane, job_batch_names_shift(&names), op->submit.first_id, &e);
+        error =
+            find_or_create_batch(s, lane, job_batch_names_shift(&names), op->submit.first_id, &e);
         if (!error)
             job_batch_seal(s, &e->record);
         if (!error && own)
-            error = add_awaited(s, own, e);
+            error = add_awaited_batch(s, own, e);
     }
     return error;
 }
 
-static int add_to_counts(struct store *s, const struct op *op, const struct lane *lane,
-                         uint64_t count)
+static int count_members_and_waiters(struct store *s, const struct op *op, const struct lane *lane,
+                                     uint64_t count)
 {
     const struct job_spec *spec = op->submit.spec;
     struct job_batch_edit *e;
@@ -130,7 +132,7 @@ static int add_to_counts(struct store *s, const struct op *op, const struct lane
     }
     if (error || !spec->batch.len)
         return error;
-    error = find_or_create(s, lane, spec->batch, op->submit.first_id, &e);
+    error = find_or_create_batch(s, lane, spec->batch, op->submit.first_id, &e);
     if (!error) {
         e->record.members += count;
         e->record.pending += count;
@@ -145,10 +147,10 @@ int job_batches_record_submit(struct store *s, const struct op *op, const struct
     struct job_batch_edit *e;
     bool advances = terms->source && result->known < op->submit.count;
     bool seals = terms->seal && op->submit.spec->batch.len;
-    int error = fresh ? add_to_counts(s, op, lane, fresh) : 0;
+    int error = fresh ? count_members_and_waiters(s, op, lane, fresh) : 0;
     if (error || result->outcome != SUBMIT_NEW || !(advances || seals))
         return error;
-    error = find_or_create(s, lane, source_job_batch_name(op), op->submit.first_id, &e);
+    error = find_or_create_batch(s, lane, source_job_batch_name(op), op->submit.first_id, &e);
     if (!error && advances) {
         e->record.source = terms->source;
         e->record.position = terms->position + op->submit.count;

@@ -11,7 +11,7 @@ static int read_next_job_batch(struct store *s, struct slice *names, struct job_
     return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
 }
 
-int job_batch_waiter_check(struct store *s, const struct job_spec *spec, struct job_head *head)
+int job_batch_waiter_set_state(struct store *s, const struct job_spec *spec, struct job_head *head)
 {
     struct job_batch job_batch;
     enum waiter_verdict all = WAITER_MAY_GO;
@@ -85,6 +85,6 @@ int job_batch_waiter_next(struct store *s, const struct job_batch *job_batch, ui
     int error = row_first(s, TABLE_LINE, key_slice(&from), from.len - sizeof(uint64_t), &k, &d);
     if (error)
         return error;
-    *ret_id = k.len == KEY_LINE_BYTES ? line_id(key_slice(&k)) : 0;
+    *ret_id = k.len == KEY_LINE_BYTES ? line_key_job_id(key_slice(&k)) : 0;
     return *ret_id ? 0 : store_damaged(s, TABLE_LINE, key_slice(&k));
 }

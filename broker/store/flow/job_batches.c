@@ -17,8 +17,8 @@ static void edit_free(struct job_batch_edit *e)
 }
 
 /* Adds a job batch to those in memory, with copies of the record's slices. */
-static int edit_add(struct store *s, struct slice name, const struct job_batch *job_batch,
-                    bool stored, struct job_batch_edit **ret)
+static int add_batch_edit(struct store *s, struct slice name, const struct job_batch *job_batch,
+                          bool stored, struct job_batch_edit **ret)
 {
     struct job_batch_edit *e = calloc(1, sizeof(*e) + name.len + job_batch->queue.len);
     if (!e)
@@ -61,8 +61,9 @@ int job_batch_edit(struct store *s, struct slice name, const struct job_batch *f
         return 0;
     int error = job_batch_read(s, name, &job_batch);
     if (error == MUSTER_ENOTFOUND)
-        return fresh ? edit_add(s, name, fresh, false, ret) : store_damaged(s, TABLE_BATCH, name);
-    return error ? error : edit_add(s, name, &job_batch, true, ret);
+        return fresh ? add_batch_edit(s, name, fresh, false, ret)
+                     : store_damaged(s, TABLE_BATCH, name);
+    return error ? error : add_batch_edit(s, name, &job_batch, true, ret);
 }
 
 static void free_first_edit(struct flow *flow)
@@ -73,7 +74,7 @@ static void free_first_edit(struct flow *flow)
     edit_free(e);
 }
 
-void job_batches_forget(struct store *s)
+void job_batches_discard_edits(struct store *s)
 {
     while (s->flow.edits)
         free_first_edit(&s->flow);
@@ -86,7 +87,7 @@ static int update_agenda_row(struct store *s, struct job_batch_edit *e)
     struct key k;
     struct job_batch *job_batch = &e->record;
     uint64_t was_ms = job_batch->agenda_ms;
-    if (e->deleted || (!job_batch->sweep_from && !job_batch_is_idle(job_batch)))
+    if (e->deleted || (!job_batch->sweep_from && !job_batch_is_unreferenced(job_batch)))
         job_batch->agenda_ms = 0;
     else if (!e->expires)
         job_batch->agenda_ms = job_batch->sweep_from ? AGENDA_WAITERS_MS : s->smooth_ms + KEPT_MS;
@@ -98,7 +99,7 @@ static int update_agenda_row(struct store *s, struct job_batch_edit *e)
                : flow_index_put(s, key_agenda(&k, job_batch->agenda_ms, e->name), NULL);
 }
 
-static int put_totals(struct store *s, const struct job_batch_totals *totals)
+static int write_state_totals(struct store *s, const struct job_batch_totals *totals)
 {
     struct key k;
     struct enc e;
@@ -114,7 +115,7 @@ static int put_totals(struct store *s, const struct job_batch_totals *totals)
                : row_drop(s, TABLE_UNFINISHED, key_u64(&k, 0));
 }
 
-static int put_unfinished(struct store *s, const struct job_batch_edit *edit)
+static int write_unfinished_row(struct store *s, const struct job_batch_edit *edit)
 {
     struct key k;
     struct enc e;
@@ -128,8 +129,8 @@ static int put_unfinished(struct store *s, const struct job_batch_edit *edit)
 
 /* Updates the totals and table UNFINISHED. `from` is JOB_BATCH_STATE_COUNT for a new job batch, and
  * `to` is for a deleted one. */
-static int change_state(struct store *s, struct job_batch_edit *e, enum job_batch_state from,
-                        enum job_batch_state to)
+static int record_state_change(struct store *s, struct job_batch_edit *e, enum job_batch_state from,
+                               enum job_batch_state to)
 {
     struct key k;
     struct job_batch_totals totals;
@@ -144,8 +145,8 @@ static int change_state(struct store *s, struct job_batch_edit *e, enum job_batc
     if (from < JOB_BATCH_FAILED && to >= JOB_BATCH_FAILED)
         error = row_drop(s, TABLE_UNFINISHED, key_u64(&k, e->record.number));
     else if (from >= JOB_BATCH_FAILED && to < JOB_BATCH_FAILED)
-        error = put_unfinished(s, e);
-    return error ? error : put_totals(s, &totals);
+        error = write_unfinished_row(s, e);
+    return error ? error : write_state_totals(s, &totals);
 }
 
 static int write_job_batch(struct store *s, struct job_batch_edit *edit)
@@ -153,7 +154,8 @@ static int write_job_batch(struct store *s, struct job_batch_edit *edit)
     struct enc e;
     struct job_batch *job_batch = &edit->record;
     enum job_batch_state state = edit->deleted ? JOB_BATCH_STATE_COUNT : job_batch_state(job_batch);
-    int error = state != edit->stored_state ? change_state(s, edit, edit->stored_state, state) : 0;
+    int error =
+        state != edit->stored_state ? record_state_change(s, edit, edit->stored_state, state) : 0;
     if (!error)
         error = update_agenda_row(s, edit);
     if (error || edit->deleted)
@@ -180,7 +182,7 @@ int job_batches_flush(struct store *s)
 /* ---- counts ---- */
 
 /* Returns a bit for each value of `run_if` whose waiters the job batch no longer blocks. */
-static unsigned decided_conditions(const struct job_batch *job_batch)
+static unsigned decided_run_if_bits(const struct job_batch *job_batch)
 {
     unsigned bits = 0;
     for (enum run_if run_if = 0; job_batch->waiters && run_if <= RUN_IF_FAILED; run_if++)
@@ -191,9 +193,9 @@ static unsigned decided_conditions(const struct job_batch *job_batch)
 
 /* Has the waiters checked again if the job batch has decided a condition since `before`. Call this
  * after each change, because a waiter may have been blocked between two changes that cancel out. */
-static void sweep_if_decided(struct job_batch *job_batch, unsigned before)
+static void plan_sweep_if_decided(struct job_batch *job_batch, unsigned before)
 {
-    if (decided_conditions(job_batch) & ~before)
+    if (decided_run_if_bits(job_batch) & ~before)
         job_batch->sweep_from = 1;
 }
 
@@ -218,7 +220,7 @@ int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum 
     if (error)
         return error;
     struct job_batch *job_batch = &e->record;
-    unsigned before = decided_conditions(job_batch);
+    unsigned before = decided_run_if_bits(job_batch);
     if (from == MEMBER_PARKED)
         job_batch_count_down(s, e, &job_batch->parked, "parked members");
     else
@@ -237,13 +239,13 @@ int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum 
         job_batch->failed_job = id;
         job_batch->failed_ms = s->now_ms;
     }
-    sweep_if_decided(job_batch, before);
+    plan_sweep_if_decided(job_batch, before);
     return 0;
 }
 
 /* ---- cancelling ---- */
 
-static int cancel_by_name(struct store *s, struct slice name, const struct access *access)
+static int mark_batch_cancelled(struct store *s, struct slice name, const struct access *access)
 {
     struct job_batch found;
     struct job_batch_edit *e;
@@ -256,7 +258,7 @@ static int cancel_by_name(struct store *s, struct slice name, const struct acces
         return error;
     e->record.cancelled = true;
     job_batch_seal(s, &e->record);
-    sweep_if_decided(&e->record, decided_conditions(&found));
+    plan_sweep_if_decided(&e->record, decided_run_if_bits(&found));
     return 0;
 }
 
@@ -269,7 +271,7 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
     uint64_t last = op->batch_cancel.after;
     op->batch_cancel.last = 0;
     if (job_batch_filter_is_exact(op->batch_cancel.name))
-        return cancel_by_name(s, op->batch_cancel.name, op->access);
+        return mark_batch_cancelled(s, op->batch_cancel.name, op->access);
     int error = job_batches_flush(s);
     for (int n = 0; n < LOOK_MAX && s->flow.batches.count < JOB_BATCH_CANCEL_MAX && !error; n++) {
         key_after(&from, key_u64(&k, last));
@@ -282,7 +284,7 @@ int op_batch_cancel(struct store *s, struct batch *b, struct op *op)
             return store_damaged(s, TABLE_UNFINISHED, key_slice(&k));
         last = key_u64_at(key_slice(&k), 0);
         error = job_batch_filter_matches(op->batch_cancel.name, name)
-                    ? cancel_by_name(s, name, op->access)
+                    ? mark_batch_cancelled(s, name, op->access)
                     : 0;
     }
     op->batch_cancel.last = last;
@@ -320,11 +322,11 @@ int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
     struct kept_result r = {0};
     if (*steps_left == 0)
         return store_misuse(s, "no step is left to delete a job batch", 0);
-    int error = job_batch_edit(s, agenda_job_batch(row), NULL, &e);
+    int error = job_batch_edit(s, agenda_key_batch_name(row), NULL, &e);
     if (error)
         return error;
     struct job_batch *job_batch = &e->record;
-    if (job_batch->agenda_ms != agenda_ms(row) || !job_batch_is_idle(job_batch))
+    if (job_batch->agenda_ms != agenda_ms(row) || !job_batch_is_unreferenced(job_batch))
         return store_damaged(s, TABLE_TURN, row);
     for (--*steps_left; !error; --*steps_left) {
         error = job_batch_next_result(s, job_batch, r.id, &r);

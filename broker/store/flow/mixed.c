@@ -39,9 +39,9 @@ static struct mixed_group *find_mixed_group(const struct store *s, struct slice 
     return strmap_get(&s->mixed.by_key, key);
 }
 
-static struct heap *heap_of(const struct store *s, uint32_t lane, uint8_t priority)
+static struct heap *find_band_heap(const struct store *s, uint32_t lane, uint8_t priority)
 {
-    return idmap_get(&s->mixed.heaps, band_number(lane, priority));
+    return idmap_get(&s->mixed.heaps, pack_lane_and_priority(lane, priority));
 }
 
 /* Sublines have the same order as rows of the flow index: by active jobs, and then by first job. */
@@ -57,7 +57,7 @@ static bool subline_is_before(const struct heap_node *a, const struct heap_node 
 
 static int subline_enqueue(struct store *s, struct subline *sub)
 {
-    uint64_t band = band_number(sub->first.lane, sub->first.priority);
+    uint64_t band = pack_lane_and_priority(sub->first.lane, sub->first.priority);
     struct heap *heap = idmap_get(&s->mixed.heaps, band);
     if (!heap) {
         heap = malloc(sizeof *heap);
@@ -67,24 +67,26 @@ static int subline_enqueue(struct store *s, struct subline *sub)
         }
         heap_init(heap, subline_is_before);
     }
-    return heap_push(heap, &sub->node) != 0 ? store_nomem(s) : flow_index_note_band(s, band);
+    return heap_push(heap, &sub->node) != 0 ? store_nomem(s)
+                                            : flow_index_mark_band_changed(s, band);
 }
 
 static int subline_dequeue(struct store *s, struct subline *sub)
 {
     if (!heap_has(&sub->node))
         return 0;
-    struct heap *heap = heap_of(s, sub->first.lane, sub->first.priority);
+    struct heap *heap = find_band_heap(s, sub->first.lane, sub->first.priority);
     if (!heap)
         return store_misuse(s, "a subline waits for a band without a heap", sub->first.lane);
     heap_remove(heap, &sub->node);
-    return flow_index_note_band(s, band_number(sub->first.lane, sub->first.priority));
+    return flow_index_mark_band_changed(
+        s, pack_lane_and_priority(sub->first.lane, sub->first.priority));
 }
 
 static void subline_reorder(const struct store *s, struct subline *sub)
 {
     if (heap_has(&sub->node))
-        heap_update(heap_of(s, sub->first.lane, sub->first.priority), &sub->node);
+        heap_update(find_band_heap(s, sub->first.lane, sub->first.priority), &sub->node);
 }
 
 static int subline_drop(struct store *s, struct subline *sub)
@@ -95,7 +97,7 @@ static int subline_drop(struct store *s, struct subline *sub)
     return error;
 }
 
-static struct mixed_group *find_or_add(struct store *s, struct slice key)
+static struct mixed_group *find_or_add_mixed_group(struct store *s, struct slice key)
 {
     struct mixed_group *m = find_mixed_group(s, key);
     if (m)
@@ -115,10 +117,10 @@ static struct mixed_group *find_or_add(struct store *s, struct slice key)
 
 /* Extends or creates the subline for the band of `first`, so that it covers the jobs from `first`
  * to `last_id`. */
-static int subline_extend(struct store *s, const struct group_edit *g,
-                          const struct line_record *first, uint64_t last_id)
+static int extend_or_create_subline(struct store *s, const struct group_edit *g,
+                                    const struct line_record *first, uint64_t last_id)
 {
-    struct mixed_group *m = find_or_add(s, g->key);
+    struct mixed_group *m = find_or_add_mixed_group(s, g->key);
     if (!m)
         return store_nomem(s);
     LIST_FOREACH (it, &m->sublines) {
@@ -148,12 +150,13 @@ static int add_sublines_for_line(struct store *s, const struct group_edit *g)
         if (!error && at.ordered)
             at.priority = 0;
         else if (!error)
-            error = subline_extend(s, g, &at, s->id_high_new);
+            error = extend_or_create_subline(s, g, &at, s->id_high_new);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-int mixed_enter(struct store *s, struct group_edit *g, const struct line_record *job, bool blocked)
+int mixed_track_job(struct store *s, struct group_edit *g, const struct line_record *job,
+                    bool blocked)
 {
     struct group_record *r = &g->record;
     int error = 0;
@@ -164,7 +167,7 @@ int mixed_enter(struct store *s, struct group_edit *g, const struct line_record 
         error = add_sublines_for_line(s, g);
     }
     bool needs_subline = !r->lane && blocked && !job->ordered;
-    return !error && needs_subline ? subline_extend(s, g, job, job->id) : error;
+    return !error && needs_subline ? extend_or_create_subline(s, g, job, job->id) : error;
 }
 
 /* ---- reindexing ---- */
@@ -203,7 +206,7 @@ int mixed_reindex(struct store *s, const struct group_edit *g, enum group_obstac
     struct mixed_group *m = find_mixed_group(s, g->key);
     if (!m)
         return 0;
-    int error = flow_index_note_band(s, 0);
+    int error = flow_index_mark_band_changed(s, 0);
     m->active = state->active - state->idle;
     m->idle = state->idle;
     LIST_FOREACH_SAFE (it, &m->sublines) {
@@ -247,7 +250,7 @@ int mixed_enqueue_sublines(struct store *s)
 struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t priority,
                               struct key *ret_key, struct slice *ret_group)
 {
-    const struct heap *heap = heap_of(s, lane, priority);
+    const struct heap *heap = find_band_heap(s, lane, priority);
     if (!heap || !heap_top(heap))
         return NULL;
     struct subline *sub = CONTAINER_OF(heap_top(heap), struct subline, node);
@@ -265,7 +268,7 @@ int subline_seek(struct store *s, const struct group_edit *g, struct subline *su
     for (; *reads_left > 0; sub->first.id = ret->id + 1) {
         --*reads_left;
         error = line_seek(s, &g->record, &sub->first, ret);
-        if (!error && (line_priority(ret) != sub->first.priority || ret->id > sub->last_id))
+        if (!error && (line_sort_priority(ret) != sub->first.priority || ret->id > sub->last_id))
             error = MUSTER_ENOTFOUND;
         if (error == MUSTER_ENOTFOUND) {
             error = subline_drop(s, sub);
@@ -291,7 +294,7 @@ uint64_t mixed_idle_count(const struct store *s, struct slice key)
     return m ? m->idle : 0;
 }
 
-void mixed_on_admit(const struct store *s, const struct group_edit *g)
+void mixed_count_fresh_job(const struct store *s, const struct group_edit *g)
 {
     struct mixed_group *m = find_mixed_group(s, g->key);
     if (m)
@@ -299,7 +302,8 @@ void mixed_on_admit(const struct store *s, const struct group_edit *g)
 }
 
 /* Counting too few idle jobs is safe, and the next count corrects it. */
-void mixed_leave(const struct store *s, struct group_edit *g, const struct job_head *old, bool ran)
+void mixed_untrack_job(const struct store *s, struct group_edit *g, const struct job_head *old,
+                       bool ran)
 {
     struct mixed_group *m = old->state == JOB_READY ? find_mixed_group(s, g->key) : NULL;
     if (!m)
@@ -312,12 +316,12 @@ void mixed_leave(const struct store *s, struct group_edit *g, const struct job_h
 }
 
 /* Returns how many jobs of the group are running. The hashes in `op` must be sorted. */
-static uint64_t count_running(const struct op *op, struct slice key)
+static uint64_t count_group_runs(const struct op *op, struct slice key)
 {
     struct slice queue, name;
     const uint64_t *runs = op->unblock.runs, *end = runs + op->unblock.run_count;
     uint64_t hash = key_group_split(key, &queue, &name) ? group_hash(queue, name) : 0;
-    const uint64_t *first = bsearch(&hash, runs, op->unblock.run_count, sizeof hash, order_u64);
+    const uint64_t *first = bsearch(&hash, runs, op->unblock.run_count, sizeof hash, compare_u64);
     if (!first)
         return 0;
     const uint64_t *last = first;
@@ -328,13 +332,13 @@ static uint64_t count_running(const struct op *op, struct slice key)
     return (uint64_t)(last - first);
 }
 
-int mixed_count_idle(struct store *s, struct op *op)
+int mixed_recount_idle_jobs(struct store *s, struct op *op)
 {
     struct list *due = &s->mixed.counting;
     if (s->flow.first)
         return store_misuse(s, "idle jobs were counted in unwritten groups", s->flow.edited.count);
-    int error = flow_index_note_band(s, 0);
-    qsort(op->unblock.runs, op->unblock.run_count, sizeof *op->unblock.runs, order_u64);
+    int error = flow_index_mark_band_changed(s, 0);
+    qsort(op->unblock.runs, op->unblock.run_count, sizeof *op->unblock.runs, compare_u64);
     for (uint32_t n = 0; n < ROWS_PER_OP / 2 && !error && !list_empty(due); n++) {
         struct mixed_group *m = CONTAINER_OF(due->next, struct mixed_group, counting);
         struct group_edit *g;
@@ -344,7 +348,7 @@ int mixed_count_idle(struct store *s, struct op *op)
         if (error)
             break;
         struct group_state *state = &g->record.state;
-        uint64_t runs = count_running(op, m->key);
+        uint64_t runs = count_group_runs(op, m->key);
         state->idle = state->active - min_u64(runs > m->fresh ? runs : m->fresh, state->active);
         m->fresh = 0;
         g->counted = true;
@@ -369,12 +373,12 @@ static int load_line_sublines(struct store *s, const struct group_record *r, uin
         if (error)
             break;
         all->survey_id = job.id + 1;
-        all->survey_priority = line_priority(&job);
+        all->survey_priority = line_sort_priority(&job);
         if (job.ordered)
             continue;
         error = group_edit(s, key_slice(&all->survey_group), &g);
         if (!error)
-            error = subline_extend(s, g, &job, job.id);
+            error = extend_or_create_subline(s, g, &job, job.id);
     }
     return error;
 }
@@ -385,7 +389,7 @@ int mixed_load_sublines(struct store *s)
     struct key k;
     struct dec d;
     struct group_record r;
-    int error = flow_index_note_band(s, 0);
+    int error = flow_index_mark_band_changed(s, 0);
     for (uint32_t rows_left = ROWS_PER_OP; rows_left-- > 0 && !error;) {
         error = row_first(s, TABLE_GROUP, key_slice(&all->survey_group), 0, &k, &d);
         all->surveying = error != MUSTER_ENOTFOUND;
@@ -406,7 +410,7 @@ int mixed_load_sublines(struct store *s)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-void mixed_forget(struct store *s)
+void mixed_reset(struct store *s)
 {
     struct mixed_groups *all = &s->mixed;
     size_t at = 0;

@@ -21,7 +21,7 @@ struct unblocking {
 };
 
 /* Copies the job into the answer, before a write invalidates its slices. */
-static int add_to_answer(struct unblocking *u, const struct record *job)
+static int add_job_to_answer(struct unblocking *u, const struct record *job)
 {
     struct op *op = u->op;
     if (op->unblock.count >= op->unblock.most)
@@ -38,7 +38,7 @@ static int add_to_answer(struct unblocking *u, const struct record *job)
     return checkpoint_read(u->s, job->head.id, u->page, &r->checkpoint);
 }
 
-static const struct record *last_answer(const struct unblocking *u)
+static const struct record *last_unblocked_record(const struct unblocking *u)
 {
     return &u->op->unblock.records[u->op->unblock.count - 1];
 }
@@ -71,7 +71,7 @@ static int recheck_waiter(struct unblocking *u, const struct job_batch *job_batc
         return error;
     if (job.head.state == JOB_READY)
         job.head.seq = next_seq(u);
-    error = job.head.flags & JOB_BLOCKED ? 0 : add_to_answer(u, &job);
+    error = job.head.flags & JOB_BLOCKED ? 0 : add_job_to_answer(u, &job);
     if (!error)
         error = job_put(s, &job.head, &job.spec, job.args);
     if (!error)
@@ -81,7 +81,7 @@ static int recheck_waiter(struct unblocking *u, const struct job_batch *job_batc
 
 /* Uses at most half of the remaining steps, so that a long line holds up no other job batch or
  * group. */
-static int recheck_line(struct unblocking *u, struct slice name)
+static int recheck_batch_waiters(struct unblocking *u, struct slice name)
 {
     struct job_batch_edit *e;
     uint32_t steps_kept = u->steps_left / 2;
@@ -103,7 +103,7 @@ static int recheck_line(struct unblocking *u, struct slice name)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static int recheck_lines(struct unblocking *u)
+static int recheck_due_batches(struct unblocking *u)
 {
     struct key from, k;
     struct dec d;
@@ -117,7 +117,7 @@ static int recheck_lines(struct unblocking *u)
             u->op->unblock.more = true;
             break;
         }
-        error = recheck_line(u, agenda_group(key_slice(&k)));
+        error = recheck_batch_waiters(u, agenda_key_group(key_slice(&k)));
         key_after(&from, key_slice(&k));
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
@@ -142,19 +142,19 @@ static int unblock_job(struct unblocking *u, struct group_edit *g, const struct 
     if (error)
         return error;
     struct job_head blocked = job.head;
-    gate_admit(g, &job.head, first->ordered);
-    mixed_on_admit(s, g);
+    gate_mark_ready(g, &job.head, first->ordered);
+    mixed_count_fresh_job(s, g);
     job.head.seq = next_seq(u);
     job.head.due_ms = group_waiting_since(g, first);
-    error = add_to_answer(u, &job);
+    error = add_job_to_answer(u, &job);
     if (!error)
         error = job_put(s, &job.head, &job.spec, job.args);
     /* The job may have waited for the holder of its unique key. The write has invalidated
      * `job.spec`, so the key comes from the copy in the answer. */
     if (!error)
-        error = unique_reclaim(s, &job.head, last_answer(u)->spec.unique_key);
+        error = unique_reclaim(s, &job.head, last_unblocked_record(u)->spec.unique_key);
     if (!error)
-        error = gate_move(s, g, &blocked, &job.head, first->ordered);
+        error = gate_update_group_counts(s, g, &blocked, &job.head, first->ordered);
     if (!error)
         error = place_leave(s, lane, &blocked);
     return error ? error : place_enter(s, lane, &job.head, 0);
@@ -218,7 +218,7 @@ static int process_agenda(struct unblocking *u)
     struct dec d;
     int error = 0;
     while (!error) {
-        error = agenda_first(u->s, AGENDA_WAITERS_MS + 1, &k, &d);
+        error = agenda_seek(u->s, AGENDA_WAITERS_MS + 1, &k, &d);
         if (error || agenda_ms(key_slice(&k)) > u->s->smooth_ms)
             break;
         if (u->steps_left == 0) {
@@ -226,8 +226,8 @@ static int process_agenda(struct unblocking *u)
             break;
         }
         struct slice row = key_slice(&k);
-        error = agenda_job_batch(row).len ? job_batch_expire(u->s, row, &u->steps_left)
-                                          : unblock_group(u, &k, agenda_group(row), 1);
+        error = agenda_key_batch_name(row).len ? job_batch_expire(u->s, row, &u->steps_left)
+                                               : unblock_group(u, &k, agenda_key_group(row), 1);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -282,9 +282,9 @@ static int unblock_band(struct unblocking *u, const struct hungry_band *band, ui
     }
     /* Report the empty band: the core may still count on sublines that an aborted transaction has
      * discarded. */
-    return error == MUSTER_ENOTFOUND
-               ? flow_index_note_band(u->s, band_number(band->lane, band->priority))
-               : error;
+    return error == MUSTER_ENOTFOUND ? flow_index_mark_band_changed(
+                                           u->s, pack_lane_and_priority(band->lane, band->priority))
+                                     : error;
 }
 
 struct ranked_band {
@@ -296,7 +296,7 @@ static int compare_urgency(const void *a, const void *b)
 {
     const struct ranked_band *x = a, *y = b;
     int order = x->band->priority - y->band->priority;
-    order = order ? order : order_u64(&x->first_id, &y->first_id);
+    order = order ? order : compare_u64(&x->first_id, &y->first_id);
     return order ? order : (x->band > y->band) - (x->band < y->band);
 }
 
@@ -335,10 +335,10 @@ static int reindex_queue_groups(struct unblocking *u)
     struct dec d;
     struct flow_index_record position;
     struct group_edit *g;
-    int error = agenda_first(s, AGENDA_SWEEP_MS, &row, &d);
+    int error = agenda_seek(s, AGENDA_SWEEP_MS, &row, &d);
     if (error || agenda_ms(key_slice(&row)) != AGENDA_SWEEP_MS)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    struct slice all = agenda_group(key_slice(&row)); /* the prefix of the queue's group keys */
+    struct slice all = agenda_key_group(key_slice(&row)); /* the prefix of the queue's group keys */
     if (!flow_index_decode(&d, &position) || !key_starts(position.group, all.data, all.len))
         return store_damaged(s, TABLE_TURN, key_slice(&row));
     key_copy(&last, position.group);
@@ -362,13 +362,13 @@ static int run_unblock_phases(struct unblocking *u)
     if (!error)
         error = flow_flush(u->s);
     if (!error && op->unblock.runs && !op->unblock.unsettled)
-        error = mixed_count_idle(u->s, op);
+        error = mixed_recount_idle_jobs(u->s, op);
     if (!error && u->s->mixed.surveying)
         error = mixed_load_sublines(u->s);
     if (!error)
         error = flow_flush(u->s);
     if (!error)
-        error = recheck_lines(u);
+        error = recheck_due_batches(u);
     if (!error)
         error = reindex_queue_groups(u);
     if (!error)

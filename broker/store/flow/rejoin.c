@@ -45,12 +45,12 @@ static int add_job_to_group(struct store *s, const struct lane *lane, struct job
         return error;
     enum group_obstacle obstacle = group_verdict(s, g, head->id, spec->ordered).obstacle;
     if (head->state == JOB_READY && (obstacle == GROUP_OWNED || obstacle == GROUP_FULL)) {
-        gate_block(head);
+        gate_mark_blocked(head);
         head->run++; /* a worker may still have the previous run */
     }
     if (!g->record.state.owner && should_own_group(head, spec))
         g->record.state.owner = head->id;
-    return gate_move(s, g, &outside, head, spec->ordered);
+    return gate_update_group_counts(s, g, &outside, head, spec->ordered);
 }
 
 int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *head,
@@ -58,7 +58,7 @@ int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *
 {
     if (job_waits_for_batches(head)) {
         head->state = JOB_READY;
-        return gate_submit(s, lane, head, spec);
+        return gate_on_submit(s, lane, head, spec);
     }
     bool in_group = spec->group_key.len && !(head->flags & JOB_AWAITS);
     return in_group ? add_job_to_group(s, lane, head, spec) : 0;

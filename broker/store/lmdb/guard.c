@@ -31,7 +31,8 @@ static void on_signal(int number, siginfo_t *info, void *context)
 {
     (void)context;
     int saved = errno;
-    if (number == SIGBUS && info->si_code == BUS_ADRERR && lock_file_space_keep(info->si_addr)) {
+    if (number == SIGBUS && info->si_code == BUS_ADRERR &&
+        lock_file_move_page_to_memory(info->si_addr)) {
         errno = saved;
         return;
     }

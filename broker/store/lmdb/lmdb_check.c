@@ -72,12 +72,12 @@ static bool check_tree(struct checking *c, struct db db, enum tree tree);
 static bool check_large(struct checking *c, struct walk *w, uint64_t page, uint64_t size,
                         struct slice *ret)
 {
-    uint64_t count = large_pages(size, c->page_bytes);
+    uint64_t count = count_overflow_pages(size, c->page_bytes);
     for (uint64_t i = 0; i < count; i++)
         if (!claim(c, page + i))
             return false;
     const uint8_t *p = page_at(c, page);
-    if (!page_is(p, page, PAGE_LARGE) || number_at(p + 12, 4) != count)
+    if (!page_header_matches(p, page, PAGE_LARGE) || number_at(p + 12, 4) != count)
         return bad(c, page, "the head of a large value is wrong");
     w->large += count;
     *ret = slice_of(p + PAGE_HEAD, (size_t)size);
@@ -119,7 +119,7 @@ static bool check_leaf_node(struct checking *c, struct walk *w, uint64_t page, c
     w->entries++;
     if (w->tree == TREE_FREE)
         return check_free_list(c, page, value);
-    return w->tree == TREE_MAIN ? check_tree(c, db_at(value.data), TREE_TABLE) : true;
+    return w->tree == TREE_MAIN ? check_tree(c, parse_tree_root(value.data), TREE_TABLE) : true;
 }
 
 static bool check_page(struct checking *c, struct walk *w, uint64_t page, unsigned depth,
@@ -197,7 +197,7 @@ static bool check_page(struct checking *c, struct walk *w, uint64_t page, unsign
     const uint8_t *p = page_at(c, page);
     uint32_t lower = (uint32_t)number_at(p + 12, 2), upper = (uint32_t)number_at(p + 14, 2);
     bool branch = depth > 1;
-    if (!page_is(p, page, branch ? PAGE_BRANCH : PAGE_LEAF))
+    if (!page_header_matches(p, page, branch ? PAGE_BRANCH : PAGE_LEAF))
         return bad(c, page, "it is not the page that it should be");
     if (lower <= PAGE_HEAD || lower & 1 || lower > upper || upper > c->page_bytes)
         return bad(c, page, "its bounds are wrong");
@@ -240,7 +240,7 @@ static bool choose_meta(struct checking *c, struct meta *ret)
     if (!read_meta(c, 1, &second))
         return false;
     *ret = first.txn > second.txn ? first : second;
-    if (!metas_fit(&first, &second))
+    if (!metas_are_consistent(&first, &second))
         return bad(c, 1, "the two meta pages do not fit");
     if (ret->last_page >= c->size / c->page_bytes)
         return bad(c, 1, "the file is cut");

@@ -43,7 +43,7 @@ static inline char table_prefix(enum table table)
     return prefixes[table];
 }
 
-static inline const char *table_tree(enum table table)
+static inline const char *table_tree_name(enum table table)
 {
     char prefix = table_prefix(table);
     return !prefix ? table_name(table) : prefix >= 'a' ? "small" : "flow";
@@ -56,7 +56,7 @@ static inline uint64_t number_at(const uint8_t *p, unsigned bytes)
     return value;
 }
 
-static inline struct db db_at(const uint8_t *p)
+static inline struct db parse_tree_root(const uint8_t *p)
 {
     return (struct db){.flags = (uint16_t)number_at(p + 4, 2),
                        .depth = (uint16_t)number_at(p + 6, 2),
@@ -68,13 +68,13 @@ static inline struct db db_at(const uint8_t *p)
 }
 
 /* Whether the page's header has this page number and this type, such as PAGE_LEAF. */
-static inline bool page_is(const uint8_t *page, uint64_t number, unsigned type)
+static inline bool page_header_matches(const uint8_t *page, uint64_t number, unsigned type)
 {
     return number_at(page, 8) == number && number_at(page + 10, 2) == type;
 }
 
 /* Returns how many pages a value of this size takes if it is stored outside of its leaf. */
-static inline uint64_t large_pages(uint64_t size, uint32_t page_bytes)
+static inline uint64_t count_overflow_pages(uint64_t size, uint32_t page_bytes)
 {
     return (PAGE_HEAD - 1 + size) / page_bytes + 1;
 }
@@ -83,13 +83,13 @@ static inline uint64_t large_pages(uint64_t size, uint32_t page_bytes)
 static inline const char *meta_parse(const uint8_t *page, uint64_t index, struct meta *ret)
 {
     const uint8_t *m = page + PAGE_HEAD;
-    if (!page_is(page, index, PAGE_META) || number_at(m, 4) != MAGIC)
+    if (!page_header_matches(page, index, PAGE_META) || number_at(m, 4) != MAGIC)
         return "it is not a meta page";
     if (number_at(m + 4, 4) != VERSION)
         return "its version is unknown";
     uint32_t bytes = (uint32_t)number_at(m + 24, 4);
-    *ret = (struct meta){.free_db = db_at(m + 24),
-                         .main_db = db_at(m + 24 + DB_BYTES),
+    *ret = (struct meta){.free_db = parse_tree_root(m + 24),
+                         .main_db = parse_tree_root(m + 24 + DB_BYTES),
                          .page_bytes = bytes,
                          .last_page = number_at(m + 24 + 2 * DB_BYTES, 8),
                          .txn = number_at(m + 32 + 2 * DB_BYTES, 8)};
@@ -100,7 +100,7 @@ static inline const char *meta_parse(const uint8_t *page, uint64_t index, struct
 }
 
 /* The two meta pages are one transaction apart, except in a new file. */
-static inline bool metas_fit(const struct meta *a, const struct meta *b)
+static inline bool metas_are_consistent(const struct meta *a, const struct meta *b)
 {
     uint64_t apart = a->txn > b->txn ? a->txn - b->txn : b->txn - a->txn;
     return a->page_bytes == b->page_bytes && (apart == 1 || (apart == 0 && a->txn == 0));

@@ -35,7 +35,7 @@ static uint64_t parse_hex(const char **at)
 
 /* Returns whether the mapping in this line of /proc/self/maps contains the address, and if so,
  * classifies it. Example: "7f0000000000-7f0000002000 rw-s 00000000 fe:00 1234 /data/lock.mdb". */
-static bool classify_if_in_line(const char *line, uint64_t address, enum page_kind *ret)
+static bool classify_by_maps_line(const char *line, uint64_t address, enum page_kind *ret)
 {
     uint64_t from = parse_hex(&line);
     if (*line == '-')
@@ -67,7 +67,7 @@ static enum page_kind classify_address(uint64_t address)
             }
             line[len] = '\0';
             len = 0;
-            found = classify_if_in_line(line, address, &kind);
+            found = classify_by_maps_line(line, address, &kind);
         }
     }
     if (fd >= 0)
@@ -76,7 +76,7 @@ static enum page_kind classify_address(uint64_t address)
 }
 
 /* Replaces the page atomically, so that other threads never find it unmapped. If even reading it
- * fails, another SIGBUS leads to lock_file_space_keep() again. */
+ * fails, another SIGBUS leads to lock_file_move_page_to_memory() again. */
 static bool move_page_to_memory(uint8_t *page, size_t size)
 {
     void *copy = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -88,7 +88,7 @@ static bool move_page_to_memory(uint8_t *page, size_t size)
     return mremap(copy, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, page) != MAP_FAILED;
 }
 
-bool lock_file_space_keep(void *address)
+bool lock_file_move_page_to_memory(void *address)
 {
     if (copying) {
         copying = false;

@@ -12,6 +12,6 @@
  * memory, with its content; returning from the handler then repeats the write. Returns false if the
  * signal has another cause. Once a page has moved, this process no longer notices other processes
  * that open the data. */
-bool lock_file_space_keep(void *address);
+bool lock_file_move_page_to_memory(void *address);
 
 #endif

@@ -77,7 +77,7 @@ static int failure(struct engine *e, int rc, const char *what)
     return error;
 }
 
-int lmdb_failed(struct engine *e, int rc, const char *what)
+int lmdb_translate_error(struct engine *e, int rc, const char *what)
 {
     return rc ? failure(e, rc, what) : 0;
 }
@@ -113,7 +113,7 @@ int lmdb_begin(struct engine *e)
     int rc = mdb_txn_begin(l->env, NULL, l->txn_flags, &l->txn);
     if (rc)
         l->txn = NULL;
-    return lmdb_failed(e, rc, "beginning a transaction");
+    return lmdb_translate_error(e, rc, "beginning a transaction");
 }
 
 /* LMDB closes the cursors of a write transaction when it ends. */
@@ -123,7 +123,7 @@ static int lmdb_commit(struct engine *e)
     errno = 0;
     int rc = mdb_txn_commit(l->txn);
     l->txn = NULL;
-    return lmdb_failed(e, rc, "committing");
+    return lmdb_translate_error(e, rc, "committing");
 }
 
 void lmdb_abort(struct engine *e)
@@ -141,7 +141,7 @@ static int lmdb_get(struct engine *e, enum table table, struct slice key, struct
     MDB_val k = key_in_tree(&l->places[table], key, room), v = {0, NULL};
     int rc = mdb_get(l->txn, l->places[table].dbi, &k, &v);
     *ret_value = slice_from(&v);
-    return lmdb_failed(e, rc, "reading");
+    return lmdb_translate_error(e, rc, "reading");
 }
 
 static int cursor_for(struct lmdb_engine *l, enum table table, MDB_cursor **cursor)
@@ -198,7 +198,7 @@ static int lmdb_put(struct engine *e, enum table table, struct slice key, struct
     if (!rc && !p->tail_known && !p->prefix)
         rc = find_tail(p);
     if (rc)
-        return lmdb_failed(e, rc, "writing");
+        return lmdb_translate_error(e, rc, "writing");
     uint8_t room[KEY_BYTES_MAX + 1];
     MDB_val k = key_in_tree(p, key, room), v = val_of(value);
     bool append = !p->prefix && beyond_tail(p, key);
@@ -209,7 +209,7 @@ static int lmdb_put(struct engine *e, enum table table, struct slice key, struct
     rc = mdb_cursor_put(p->put, &k, &v, append ? MDB_APPEND : MDB_NOOVERWRITE);
     if (rc == MDB_KEYEXIST && mode == PUT_SET)
         rc = replace(l, p->put, key_in_tree(p, key, room), v, val_of(value));
-    return lmdb_failed(e, rc, "writing");
+    return lmdb_translate_error(e, rc, "writing");
 }
 
 static int lmdb_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
@@ -222,12 +222,12 @@ static int lmdb_pick(struct engine *e, enum table table, struct slice key, struc
     if (!rc)
         rc = mdb_cursor_get(p->pick, &k, &v, MDB_SET_KEY);
     *ret_value = slice_from(&v);
-    return lmdb_failed(e, rc, "reading");
+    return lmdb_translate_error(e, rc, "reading");
 }
 
 static int lmdb_drop(struct engine *e, enum table table)
 {
-    return lmdb_failed(e, mdb_cursor_del(lmdb_of(e)->places[table].pick, 0), "deleting");
+    return lmdb_translate_error(e, mdb_cursor_del(lmdb_of(e)->places[table].pick, 0), "deleting");
 }
 
 static int lmdb_open_cursor(struct cursor *c)
@@ -236,7 +236,7 @@ static int lmdb_open_cursor(struct cursor *c)
     MDB_cursor *cursor = NULL;
     int rc = mdb_cursor_open(l->txn, l->places[c->table].dbi, &cursor);
     c->handle = cursor;
-    return lmdb_failed(c->engine, rc, "reading");
+    return lmdb_translate_error(c->engine, rc, "reading");
 }
 
 /* Sets the cursor to the result of a move: (k, v), or nowhere. */
@@ -252,7 +252,7 @@ static int arrive(struct cursor *c, int rc, MDB_val k, MDB_val v)
     }
     c->key = rc ? SLICE_EMPTY : key;
     c->value = rc ? SLICE_EMPTY : slice_from(&v);
-    return lmdb_failed(c->engine, rc, "reading");
+    return lmdb_translate_error(c->engine, rc, "reading");
 }
 
 static int move(struct cursor *c, MDB_val k, MDB_cursor_op op)
@@ -313,9 +313,9 @@ static const struct engine_type lmdb_type = {
     .next = lmdb_next,
     .before = lmdb_before,
     .close = lmdb_close_cursor,
-    .spread = lmdb_spread,
-    .room = lmdb_room,
-    .release = lmdb_release,
+    .spread = lmdb_estimate_write_bytes,
+    .room = lmdb_grow_and_measure_room,
+    .release = lmdb_truncate_unused_end,
     .destroy = lmdb_destroy,
 };
 
@@ -328,20 +328,20 @@ static void assert_failed(MDB_env *env, const char *text)
 static int open_tables(struct lmdb_engine *l)
 {
     MDB_stat stat;
-    int error = lmdb_failed(&l->base, mdb_env_stat(l->env, &stat), "opening data.mdb");
+    int error = lmdb_translate_error(&l->base, mdb_env_stat(l->env, &stat), "opening data.mdb");
     l->page_bytes = error ? 0 : stat.ms_psize;
     if (!error)
         error = lmdb_begin(&l->base);
     for (enum table t = 0; t < TABLE_COUNT && !error; t++) {
         unsigned make = l->txn_flags & MDB_RDONLY ? 0 : MDB_CREATE;
         l->places[t].prefix = table_prefix(t);
-        int rc = mdb_dbi_open(l->txn, table_tree(t), make, &l->places[t].dbi);
+        int rc = mdb_dbi_open(l->txn, table_tree_name(t), make, &l->places[t].dbi);
         if (rc == MDB_NOTFOUND && t > TABLE_HISTORY && !make) {
             l->places[t].dbi = l->places[TABLE_META].dbi;
             l->places[t].prefix = NO_TABLE;
             rc = 0;
         }
-        error = lmdb_failed(&l->base, rc, "opening a table");
+        error = lmdb_translate_error(&l->base, rc, "opening a table");
     }
     if (error) {
         lmdb_abort(&l->base);
@@ -365,7 +365,7 @@ static int open_env(struct lmdb_engine *l, const char *path, unsigned flags)
         if (!rc)
             rc = mdb_env_open(l->env, path, MDB_NOTLS | flags, 0600);
         if ((rc != ENOMEM && rc != EINVAL) || l->map_bytes <= (1u << 30))
-            return lmdb_failed(&l->base, rc, "opening data.mdb");
+            return lmdb_translate_error(&l->base, rc, "opening data.mdb");
         mdb_env_close(l->env);
         l->env = NULL;
         l->map_bytes /= 2;
@@ -429,7 +429,8 @@ static int open_engine(struct lmdb_engine *l, const struct store_options *option
         return error;
     error = open_env(l, options->directory, options->copy ? MDB_NOSYNC : 0);
     if (!error)
-        error = lmdb_failed(&l->base, mdb_env_get_fd(l->env, &l->data_fd), "opening data.mdb");
+        error =
+            lmdb_translate_error(&l->base, mdb_env_get_fd(l->env, &l->data_fd), "opening data.mdb");
     l->copies = lmdb_file_takes_new_blocks(options->directory);
     if (!error)
         error = open_tables(l);
@@ -510,7 +511,7 @@ int engine_lmdb_file(struct engine **ret, const char *path, enum file_mode mode,
 
 int engine_lmdb_sync(struct engine *e)
 {
-    return lmdb_failed(e, mdb_env_sync(lmdb_of(e)->env, 1), "syncing");
+    return lmdb_translate_error(e, mdb_env_sync(lmdb_of(e)->env, 1), "syncing");
 }
 
 int engine_lmdb_reader(struct engine **ret, struct engine *of, char *why, size_t why_size)

@@ -37,14 +37,14 @@ static inline struct lmdb_engine *lmdb_of(struct engine *e)
 }
 
 /* Converts LMDB's return code to 0 or an error, and describes the error in e->error. */
-int lmdb_failed(struct engine *e, int rc, const char *what);
+int lmdb_translate_error(struct engine *e, int rc, const char *what);
 int lmdb_begin(struct engine *e);
 void lmdb_abort(struct engine *e);
 
 /* ---- store_lmdb_space.c: for struct engine_type ---- */
 
-uint64_t lmdb_spread(struct engine *e, uint64_t places);
-int lmdb_room(struct engine *e, uint64_t need, struct room *ret);
-bool lmdb_release(struct engine *e);
+uint64_t lmdb_estimate_write_bytes(struct engine *e, uint64_t places);
+int lmdb_grow_and_measure_room(struct engine *e, uint64_t need, struct room *ret);
+bool lmdb_truncate_unused_end(struct engine *e);
 
 #endif

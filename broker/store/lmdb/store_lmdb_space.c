@@ -20,7 +20,7 @@
 
 /* Lowers *user to the transaction of a reader. A line of mdb_reader_list() has the reader's
  * process, thread, and transaction or "-". */
-static int on_reader_line(const char *line, void *user)
+static int track_oldest_reader(const char *line, void *user)
 {
     unsigned long long txn;
     uint64_t *oldest = user;
@@ -36,7 +36,7 @@ static uint64_t count_reusable_bytes(struct lmdb_engine *l, MDB_txn *txn)
     MDB_cursor *cursor = NULL;
     MDB_val k, v;
     uint64_t pages = 0, oldest = mdb_txn_id(txn), freed;
-    (void)mdb_reader_list(l->env, on_reader_line, &oldest);
+    (void)mdb_reader_list(l->env, track_oldest_reader, &oldest);
     if (mdb_cursor_open(txn, 0, &cursor) != 0)
         return 0;
     while (mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0) {
@@ -53,7 +53,7 @@ static uint64_t count_reusable_bytes(struct lmdb_engine *l, MDB_txn *txn)
     return pages * l->page_bytes;
 }
 
-static void update_reusable(struct lmdb_engine *l)
+static void recount_reusable_bytes(struct lmdb_engine *l)
 {
     MDB_txn *txn = NULL;
     (void)mdb_reader_check(l->env, NULL); /* removes readers whose process is gone */
@@ -79,7 +79,7 @@ static int measure_tables(struct lmdb_engine *l, struct extent *ret)
             continue; /* the table shares the tree of one of these two */
         int rc = mdb_stat(l->txn, l->places[t].dbi, &stat);
         if (rc)
-            return lmdb_failed(&l->base, rc, "reading");
+            return lmdb_translate_error(&l->base, rc, "reading");
         ret->records += stat.ms_entries;
         ret->leaves += stat.ms_leaf_pages + stat.ms_overflow_pages;
         ret->branches += stat.ms_branch_pages;
@@ -90,7 +90,7 @@ static int measure_tables(struct lmdb_engine *l, struct extent *ret)
 /* A change copies the pages from its leaf to the root, and each may be split or merged. But no page
  * is copied twice, so the number of existing pages is an upper bound. The existing pages are
  * counted only if the estimate exceeds a growth step of the file. */
-uint64_t lmdb_spread(struct engine *e, uint64_t places)
+uint64_t lmdb_estimate_write_bytes(struct engine *e, uint64_t places)
 {
     struct lmdb_engine *l = lmdb_of(e);
     uint64_t leaves = places, branches = places * (PATH_PAGES - 1);
@@ -109,14 +109,14 @@ uint64_t lmdb_spread(struct engine *e, uint64_t places)
 
 /* ---- the space that is available ---- */
 
-int engine_lmdb_used(struct engine *e, uint64_t *ret)
+int engine_lmdb_used_bytes(struct engine *e, uint64_t *ret)
 {
     struct lmdb_engine *l = lmdb_of(e);
     MDB_envinfo info;
     int rc = mdb_env_info(l->env, &info);
     if (!rc)
         *ret = (info.me_last_pgno + 1) * l->page_bytes;
-    return lmdb_failed(&l->base, rc, "looking at the environment");
+    return lmdb_translate_error(&l->base, rc, "looking at the environment");
 }
 
 /* Returns the bytes that are available for new pages. Counting free pages is slow, so it is done
@@ -129,15 +129,15 @@ static uint64_t available_bytes(struct lmdb_engine *l, uint64_t used, uint64_t s
     if (room > map_left)
         room = map_left;
     if (room < wanted || clock_ms() - l->looked_ms >= RECOUNT_MS)
-        update_reusable(l);
+        recount_reusable_bytes(l);
     return room + l->reusable;
 }
 
-int lmdb_room(struct engine *e, uint64_t need, struct room *ret)
+int lmdb_grow_and_measure_room(struct engine *e, uint64_t need, struct room *ret)
 {
     struct lmdb_engine *l = lmdb_of(e);
     uint64_t used = 0;
-    int error = engine_lmdb_used(e, &used);
+    int error = engine_lmdb_used_bytes(e, &used);
     if (error)
         return error;
     struct disk disk;
@@ -145,7 +145,8 @@ int lmdb_room(struct engine *e, uint64_t need, struct room *ret)
     uint64_t size = lmdb_file_size(l->data_fd, &disk);
     bool grow = size < wanted && wanted <= l->map_bytes;
     if (l->copies && disk.free < ahead - size + 2 * RELEASE_STEP)
-        grow = false; /* growing would take back the space that lmdb_release() has freed */
+        grow =
+            false; /* growing would take back the space that lmdb_truncate_unused_end() has freed */
     if (grow)
         (void)mdb_reader_check(l->env, NULL); /* a killed reader may be the reason for growing */
     if (grow)
@@ -161,12 +162,12 @@ int lmdb_room(struct engine *e, uint64_t need, struct room *ret)
 
 /* On copy-on-write filesystems (btrfs, ZFS, snapshots), rewriting a page takes a new block. The
  * preallocated end of the file does not help then; the filesystem needs the space. */
-bool lmdb_release(struct engine *e)
+bool lmdb_truncate_unused_end(struct engine *e)
 {
     struct lmdb_engine *l = lmdb_of(e);
     struct disk disk;
     uint64_t used = 0, size = lmdb_file_size(l->data_fd, &disk);
-    if (engine_lmdb_used(e, &used) != 0 || size <= used)
+    if (engine_lmdb_used_bytes(e, &used) != 0 || size <= used)
         return false;
     uint64_t kept = size - used > RELEASE_STEP ? size - RELEASE_STEP : used;
     l->copies = true;
@@ -183,12 +184,13 @@ int engine_lmdb_size(struct engine *e, uint64_t *ret_records, uint64_t *ret_byte
     return error;
 }
 
-int engine_lmdb_spare(struct engine *e, uint64_t wanted, uint64_t *ret_bytes, uint64_t *ret_reserve)
+int engine_lmdb_available_bytes(struct engine *e, uint64_t wanted, uint64_t *ret_bytes,
+                                uint64_t *ret_reserve)
 {
     struct lmdb_engine *l = lmdb_of(e);
     struct disk disk;
     uint64_t used = 0;
-    int error = engine_lmdb_used(e, &used);
+    int error = engine_lmdb_used_bytes(e, &used);
     if (error)
         return error;
     uint64_t size = lmdb_file_size(l->data_fd, &disk);

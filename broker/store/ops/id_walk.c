@@ -41,7 +41,7 @@ static bool comes_before(const struct id_walk *w, uint64_t a, uint64_t b)
     return w->descending ? a > b : a < b;
 }
 
-static int seek_tables(struct id_walk *w, uint64_t *id)
+static int seek_id_in_tables(struct id_walk *w, uint64_t *id)
 {
     struct key k;
     struct slice from = key_u64(&k, w->descending ? *id + 1 : *id);
@@ -64,7 +64,7 @@ static int seek_tables(struct id_walk *w, uint64_t *id)
 /* Reads the IDs of recently parked jobs into w->recent, unless there are too many. The index has
  * the time of a job's last update, which may be later than its parking, so the search's `until_ms`
  * cannot limit the range. */
-static int read_recent(struct id_walk *w)
+static int load_recently_parked(struct id_walk *w)
 {
     struct key k;
     struct cursor c;
@@ -83,12 +83,12 @@ static int read_recent(struct id_walk *w)
         free(ids);
         return error;
     }
-    qsort(ids, w->recent_end, sizeof *ids, order_u64);
+    qsort(ids, w->recent_end, sizeof *ids, compare_u64);
     w->recent = ids;
     return 0;
 }
 
-static int seek_recent(struct id_walk *w, uint64_t *id)
+static int seek_recently_parked(struct id_walk *w, uint64_t *id)
 {
     while (w->recent_from < w->recent_end) {
         uint64_t next;
@@ -106,8 +106,8 @@ static int seek_recent(struct id_walk *w, uint64_t *id)
 
 int id_walk_seek(struct id_walk *w, uint32_t misses, uint64_t *id)
 {
-    int error = w->since_ms && misses >= MISSES_MAX ? read_recent(w) : 0;
+    int error = w->since_ms && misses >= MISSES_MAX ? load_recently_parked(w) : 0;
     if (error)
         return error;
-    return w->recent ? seek_recent(w, id) : seek_tables(w, id);
+    return w->recent ? seek_recently_parked(w, id) : seek_id_in_tables(w, id);
 }

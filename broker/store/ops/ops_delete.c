@@ -7,12 +7,12 @@
 
 /* A job whose result may be kept by a job batch. */
 struct member {
-    uint64_t id; /* must be first, for order_u64() */
+    uint64_t id; /* must be first, for compare_u64() */
     struct job_view *view;
 };
 
-static int clear_result(struct store *s, const struct op *op, struct slice key, struct dec *d,
-                        struct job_view *view)
+static int clear_kept_result(struct store *s, const struct op *op, struct slice key, struct dec *d,
+                             struct job_view *view)
 {
     struct kept_result r;
     struct enc e;
@@ -31,13 +31,13 @@ static int clear_result(struct store *s, const struct op *op, struct slice key, 
 /* A kept result may outlast its job in the history, and then nothing says which job batch has it.
  * So this searches every job batch that keeps results, by merging the sorted IDs with the batch's
  * rows. */
-static int clear_results(struct store *s, const struct op *op, struct member *members,
-                         uint32_t count)
+static int clear_kept_results(struct store *s, const struct op *op, struct member *members,
+                              uint32_t count)
 {
     struct key from, k;
     struct dec d;
     uint64_t job_batch = 0;
-    qsort(members, count, sizeof *members, order_u64);
+    qsort(members, count, sizeof *members, compare_u64);
     for (uint32_t at = 0;;) {
         int error =
             row_first(s, TABLE_RESULT, key_pair(&from, job_batch, members[at].id), 0, &k, &d);
@@ -51,7 +51,7 @@ static int clear_results(struct store *s, const struct op *op, struct member *me
         while (at < count && members[at].id < id)
             at++;
         if (at < count && members[at].id == id)
-            error = clear_result(s, op, key_slice(&k), &d, members[at++].view);
+            error = clear_kept_result(s, op, key_slice(&k), &d, members[at++].view);
         if (error)
             return error;
         if (at == count) {
@@ -61,7 +61,7 @@ static int clear_results(struct store *s, const struct op *op, struct member *me
     }
 }
 
-static int delete_job(struct store *s, const struct op *op, struct job_view *view)
+static int delete_finished_job(struct store *s, const struct op *op, struct job_view *view)
 {
     struct history_entry entry;
     enum job_state state = view->head.state;
@@ -93,9 +93,9 @@ int op_delete(struct store *s, struct batch *b, struct op *op)
     for (uint32_t i = 0; i < count && !error; i++) {
         struct job_view *view = &op->jobs.views[i];
         bool forgotten = view->error == MUSTER_EGONE;
-        error = delete_job(s, op, view);
+        error = delete_finished_job(s, op, view);
         if (forgotten || (!view->error && view->spec.keep_result))
             members[member_count++] = (struct member){view->id, view};
     }
-    return error || !member_count ? error : clear_results(s, op, members, member_count);
+    return error || !member_count ? error : clear_kept_results(s, op, members, member_count);
 }

@@ -83,7 +83,7 @@ static int end_plain(struct store *s, struct ending *x)
         if (!error)
             error = keep_args(s, x, job.args);
         if (!error && job.spec.batch.len)
-            error = gate_end(s, x->lane, &job, r);
+            error = gate_on_job_end(s, x->lane, &job, r);
         if (error)
             return error;
         x->tell = job.head.flags & JOB_NOTIFY;
@@ -154,7 +154,7 @@ static int end_row_by_id(struct store *s, struct ending *x)
     if (!error)
         error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &x->lane);
     if (!error && job_is_gated(&job.spec))
-        error = gate_end(s, x->lane, &job, x->row);
+        error = gate_on_job_end(s, x->lane, &job, x->row);
     if (error)
         return error;
     x->history.lane = x->lane;
@@ -284,6 +284,6 @@ int op_stopped(struct store *s, struct batch *b, struct op *op)
     struct slice log = op->stopped.log;
     int error = log.len ? history_add_log(s, id, op->stopped.run, log, op->stopped.log_bytes) : 0;
     if (!error)
-        error = gate_stopped(s, id, op->stopped.goes_on);
+        error = gate_on_run_stopped(s, id, op->stopped.goes_on);
     return error ? error : key_stopped(s, id, op->stopped.goes_on);
 }

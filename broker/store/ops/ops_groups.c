@@ -9,8 +9,8 @@ static uint64_t to_wall_time(const struct store *s, uint64_t ms)
     return ms > s->smooth_ms && ms != UINT64_MAX ? s->now_ms + (ms - s->smooth_ms) : 0;
 }
 
-static int fill_view(struct store *s, struct slice queue, const struct group_state *g,
-                     struct group_view *ret)
+static int fill_group_view(struct store *s, struct slice queue, const struct group_state *g,
+                           struct group_view *ret)
 {
     uint64_t until_ms = to_wall_time(s, g->hold.until_ms);
     ret->state = *g;
@@ -20,8 +20,8 @@ static int fill_view(struct store *s, struct slice queue, const struct group_sta
 
 /* Finds the job that `job` waits behind. An unordered job does not wait for unordered jobs of other
  * kinds, and is then first itself. */
-static int view_first_job(struct store *s, const struct group_record *g, const struct job_view *job,
-                          struct group_view *view)
+static int describe_blocking_job(struct store *s, const struct group_record *g,
+                                 const struct job_view *job, struct group_view *view)
 {
     struct line_record first;
     struct record owner;
@@ -55,26 +55,27 @@ int view_add_group(struct store *s, struct page *page, struct job_view *job)
     struct slice key = key_group(&k, job->queue, view->name);
     int error = group_read(s, key, &g);
     if (!error)
-        error = fill_view(s, job->queue, &g.state, view);
+        error = fill_group_view(s, job->queue, &g.state, view);
     if (!error)
-        error = view_first_job(s, &g, job, view);
+        error = describe_blocking_job(s, &g, job, view);
     return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_GROUP, key) : error;
 }
 
 /* A group's row outlives its jobs until its rate has recovered. Such a row has nothing to show, and
  * is not listed. */
-static bool is_wanted(const struct store *s, const struct op *op, const struct group_state *g)
+static bool should_list_group(const struct store *s, const struct op *op,
+                              const struct group_state *g)
 {
     bool limited = limit_is_set(&g->own) || g->hold.until_ms > s->smooth_ms;
     return limited || (!op->groups.limited && (g->active || g->blocked || g->owner));
 }
 
-static int add_group(struct store *s, struct op *op, struct page *page, struct slice name,
-                     const struct group_state *g)
+static int append_group_view(struct store *s, struct op *op, struct page *page, struct slice name,
+                             const struct group_state *g)
 {
     struct group_view *view = &op->groups.views[op->groups.count++];
     view->name = page_copy(page, name);
-    return fill_view(s, op->groups.queue, g, view);
+    return fill_group_view(s, op->groups.queue, g, view);
 }
 
 static int list_groups(struct store *s, struct op *op, struct page *page)
@@ -100,7 +101,8 @@ static int list_groups(struct store *s, struct op *op, struct page *page)
             op->groups.last = page_copy(page, slice_of(from.bytes + prefix, from.len - prefix - 1));
             return 0;
         }
-        error = is_wanted(s, op, &g.state) ? add_group(s, op, page, name, &g.state) : 0;
+        error =
+            should_list_group(s, op, &g.state) ? append_group_view(s, op, page, name, &g.state) : 0;
         key_after(&from, key_slice(&k));
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;

@@ -13,7 +13,7 @@ static void fill_view(struct page *page, struct slice name, const struct job_bat
     ret->batch.after = page_copy(page, batch->after);
 }
 
-int view_add_awaited(struct store *s, struct page *page, struct job_view *job)
+int view_add_awaited_batch(struct store *s, struct page *page, struct job_view *job)
 {
     struct job_batch batch, chosen = {0};
     struct slice chosen_name = SLICE_EMPTY;
@@ -54,7 +54,8 @@ int job_batch_narrow_id_range(struct store *s, struct slice wanted, uint64_t *af
 
 /* ---- hiding other queues: a batch's members may be in queues that the caller may not see ---- */
 
-static int hide_failed_job(struct store *s, const struct access *access, struct job_batch *batch)
+static int hide_forbidden_failed_job(struct store *s, const struct access *access,
+                                     struct job_batch *batch)
 {
     struct key k;
     struct record r;
@@ -72,8 +73,8 @@ static int hide_failed_job(struct store *s, const struct access *access, struct 
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static int hide_awaited(struct store *s, const struct access *access, struct page *page,
-                        struct job_batch *batch)
+static int hide_forbidden_awaited(struct store *s, const struct access *access, struct page *page,
+                                  struct job_batch *batch)
 {
     uint8_t *names = page_alloc(page, batch->after.len);
     struct enc shown = {names};
@@ -101,9 +102,9 @@ static int hide_other_queues(struct store *s, struct op *op, struct page *page)
     for (uint32_t i = 0; i < op->batches.count && !error; i++) {
         struct job_batch *batch = &op->batches.views[i].batch;
         if (batch->failed_job)
-            error = hide_failed_job(s, op->access, batch);
+            error = hide_forbidden_failed_job(s, op->access, batch);
         if (!error && batch->after.len)
-            error = hide_awaited(s, op->access, page, batch);
+            error = hide_forbidden_awaited(s, op->access, page, batch);
     }
     return error;
 }
@@ -112,7 +113,8 @@ static int hide_other_queues(struct store *s, struct op *op, struct page *page)
 
 /* Reads the job batch with this name. If it is missing or forbidden, sets op->result and returns
  * 0. */
-static int read_named(struct store *s, struct op *op, struct slice name, struct job_batch *ret)
+static int read_batch_or_refuse(struct store *s, struct op *op, struct slice name,
+                                struct job_batch *ret)
 {
     int error = job_batch_read(s, name, ret);
     if (error == MUSTER_ENOTFOUND)
@@ -148,10 +150,10 @@ static bool matches_state(const struct op *op, const struct job_batch *batch)
            op->batches.state == job_batch_state(batch);
 }
 
-static int show_job_batch(struct store *s, struct op *op, struct page *page)
+static int describe_one_batch(struct store *s, struct op *op, struct page *page)
 {
     struct job_batch batch;
-    int error = read_named(s, op, op->batches.name, &batch);
+    int error = read_batch_or_refuse(s, op, op->batches.name, &batch);
     if (error || op->result || !matches_state(op, &batch))
         return error;
     op->batches.holders = page_alloc(page, HOLDERS_MAX * sizeof *op->batches.holders);
@@ -175,7 +177,7 @@ static int list_job_batches(struct store *s, struct op *op, struct page *page)
     if (prefix.len && memcmp(from.bytes, prefix.data, min_u64(from.len, prefix.len)) < 0)
         key_copy(&from, prefix);
     for (uint32_t rows_read = 0;; rows_read++) {
-        int error = job_batch_first(s, key_slice(&from), 0, &name, &batch);
+        int error = job_batch_seek(s, key_slice(&from), 0, &name, &batch);
         if (error || !job_batch_filter_matches(op->batches.name, key_slice(&name)))
             return error == MUSTER_ENOTFOUND ? 0 : error;
         if (rows_read == LOOK_MAX || op->batches.count == op->batches.limit) {
@@ -201,7 +203,7 @@ int op_batches(struct store *s, struct batch *b, struct op *op)
     op->batches.last = SLICE_EMPTY;
     int error = flow_flush(s);
     if (!error)
-        error = job_batch_filter_is_exact(op->batches.name) ? show_job_batch(s, op, page)
+        error = job_batch_filter_is_exact(op->batches.name) ? describe_one_batch(s, op, page)
                                                             : list_job_batches(s, op, page);
     if (!error && !access_is_whole(op->access))
         error = hide_other_queues(s, op, page);
@@ -251,7 +253,7 @@ int op_batch_results(struct store *s, struct batch *b, struct op *op)
     op->batch_results.count = 0;
     op->batch_results.last = 0;
     int error = flow_flush(s);
-    error = error ? error : read_named(s, op, op->batch_results.name, &batch);
+    error = error ? error : read_batch_or_refuse(s, op, op->batch_results.name, &batch);
     if (!error && !op->result && batch.results_dropped)
         op->result = MUSTER_EDISK_RESERVE;
     if (!error && !op->result)

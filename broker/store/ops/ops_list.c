@@ -145,7 +145,7 @@ static const struct running_job *running(const struct op *op, uint64_t id)
     if (!op->list.running_count)
         return NULL;
     return bsearch(&id, op->list.running, op->list.running_count, sizeof *op->list.running,
-                   order_u64);
+                   compare_u64);
 }
 
 static bool names_fit(const struct op *op, struct slice queue, struct slice kind,

@@ -74,7 +74,7 @@ static void span_remove(struct deadlines *d, size_t at)
 }
 
 /* The number of spans that begin at or before this position. */
-static size_t spans_up_to(const struct deadlines *d, struct position p)
+static size_t count_spans_up_to(const struct deadlines *d, struct position p)
 {
     size_t low = 0, high = d->count;
     while (low < high) {
@@ -89,7 +89,7 @@ static size_t spans_up_to(const struct deadlines *d, struct position p)
 
 /* Whether `old` can include the rows of `added`. An earlier deadline gets a span of its own, so
  * that it does not have to wait until many rows are read. */
-static bool can_cover(const struct span *old, const struct span *added)
+static bool can_merge_spans(const struct span *old, const struct span *added)
 {
     if (!is_before(old->last, added->first))
         return true;
@@ -105,9 +105,9 @@ static int add_to_spans(struct store *s, uint64_t band, uint64_t first_id, uint6
 {
     struct deadlines *d = &s->deadlines;
     struct span added = {{band, first_id}, {band, last_id}, next_read_time(s, ms), true};
-    size_t at = spans_up_to(d, added.first);
+    size_t at = count_spans_up_to(d, added.first);
     d->due_ms = min_u64(d->due_ms, added.due_ms);
-    if (at == 0 || !can_cover(&d->spans[at - 1], &added))
+    if (at == 0 || !can_merge_spans(&d->spans[at - 1], &added))
         return span_insert(s, at, added);
     struct span *old = &d->spans[at - 1];
     old->due_ms = min_u64(old->due_ms, added.due_ms);
@@ -130,14 +130,14 @@ int deadlines_add(struct store *s, const struct job_head *head, const struct job
     return ms == UINT64_MAX ? 0 : add_to_spans(s, BY_ID, head->id, head->id, ms);
 }
 
-void deadlines_forget(struct store *s)
+void deadlines_reset(struct store *s)
 {
     bool any = s->lanes.count > 0;
     free(s->deadlines.spans);
     s->deadlines = (struct deadlines){.unknown = any, .due_ms = any ? 0 : UINT64_MAX};
 }
 
-static int span_all_rows(struct store *s)
+static int reset_spans_to_all_rows(struct store *s)
 {
     const struct span by_id = {.last = {BY_ID, UINT64_MAX}};
     const struct span lanes = {.first = {BY_ID + 1, 0}, .last = {UINT64_MAX, UINT64_MAX}};
@@ -159,7 +159,7 @@ struct search {
 /* Decodes a row that may have a deadline. A plain row without options has none, and a reference's
  * job is found in table JOB. A damaged row is skipped, so that it does not stop the others; whoever
  * needs that job reports it. */
-static bool decode_row(const struct cursor *c, struct record *ret)
+static bool decode_job_with_spec(const struct cursor *c, struct record *ret)
 {
     struct dec d;
     return row_kind(c->value) == ROW_JOB_SPEC && frame_open(c->table, c->key, c->value, &d) &&
@@ -168,12 +168,12 @@ static bool decode_row(const struct cursor *c, struct record *ret)
 
 /* An overdue job stays in its span, because it may be running. The span is then read less and less
  * often, which is safe because deadlines_add() is called if the job comes back from its worker. */
-static void examine_row(struct search *x, const struct cursor *c, struct position at,
-                        struct span *piece)
+static void collect_row_if_overdue(struct search *x, const struct cursor *c, struct position at,
+                                   struct span *piece)
 {
     struct record r;
     uint64_t now_ms = x->s->now_ms;
-    uint64_t ms = decode_row(c, &r) ? deadline_of(x->s, &r.head, &r.spec) : UINT64_MAX;
+    uint64_t ms = decode_job_with_spec(c, &r) ? deadline_of(x->s, &r.head, &r.spec) : UINT64_MAX;
     if (ms == UINT64_MAX || !lane_row_find(x->s, r.head.lane))
         return;
     if (ms <= now_ms) {
@@ -194,7 +194,8 @@ static bool is_answer_full(const struct search *x)
 }
 
 /* Moves the first rows of `span` to `piece`. MUSTER_ENOTFOUND: `span` has none left. */
-static int read_piece(struct search *x, struct cursor *c, struct span *span, struct span *piece)
+static int scan_span_piece(struct search *x, struct cursor *c, struct span *span,
+                           struct span *piece)
 {
     struct key k;
     struct position at = span->first;
@@ -214,12 +215,12 @@ static int read_piece(struct search *x, struct cursor *c, struct span *span, str
         if (x->rows >= most_rows || is_answer_full(x))
             return 0;
         x->rows += 1 + c->value.len / ROW_BYTES;
-        examine_row(x, c, at, piece);
+        collect_row_if_overdue(x, c, at, piece);
     }
     return error;
 }
 
-static int read_span(struct search *x, size_t at)
+static int scan_and_split_span(struct search *x, size_t at)
 {
     struct cursor c;
     struct span *span = &x->s->deadlines.spans[at], piece = {.due_ms = UINT64_MAX};
@@ -227,7 +228,7 @@ static int read_span(struct search *x, size_t at)
     span->grows = false;
     x->rows++;
     if (!error)
-        error = read_piece(x, &c, span, &piece);
+        error = scan_span_piece(x, &c, span, &piece);
     cursor_close(&c);
     if (error == MUSTER_ENOTFOUND)
         span_remove(&x->s->deadlines, at);
@@ -239,11 +240,11 @@ static int read_span(struct search *x, size_t at)
 static int find_overdue_jobs(struct search *x)
 {
     struct deadlines *d = &x->s->deadlines;
-    int error = d->unknown ? span_all_rows(x->s) : 0;
+    int error = d->unknown ? reset_spans_to_all_rows(x->s) : 0;
     d->due_ms = UINT64_MAX;
     for (size_t at = 0; at < d->count && !error;) {
         if (d->spans[at].due_ms <= x->s->now_ms && x->rows < LOOK_MAX && !is_answer_full(x))
-            error = read_span(x, at);
+            error = scan_and_split_span(x, at);
         else
             d->due_ms = min_u64(d->due_ms, d->spans[at++].due_ms);
     }

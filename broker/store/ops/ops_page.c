@@ -31,7 +31,7 @@ static int rows_add(struct store *s, struct rows *rows, struct page *page, const
         return error;
     page_spec(page, &to->spec);
     rows->count++;
-    rows->bytes += to->args.len + to->checkpoint.len + job_spec_bytes(&to->spec);
+    rows->bytes += to->args.len + to->checkpoint.len + job_spec_slices_length(&to->spec);
     return 0;
 }
 

@@ -41,12 +41,12 @@ int view_of_record(struct store *s, const struct record *r, struct page *page, s
     if (!error && r->head.flags & JOB_HAS_ROW)
         error = attempts_read(s, r->head.id, page, &ret->attempts, &ret->attempt_count);
     if (!error && r->head.flags & JOB_ASLEEP)
-        error = step_awaited(s, &r->head, page, &ret->open_step);
+        error = step_read_awaited(s, &r->head, page, &ret->open_step);
     if (!error)
         tell_last_attempt(ret);
     if (error || !(ret->head.flags & JOB_BLOCKED))
         return error;
-    return ret->head.flags & JOB_AWAITS ? view_add_awaited(s, page, ret)
+    return ret->head.flags & JOB_AWAITS ? view_add_awaited_batch(s, page, ret)
                                         : view_add_group(s, page, ret);
 }
 

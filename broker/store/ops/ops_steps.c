@@ -21,7 +21,7 @@ struct step_edit {
 };
 
 /* Answers the request with an error. That is not an error of the store, so this returns 0. */
-static int refuse(struct step_edit *x, int result, const char *why)
+static int refuse_step_request(struct step_edit *x, int result, const char *why)
 {
     x->op->result = result;
     x->op->step.why = why;
@@ -42,7 +42,7 @@ static int fetch_job_from_band(struct step_edit *x, uint32_t lane, uint8_t prior
     return job_fetch(x->s, &place, &x->job, &x->has_row);
 }
 
-static int search_lanes(struct step_edit *x)
+static int find_job_in_all_lanes(struct step_edit *x)
 {
     size_t at = 0;
     int error = MUSTER_ENOTFOUND;
@@ -60,7 +60,7 @@ static int find_job(struct step_edit *x)
     struct key k;
     int error = fetch_job_from_band(x, x->op->step.lane, x->op->step.priority);
     if (error == MUSTER_ENOTFOUND && x->request->run == 0)
-        error = search_lanes(x);
+        error = find_job_in_all_lanes(x);
     if (!error)
         error = lane_of_record(x->s, x->job.head.lane, TABLE_JOB, key_u64(&k, x->request->id),
                                &x->lane);
@@ -77,7 +77,7 @@ static int find_running_job(struct step_edit *x)
         return error;
     bool runs = !error && head->run == x->request->run && head->state != JOB_SCHEDULED &&
                 (x->op->step.known || head->flags & JOB_SPENT);
-    return runs ? 0 : refuse(x, MUSTER_ESTATE, STEP_NOT_RUNNING_TEXT);
+    return runs ? 0 : refuse_step_request(x, MUSTER_ESTATE, STEP_NOT_RUNNING_TEXT);
 }
 
 /* ---- changing the job ---- */
@@ -90,7 +90,7 @@ static void make_due(const struct store *s, struct job_head *head)
     head->delay_ms = 0;
 }
 
-static int replace_head(struct step_edit *x, const struct job_head *head)
+static int write_job_head(struct step_edit *x, const struct job_head *head)
 {
     struct store *s = x->s;
     struct record *job = &x->job;
@@ -106,7 +106,7 @@ static int replace_head(struct step_edit *x, const struct job_head *head)
 }
 
 /* Puts the woken job's record into the answer, because the core may not have the job in memory. */
-static int report_woken(struct step_edit *x, const struct job_head *head)
+static int add_woken_job_to_answer(struct step_edit *x, const struct job_head *head)
 {
     struct record *woken = page_alloc(x->page, sizeof *woken);
     if (!woken)
@@ -118,7 +118,7 @@ static int report_woken(struct step_edit *x, const struct job_head *head)
 }
 
 /* Call this after a step has been written. A job that has begun its steps no longer expires. */
-static int update_job(struct step_edit *x)
+static int update_job_after_step(struct step_edit *x)
 {
     struct job_head head = x->job.head;
     bool ends_expiry = x->request->run > 0 && x->job.spec.expires_ms;
@@ -130,8 +130,8 @@ static int update_job(struct step_edit *x)
         make_due(x->s, &head);
     if (head.flags == x->job.head.flags && !ends_expiry)
         return 0;
-    int error = replace_head(x, &head);
-    return error || !wakes ? error : report_woken(x, &head);
+    int error = write_job_head(x, &head);
+    return error || !wakes ? error : add_woken_job_to_answer(x, &head);
 }
 
 int steps_update_head(struct store *s, struct op *op, const struct job_head *old,
@@ -146,7 +146,7 @@ int steps_update_head(struct store *s, struct op *op, const struct job_head *old
         return 0;
     const struct step *awaited = NULL;
     struct page *page = page_new();
-    int error = page ? step_awaited(s, head, page, &awaited) : store_nomem(s);
+    int error = page ? step_read_awaited(s, head, page, &awaited) : store_nomem(s);
     bool for_step = !error && awaited && awaited->last_run == attempt->run;
     if (for_step && awaited->state == STEP_OPEN) {
         head->flags |= JOB_ASLEEP;
@@ -161,7 +161,7 @@ int steps_update_head(struct store *s, struct op *op, const struct job_head *old
 /* ---- changing the step ---- */
 
 /* Reads the step, or prepares a new one. */
-static int load_step(struct step_edit *x)
+static int load_or_init_step(struct step_edit *x)
 {
     const struct step_request *r = x->request;
     uint64_t now_ms = x->s->now_ms;
@@ -185,13 +185,13 @@ static bool has_timed_out(const struct step_edit *x)
 }
 
 /* Closes a step whose deadline has passed. For a sleep, that is success, and not a timeout. */
-static void close_by_time(struct step_edit *x)
+static void close_timed_out_step(struct step_edit *x)
 {
     x->step->state = x->step->type == STEP_SLEEP ? STEP_DONE : STEP_TIMEOUT;
     x->step->ended_ms = x->s->now_ms;
 }
 
-static void apply_request(struct step_edit *x)
+static void copy_outcome_to_step(struct step_edit *x)
 {
     const struct step_request *r = x->request;
     struct step *step = x->step;
@@ -208,13 +208,13 @@ static void apply_request(struct step_edit *x)
 static int save_step(struct step_edit *x)
 {
     struct step_totals *totals = &x->totals;
-    uint64_t space_before = step_totals_space(totals);
+    uint64_t space_before = step_totals_bytes(totals);
     if (x->step->number == 0 && totals->count == STEPS_MAX)
-        return refuse(
+        return refuse_step_request(
             x, MUSTER_ETOOBIG,
             "a job can have at most 1,000 steps; give the rest of the work to other jobs");
     if (x->step->value.len > 0 && totals->value_bytes + x->step->value.len > x->request->max_bytes)
-        return refuse(
+        return refuse_step_request(
             x, MUSTER_ETOOBIG,
             "the values of a job's steps can have at most 4 MiB together (or max-payload, "
             "if that is more); store large data elsewhere, and return its name");
@@ -228,40 +228,42 @@ static int save_step(struct step_edit *x)
         error = step_put(x->s, x->request->id, x->step);
     if (!error && x->job.head.state == JOB_PARKED)
         error = place_grow_parked(x->s, x->lane, x->request->id,
-                                  step_totals_space(totals) - space_before);
-    return error ? error : update_job(x);
+                                  step_totals_bytes(totals) - space_before);
+    return error ? error : update_job_after_step(x);
 }
 
 /* ---- the write of a run ---- */
 
 /* A signal that comes first makes a closed wait, which also skips a sleep of that name. */
-static bool type_fits(const struct step *step, enum step_type type)
+static bool is_step_type_compatible(const struct step *step, enum step_type type)
 {
     bool skips = type == STEP_SLEEP && step->type == STEP_WAIT && step->state != STEP_OPEN;
     return step->type == type || skips;
 }
 
-static int write_for_run(struct step_edit *x)
+static int write_step_for_run(struct step_edit *x)
 {
     struct step *step = x->step;
     int error = find_running_job(x);
     if (!error && !x->op->result)
-        error = load_step(x);
+        error = load_or_init_step(x);
     if (error || x->op->result)
         return error;
-    if (!type_fits(step, x->request->type))
-        return refuse(x, MUSTER_EINVAL,
-                      "the job has a step of another type with this name, or has got a signal "
-                      "with it; rename the step");
+    if (!is_step_type_compatible(step, x->request->type))
+        return refuse_step_request(
+            x, MUSTER_EINVAL,
+            "the job has a step of another type with this name, or has got a signal "
+            "with it; rename the step");
     if (step->state != STEP_OPEN)
-        return update_job(x); /* if only signals came before, the job still has its expiry */
+        return update_job_after_step(
+            x); /* if only signals came before, the job still has its expiry */
     if (step->type == STEP_RUN && step->last_run != x->request->run)
         step->tries++;
     step->last_run = x->request->run;
     if (has_timed_out(x))
-        close_by_time(x);
+        close_timed_out_step(x);
     else
-        apply_request(x);
+        copy_outcome_to_step(x);
     step->left_ms = step_left_ms(x->s, step);
     return save_step(x);
 }
@@ -280,20 +282,22 @@ static int hash_signal(struct step_edit *x, uint64_t *ret)
 }
 
 /* Answers a signal for a step that cannot change. */
-static int compare_signal(struct step_edit *x, const struct step *step, uint64_t hash)
+static int answer_late_signal(struct step_edit *x, const struct step *step, uint64_t hash)
 {
     x->op->step.duplicate = step->signal_hash == hash;
     if (x->op->step.duplicate)
         return 0;
     if (step->type == STEP_RUN)
-        return refuse(x, MUSTER_ECONFLICT, "it is a step that runs code, and takes no signal");
+        return refuse_step_request(x, MUSTER_ECONFLICT,
+                                   "it is a step that runs code, and takes no signal");
     if (step->signal_hash)
-        return refuse(x, MUSTER_ECONFLICT, "it has already got a signal with another value");
-    return refuse(x, MUSTER_ETOOLATE, "its time was over before the signal came");
+        return refuse_step_request(x, MUSTER_ECONFLICT,
+                                   "it has already got a signal with another value");
+    return refuse_step_request(x, MUSTER_ETOOLATE, "its time was over before the signal came");
 }
 
 /* A sender whose answer was lost repeats the signal, and the job may have ended meanwhile. */
-static int signal_ended_job(struct step_edit *x, uint64_t hash)
+static int answer_signal_after_end(struct step_edit *x, uint64_t hash)
 {
     struct store *s = x->s;
     struct history_entry entry;
@@ -306,12 +310,14 @@ static int signal_ended_job(struct step_edit *x, uint64_t hash)
     if (error)
         return error;
     if (!kept || !may_access(x, job.queue))
-        return refuse(x, x->request->id <= s->id_high_new ? MUSTER_EGONE : MUSTER_ENOTFOUND, NULL);
+        return refuse_step_request(
+            x, x->request->id <= s->id_high_new ? MUSTER_EGONE : MUSTER_ENOTFOUND, NULL);
     error = steps_unpack(s, job.steps, 0, x->page, &list);
     for (uint32_t i = 0; i < list.count && !error; i++)
         if (slice_eq(list.steps[i].name, x->request->name) && list.steps[i].state != STEP_OPEN)
-            return compare_signal(x, &list.steps[i], hash);
-    return error ? error : refuse(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
+            return answer_late_signal(x, &list.steps[i], hash);
+    return error ? error
+                 : refuse_step_request(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
 }
 
 static bool is_array(struct slice value)
@@ -322,40 +328,43 @@ static bool is_array(struct slice value)
 }
 
 /* After a retry from the start, the results of an earlier call must not close the new one. */
-static bool origin_fits(const struct step_edit *x)
+static bool origin_matches(const struct step_edit *x)
 {
     char origin[STEP_ORIGIN_BYTES];
     step_origin_format(x->step->first_run, x->step->number, origin);
     return x->request->origin.len == 0 || slice_is(x->request->origin, origin);
 }
 
-static int write_for_signal(struct step_edit *x)
+static int apply_signal(struct step_edit *x)
 {
     uint64_t hash = 0;
     int error = hash_signal(x, &hash);
     if (!error)
         error = find_job(x);
     if (error == MUSTER_ENOTFOUND)
-        return signal_ended_job(x, hash);
+        return answer_signal_after_end(x, hash);
     if (!error)
-        error = load_step(x);
-    if (!error && !origin_fits(x))
-        return refuse(x, MUSTER_ECONFLICT, "the job has no step of this name with that origin");
+        error = load_or_init_step(x);
+    if (!error && !origin_matches(x))
+        return refuse_step_request(x, MUSTER_ECONFLICT,
+                                   "the job has no step of this name with that origin");
     if (!error && has_timed_out(x)) {
-        close_by_time(x);
+        close_timed_out_step(x);
         error = save_step(x);
     }
     if (error)
         return error;
     if (!step_is_awaitable(x->step))
-        return compare_signal(x, x->step, hash);
+        return answer_late_signal(x, x->step, hash);
     if (x->step->type == STEP_CALL && x->request->state == STEP_DONE &&
         !is_array(x->request->value))
-        return refuse(x, MUSTER_ECONFLICT,
-                      "it waits for other jobs, and takes only the list of their results");
+        return refuse_step_request(
+            x, MUSTER_ECONFLICT,
+            "it waits for other jobs, and takes only the list of their results");
     if (x->s->refuse)
-        return refuse(x, x->s->refuse, "the broker's disk is nearly full; send the signal later");
-    apply_request(x);
+        return refuse_step_request(x, x->s->refuse,
+                                   "the broker's disk is nearly full; send the signal later");
+    copy_outcome_to_step(x);
     x->step->signal_hash = hash;
     return save_step(x);
 }
@@ -379,7 +388,7 @@ int op_step(struct store *s, struct batch *b, struct op *op)
     if (!x.step)
         return page_answer(x.page, op, store_nomem(s));
     op->step.list = (struct step_list){x.step, 1};
-    return page_answer(x.page, op, x.request->run ? write_for_run(&x) : write_for_signal(&x));
+    return page_answer(x.page, op, x.request->run ? write_step_for_run(&x) : apply_signal(&x));
 }
 
 int op_steps(struct store *s, struct batch *b, struct op *op)

@@ -190,7 +190,7 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
         head.delay_ms = op->submit.delay_ms;
     }
     lane->rows++;
-    int error = may_block ? gate_submit(s, lane, &head, spec) : 0;
+    int error = may_block ? gate_on_submit(s, lane, &head, spec) : 0;
     if (op->submit.stored_flags)
         op->submit.stored_flags[(id - op->submit.first_id) / ID_STEP] = head.flags;
     if (!error)

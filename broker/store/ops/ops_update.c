@@ -83,7 +83,7 @@ static int record_attempt(struct store *s, const struct op *op, const struct job
         error = checkpoint_bytes(s, id, &checkpoint);
     if (!error)
         error = step_totals_get(s, head, NULL, &steps);
-    *ret_bytes += checkpoint + step_totals_space(&steps);
+    *ret_bytes += checkpoint + step_totals_bytes(&steps);
     return error;
 }
 
@@ -100,7 +100,7 @@ static int update_gated(struct store *s, const struct lane *lane, struct op *op,
                         struct record *present, struct job_head *head)
 {
     unique_postpone(s, present, op->update.starts, head);
-    int error = gate_update(s, lane, op, present, head);
+    int error = gate_on_job_update(s, lane, op, present, head);
     op->update.stored = *head;
     return error ? error : unique_reclaim(s, head, present->spec.unique_key);
 }

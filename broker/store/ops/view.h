@@ -10,7 +10,8 @@ int view_of_record(struct store *s, const struct record *r, struct page *page,
 /* Adds the group of a blocked job to its view. Call flow_flush() before reading the job. */
 int view_add_group(struct store *s, struct page *page, struct job_view *job) MUSTER_MUSTCHECK;
 /* The same for a batch that keeps a waiter blocked; one with parked members, if there is one. */
-int view_add_awaited(struct store *s, struct page *page, struct job_view *job) MUSTER_MUSTCHECK;
+int view_add_awaited_batch(struct store *s, struct page *page,
+                           struct job_view *job) MUSTER_MUSTCHECK;
 /* Raises *after to just below the first ID that a filter for batches can match. UINT64_MAX: it
  * matches none. Call flow_flush() first. */
 int job_batch_narrow_id_range(struct store *s, struct slice wanted,

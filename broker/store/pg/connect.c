@@ -27,7 +27,7 @@ static const char settings[] =
 /* ---- messages without secrets ---- */
 
 /* The part of SCHEME://USER:PASSWORD@HOST that was probably meant as the password. */
-static struct slice url_password(const char *address)
+static struct slice find_url_password(const char *address)
 {
     const char *slashes = strstr(address, "//"), *user = slashes ? slashes + 2 : address;
     const char *colon = user + strcspn(user, ":@"), *at = strrchr(colon, '@');
@@ -38,14 +38,14 @@ static struct slice url_password(const char *address)
  * quote it in an error. */
 static bool password_is_misread(const char *address)
 {
-    struct slice password = url_password(address);
+    struct slice password = find_url_password(address);
     return password.len && strcspn((const char *)password.data, "@/") < password.len;
 }
 
 /* Sets db->error to the first line of libpq's `text`. With `hide`, anything that the text quotes is
  * left out. */
-static void format_error(struct db *db, const char *before, const char *text, bool hide,
-                         const char *advice)
+static void format_redacted_error(struct db *db, const char *before, const char *text, bool hide,
+                                  const char *advice)
 {
     size_t len = strcspn(text, "\n"), head = strcspn(text, "\"");
     if (!hide || head >= len) {
@@ -56,8 +56,9 @@ static void format_error(struct db *db, const char *before, const char *text, bo
     const char *last = memrchr(text, '"', len), *tail = last > text + head ? last + 1 : text + len;
     snprintf(db->error, sizeof db->error, "PostgreSQL: %s%.*s\"...\"%.*s%s%s", before, (int)head,
              text, (int)(text + len - tail), tail, advice,
-             url_password(db->address).len ? "; in a password, write % as %25, @ as %40, / as %2F"
-                                           : "");
+             find_url_password(db->address).len
+                 ? "; in a password, write % as %25, @ as %40, / as %2F"
+                 : "");
 }
 
 /* Refuses an address that is not a connection string. libpq would treat it as the name of a local
@@ -66,11 +67,11 @@ static int check_address(struct db *db)
 {
     char *why = NULL;
     PQconninfoOption *options = PQconninfoParse(db->address, &why);
-    bool secret = url_password(db->address).len || strcasestr(db->address, "pass") ||
+    bool secret = find_url_password(db->address).len || strcasestr(db->address, "pass") ||
                   strcasestr(db->address, "pwd") || strcasestr(db->address, "secret");
     if (!options)
-        format_error(db, "wrong address: ", why ? why : "", secret,
-                     "; write it as postgresql://USER@HOST/DATABASE");
+        format_redacted_error(db, "wrong address: ", why ? why : "", secret,
+                              "; write it as postgresql://USER@HOST/DATABASE");
     PQfreemem(why);
     PQconninfoFree(options);
     return options ? 0 : MUSTER_ENOTFOUND;
@@ -106,7 +107,7 @@ static enum refusal classify_refusal(const char *line, size_t len)
 }
 
 /* libpq reports a line for each host, and indents its hints. Keeps the line that matters most. */
-static int connect_error(struct db *db)
+static int explain_connect_failure(struct db *db)
 {
     const char *worst = NULL;
     enum refusal refusal = REFUSAL_READ_ONLY;
@@ -125,10 +126,10 @@ static int connect_error(struct db *db)
                  "PostgreSQL is in recovery or read-only there: give the address of the primary, "
                  "or all hosts (postgresql://one,two/...)");
     else
-        format_error(db, "", worst, password_is_misread(db->address),
-                     memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
-                         ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names"
-                         : "");
+        format_redacted_error(db, "", worst, password_is_misread(db->address),
+                              memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
+                                  ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names"
+                                  : "");
     return refusal == REFUSAL_PERMANENT ? MUSTER_EDENIED : MUSTER_ECLOSED;
 }
 
@@ -153,7 +154,7 @@ static int open_connection(struct db *db)
     /* Sending to a stalled server must not block. */
     return PQstatus(db->conn) == CONNECTION_OK && !PQsetnonblocking(db->conn, 1)
                ? 0
-               : connect_error(db);
+               : explain_connect_failure(db);
 }
 
 static const char ask_pid[] = "SELECT pg_backend_pid()";
@@ -174,7 +175,7 @@ static uint64_t poll_backend_pid(struct db *other)
 /* Detects a pooler in transaction mode, which cannot simply be asked for its mode. Such a pooler
  * either gives our server process to another client (last in, first out), or gives us another
  * process (round robin, or when it is busy). */
-static int check_pooler(struct db *db)
+static int refuse_transaction_pooler(struct db *db)
 {
     struct db other = {.address = db->address, .serving = db->serving, .part = SERVING_PARTS};
     bool shared = false;
@@ -204,7 +205,7 @@ static int open_session(struct db *db)
     if (!error)
         error = db_query_numbers(db, &db->pid, 1, ask_pid);
     if (!error && db->pid != (uint64_t)PQbackendPID(db->conn))
-        error = check_pooler(db);
+        error = refuse_transaction_pooler(db);
     if (!error)
         error = db_query_numbers(db, &count, 1, settings);
     if (!error)

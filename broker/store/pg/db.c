@@ -23,7 +23,7 @@ static void set_error_text(struct db *db, const char *text)
                  *text ? text : "no answer");
 }
 
-static int map_error(struct db *db, PGresult *result)
+static int record_result_error(struct db *db, PGresult *result)
 {
     static const struct {
         const char *state;
@@ -66,7 +66,9 @@ static int check_result(struct db *db, PGresult *result)
                 "cancelled");
         return MUSTER_ECLOSED;
     }
-    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ? 0 : map_error(db, result);
+    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK
+               ? 0
+               : record_result_error(db, result);
 }
 
 /* ---- statements ---- */
@@ -102,23 +104,23 @@ bool db_await(struct db *db, uint64_t limit_ms)
 }
 
 /* Waits for the next result. Returns NULL if there are no more, or if the broker shuts down. */
-static PGresult *next_result(struct db *db)
+static PGresult *await_next_result(struct db *db)
 {
     return db_await(db, UINT64_MAX) ? PQgetResult(db->conn) : NULL;
 }
 
 /* Returns the last result, like PQexec(). */
-static PGresult *last_result(struct db *db, int sent)
+static PGresult *await_last_result(struct db *db, int sent)
 {
     PGresult *last = NULL;
-    for (PGresult *r; sent && (r = next_result(db)) != NULL; last = r)
+    for (PGresult *r; sent && (r = await_next_result(db)) != NULL; last = r)
         PQclear(last);
     return last;
 }
 
 static PGresult *run_query(struct db *db, const char *sql)
 {
-    return last_result(db, PQsendQuery(db->conn, sql));
+    return await_last_result(db, PQsendQuery(db->conn, sql));
 }
 
 static int check_and_clear(struct db *db, PGresult *result)
@@ -163,7 +165,7 @@ int db_run_with_bytes(struct db *db, struct slice bytes, const char *text, const
     const int lengths[] = {(int)bytes.len, 0}, formats[] = {1, 0};
     FORMAT_SQL(sql, format);
     int sent = PQsendQueryParams(db->conn, sql, text ? 2 : 1, NULL, values, lengths, formats, 1);
-    return check_and_clear(db, last_result(db, sent));
+    return check_and_clear(db, await_last_result(db, sent));
 }
 
 int db_query_rows(struct db *db, PGresult **ret, const char *text, const char *format, ...)
@@ -171,7 +173,7 @@ int db_query_rows(struct db *db, PGresult **ret, const char *text, const char *f
     char sql[SQL_BYTES];
     FORMAT_SQL(sql, format);
     int sent = PQsendQueryParams(db->conn, sql, text ? 1 : 0, NULL, &text, NULL, NULL, 0);
-    *ret = last_result(db, sent);
+    *ret = await_last_result(db, sent);
     int error = check_result(db, *ret);
     if (error)
         *ret = NULL;
@@ -194,12 +196,12 @@ int db_for_each_row(struct db *db, db_row_fn *row, void *user, const char *forma
     int error = 0;
     FORMAT_SQL(sql, format);
     if (!PQsendQueryParams(db->conn, sql, 0, NULL, NULL, NULL, NULL, 1))
-        return map_error(db, NULL);
+        return record_result_error(db, NULL);
     (void)PQsetSingleRowMode(db->conn); /* all rows may not fit into memory */
-    while ((r = next_result(db)) != NULL) {
+    while ((r = await_next_result(db)) != NULL) {
         ExecStatusType status = PQresultStatus(r);
         if (status != PGRES_SINGLE_TUPLE && status != PGRES_TUPLES_OK) {
-            int why = map_error(db, r);
+            int why = record_result_error(db, r);
             error = error ? error : why;
             continue;
         }
@@ -209,5 +211,5 @@ int db_for_each_row(struct db *db, db_row_fn *row, void *user, const char *forma
         PQclear(r);
     }
     bool whole = PQtransactionStatus(db->conn) != PQTRANS_ACTIVE;
-    return error || whole ? error : map_error(db, NULL);
+    return error || whole ? error : record_result_error(db, NULL);
 }

@@ -30,7 +30,7 @@
 static const char *const texts[] = {RISKS(AS_TEXT)};
 #define RISK_COUNT (sizeof texts / sizeof texts[0])
 
-void durability_check(struct durability *d, struct db *db)
+void durability_warn_of_risks(struct durability *d, struct db *db)
 {
     uint64_t found[RISK_COUNT];
     uint32_t known = d->risks;

@@ -12,6 +12,6 @@ struct durability {
 
 /* Warns about each risk that the last check did not find. `db` must have the settings with which
  * the log is written. Does nothing if the database cannot be asked. */
-void durability_check(struct durability *d, struct db *db);
+void durability_warn_of_risks(struct durability *d, struct db *db);
 
 #endif

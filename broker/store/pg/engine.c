@@ -64,7 +64,7 @@ static void pg_abort(struct engine *e)
     engine_abort(e->copy);
 }
 
-static int write_log(struct pg_engine *p)
+static int append_changes_to_log(struct pg_engine *p)
 {
     int error = local_copy_write_position(&p->copy, p->log.epoch, p->log.number + 1);
     if (error)
@@ -83,7 +83,7 @@ static int pg_commit(struct engine *e)
     struct pg_engine *p = pg_of(e);
     int error = set_buffer_error(e, p->recorder.changes.error);
     if (!error && (p->recorder.changes.len || p->log.taken.len))
-        error = write_log(p);
+        error = append_changes_to_log(p);
     if (error) {
         engine_abort(e->copy);
         return error;
@@ -96,12 +96,12 @@ static int pg_commit(struct engine *e)
 
 /* While the reserve on PostgreSQL's disk is released, no room is reported, so that new jobs are
  * refused. */
-static int pg_room(struct engine *e, uint64_t need, struct room *ret)
+static int pg_measure_room(struct engine *e, uint64_t need, struct room *ret)
 {
     struct pg_engine *p = pg_of(e);
     int error = recorder_forward_error(e, engine_room(e->copy, need, ret));
     p->log.db.serving->disk_full = !error && ret->free < need + p->copy.options.disk_reserve &&
-                                   !takeover_has_room(&p->copy, DISK_FULL_BYTES);
+                                   !local_copy_has_disk_room(&p->copy, DISK_FULL_BYTES);
     if (p->snapshots.reserve >= RESERVE_RELEASING)
         ret->free = 0;
     return error;
@@ -120,7 +120,7 @@ static bool release_reserve(struct pg_engine *p)
 /* Called when a transaction did not fit even without its new jobs. Nothing but the reserve can be
  * freed on PostgreSQL's disk. After that, this waits and has the store retry, because changes of
  * existing jobs must not be lost. */
-static bool pg_release(struct engine *e)
+static bool pg_free_space_or_wait(struct engine *e)
 {
     struct commit_log *l = &pg_of(e)->log;
     if (!pg_of(e)->full)
@@ -134,7 +134,7 @@ static bool pg_release(struct engine *e)
     return true;
 }
 
-static int pg_delete_inbox_row(struct engine *e, uint64_t row)
+static int pg_queue_inbox_delete(struct engine *e, uint64_t row)
 {
     return set_buffer_error(e, buf_printf(&pg_of(e)->log.taken, "%" PRIu64 ",", row));
 }
@@ -144,10 +144,10 @@ static void pg_destroy(struct engine *e)
 {
     struct pg_engine *p = pg_of(e);
     (void)eventfd_write(p->stop_fd, 1);
-    snapshots_end(&p->snapshots);
+    snapshots_join_and_free(&p->snapshots);
     local_copy_close(&p->copy);
     db_close(&p->log.db);
-    heartbeat_end(&p->beat);
+    heartbeat_join_and_close(&p->beat);
     close(p->stop_fd);
     buf_fini(&p->recorder.changes);
     buf_fini(&p->log.taken);
@@ -162,11 +162,11 @@ static const struct engine_type pg_type = {
     .put = recorder_put,
     .pick = recorder_pick,
     .drop = recorder_drop,
-    .open = recorder_open,
+    .open = recorder_open_cursor,
     .spread = recorder_spread,
-    .room = pg_room,
-    .release = pg_release,
-    .taken = pg_delete_inbox_row,
+    .room = pg_measure_room,
+    .release = pg_free_space_or_wait,
+    .taken = pg_queue_inbox_delete,
     .destroy = pg_destroy,
 };
 
@@ -190,7 +190,7 @@ static int open_connections(struct pg_engine *p, const struct pg_options *option
 
 /* Applies everything that was committed before our epoch. The heartbeat continues meanwhile,
  * however long this takes. */
-static int catch_up(struct pg_engine *p, const struct pg_options *options)
+static int catch_up_local_copy(struct pg_engine *p, const struct pg_options *options)
 {
     int error = local_copy_follow(&p->copy, &p->log.db, options->shard);
     p->recorder.base.copy = p->copy.engine;
@@ -218,8 +218,9 @@ static int start_serving(struct pg_engine *p, const struct pg_options *options)
         error = heartbeat_start(&p->beat);
     if (error)
         return set_error(&p->recorder.base, MUSTER_EIO, p->beat.db.error);
-    error = commit_log_prepare(&p->log);
-    return error ? set_error(&p->recorder.base, error, p->log.db.error) : catch_up(p, options);
+    error = commit_log_configure_session(&p->log);
+    return error ? set_error(&p->recorder.base, error, p->log.db.error)
+                 : catch_up_local_copy(p, options);
 }
 
 static int begin_snapshots(struct pg_engine *p, const struct pg_options *options)
@@ -248,7 +249,7 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     if (!error)
         error = local_copy_follow(&p->copy, &p->log.db, pg->shard);
     if (!error)
-        error = takeover(&p->copy, &p->log.db, &p->beat.db, pg, &p->beat.epoch);
+        error = takeover_wait_for_shard(&p->copy, &p->log.db, &p->beat.db, pg, &p->beat.epoch);
     if (error)
         return set_error(&p->recorder.base, error, p->copy.why);
     error = start_serving(p, pg);

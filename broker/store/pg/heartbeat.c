@@ -75,7 +75,7 @@ static int add_standby(void *user, uint64_t lag_ms, uint64_t has_room, struct sl
 
 /* Finds the brokers that are waiting to take over. A standby that keeps up uses its two connections
  * in turn, many times a second, so the one that has waited longer shows its lag. */
-static void find_standbys(struct heartbeat *b)
+static void refresh_standby_list(struct heartbeat *b)
 {
     struct standbys found = {0};
     if (db_for_each_row(
@@ -96,13 +96,13 @@ static void find_standbys(struct heartbeat *b)
 /* The findings are only reported, so errors are ignored. */
 static void check_settings_and_standbys(struct heartbeat *b)
 {
-    durability_check(&b->durability, &b->db);
-    find_standbys(b);
+    durability_warn_of_risks(&b->durability, &b->db);
+    refresh_standby_list(b);
 }
 
 /* Waits up to `ms`, and returns true if the thread has to stop. If the server closes the connection
  * meanwhile, the lease ends at once: the lock is free, and another broker may serve. */
-static bool wait_or_stop(struct heartbeat *b, int ms)
+static bool wait_for_stop(struct heartbeat *b, int ms)
 {
     struct pollfd fds[] = {{.fd = b->stop_fd, .events = POLLIN},
                            {.fd = PQsocket(b->db.conn), .events = POLLIN}};
@@ -116,7 +116,7 @@ static void *heartbeat_thread(void *arg)
 {
     struct heartbeat *b = arg;
     bool locked = true;
-    for (uint32_t beats = 0; !b->serving->over && !wait_or_stop(b, locked ? BEAT_MS : RETRY_MS);
+    for (uint32_t beats = 0; !b->serving->over && !wait_for_stop(b, locked ? BEAT_MS : RETRY_MS);
          beats++) {
         int error = locked ? 0 : regain_lock(b);
         uint64_t sent_ms = serving_clock_ms();
@@ -145,7 +145,7 @@ int heartbeat_start(struct heartbeat *b)
     return b->runs ? 0 : MUSTER_ENOMEM;
 }
 
-void heartbeat_end(struct heartbeat *b)
+void heartbeat_join_and_close(struct heartbeat *b)
 {
     if (b->runs)
         pthread_join(b->thread, NULL);

@@ -30,6 +30,6 @@ struct heartbeat {
 /* Sends the first beat, and starts the thread that sends the others. */
 int heartbeat_start(struct heartbeat *b) MUSTER_MUSTCHECK;
 /* Call after stop_fd has become readable. Releases the lock. */
-void heartbeat_end(struct heartbeat *b);
+void heartbeat_join_and_close(struct heartbeat *b);
 
 #endif

@@ -34,7 +34,7 @@ static struct moving move_init(const struct pg_move *m, char *why, size_t why_si
         .m = m, .s = {.shard = m->shard, .stop_fd = -1}, .why = why, .why_size = why_size};
 }
 
-static int refuse(struct moving *x, int error, const char *text)
+static int fail_with_reason(struct moving *x, int error, const char *text)
 {
     snprintf(x->why, x->why_size, "shard %u: %s", x->m->shard, text);
     return error;
@@ -60,7 +60,7 @@ static int read_shard_state(struct moving *x)
 }
 
 /* Takes the lock, which keeps brokers away until the move is complete. */
-static int lock_shard(struct moving *x)
+static int connect_and_lock_shard(struct moving *x)
 {
     struct db *db = &x->s.db;
     uint32_t shard = x->m->shard;
@@ -72,13 +72,14 @@ static int lock_shard(struct moving *x)
         error = db_query_numbers(db, &locked, 1, "SELECT pg_try_advisory_lock(%d, %u)::int",
                                  LOCK_CLASS, shard);
     if (!error && !locked)
-        return refuse(x, MUSTER_EINUSE, "a broker serves it from this database; stop that first");
+        return fail_with_reason(x, MUSTER_EINUSE,
+                                "a broker serves it from this database; stop that first");
     if (!error) /* The row's lock waits for a commit of a broker that has just been killed. */
         error = db_run(db, "SELECT FROM muster.shard WHERE shard = %u FOR UPDATE", shard);
     return error ? error : read_shard_state(x);
 }
 
-static int finish_move(struct moving *x, int error)
+static int close_and_explain_error(struct moving *x, int error)
 {
     if (error && !x->why[0])
         snprintf(x->why, x->why_size, "%s", x->s.db.error[0] ? x->s.db.error : err_text(error));
@@ -105,7 +106,7 @@ static int write_first_snapshot(struct moving *x, struct engine *from)
     if (!error)
         error = snapshot_write(&x->s, from, epoch, number);
     if (error && from->error[0])
-        return refuse(x, error, from->error);
+        return fail_with_reason(x, error, from->error);
     return error
                ? error
                : db_run(db,
@@ -123,13 +124,14 @@ int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
         error = engine_lmdb_file(&from, path, FILE_READ, why, why_size);
     if (error)
         return error;
-    error = lock_shard(&x);
+    error = connect_and_lock_shard(&x);
     if (!error && x.last && !x.moved_to[0])
-        error = refuse(&x, MUSTER_EINVAL, "the database has jobs of it; restore into an empty one");
+        error = fail_with_reason(&x, MUSTER_EINVAL,
+                                 "the database has jobs of it; restore into an empty one");
     if (!error)
         error = write_first_snapshot(&x, from);
     engine_destroy(from);
-    return finish_move(&x, error);
+    return close_and_explain_error(&x, error);
 }
 
 /* ---- out of the database ---- */
@@ -143,12 +145,13 @@ static void describe_destination(const char *data, char ret[PLACE_BYTES])
         *c = isascii((unsigned char)*c) ? *c : '?'; /* the database may have any encoding */
 }
 
-static int check_inbox(struct moving *x)
+static int check_inbox_is_empty(struct moving *x)
 {
     if (x->waiting && !x->moved_to[0])
-        return refuse(x, MUSTER_EINVAL,
-                      "jobs from SQL wait in muster.inbox; stop calling muster.submit(), and run "
-                      "the broker until it has taken them");
+        return fail_with_reason(
+            x, MUSTER_EINVAL,
+            "jobs from SQL wait in muster.inbox; stop calling muster.submit(), and run "
+            "the broker until it has taken them");
     return 0;
 }
 
@@ -173,11 +176,12 @@ static int check_move_out(struct moving *x, const char *place)
         return MUSTER_EINVAL;
     }
     if (!x->last)
-        return refuse(x, MUSTER_EINVAL, "the database has no jobs of it; give the right --shard");
-    return check_inbox(x);
+        return fail_with_reason(x, MUSTER_EINVAL,
+                                "the database has no jobs of it; give the right --shard");
+    return check_inbox_is_empty(x);
 }
 
-static int load_copy(struct moving *x, struct local_copy *c)
+static int load_and_verify_copy(struct moving *x, struct local_copy *c)
 {
     struct store_options options = STORE_OPTIONS_DEFAULT;
     options.directory = x->m->data;
@@ -188,12 +192,13 @@ static int load_copy(struct moving *x, struct local_copy *c)
         error = local_copy_follow(c, &x->s.db, x->m->shard);
     local_copy_close(c);
     if (error)
-        return refuse(x, error, c->why);
+        return fail_with_reason(x, error, c->why);
     error = inspect(x->m->found, c->directory, x->why, x->why_size);
     if (error || !x->m->found->verify.problems)
         return error;
     local_copy_invalidate(x->m->data);
-    return refuse(x, MUSTER_EDAMAGED, "the local copy is damaged; the next attempt recreates it");
+    return fail_with_reason(x, MUSTER_EDAMAGED,
+                            "the local copy is damaged; the next attempt recreates it");
 }
 
 /* Records that the shard has moved. From now on, other shards get the jobs from SQL. The new epoch
@@ -217,18 +222,18 @@ int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
     struct local_copy copy;
     char place[PLACE_BYTES];
     int lock_fd = -1;
-    int error = lock_shard(&x);
+    int error = connect_and_lock_shard(&x);
     if (!error)
         error = lmdb_file_claim(m->data, CLAIM_WRITE, &lock_fd, why, why_size);
     describe_destination(m->data, place);
     if (!error)
         error = check_move_out(&x, place);
     if (!error)
-        error = load_copy(&x, &copy);
+        error = load_and_verify_copy(&x, &copy);
     if (!error) /* jobs from SQL may have arrived while the copy was loaded */
         error = read_shard_state(&x);
     if (!error)
-        error = check_inbox(&x);
+        error = check_inbox_is_empty(&x);
     if (!error)
         error = mark_as_moved(&x, place);
     if (!error) {
@@ -239,5 +244,5 @@ int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
     lmdb_file_hand_over(m->data);
     if (lock_fd >= 0)
         close(lock_fd);
-    return finish_move(&x, error);
+    return close_and_explain_error(&x, error);
 }

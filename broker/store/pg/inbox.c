@@ -91,7 +91,7 @@ static int ensure_connected(struct inbox *i)
     return error;
 }
 
-static int store_snapshot(struct buf *snapshot, const char *text)
+static int set_snapshot_text(struct buf *snapshot, const char *text)
 {
     buf_reset(snapshot);
     return buf_append(snapshot, text, strlen(text) + 1);
@@ -101,7 +101,7 @@ int inbox_begin(struct inbox *i)
 {
     int error = ensure_connected(i);
     i->in_pass = false;
-    return error ? error : store_snapshot(&i->done, NOTHING_SEEN);
+    return error ? error : set_snapshot_text(&i->done, NOTHING_SEEN);
 }
 
 /* ---- reading ---- */
@@ -131,7 +131,7 @@ static int begin_pass(struct inbox *i)
         i->shard);
     if (error)
         return error;
-    error = store_snapshot(&i->seen, PQgetvalue(rows, 0, 0));
+    error = set_snapshot_text(&i->seen, PQgetvalue(rows, 0, 0));
     PQclear(rows);
     i->in_pass = true;
     i->at = i->before = first_place;
@@ -146,7 +146,8 @@ static void end_pass(struct inbox *i)
     i->in_pass = false;
 }
 
-static int deliver_rows(struct inbox *i, const PGresult *rows, inbox_row_fn *on_row, void *user)
+static int visit_rows_and_advance(struct inbox *i, const PGresult *rows, inbox_row_fn *on_row,
+                                  void *user)
 {
     int error = 0, count = PQntuples(rows);
     for (int n = 0; n < count && !error; n++) {
@@ -193,7 +194,7 @@ int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
             i->args_max);
     if (error)
         return error;
-    error = deliver_rows(i, rows, row, user);
+    error = visit_rows_and_advance(i, rows, row, user);
     PQclear(rows);
     return error;
 }

@@ -22,7 +22,7 @@
 
 /* ---- the folder ---- */
 
-static size_t read_text(const char *path, char ret[BOOT_BYTES])
+static size_t read_boot_id_file(const char *path, char ret[BOOT_BYTES])
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? 0 : read(fd, ret, BOOT_BYTES);
@@ -33,20 +33,20 @@ static size_t read_text(const char *path, char ret[BOOT_BYTES])
 
 static size_t read_boot_id(char ret[BOOT_BYTES])
 {
-    return read_text("/proc/sys/kernel/random/boot_id", ret);
+    return read_boot_id_file("/proc/sys/kernel/random/boot_id", ret);
 }
 
 /* Unsynced files are intact as long as the machine has not restarted. */
-static bool is_of_this_boot(struct local_copy *c)
+static bool was_made_in_this_boot(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES], then[BOOT_BYTES], now[BOOT_BYTES];
     if (file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why))
         return false;
     size_t len = read_boot_id(now);
-    return len && slice_eq(slice_of(now, len), slice_of(then, read_text(path, then)));
+    return len && slice_eq(slice_of(now, len), slice_of(then, read_boot_id_file(path, then)));
 }
 
-static int empty_folder(struct local_copy *c)
+static int reset_copy_folder(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES], boot[BOOT_BYTES];
     file_remove(c->directory, BOOT_FILE);
@@ -136,7 +136,7 @@ static int read_untrusted_position(struct local_copy *c)
 /* Reads the last commit of a copy that cannot be trusted, because it may be the only one with
  * commits that the database has lost. A damaged copy counts as empty. If the copy only cannot be
  * read now, this fails, so that it is not deleted. */
-static int peek_at_position(struct local_copy *c)
+static int load_untrusted_position(struct local_copy *c)
 {
     int error = read_untrusted_position(c);
     close_engine(c);
@@ -151,13 +151,13 @@ static int peek_at_position(struct local_copy *c)
     return error;
 }
 
-static int recreate_empty(struct local_copy *c)
+static int recreate_empty_copy(struct local_copy *c)
 {
     int lock_fd = -1;
     close_engine(c);
     int error = lmdb_file_claim(c->directory, CLAIM_WRITE, &lock_fd, c->why, sizeof c->why);
     if (!error)
-        error = empty_folder(c);
+        error = reset_copy_folder(c);
     if (lock_fd >= 0)
         close(lock_fd);
     return error ? error : open_engine(c);
@@ -173,7 +173,7 @@ int local_copy_open(struct local_copy *c, const struct store_options *options)
     c->options.directory = c->directory;
     c->options.copy = true;
     c->options.warn = NULL; /* the database has what the copy lacks */
-    return is_of_this_boot(c) ? open_engine(c) : peek_at_position(c);
+    return was_made_in_this_boot(c) ? open_engine(c) : load_untrusted_position(c);
 }
 
 void local_copy_close(struct local_copy *c)
@@ -249,7 +249,7 @@ static void warn_copy_kept_aside(const struct local_copy *c, const char *aside)
 }
 
 /* Moves the copy to a data directory of its own, which is named after its last commit. */
-static int keep_aside(struct local_copy *c)
+static int move_copy_aside(struct local_copy *c)
 {
     char name[64], aside[FILE_PATH_BYTES];
     bool made;
@@ -271,7 +271,7 @@ static int keep_aside(struct local_copy *c)
 }
 
 /* The copy is not ahead if the log contains the copy's last commit, or was cut after it. */
-static int keep_aside_if_ahead(struct local_copy *c, struct db *db, uint32_t shard)
+static int move_aside_if_ahead(struct local_copy *c, struct db *db, uint32_t shard)
 {
     uint64_t covered;
     if (!c->number)
@@ -282,7 +282,7 @@ static int keep_aside_if_ahead(struct local_copy *c, struct db *db, uint32_t sha
                          " shard = %u AND number = %" PRIu64 " AND epoch = %" PRIu64 "))::int"
                          " FROM muster.log WHERE shard = %u",
                          c->number, shard, c->number, c->epoch, shard);
-    return error || covered ? error : keep_aside(c);
+    return error || covered ? error : move_copy_aside(c);
 }
 
 /* ---- following the log ---- */
@@ -302,8 +302,8 @@ static int apply_in_transaction(struct local_copy *c, uint64_t epoch, uint64_t n
     return error;
 }
 
-static int apply_guarded(struct local_copy *c, uint64_t epoch, uint64_t number,
-                         struct slice changes)
+static int apply_catching_faults(struct local_copy *c, uint64_t epoch, uint64_t number,
+                                 struct slice changes)
 {
     struct guard g;
     guard_arm(&g);
@@ -315,17 +315,17 @@ static int apply_guarded(struct local_copy *c, uint64_t epoch, uint64_t number,
 }
 
 /* The copy is stored as empty until the last part of the snapshot has arrived. */
-static int on_snapshot_part(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
+static int apply_snapshot_part(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
 {
     struct local_copy *c = copy;
     c->epoch = epoch;
     c->number = number;
-    return apply_guarded(c, 0, 0, changes);
+    return apply_catching_faults(c, 0, 0, changes);
 }
 
 /* The first row must be the copy's last commit. A database that has lost commits may have different
  * ones with the same numbers, but those have another epoch. */
-static int on_commit(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
+static int apply_log_row(void *copy, uint64_t epoch, uint64_t number, struct slice changes)
 {
     struct local_copy *c = copy;
     if (number == c->number && epoch == c->epoch) {
@@ -334,7 +334,7 @@ static int on_commit(void *copy, uint64_t epoch, uint64_t number, struct slice c
     }
     if (!c->matches || number != c->number + 1)
         return MUSTER_EGONE;
-    int error = apply_guarded(c, epoch, number, changes);
+    int error = apply_catching_faults(c, epoch, number, changes);
     if (!error) {
         c->epoch = epoch;
         c->number = number;
@@ -347,7 +347,7 @@ static int apply_new_commits(struct local_copy *c, struct db *db, uint32_t shard
     unsigned long long from = c->number;
     c->matches = from == 0;
     int error = db_for_each_row(
-        db, on_commit, c,
+        db, apply_log_row, c,
         "SELECT epoch, number, CASE WHEN number > %llu THEN body END FROM muster.log"
         " WHERE shard = %u AND number >= %llu ORDER BY number",
         from, shard, from);
@@ -357,17 +357,17 @@ static int apply_new_commits(struct local_copy *c, struct db *db, uint32_t shard
 /* Uses one transaction, so that a new snapshot cannot remove the log in the meantime. */
 static int load_from_snapshot(struct local_copy *c, struct db *db, uint32_t shard)
 {
-    int error = recreate_empty(c);
+    int error = recreate_empty_copy(c);
     if (!error)
         error = db_run(db, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
     if (!error)
         error = db_for_each_row(
-            db, on_snapshot_part, c,
+            db, apply_snapshot_part, c,
             "SELECT epoch, number, body FROM muster.snap WHERE shard = %u AND number ="
             " (SELECT max(number) FROM muster.snap WHERE shard = %u) ORDER BY part",
             shard, shard);
     if (!error && c->number)
-        error = apply_guarded(c, c->epoch, c->number, SLICE_EMPTY);
+        error = apply_catching_faults(c, c->epoch, c->number, SLICE_EMPTY);
     if (!error)
         error = apply_new_commits(c, db, shard);
     if (error)
@@ -380,7 +380,7 @@ int local_copy_follow(struct local_copy *c, struct db *db, uint32_t shard)
     c->why[0] = '\0';
     int error = c->engine ? apply_new_commits(c, db, shard) : MUSTER_EGONE;
     if (error == MUSTER_EGONE) {
-        error = keep_aside_if_ahead(c, db, shard);
+        error = move_aside_if_ahead(c, db, shard);
         if (!error)
             error = load_from_snapshot(c, db, shard);
     }

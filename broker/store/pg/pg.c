@@ -7,8 +7,9 @@
 #include "broker/store/inner.h"
 #include "broker/store/pg/local_copy.h"
 
-static int open_once(struct store **ret, struct boot *ret_boot, const struct store_options *options,
-                     const struct pg_options *pg, char *why, size_t why_size)
+static int open_and_boot_store(struct store **ret, struct boot *ret_boot,
+                               const struct store_options *options, const struct pg_options *pg,
+                               char *why, size_t why_size)
 {
     struct engine *engine;
     int error = engine_pg(&engine, options, pg, why, why_size);
@@ -25,11 +26,11 @@ static int open_once(struct store **ret, struct boot *ret_boot, const struct sto
 int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_options *options,
                   const struct pg_options *pg, char *why, size_t why_size)
 {
-    int error = open_once(ret, ret_boot, options, pg, why, why_size);
+    int error = open_and_boot_store(ret, ret_boot, options, pg, why, why_size);
     if (error != MUSTER_EDAMAGED)
         return error;
     local_copy_invalidate(options->directory); /* maybe only the copy is damaged */
-    error = open_once(ret, ret_boot, options, pg, why, why_size);
+    error = open_and_boot_store(ret, ret_boot, options, pg, why, why_size);
     if (error != MUSTER_EINUSE)
         return error;
     /* LMDB failed in the damaged copy, which could then not be closed. */

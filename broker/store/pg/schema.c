@@ -139,7 +139,7 @@ static int check_no_brokers(struct db *db)
 
 /* Makes sure that no broker runs. An older broker checks the version only when it starts, and would
  * drop the job options that it does not know. The new epoch stops a broker that is only cut off. */
-static int exclude_brokers(struct db *db)
+static int lock_out_brokers(struct db *db)
 {
     int error = db_run(db, "LOCK muster.version");
     if (!error)
@@ -155,7 +155,7 @@ static int exclude_brokers(struct db *db)
                       "UPDATE muster.beat SET epoch = epoch + 1");
 }
 
-static int migrate(struct db *db, struct buf *ret_text)
+static int apply_migrations(struct db *db, struct buf *ret_text)
 {
     uint64_t from;
     int error = read_version(db, &from);
@@ -164,7 +164,7 @@ static int migrate(struct db *db, struct buf *ret_text)
     if (from == 0)
         error = create_version_table(db, ret_text);
     else if (from < VERSION_SERVED)
-        error = exclude_brokers(db);
+        error = lock_out_brokers(db);
     for (uint64_t i = from; i < VERSION && !error; i++)
         error = db_run_script(db, migrations[i].sql);
     if (!error)
@@ -251,7 +251,7 @@ static int prepare_database(struct db *db, struct buf *ret_text)
 {
     int error = db_run(db, "BEGIN; SELECT pg_advisory_xact_lock(hashtext('muster'))");
     if (!error)
-        error = migrate(db, ret_text);
+        error = apply_migrations(db, ret_text);
     if (!error)
         error = create_views(db, ret_text);
     if (!error)

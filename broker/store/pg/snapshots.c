@@ -29,7 +29,7 @@ struct writing {
     uint64_t bytes;
 };
 
-static bool wait_or_stop(const struct snapshots *s, int ms)
+static bool wait_for_stop(const struct snapshots *s, int ms)
 {
     struct pollfd fd = {.fd = s->stop_fd, .events = POLLIN};
     return poll(&fd, 1, ms) > 0;
@@ -50,7 +50,7 @@ static int write_part(struct writing *w)
 
 /* Refuses a damaged record. The snapshot replaces the log, which has the only intact copy of that
  * record. */
-static int write_record(struct writing *w, const struct cursor *c)
+static int append_checked_record(struct writing *w, const struct cursor *c)
 {
     struct dec d;
     if (frame_open(c->table, c->key, c->value, &d))
@@ -67,9 +67,9 @@ static int write_table(struct writing *w, enum table table)
     if (!error)
         error = cursor_seek(&c, SLICE_EMPTY);
     while (!error) {
-        error = write_record(w, &c);
+        error = append_checked_record(w, &c);
         if (!error && w->s->part.len >= PART_BYTES)
-            error = wait_or_stop(w->s, 0) ? MUSTER_ESHUTDOWN : write_part(w);
+            error = wait_for_stop(w->s, 0) ? MUSTER_ESHUTDOWN : write_part(w);
         if (!error)
             error = cursor_next(&c);
     }
@@ -86,7 +86,7 @@ static int write_tables(struct writing *w)
 }
 
 /* Writes the snapshot, and deletes older snapshots and commits in the same transaction. */
-static int write_and_cut_log(struct writing *w)
+static int write_snapshot_and_trim_log(struct writing *w)
 {
     uint32_t shard = w->s->shard;
     unsigned long long number = w->number;
@@ -115,7 +115,7 @@ static int create_snapshot(struct snapshots *s)
     if (!error) {
         error = local_copy_read_position(w.from, &w.epoch, &w.number);
         if (!error)
-            error = write_and_cut_log(&w);
+            error = write_snapshot_and_trim_log(&w);
         engine_abort(w.from);
     }
     engine_destroy(w.from);
@@ -177,11 +177,11 @@ static int refill_reserve(struct snapshots *s)
 }
 
 /* Returns when the thread has to stop, or the copy is damaged. */
-static int run_until_stopped(struct snapshots *s)
+static int run_snapshot_loop(struct snapshots *s)
 {
     int error = connect_and_read_sizes(s);
     s->refill_ms = clock_ms() + REFILL_MS;
-    while (error != MUSTER_EDAMAGED && !wait_or_stop(s, error ? RETRY_MS : POLL_MS)) {
+    while (error != MUSTER_EDAMAGED && !wait_for_stop(s, error ? RETRY_MS : POLL_MS)) {
         if (error) {
             db_close(&s->db);
             error = connect_and_read_sizes(s);
@@ -203,7 +203,7 @@ static void *snapshots_thread(void *arg)
     if (sigsetjmp(g.back, 0) != 0) {
         s->damaged = true;
     } else {
-        s->damaged = run_until_stopped(s) == MUSTER_EDAMAGED;
+        s->damaged = run_snapshot_loop(s) == MUSTER_EDAMAGED;
         guard_leave(&g);
     }
     if (s->damaged)
@@ -219,7 +219,7 @@ int snapshots_start(struct snapshots *s)
     return s->runs ? 0 : MUSTER_ENOMEM;
 }
 
-void snapshots_end(struct snapshots *s)
+void snapshots_join_and_free(struct snapshots *s)
 {
     if (s->runs)
         pthread_join(s->thread, NULL);

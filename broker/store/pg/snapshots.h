@@ -34,7 +34,7 @@ struct snapshots {
 
 int snapshots_start(struct snapshots *s) MUSTER_MUSTCHECK;
 /* Call after stop_fd has become readable. */
-void snapshots_end(struct snapshots *s);
+void snapshots_join_and_free(struct snapshots *s);
 
 /* Writes all rows of `from` as the snapshot of this commit, in the current transaction of s->db. It
  * works without the thread, and needs only s->db, s->shard and s->stop_fd (which may be -1). */

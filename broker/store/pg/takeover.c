@@ -28,7 +28,7 @@ static int forward_lock_error(struct standby *s, int error)
     return error;
 }
 
-bool takeover_has_room(const struct local_copy *c, uint64_t bytes)
+bool local_copy_has_disk_room(const struct local_copy *c, uint64_t bytes)
 {
     return folder_disk(c->directory).free >= c->options.disk_reserve + bytes;
 }
@@ -39,9 +39,9 @@ static int publish_disk_state(struct standby *s)
 {
     char name[DB_NAME_BYTES];
     uint32_t shard = s->options->shard;
-    int host_at =
-        snprintf(name, sizeof name,
-                 takeover_has_room(s->copy, DISK_ROOM_BYTES) ? STANDBY_NAME : NO_ROOM_NAME, shard);
+    int host_at = snprintf(
+        name, sizeof name,
+        local_copy_has_disk_room(s->copy, DISK_ROOM_BYTES) ? STANDBY_NAME : NO_ROOM_NAME, shard);
     snprintf(name + host_at, sizeof name - (size_t)host_at, "%s", s->log->name + host_at);
     return strcmp(name, s->lock->name) == 0 ? 0 : db_set_application_name(s->lock, name);
 }
@@ -124,8 +124,8 @@ static void reconnect(struct standby *s)
     s->moved_ms = clock_ms();
 }
 
-int takeover(struct local_copy *c, struct db *log, struct db *lock,
-             const struct pg_options *options, uint64_t *ret_epoch)
+int takeover_wait_for_shard(struct local_copy *c, struct db *log, struct db *lock,
+                            const struct pg_options *options, uint64_t *ret_epoch)
 {
     struct standby s = {
         .copy = c, .log = log, .lock = lock, .options = options, .moved_ms = clock_ms()};

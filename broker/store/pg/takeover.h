@@ -20,13 +20,13 @@
 #define DISK_ROOM_BYTES (64ull << 20)
 
 /* Whether the filesystem of the copy has `bytes` free beyond the reserve. */
-bool takeover_has_room(const struct local_copy *c, uint64_t bytes);
+bool local_copy_has_disk_room(const struct local_copy *c, uint64_t bytes);
 
 /* Applies the log through `log` while another broker serves, and takes over when that stops or
  * falls silent. Then `lock` holds the shard's lock, and no other broker can commit any more. The
  * copy may still lack the last commits. Waits for an unavailable database. Other errors as in
  * local_copy_follow(). */
-int takeover(struct local_copy *c, struct db *log, struct db *lock,
-             const struct pg_options *options, uint64_t *ret_epoch) MUSTER_MUSTCHECK;
+int takeover_wait_for_shard(struct local_copy *c, struct db *log, struct db *lock,
+                            const struct pg_options *options, uint64_t *ret_epoch) MUSTER_MUSTCHECK;
 
 #endif

@@ -61,11 +61,11 @@ static bool has_table(uint64_t tables, int table)
 }
 
 /* Returns a bit for each table in the tree with this name. */
-static uint64_t tables_in_tree(struct slice tree)
+static uint64_t table_bits_of_tree(struct slice tree)
 {
     uint64_t tables = 0;
     for (int t = 0; t < TABLE_COUNT; t++)
-        if (slice_is(tree, table_tree((enum table)t)))
+        if (slice_is(tree, table_tree_name((enum table)t)))
             tables |= 1ull << t;
     return tables;
 }
@@ -79,7 +79,7 @@ static void pad_key(uint8_t ret[GAP_KEY_BYTES], struct slice key)
         memcpy(ret, key.data, min_u64(key.len, GAP_KEY_BYTES));
 }
 
-static struct gap whole_gap(void)
+static struct gap gap_of_all_keys(void)
 {
     struct gap gap = {0};
     memset(gap.high, 0xff, sizeof gap.high);
@@ -92,7 +92,7 @@ static void add_gap(struct lmdb_salvage *x, uint64_t tables, struct gap gap)
         struct buf *gaps = &x->tables[t].gaps;
         uint8_t prefix = (uint8_t)table_prefix((enum table)t);
         bool outside = prefix && (gaps->len || prefix < gap.low[0] || prefix > gap.high[0]);
-        struct gap own = prefix ? whole_gap() : gap;
+        struct gap own = prefix ? gap_of_all_keys() : gap;
         if (has_table(tables, t) && !outside && buf_append(gaps, &own, sizeof own))
             x->error = MUSTER_ENOMEM;
     }
@@ -105,7 +105,7 @@ static void open_gap(struct walk *w)
 
 /* Closes the open gap, if any, at this key. A key that is out of order is on a page that a later
  * commit has overwritten. */
-static void on_valid_key(struct lmdb_salvage *x, struct walk *w, struct slice key)
+static void close_gap_at_key(struct lmdb_salvage *x, struct walk *w, struct slice key)
 {
     pad_key(w->gap.high, key);
     if (memcmp(w->gap.high, w->gap.low, GAP_KEY_BYTES) < 0)
@@ -153,7 +153,7 @@ static bool read_page(const struct lmdb_salvage *x, uint64_t number, uint8_t *to
 
 static struct slice read_large_value(struct lmdb_salvage *x, uint64_t page, uint64_t size)
 {
-    if (page >= x->pages || large_pages(size, x->page_bytes) > x->pages - page ||
+    if (page >= x->pages || count_overflow_pages(size, x->page_bytes) > x->pages - page ||
         size > VALUE_BYTES_MAX)
         return SLICE_EMPTY;
     uint8_t *to = buf_reserve(&x->value, size);
@@ -197,7 +197,7 @@ static bool visit_node(struct lmdb_salvage *x, struct walk *w, const struct node
         return false;
     /* A value may look like a page, so its pages must not be scanned. */
     if (n->large && w->in_tree)
-        memset(x->uses + n->large, PAGE_READ, large_pages(n->value.len, x->page_bytes));
+        memset(x->uses + n->large, PAGE_READ, count_overflow_pages(n->value.len, x->page_bytes));
     return true;
 }
 
@@ -216,7 +216,7 @@ static void read_leaf(struct lmdb_salvage *x, struct walk *w, const uint8_t *pag
         if (!visit_node(x, w, &n))
             open_gap(w);
         else if (ordered && w->nodes > before)
-            on_valid_key(x, w, n.key);
+            close_gap_at_key(x, w, n.key);
     }
     if (count && upper + used == x->page_bytes)
         return;
@@ -237,7 +237,7 @@ static void walk_page(struct lmdb_salvage *x, struct walk *w, uint64_t number, u
         !read_page(x, number, page)) {
         x->free_known &= number >= x->pages || x->uses[number] != PAGE_FREE;
         open_gap(w);
-    } else if (page_is(page, number, PAGE_BRANCH)) {
+    } else if (page_header_matches(page, number, PAGE_BRANCH)) {
         x->uses[number] = PAGE_READ;
         for (uint32_t i = 0; i < entry_count(x, page) && !x->error; i++) {
             uint32_t offset = entry_offset(page, i);
@@ -261,11 +261,13 @@ static void walk_tree(struct lmdb_salvage *x, struct walk *w, struct db db)
 }
 
 /* Reads the unread leaves before page `end`. Free pages are read only with `free_too`. */
-static void scan_leaves(struct lmdb_salvage *x, struct walk *w, uint64_t end, bool free_too)
+static void scan_unvisited_leaves(struct lmdb_salvage *x, struct walk *w, uint64_t end,
+                                  bool free_too)
 {
     for (uint64_t number = 2; number < end && !x->error; number++) {
         bool wanted = x->uses[number] == PAGE_UNKNOWN || (free_too && x->uses[number] == PAGE_FREE);
-        if (!wanted || !read_page(x, number, x->stack) || !page_is(x->stack, number, PAGE_LEAF))
+        if (!wanted || !read_page(x, number, x->stack) ||
+            !page_header_matches(x->stack, number, PAGE_LEAF))
             continue;
         x->uses[number] = PAGE_READ;
         read_leaf(x, w, x->stack);
@@ -276,7 +278,7 @@ static void scan_leaves(struct lmdb_salvage *x, struct walk *w, uint64_t end, bo
 
 /* Marks the pages of a free list as free. The node's value is a count, followed by that many page
  * numbers in descending order. */
-static bool on_free_list(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+static bool mark_free_pages(struct lmdb_salvage *x, struct walk *w, const struct node *n)
 {
     uint64_t count = n->value.len >= 8 ? slice_u64_at(n->value, 0) : UINT64_MAX;
     if (n->key.len != 8 || count >= n->value.len / 8)
@@ -292,13 +294,13 @@ static bool on_free_list(struct lmdb_salvage *x, struct walk *w, const struct no
     return true;
 }
 
-static bool on_root(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+static bool record_tree_root(struct lmdb_salvage *x, struct walk *w, const struct node *n)
 {
-    uint64_t tables = n->value.len == DB_BYTES ? tables_in_tree(n->key) : 0;
+    uint64_t tables = n->value.len == DB_BYTES ? table_bits_of_tree(n->key) : 0;
     for (int t = 0; t < TABLE_COUNT; t++) {
         if (has_table(tables, t)) {
             x->tables[t].has_root = true;
-            x->tables[t].root = db_at(n->value.data);
+            x->tables[t].root = parse_tree_root(n->value.data);
         }
     }
     if (tables)
@@ -308,7 +310,7 @@ static bool on_root(struct lmdb_salvage *x, struct walk *w, const struct node *n
 
 /* Sets *ret to the key without the table's prefix. Returns false if the key cannot belong to the
  * table. */
-static bool key_in_table(enum table table, struct slice key, struct slice *ret)
+static bool strip_table_prefix(enum table table, struct slice key, struct slice *ret)
 {
     uint8_t prefix = (uint8_t)table_prefix(table);
     *ret = key;
@@ -317,12 +319,12 @@ static bool key_in_table(enum table table, struct slice key, struct slice *ret)
     return ret->len && key.len <= KEY_BYTES_MAX && (!prefix || key.data[0] == prefix);
 }
 
-static bool on_row(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+static bool deliver_row(struct lmdb_salvage *x, struct walk *w, const struct node *n)
 {
     struct dec d;
     struct slice key;
     for (enum table t = 0; t < TABLE_COUNT; t++) {
-        if (!has_table(w->tables, (int)t) || !key_in_table(t, n->key, &key))
+        if (!has_table(w->tables, (int)t) || !strip_table_prefix(t, n->key, &key))
             continue;
         if (!frame_open(t, key, n->value, &d)) {
             x->error = w->in_tree ? x->on_damaged(x->user, t, key, n->value) : 0;
@@ -343,7 +345,7 @@ static bool on_row(struct lmdb_salvage *x, struct walk *w, const struct node *n)
 
 static void read_tree(struct lmdb_salvage *x, uint64_t tables, struct db root)
 {
-    struct walk w = {.on_node = on_row, .tables = tables};
+    struct walk w = {.on_node = deliver_row, .tables = tables};
     walk_tree(x, &w, root);
     memset(w.gap.high, 0xff, GAP_KEY_BYTES);
     if (w.gap_open)
@@ -367,22 +369,22 @@ static void finalize_gaps(struct lmdb_salvage *x, uint64_t tables, const struct 
         if (has_table(tables, t))
             buf_reset(&x->tables[t].gaps);
     if (!complete)
-        add_gap(x, tables, whole_gap());
+        add_gap(x, tables, gap_of_all_keys());
 }
 
 /* Returns a bit for each table in this table's tree, if this table is the first of them; otherwise
  * 0. A loop over all tables thus handles each tree once. */
 static uint64_t tables_if_first_in_tree(int table)
 {
-    uint64_t tables = tables_in_tree(slice_str(table_tree((enum table)table)));
+    uint64_t tables = table_bits_of_tree(slice_str(table_tree_name((enum table)table)));
     return tables & ((1ull << table) - 1) ? 0 : tables;
 }
 
 int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
                               row_reader *on_damaged, void *user)
 {
-    struct walk free_lists = {.on_node = on_free_list}, roots = {.on_node = on_root};
-    struct walk rest = {.on_node = on_row, .tables = ALL_TABLES};
+    struct walk free_lists = {.on_node = mark_free_pages}, roots = {.on_node = record_tree_root};
+    struct walk rest = {.on_node = deliver_row, .tables = ALL_TABLES};
     bool has_meta = x->meta.page_bytes;
     x->on_row = on_current;
     x->on_damaged = on_damaged;
@@ -396,7 +398,7 @@ int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
         if (tables_if_first_in_tree(t) && x->tables[t].has_root)
             read_tree(x, tables_if_first_in_tree(t), x->tables[t].root);
     if (x->free_known && !free_lists.damaged)
-        scan_leaves(x, &rest, min_u64(x->meta.last_page + 1, x->pages), false);
+        scan_unvisited_leaves(x, &rest, min_u64(x->meta.last_page + 1, x->pages), false);
     for (int t = 0; t < TABLE_COUNT; t++) {
         bool known = x->tables[t].has_root ||
                      (has_meta && !roots.damaged); /* or the file has no such tree */
@@ -409,10 +411,10 @@ int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
 int lmdb_salvage_read_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
                              void *user)
 {
-    struct walk w = {.on_node = on_row, .tables = tables};
+    struct walk w = {.on_node = deliver_row, .tables = tables};
     x->on_row = on_stray;
     x->user = user;
-    scan_leaves(x, &w, x->pages, true);
+    scan_unvisited_leaves(x, &w, x->pages, true);
     return x->error;
 }
 
@@ -439,7 +441,7 @@ static void choose_meta(struct lmdb_salvage *x)
         has_second = read_meta(x, 1, bytes, &second);
     if (has_first || has_second)
         x->meta = has_first && (!has_second || first.txn > second.txn) ? first : second;
-    x->meta_damaged = !has_first || !has_second || !metas_fit(&first, &second);
+    x->meta_damaged = !has_first || !has_second || !metas_are_consistent(&first, &second);
     x->page_bytes = has_second  ? second.page_bytes
                     : has_first ? first.page_bytes
                                 : (uint32_t)sysconf(_SC_PAGESIZE);

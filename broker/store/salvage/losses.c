@@ -36,7 +36,7 @@ static int record_lost_job(struct rebuild *r, uint64_t id)
 
 /* Reports a job as lost, unless it is saved, has finished, or was reported already. `lane_number`
  * is 0 if the lane is unknown. */
-static int report_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
+static int report_lost_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
 {
     char text[JOB_ID_TEXT_BYTES];
     if (is_accounted_for(r, id))
@@ -44,11 +44,11 @@ static int report_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
     const struct lane *lane = idmap_get(&r->lanes, lane_number);
     job_id_format(id, text);
     if (lane) {
-        rebuild_balance_of(r, lane)->named++;
-        rebuild_report(r, NOTE_LOST_JOB, "lost: job %s of kind %.*s in queue %.*s", text,
-                       SLICE_FMT(lane->kind), SLICE_FMT(lane->queue_name));
+        rebuild_queue_balance(r, lane)->named++;
+        rebuild_report_note(r, NOTE_LOST_JOB, "lost: job %s of kind %.*s in queue %.*s", text,
+                            SLICE_FMT(lane->kind), SLICE_FMT(lane->queue_name));
     } else {
-        rebuild_report(r, NOTE_LOST_JOB, "lost: job %s", text);
+        rebuild_report_note(r, NOTE_LOST_JOB, "lost: job %s", text);
     }
     r->named++;
     return record_lost_job(r, id);
@@ -56,7 +56,8 @@ static int report_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
 
 /* An idempotency key outlives its job, so a missing job may only have left the history. But if the
  * job is lost and its key stayed, a second submit would be mistaken for a duplicate. */
-static int check_key(struct rebuild *r, enum table table, struct slice key, struct slice value)
+static int report_loss_from_key(struct rebuild *r, enum table table, struct slice key,
+                                struct slice value)
 {
     struct key k;
     struct dec d;
@@ -71,12 +72,14 @@ static int check_key(struct rebuild *r, enum table table, struct slice key, stru
         !lmdb_salvage_is_in_gap(r->remains->file, TABLE_JOB, key_u64(&k, holder.id)))
         return 0;
     job_id_format(holder.id, text);
-    rebuild_report(r, NOTE_LOST_JOB, "may be lost: job %s in queue %.*s, unless it had finished",
-                   text, SLICE_FMT(queue));
+    rebuild_report_note(r, NOTE_LOST_JOB,
+                        "may be lost: job %s in queue %.*s, unless it had finished", text,
+                        SLICE_FMT(queue));
     return record_lost_job(r, holder.id);
 }
 
-static int check_index(struct rebuild *r, enum table table, struct slice key, struct slice value)
+static int report_loss_from_index(struct rebuild *r, enum table table, struct slice key,
+                                  struct slice value)
 {
     struct dec d;
     struct record job;
@@ -86,32 +89,33 @@ static int check_index(struct rebuild *r, enum table table, struct slice key, st
     if (!frame_open(table, key, value, &d))
         return 0;
     if (table == TABLE_READY && ready_decode(r->from, key, value, &job, &is_ref) == 0 && is_ref)
-        return report_job(r, job.head.id, key_u32_at(key, 0));
+        return report_lost_job(r, job.head.id, key_u32_at(key, 0));
     if (table == TABLE_DUE && key.len == 16)
-        return report_job(r, key_u64_at(key, 8), 0);
+        return report_lost_job(r, key_u64_at(key, 8), 0);
     if (table == TABLE_PARKED && key.len == 8 && parked_decode(&d, &parked))
-        return report_job(r, key_u64_at(key, 0), parked.lane);
+        return report_lost_job(r, key_u64_at(key, 0), parked.lane);
     if (table == TABLE_LINE && key.len >= KEY_LINE_BYTES)
-        return report_job(r, line_id(key), line_decode(&d, key, &line) ? line.lane : 0);
+        return report_lost_job(r, line_key_job_id(key),
+                               line_decode(&d, key, &line) ? line.lane : 0);
     return 0;
 }
 
-int losses_find_jobs(struct rebuild *r)
+int losses_report_known_jobs(struct rebuild *r)
 {
     static const enum table indexes[] = {TABLE_READY, TABLE_DUE, TABLE_PARKED, TABLE_LINE};
     size_t at = 0;
     uint64_t id;
     int error = 0;
     for (void *lane; !error && (lane = idmap_next(&r->remains->unreadable, &at, &id)) != NULL;)
-        error = report_job(r, id, pointer_to_number(lane));
+        error = report_lost_job(r, id, pointer_to_number(lane));
     for (size_t i = 0; i < sizeof indexes / sizeof *indexes && !error; i++)
-        error = rebuild_for_each_row(r, indexes[i], check_index);
-    return error ? error : rebuild_for_each_row(r, TABLE_KEY, check_key);
+        error = rebuild_for_each_row(r, indexes[i], report_loss_from_index);
+    return error ? error : rebuild_for_each_row(r, TABLE_KEY, report_loss_from_key);
 }
 
 /* ---- other jobs ---- */
 
-static void report_queue(struct rebuild *r, const struct queue *queue)
+static void report_queue_losses(struct rebuild *r, const struct queue *queue)
 {
     char strays[96] = "";
     const struct queue_balance *b = strmap_get(&r->balances, queue->name);
@@ -120,12 +124,13 @@ static void report_queue(struct rebuild *r, const struct queue *queue)
                  "; older or newer copies of %" PRIu64 " jobs were saved, maybe of others",
                  b->strays);
     if (missing_job_count(b))
-        rebuild_report(r, NOTE_LOSS, "lost: %" PRIu64 " of the %" PRIu64 " jobs in queue %.*s%s",
-                       missing_job_count(b), b->stored, SLICE_FMT(queue->name), strays);
+        rebuild_report_note(r, NOTE_LOSS,
+                            "lost: %" PRIu64 " of the %" PRIu64 " jobs in queue %.*s%s",
+                            missing_job_count(b), b->stored, SLICE_FMT(queue->name), strays);
 }
 
 /* Describes a range of job IDs. A bound of 0 or UINT64_MAX leaves that side open. */
-static void format_range(uint64_t above, uint64_t below, char ret[RANGE_BYTES])
+static void format_id_range(uint64_t above, uint64_t below, char ret[RANGE_BYTES])
 {
     char low[JOB_ID_TEXT_BYTES], high[JOB_ID_TEXT_BYTES];
     job_id_format(above, low);
@@ -150,11 +155,11 @@ static void report_gap_in_lane(struct rebuild *r, const struct gap *gap, const s
         int from_high = memcmp(band.data, high.data, band.len);
         if (!(lane->priorities >> priority & 1) || from_low < 0 || from_high > 0)
             continue;
-        format_range(from_low ? 0 : key_u64_at(low, band.len),
-                     from_high ? UINT64_MAX : key_u64_at(high, band.len), range);
-        rebuild_report(r, NOTE_RANGE,
-                       "may be lost: ready jobs of kind %.*s and priority %u in queue %.*s %s",
-                       SLICE_FMT(lane->kind), priority, SLICE_FMT(lane->queue_name), range);
+        format_id_range(from_low ? 0 : key_u64_at(low, band.len),
+                        from_high ? UINT64_MAX : key_u64_at(high, band.len), range);
+        rebuild_report_note(r, NOTE_RANGE,
+                            "may be lost: ready jobs of kind %.*s and priority %u in queue %.*s %s",
+                            SLICE_FMT(lane->kind), priority, SLICE_FMT(lane->queue_name), range);
     }
 }
 
@@ -163,8 +168,8 @@ static void report_ready_gaps(struct rebuild *r)
     size_t count, at = 0;
     const struct gap *gaps = lmdb_salvage_gaps(r->remains->file, TABLE_READY, &count);
     for (const struct lane *lane; (lane = idmap_next(&r->to->lanes, &at, NULL)) != NULL;)
-        for (size_t i = 0; i < count && may_have_unidentified_losses(rebuild_balance_of(r, lane));
-             i++)
+        for (size_t i = 0;
+             i < count && may_have_unidentified_losses(rebuild_queue_balance(r, lane)); i++)
             report_gap_in_lane(r, &gaps[i], lane);
 }
 
@@ -174,29 +179,29 @@ static void report_job_gaps(struct rebuild *r)
     char range[RANGE_BYTES];
     const struct gap *gaps = lmdb_salvage_gaps(r->remains->file, TABLE_JOB, &count);
     for (size_t i = 0; i < count; i++) {
-        format_range(key_u64_at(slice_of(gaps[i].low, 8), 0),
-                     key_u64_at(slice_of(gaps[i].high, 8), 0), range);
-        rebuild_report(r, NOTE_RANGE, "may be lost: jobs %s", range);
+        format_id_range(key_u64_at(slice_of(gaps[i].low, 8), 0),
+                        key_u64_at(slice_of(gaps[i].high, 8), 0), range);
+        rebuild_report_note(r, NOTE_RANGE, "may be lost: jobs %s", range);
     }
 }
 
-static bool is_incomplete(const struct rebuild *r, enum table table)
+static bool is_table_incomplete(const struct rebuild *r, enum table table)
 {
     return r->dropped[table] || remains_have_gaps(r->remains, table);
 }
 
-static void report_jobs(struct rebuild *r)
+static void report_job_losses(struct rebuild *r)
 {
     size_t at = 0;
     uint64_t missing = 0;
     for (const struct queue *queue; (queue = strmap_next(&r->to->queues, &at)) != NULL;) {
         missing += missing_job_count(strmap_get(&r->balances, queue->name));
-        report_queue(r, queue);
+        report_queue_losses(r, queue);
     }
-    bool uncounted = is_incomplete(r, TABLE_QUEUE) || is_incomplete(r, TABLE_LANE);
-    if (uncounted && (is_incomplete(r, TABLE_READY) || is_incomplete(r, TABLE_JOB)))
-        rebuild_report(r, NOTE_LOSS,
-                       "may be lost: any number of jobs, since their counts are lost");
+    bool uncounted = is_table_incomplete(r, TABLE_QUEUE) || is_table_incomplete(r, TABLE_LANE);
+    if (uncounted && (is_table_incomplete(r, TABLE_READY) || is_table_incomplete(r, TABLE_JOB)))
+        rebuild_report_note(r, NOTE_LOSS,
+                            "may be lost: any number of jobs, since their counts are lost");
     if (!r->remains->file || (!uncounted && missing <= r->named))
         return;
     report_ready_gaps(r);
@@ -205,18 +210,18 @@ static void report_jobs(struct rebuild *r)
 
 /* ---- everything else ---- */
 
-static void report_commits(struct rebuild *r)
+static void report_lost_commits(struct rebuild *r)
 {
     char id[JOB_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
     uint64_t sure_id = r->remains->sure_id;
     job_id_format(sure_id, id);
     time_format(job_id_time(sure_id), time);
     if (sure_id >> SHARD_BITS)
-        rebuild_report(r, NOTE_LOSS,
-                       "may be lost: any change since %s, including jobs with IDs above %s", time,
-                       id);
+        rebuild_report_note(r, NOTE_LOSS,
+                            "may be lost: any change since %s, including jobs with IDs above %s",
+                            time, id);
     else
-        rebuild_report(r, NOTE_LOSS, "may be lost: the last commits, with any number of jobs");
+        rebuild_report_note(r, NOTE_LOSS, "may be lost: the last commits, with any number of jobs");
 }
 
 void losses_report(struct rebuild *r)
@@ -242,9 +247,9 @@ void losses_report(struct rebuild *r)
         [TABLE_STEP] = "steps and signals of jobs",
     };
     if (r->remains->commits_lost)
-        report_commits(r);
-    report_jobs(r);
+        report_lost_commits(r);
+    report_job_losses(r);
     for (enum table table = 0; table < TABLE_COUNT; table++)
-        if (contents[table] && is_incomplete(r, table))
-            rebuild_report(r, NOTE_LOSS, "may be lost: %s", contents[table]);
+        if (contents[table] && is_table_incomplete(r, table))
+            rebuild_report_note(r, NOTE_LOSS, "may be lost: %s", contents[table]);
 }

@@ -13,7 +13,7 @@
 #define NOTE_BYTES   768
 #define HOUR_MS      3600000u
 
-void rebuild_report(struct rebuild *r, enum note note, const char *format, ...)
+void rebuild_report_note(struct rebuild *r, enum note note, const char *format, ...)
 {
     char line[NOTE_BYTES];
     va_list args;
@@ -39,7 +39,7 @@ static int commit_and_begin(struct rebuild *r)
         error = state_flush(s);
     if (!error)
         error = engine_commit(s->engine);
-    flow_forget(s);
+    flow_discard_edits(s);
     return error ? error : engine_begin(s->engine);
 }
 
@@ -116,7 +116,8 @@ static int copy_client(struct rebuild *r, enum table table, struct slice key, st
 
 /* Unique keys are rebuilt with their jobs. The key of a lost job is freed, so that it can be
  * submitted again. */
-static int copy_key(struct rebuild *r, enum table table, struct slice key, struct slice value)
+static int copy_idempotency_key(struct rebuild *r, enum table table, struct slice key,
+                                struct slice value)
 {
     struct dec d;
     struct key_record holder;
@@ -169,8 +170,8 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
     if (error)
         return error == MUSTER_ENOTFOUND ? row_drop(r->to, TABLE_SCHEDULE_STATE, key) : error;
     if (!has_state)
-        rebuild_report(r, NOTE_PAUSED, "paused: schedule %.*s, whose state is lost",
-                       SLICE_FMT(schedule.name));
+        rebuild_report_note(r, NOTE_PAUSED, "paused: schedule %.*s, whose state is lost",
+                            SLICE_FMT(schedule.name));
     return engine_put(r->to->engine, table, key, value, PUT_SET);
 }
 
@@ -188,7 +189,7 @@ static int copy_ledger(struct rebuild *r, enum table table, struct slice key, st
 
 /* ---- all tables ---- */
 
-static int copy_settings(struct rebuild *r)
+static int copy_history_and_settings(struct rebuild *r)
 {
     int error = rebuild_for_each_row(r, TABLE_HISTORY, copy_history);
     if (!error)
@@ -203,14 +204,10 @@ static int copy_remaining_tables(struct rebuild *r)
         enum table table;
         row_visitor *visit;
     } steps[] = {
-        {TABLE_KEY, copy_key},
-        {TABLE_MARK, copy_mark},
-        {TABLE_WORKER, rebuild_copy_row},
-        {TABLE_CLIENT, copy_client},
-        {TABLE_SUBMITTED, rebuild_copy_row},
-        {TABLE_DONE, rebuild_copy_row},
-        {TABLE_SCHEDULE, copy_schedule},
-        {TABLE_LEDGER, copy_ledger},
+        {TABLE_KEY, copy_idempotency_key},   {TABLE_MARK, copy_mark},
+        {TABLE_WORKER, rebuild_copy_row},    {TABLE_CLIENT, copy_client},
+        {TABLE_SUBMITTED, rebuild_copy_row}, {TABLE_DONE, rebuild_copy_row},
+        {TABLE_SCHEDULE, copy_schedule},     {TABLE_LEDGER, copy_ledger},
         {TABLE_META, copy_schedule_source},
     };
     int error = 0;
@@ -232,7 +229,7 @@ static int put_store_id(struct store *s, struct slice id)
 /* The time of the last commit is unknown, so only the clock limits the numbers that may have been
  * used. A lost epoch is also below the clock's milliseconds, because a start takes more than
  * one. */
-static int put_meta(struct rebuild *r, const struct verify *old)
+static int write_meta_rows(struct rebuild *r, const struct verify *old)
 {
     struct store *s = r->to;
     const struct raise raise = {.epoch = old->epoch ? old->epoch : s->now_ms,
@@ -246,14 +243,14 @@ static int put_meta(struct rebuild *r, const struct verify *old)
         error = put_store_id(s, slice_of(old->store_id, sizeof old->store_id));
     if (!error)
         error = meta_put_number(s, META_SCHEDULE_HIGH, schedules);
-    return error ? error : raise_numbers(s, &raise);
+    return error ? error : raise_epoch_and_ids(s, &raise);
 }
 
 static int fill_store(struct rebuild *r)
 {
-    static int (*const steps[])(struct rebuild *) = {copy_settings,       rebuild_lanes,
-                                                     rebuild_job_batches, rebuild_jobs,
-                                                     losses_find_jobs,    copy_remaining_tables};
+    static int (*const steps[])(struct rebuild *) = {
+        copy_history_and_settings, rebuild_lanes,        rebuild_job_batches, rebuild_jobs,
+        losses_report_known_jobs,  copy_remaining_tables};
     struct verify old = {.engine = r->from->engine}; /* for the numbers that it collects */
     int error = verify_records(&old);
     r->id_high = old.id_high > old.id_seen ? old.id_high : old.id_seen;
@@ -264,7 +261,7 @@ static int fill_store(struct rebuild *r)
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)
         error = steps[i](r);
     if (!error)
-        error = put_meta(r, &old);
+        error = write_meta_rows(r, &old);
     if (!error)
         error = commit_and_begin(r);
     if (!error)
@@ -272,7 +269,7 @@ static int fill_store(struct rebuild *r)
     return error;
 }
 
-static void free_values(struct strmap *map)
+static void free_map_and_values(struct strmap *map)
 {
     size_t at = 0;
     for (void *value; (value = strmap_next(map, &at)) != NULL;)
@@ -306,8 +303,8 @@ int rebuild_store(struct remains *remains, struct store *to, const struct salvag
     idmap_fini(&r.lost);
     idmap_fini(&r.lanes);
     idmap_fini(&r.job_batch_numbers);
-    free_values(&r.lane_names);
-    free_values(&r.balances);
-    free_values(&r.batches);
+    free_map_and_values(&r.lane_names);
+    free_map_and_values(&r.balances);
+    free_map_and_values(&r.batches);
     return error;
 }

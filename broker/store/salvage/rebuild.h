@@ -63,7 +63,7 @@ int rebuild_for_each_row(struct rebuild *r, enum table table, row_visitor *visit
 int rebuild_copy_row(struct rebuild *r, enum table table, struct slice key,
                      struct slice value) MUSTER_MUSTCHECK;
 uint64_t rebuild_new_id(struct rebuild *r);
-void rebuild_report(struct rebuild *r, enum note note, const char *format, ...)
+void rebuild_report_note(struct rebuild *r, enum note note, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* ---- rebuild_lanes.c ---- */
@@ -72,15 +72,16 @@ void rebuild_report(struct rebuild *r, enum note note, const char *format, ...)
 int rebuild_lanes(struct rebuild *r) MUSTER_MUSTCHECK;
 /* Finds the new store's lane for a lane number of the remains; the two numbers may differ. If the
  * lane's row is lost, a lane is made up. */
-int rebuild_lane_of(struct rebuild *r, uint32_t number, struct lane **ret) MUSTER_MUSTCHECK;
+int rebuild_find_or_add_lane(struct rebuild *r, uint32_t number,
+                             struct lane **ret) MUSTER_MUSTCHECK;
 int rebuild_pause_queue(struct rebuild *r, const struct lane *lane) MUSTER_MUSTCHECK;
-struct queue_balance *rebuild_balance_of(struct rebuild *r, const struct lane *lane);
+struct queue_balance *rebuild_queue_balance(struct rebuild *r, const struct lane *lane);
 
 /* ---- rebuild_jobs.c ---- */
 
 /* Decodes a row of READY or JOB. Returns MUSTER_ENOTFOUND if it is not the row of a live job. */
-int rebuild_find_job(struct rebuild *r, enum table table, struct slice key, struct slice value,
-                     struct found_job *ret) MUSTER_MUSTCHECK;
+int rebuild_decode_live_job(struct rebuild *r, enum table table, struct slice key,
+                            struct slice value, struct found_job *ret) MUSTER_MUSTCHECK;
 /* Copies the groups, the jobs, and their attempts and checkpoints. Call after
  * rebuild_job_batches(). */
 int rebuild_jobs(struct rebuild *r) MUSTER_MUSTCHECK;
@@ -101,7 +102,7 @@ struct slice rebuild_find_spoiled_job_batch(const struct rebuild *r, struct slic
 
 /* Reports the missing jobs that an index still names, and fills r->lost. Call after
  * rebuild_jobs(). */
-int losses_find_jobs(struct rebuild *r) MUSTER_MUSTCHECK;
+int losses_report_known_jobs(struct rebuild *r) MUSTER_MUSTCHECK;
 /* Reports everything else that is or may be lost. Call this last. */
 void losses_report(struct rebuild *r);
 

@@ -47,14 +47,15 @@ static void count_member(struct job_batch_census *c, const struct found_job *job
         c->lowest_id = head->id;
 }
 
-static int count_job(struct rebuild *r, enum table table, struct slice key, struct slice value)
+static int count_job_in_batches(struct rebuild *r, enum table table, struct slice key,
+                                struct slice value)
 {
     struct found_job job;
     struct lane *lane;
     const struct job_spec *spec = &job.record.spec;
-    int error = rebuild_find_job(r, table, key, value, &job);
+    int error = rebuild_decode_live_job(r, table, key, value, &job);
     if (!error)
-        error = rebuild_lane_of(r, job.record.head.lane, &lane);
+        error = rebuild_find_or_add_lane(r, job.record.head.lane, &lane);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     for (struct slice names = spec->after; names.len;) {
@@ -103,7 +104,7 @@ static int copy_results(struct rebuild *r, uint64_t old_number, struct job_batch
 
 /* Gives the job batch a new number if its own is taken. Only empty, completed batches may share a
  * number. */
-static int claim_number(struct rebuild *r, struct job_batch *job_batch)
+static int ensure_unique_number(struct rebuild *r, struct job_batch *job_batch)
 {
     if (!job_batch->members && !job_batch->results &&
         job_batch_state(job_batch) == JOB_BATCH_COMPLETED)
@@ -131,7 +132,7 @@ static int write_job_batch(struct rebuild *r, struct slice name, struct job_batc
         job_batch->pending + job_batch->parked + job_batch->completed + job_batch->lost;
     int error = format_need(r->to, STORE_FORMAT_FLOW);
     if (!error)
-        error = claim_number(r, job_batch);
+        error = ensure_unique_number(r, job_batch);
     if (!error)
         error = copy_results(r, old_number, job_batch);
     return error ? error : job_batch_rebuild(r->to, name, job_batch);
@@ -154,14 +155,15 @@ static int copy_job_batch(struct rebuild *r, enum table table, struct slice key,
     uint64_t missing = job_batch.members > known ? job_batch.members - known : 0;
     bool could_grow = job_batch_state(&job_batch) < JOB_BATCH_FAILED || c->pending || c->parked;
     if (missing) {
-        rebuild_report(r, NOTE_BATCH,
-                       "cannot complete: batch %.*s lacks %" PRIu64 " of its %" PRIu64 " members",
-                       SLICE_FMT(key), missing, job_batch.members);
+        rebuild_report_note(r, NOTE_BATCH,
+                            "cannot complete: batch %.*s lacks %" PRIu64 " of its %" PRIu64
+                            " members",
+                            SLICE_FMT(key), missing, job_batch.members);
     } else if (r->remains->commits_lost && could_grow && !job_batch_cannot_complete(&job_batch)) {
         missing = 1;
-        rebuild_report(r, NOTE_BATCH,
-                       "cannot complete: batch %.*s may have got members in the lost commits",
-                       SLICE_FMT(key));
+        rebuild_report_note(r, NOTE_BATCH,
+                            "cannot complete: batch %.*s may have got members in the lost commits",
+                            SLICE_FMT(key));
     }
     return write_job_batch(r, key, &job_batch, c, missing);
 }
@@ -176,17 +178,18 @@ static int replace_lost_job_batch(struct rebuild *r, struct job_batch_census *c)
                                   .created_ms = now_ms,
                                   .sealed_ms = now_ms,
                                   .queue = c->queue};
-    rebuild_report(r, NOTE_BATCH, "cannot complete: batch %.*s has lost the count of its members",
-                   SLICE_FMT(c->name));
+    rebuild_report_note(r, NOTE_BATCH,
+                        "cannot complete: batch %.*s has lost the count of its members",
+                        SLICE_FMT(c->name));
     return write_job_batch(r, c->name, &job_batch, c, 1);
 }
 
 int rebuild_job_batches(struct rebuild *r)
 {
     size_t at = 0;
-    int error = rebuild_for_each_row(r, TABLE_JOB, count_job);
+    int error = rebuild_for_each_row(r, TABLE_JOB, count_job_in_batches);
     if (!error)
-        error = rebuild_for_each_row(r, TABLE_READY, count_job);
+        error = rebuild_for_each_row(r, TABLE_READY, count_job_in_batches);
     if (!error)
         error = rebuild_for_each_row(r, TABLE_BATCH, copy_job_batch);
     for (struct job_batch_census *c; !error && (c = strmap_next(&r->batches, &at)) != NULL;)

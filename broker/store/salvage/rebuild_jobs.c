@@ -10,8 +10,8 @@
 
 /* A job never loses its row by ID. So if it has one, a whole copy of the job in READY is
  * outdated. */
-int rebuild_find_job(struct rebuild *r, enum table table, struct slice key, struct slice value,
-                     struct found_job *ret)
+int rebuild_decode_live_job(struct rebuild *r, enum table table, struct slice key,
+                            struct slice value, struct found_job *ret)
 {
     struct record *job = &ret->record, later;
     bool is_ref = false;
@@ -25,7 +25,7 @@ int rebuild_find_job(struct rebuild *r, enum table table, struct slice key, stru
         return MUSTER_ENOTFOUND;
     if (table == TABLE_READY && job_get(r->from, job->head.id, &later) == 0)
         return MUSTER_ENOTFOUND;
-    ret->origin = remains_origin(r->remains, table, job->head.id);
+    ret->origin = remains_job_origin(r->remains, table, job->head.id);
     ret->has_row = table == TABLE_JOB || job->spec.group_key.len || job->head.flags & JOB_SCHEDULE;
     return 0;
 }
@@ -61,7 +61,7 @@ static int copy_group(struct rebuild *r, enum table table, struct slice key, str
 /* ---- parking ---- */
 
 /* Records the job's attempt number `head->attempts` as a failure with this reason. */
-static int put_attempt(struct rebuild *r, const struct job_head *head, const char *reason)
+static int write_failed_attempt(struct rebuild *r, const struct job_head *head, const char *reason)
 {
     const struct attempt attempt = {.number = head->attempts,
                                     .run = head->run,
@@ -79,7 +79,7 @@ static int park_job(struct rebuild *r, struct found_job *job, const char *reason
     struct job_head *head = &job->record.head;
     struct slice batch = job->record.spec.batch;
     head->attempts++;
-    int error = put_attempt(r, head, reason);
+    int error = write_failed_attempt(r, head, reason);
     head->run++;
     job->has_row = true;
     head->state = JOB_PARKED;
@@ -88,7 +88,7 @@ static int park_job(struct rebuild *r, struct found_job *job, const char *reason
     head->flags &=
         ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT | JOB_ASLEEP);
     job_id_format(head->id, id);
-    rebuild_report(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
+    rebuild_report_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
     return error || !batch.len
                ? error
                : job_batch_move_member(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
@@ -96,11 +96,11 @@ static int park_job(struct rebuild *r, struct found_job *job, const char *reason
 
 static int pause_queue_for_strays(struct rebuild *r, const struct lane *lane)
 {
-    struct queue_balance *balance = rebuild_balance_of(r, lane);
+    struct queue_balance *balance = rebuild_queue_balance(r, lane);
     if (balance->held_back)
         return 0;
     balance->held_back = true;
-    rebuild_report(
+    rebuild_report_note(
         r, NOTE_PAUSED,
         "paused: queue %.*s has older copies of scheduled or ordered jobs; look at these "
         "first",
@@ -118,13 +118,13 @@ static void report_unchanged_job(struct rebuild *r, const struct job_head *head,
 {
     char id[JOB_ID_TEXT_BYTES];
     job_id_format(head->id, id);
-    rebuild_report(r, NOTE_STILL, "still %s: job %s: %s",
-                   job_state_name((enum job_state)head->state), id, reason);
+    rebuild_report_note(r, NOTE_STILL, "still %s: job %s: %s",
+                        job_state_name((enum job_state)head->state), id, reason);
 }
 
 /* Parks a job of which only an older copy is left. A job that is not yet due is not parked, and an
  * ordered job could be overtaken while it is parked, so in these two cases the queue is paused. */
-static int keep_unsure_job(struct rebuild *r, const struct lane *lane, struct found_job *job)
+static int hold_back_stale_job(struct rebuild *r, const struct lane *lane, struct found_job *job)
 {
     const struct job_head *head = &job->record.head;
     bool early = is_not_yet_due(r, head);
@@ -139,7 +139,7 @@ static int keep_unsure_job(struct rebuild *r, const struct lane *lane, struct fo
     return 0;
 }
 
-static int keep_job_that_lacks_steps(struct rebuild *r, struct found_job *job)
+static int park_if_steps_lost(struct rebuild *r, struct found_job *job)
 {
     static const char reason[] =
         "steps or signals may be lost; a retry runs such steps again, and waits for such signals";
@@ -171,7 +171,7 @@ static int hold_back_if_unsafe(struct rebuild *r, const struct lane *lane, struc
         needs_all ? rebuild_find_spoiled_job_batch(r, record->spec.after) : SLICE_EMPTY;
     if (batch.len)
         return park_waiter(r, job, batch);
-    return job->origin == ORIGIN_UNSURE ? keep_unsure_job(r, lane, job) : 0;
+    return job->origin == ORIGIN_UNSURE ? hold_back_stale_job(r, lane, job) : 0;
 }
 
 /* ---- jobs ---- */
@@ -195,8 +195,8 @@ static int add_to_state_index(struct rebuild *r, struct lane *lane, const struct
     return error;
 }
 
-static int put_with_row(struct rebuild *r, struct lane *lane, struct found_job *found,
-                        bool was_parked)
+static int write_job_with_row(struct rebuild *r, struct lane *lane, struct found_job *found,
+                              bool was_parked)
 {
     struct record *job = &found->record;
     struct job_head *head = &job->head;
@@ -210,7 +210,7 @@ static int put_with_row(struct rebuild *r, struct lane *lane, struct found_job *
     return error ? error : add_to_state_index(r, lane, head, was_parked, found->step_bytes);
 }
 
-static int put_in_lane(struct store *s, struct lane *lane, const struct record *job)
+static int write_inline_ready_job(struct store *s, struct lane *lane, const struct record *job)
 {
     lane->queue->record.counters.ready++;
     int error = queue_touch(s, lane->queue);
@@ -228,7 +228,7 @@ static int replace_lost_attempt(struct rebuild *r, const struct job_head *head)
     if (!job_is_failing(head) || head->attempts == 0 ||
         row_get(r->from, TABLE_ATTEMPT, key_pair(&k, head->id, head->attempts), &d) == 0)
         return 0;
-    return put_attempt(r, head, "the record of this attempt was lost");
+    return write_failed_attempt(r, head, "the record of this attempt was lost");
 }
 
 static int copy_job(struct rebuild *r, enum table table, struct slice key, struct slice value)
@@ -236,12 +236,12 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     struct found_job job = {0};
     struct job_head *head = &job.record.head;
     struct lane *lane;
-    int error = rebuild_find_job(r, table, key, value, &job);
+    int error = rebuild_decode_live_job(r, table, key, value, &job);
     if (!error)
-        error = rebuild_lane_of(r, head->lane, &lane);
+        error = rebuild_find_or_add_lane(r, head->lane, &lane);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    struct queue_balance *balance = rebuild_balance_of(r, lane);
+    struct queue_balance *balance = rebuild_queue_balance(r, lane);
     if (job.origin == ORIGIN_CURRENT)
         balance->current++;
     else
@@ -253,15 +253,15 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     if (!error)
         error = hold_back_if_unsafe(r, lane, &job);
     if (!error && job.lacks_steps)
-        error = keep_job_that_lacks_steps(r, &job);
+        error = park_if_steps_lost(r, &job);
     if (!error)
         error = replace_lost_attempt(r, head);
     if (!error)
         error = gate_rebuild_job(r->to, lane, head, &job.record.spec);
     if (error)
         return error;
-    return job.has_row ? put_with_row(r, lane, &job, was_parked)
-                       : put_in_lane(r->to, lane, &job.record);
+    return job.has_row ? write_job_with_row(r, lane, &job, was_parked)
+                       : write_inline_ready_job(r->to, lane, &job.record);
 }
 
 /* Copies only the attempts that the job's old row counts. That row may be older than its attempts,

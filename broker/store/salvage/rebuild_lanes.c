@@ -13,7 +13,7 @@ struct named_lane {
     struct key name;
 };
 
-struct queue_balance *rebuild_balance_of(struct rebuild *r, const struct lane *lane)
+struct queue_balance *rebuild_queue_balance(struct rebuild *r, const struct lane *lane)
 {
     return strmap_get(&r->balances, lane->queue_name);
 }
@@ -57,9 +57,9 @@ static int ensure_queue(struct rebuild *r, struct slice name)
     if (strmap_get(&r->balances, name))
         return 0;
     if (!slice_is(name, UNKNOWN_QUEUE))
-        rebuild_report(r, NOTE_PAUSED,
-                       "paused: queue %.*s, since it is unknown whether it was paused before",
-                       SLICE_FMT(name));
+        rebuild_report_note(r, NOTE_PAUSED,
+                            "paused: queue %.*s, since it is unknown whether it was paused before",
+                            SLICE_FMT(name));
     return add_queue(r, name, NULL);
 }
 
@@ -106,7 +106,7 @@ static int add_lane_and_pause_queue(struct rebuild *r, uint32_t number,
 
 static int add_guessed_lane(struct rebuild *r, uint32_t number, const struct lane_record *record)
 {
-    rebuild_report(
+    rebuild_report_note(
         r, NOTE_PAUSED,
         "paused: queue %.*s; some jobs that are listed as %.*s may be of another kind, so "
         "read their args",
@@ -119,11 +119,11 @@ static int add_unknown_lane(struct rebuild *r, uint32_t number)
     char kind[32];
     snprintf(kind, sizeof kind, "unknown-%u", (unsigned)number);
     const struct lane_record record = {.queue = slice_str(UNKNOWN_QUEUE), .kind = slice_str(kind)};
-    rebuild_report(r, NOTE_PAUSED,
-                   "paused: queue " UNKNOWN_QUEUE
-                   "; its jobs of kind %s have lost their real queue "
-                   "and kind, so read their args and submit them again",
-                   kind);
+    rebuild_report_note(r, NOTE_PAUSED,
+                        "paused: queue " UNKNOWN_QUEUE
+                        "; its jobs of kind %s have lost their real queue "
+                        "and kind, so read their args and submit them again",
+                        kind);
     return add_lane_and_pause_queue(r, number, &record);
 }
 
@@ -150,7 +150,7 @@ int rebuild_lanes(struct rebuild *r)
     return error ? error : rebuild_for_each_row(r, TABLE_LANE, copy_lane);
 }
 
-int rebuild_lane_of(struct rebuild *r, uint32_t number, struct lane **ret)
+int rebuild_find_or_add_lane(struct rebuild *r, uint32_t number, struct lane **ret)
 {
     const struct lane_copy *copy = idmap_get(&r->remains->lanes, number);
     int error = 0;

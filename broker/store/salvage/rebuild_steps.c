@@ -61,7 +61,7 @@ static int copy_steps(struct rebuild *r, struct census *c)
 /* Stores a placeholder for a lost step, under a name that no handler asks for. Step numbers must
  * have no gaps, and the other steps must keep theirs, because a step that calls other jobs finds
  * their job batch by its number. */
-static int put_placeholder(struct rebuild *r, uint64_t id, uint32_t number)
+static int write_lost_step_placeholder(struct rebuild *r, uint64_t id, uint32_t number)
 {
     char name[sizeof "(lost step 4294967295)"];
     snprintf(name, sizeof name, "(lost step %" PRIu32 ")", number);
@@ -77,7 +77,7 @@ static int put_placeholder(struct rebuild *r, uint64_t id, uint32_t number)
 
 /* Whether all steps were found. If the totals are lost, nothing shows whether the last steps are
  * missing. */
-static bool is_complete(const struct census *c, const struct job_head *head)
+static bool has_all_steps(const struct census *c, const struct job_head *head)
 {
     return c->copied > 0 && c->copied == c->stored.count && c->copied == c->totals.count &&
            (!(head->flags & JOB_ASLEEP) ||
@@ -91,16 +91,16 @@ int rebuild_steps(struct rebuild *r, struct found_job *job)
     int error = copy_steps(r, &c);
     if (error || !(c.totals.count || head->flags & (JOB_STEPS | JOB_ASLEEP)))
         return error;
-    job->lacks_steps = r->remains->commits_lost || !is_complete(&c, head);
+    job->lacks_steps = r->remains->commits_lost || !has_all_steps(&c, head);
     head->flags &= ~(uint32_t)(JOB_STEPS | (job->lacks_steps ? JOB_ASLEEP : 0));
     c.totals.awaited = c.awaited.name;
     if (c.totals.count == 0)
         return 0;
     head->flags |= JOB_STEPS;
     job->has_row = true;
-    job->step_bytes = step_totals_space(&c.totals);
+    job->step_bytes = step_totals_bytes(&c.totals);
     for (uint32_t number = 1; number <= c.totals.count && !error; number++)
         if (!c.has_number[number])
-            error = put_placeholder(r, c.id, number);
+            error = write_lost_step_placeholder(r, c.id, number);
     return error ? error : step_totals_put(r->to, c.id, &c.totals);
 }

@@ -22,7 +22,7 @@ struct gathering {
     uint64_t id_high, history_last; /* of the current rows; UINT64_MAX: strays are never newer */
 };
 
-enum origin remains_origin(const struct remains *r, enum table table, uint64_t id)
+enum origin remains_job_origin(const struct remains *r, enum table table, uint64_t id)
 {
     return (enum origin)pointer_to_number(idmap_get(&r->origins[table == TABLE_JOB], id));
 }
@@ -73,14 +73,14 @@ static int record_lane_copy(struct remains *r, struct slice key, struct slice va
     return 0;
 }
 
-static int on_current(void *user, enum table table, struct slice key, struct slice value)
+static int add_current_row(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
     int error = table == TABLE_LANE ? record_lane_copy(g->r, key, value) : 0;
     return error ? error : add_row(g->r, table, key, value);
 }
 
-static bool decode_unchecked(struct slice value, struct record *ret)
+static bool decode_job_unchecked(struct slice value, struct record *ret)
 {
     if (value.len < FRAME_OVERHEAD)
         return false;
@@ -91,12 +91,12 @@ static bool decode_unchecked(struct slice value, struct record *ret)
 
 /* Records the ID of a damaged job that is only in READY, because no index names such a job. Its ID
  * and lane are in both the key and the value, and are trusted if the two agree. */
-static int on_damaged(void *user, enum table table, struct slice key, struct slice value)
+static int record_damaged_job(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
     struct record job;
     bool known = table == TABLE_READY && key.len == KEY_READY_BYTES &&
-                 decode_unchecked(value, &job) && job.head.id == key_u64_at(key, 5) &&
+                 decode_job_unchecked(value, &job) && job.head.id == key_u64_at(key, 5) &&
                  job.head.lane && job.head.lane == key_u32_at(key, 0);
     return known ? idmap_put(&g->r->unreadable, job.head.id, number_to_pointer(job.head.lane)) : 0;
 }
@@ -107,7 +107,7 @@ static int add_stray_job(struct gathering *g, enum table table, struct slice key
 {
     struct remains *r = g->r;
     struct record job;
-    if (!decode_unchecked(value, &job))
+    if (!decode_job_unchecked(value, &job))
         return 0;
     bool newer = job.head.id > g->id_high;
     if (!newer && (job.spec.unique_key.len || !lmdb_salvage_is_in_gap(r->file, table, key)))
@@ -119,7 +119,7 @@ static int add_stray_job(struct gathering *g, enum table table, struct slice key
                : idmap_put(&r->origins[table == TABLE_JOB], job.head.id, number_to_pointer(origin));
 }
 
-static int on_stray(void *user, enum table table, struct slice key, struct slice value)
+static int add_stray_row(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
     if (table == TABLE_LANE)
@@ -160,7 +160,7 @@ static int gather_strays(struct gathering *g)
     bool knows_high = read_id_high(r->rows) || !remains_have_gaps(r, TABLE_META);
     g->id_high = r->commits_lost && knows_high ? read_id_high(r->rows) : UINT64_MAX;
     g->history_last = r->commits_lost ? read_last_history_number(r->rows) : UINT64_MAX;
-    return lmdb_salvage_read_strays(r->file, STRAY_TABLES, on_stray, g);
+    return lmdb_salvage_read_strays(r->file, STRAY_TABLES, add_stray_row, g);
 }
 
 /* ---- the log ---- */
@@ -210,7 +210,7 @@ static int gather_rows(struct remains *r, const char *directory)
     struct gathering g = {.r = r};
     struct log log = {0};
     buf_init(&log.changes, WAL_BYTES);
-    int error = lmdb_salvage_read_current(r->file, on_current, on_damaged, &g);
+    int error = lmdb_salvage_read_current(r->file, add_current_row, record_damaged_job, &g);
     if (!error)
         error = read_log(r, directory, &log);
     if (!error)

@@ -24,7 +24,7 @@ struct salvaging {
     size_t why_size;
 };
 
-static void on_note(void *user, enum note note, const char *line)
+static void write_and_forward_note(void *user, enum note note, const char *line)
 {
     struct salvaging *s = user;
     fprintf(s->report, "%s\n", line);
@@ -33,12 +33,12 @@ static void on_note(void *user, enum note note, const char *line)
 
 /* ---- the new store ---- */
 
-static int rebuild_from(struct salvaging *s, struct remains *remains)
+static int rebuild_from_remains(struct salvaging *s, struct remains *remains)
 {
     struct store *to = NULL;
     struct salvage settings = *s->x;
     struct store_options options = STORE_OPTIONS_DEFAULT;
-    settings.on_note = on_note;
+    settings.on_note = write_and_forward_note;
     settings.user = s;
     options.directory = s->work;
     options.now_ms = s->x->now_ms;
@@ -66,7 +66,7 @@ static int build_store(struct salvaging *s)
     if (!error)
         error = remains_gather(&remains, s->x->data, s->why, s->why_size);
     if (!error)
-        error = rebuild_from(s, &remains);
+        error = rebuild_from_remains(s, &remains);
     remains_fini(&remains);
     engine_destroy(remains.rows);
     return error;
@@ -83,7 +83,7 @@ static int build_with_report(struct salvaging *s)
         return file_failed(s->why, s->why_size, "create", path);
     char damage[VERIFY_TEXT_BYTES + 16];
     snprintf(damage, sizeof damage, "damage: %s", s->x->damaged.verify.first);
-    on_note(s, NOTE_DAMAGE, damage);
+    write_and_forward_note(s, NOTE_DAMAGE, damage);
     error = build_store(s);
     bool write_failed = ferror(s->report) != 0;
     bool close_failed = fclose(s->report) != 0;
@@ -148,7 +148,7 @@ static int link_into_aside_folder(struct salvaging *s, const char *folder, const
     return file_copy(from, to, &bytes, &sum, NULL, NULL, s->why, s->why_size);
 }
 
-static int fill_aside_folder(struct salvaging *s)
+static int preserve_damaged_files(struct salvaging *s)
 {
     bool made;
     int error = find_aside_folder(s, 1);
@@ -172,7 +172,7 @@ static int replace_data_file(struct salvaging *s)
     if (!error)
         error = file_sync(path, s->why, s->why_size);
     if (!error)
-        error = fill_aside_folder(s);
+        error = preserve_damaged_files(s);
     if (!error)
         error = file_rename(data, WORK_FOLDER "/" DATA_FILE, DATA_FILE, s->why, s->why_size);
     if (error)
@@ -207,7 +207,7 @@ static int salvage_locked(struct salvaging *s)
     return error;
 }
 
-static const char *quote_for(const char *word)
+static const char *shell_quote_mark(const char *word)
 {
     return word[strcspn(word, " \t\"$&;()<>|*?")] ? "'" : "";
 }
@@ -222,8 +222,8 @@ void salvage_append_advice(int error, const char *data, char *why, size_t why_si
     const char *program = program_invocation_name;
     snprintf(why + len, why_size - len,
              ". To save what can still be read, run: %s%s%s --salvage --data %s%s%s",
-             quote_for(program), program, quote_for(program), quote_for(data), data,
-             quote_for(data));
+             shell_quote_mark(program), program, shell_quote_mark(program), shell_quote_mark(data),
+             data, shell_quote_mark(data));
 }
 
 void salvage_append_backup_advice(int error, char *why, size_t why_size)

@@ -30,7 +30,7 @@ int checkpoint_read(struct store *s, uint64_t id, struct page *page, struct slic
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-int checkpoint_is_of(struct store *s, uint64_t id, uint32_t run, bool *ret)
+int checkpoint_is_from_run(struct store *s, uint64_t id, uint32_t run, bool *ret)
 {
     struct saved saved;
     int error = checkpoint_get(s, id, &saved);

@@ -88,7 +88,7 @@ struct slice page_copy(struct page *p, struct slice bytes)
 void page_spec(struct page *p, struct job_spec *spec)
 {
     struct slice *slices[JOB_SPEC_SLICES];
-    job_spec_slices(spec, slices);
+    job_spec_slice_pointers(spec, slices);
     for (size_t i = 0; i < JOB_SPEC_SLICES; i++)
         *slices[i] = page_copy(p, *slices[i]);
 }

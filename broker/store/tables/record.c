@@ -29,7 +29,7 @@ static const uint32_t spec_bits = 0
 
 size_t spec_bound(const struct job_spec *spec)
 {
-    return SPEC_BOUND + job_spec_bytes(spec);
+    return SPEC_BOUND + job_spec_slices_length(spec);
 }
 
 /* Depends on the bits in job_spec.def. */

@@ -170,7 +170,7 @@ int job_hold(struct store *s, struct record *r)
 {
     struct slice *slices[1 + JOB_SPEC_SLICES] = {&r->args};
     const size_t count = sizeof(slices) / sizeof(slices[0]);
-    job_spec_slices(&r->spec, slices + 1);
+    job_spec_slice_pointers(&r->spec, slices + 1);
     buf_reset(&s->gather);
     for (size_t i = 0; i < count; i++)
         if (buf_append(&s->gather, slices[i]->data, slices[i]->len) != 0)

@@ -9,7 +9,7 @@
 
 /* ---- records ---- */
 
-static size_t step_bound(const struct step *step)
+static size_t step_max_encoded_size(const struct step *step)
 {
     return STEP_BOUND + step->name.len + step->value.len + step->code.len + step->message.len;
 }
@@ -106,7 +106,7 @@ int step_put(struct store *s, uint64_t id, const struct step *step)
 {
     struct key k;
     struct enc e;
-    int error = row_begin(s, step_bound(step), &e);
+    int error = row_begin(s, step_max_encoded_size(step), &e);
     if (error)
         return error;
     step_encode(&e, step);
@@ -146,13 +146,13 @@ int step_totals_put(struct store *s, uint64_t id, const struct step_totals *t)
     return row_put(s, &e, TABLE_STEP, key_u64(&k, id), PUT_SET);
 }
 
-uint64_t step_totals_space(const struct step_totals *t)
+uint64_t step_totals_bytes(const struct step_totals *t)
 {
     return t->value_bytes + (uint64_t)t->count * STEP_BOUND;
 }
 
-int step_awaited(struct store *s, const struct job_head *job, struct page *page,
-                 const struct step **ret)
+int step_read_awaited(struct store *s, const struct job_head *job, struct page *page,
+                      const struct step **ret)
 {
     struct key k;
     struct step_totals totals;
@@ -171,7 +171,7 @@ int step_awaited(struct store *s, const struct job_head *job, struct page *page,
 /* ---- all rows of a job ---- */
 
 /* Moves `k` to the job's next row. MUSTER_ENOTFOUND: there is none. */
-static int next_row(struct store *s, struct key *k, struct dec *ret)
+static int read_next_step_row(struct store *s, struct key *k, struct dec *ret)
 {
     struct key from;
     return row_first(s, TABLE_STEP, key_after(&from, key_slice(k)), sizeof(uint64_t), k, ret);
@@ -194,7 +194,7 @@ int steps_read(struct store *s, const struct job_head *job, size_t value_max, st
     for (uint32_t i = 0; i < totals.count; i++) {
         struct dec d;
         struct step step;
-        error = next_row(s, &k, &d);
+        error = read_next_step_row(s, &k, &d);
         if (error && error != MUSTER_ENOTFOUND)
             return error;
         if (error || !step_decode(&d, key_step_name(key_slice(&k)), &step) ||
@@ -218,7 +218,7 @@ int steps_drop(struct store *s, const struct job_head *job)
     while (!error) {
         error = row_drop(s, TABLE_STEP, key_slice(&k));
         if (!error)
-            error = next_row(s, &k, &d);
+            error = read_next_step_row(s, &k, &d);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -226,21 +226,21 @@ int steps_drop(struct store *s, const struct job_head *job)
 /* ---- in the history: the number of steps, then each one's name and record ---- */
 
 /* Empties `bytes` unless they fit into *room. If they fit, *room shrinks by their length. */
-static void keep_if_fits(struct slice *bytes, size_t *room)
+static void charge_budget_or_clear(struct slice *bytes, size_t *room)
 {
     if (bytes->len > *room)
         *bytes = SLICE_EMPTY;
     *room -= bytes->len;
 }
 
-static int pack_list(struct store *s, const struct step_list *list, size_t values_max)
+static int pack_step_list(struct store *s, const struct step_list *list, size_t values_max)
 {
     size_t bound = VAR_BYTES_MAX, messages_max = PACKED_MESSAGES_BYTES;
     for (uint32_t i = 0; i < list->count; i++) {
         struct step *step = &list->steps[i];
-        keep_if_fits(&step->value, &values_max);
-        keep_if_fits(&step->message, &messages_max);
-        bound += step_bound(step);
+        charge_budget_or_clear(&step->value, &values_max);
+        charge_budget_or_clear(&step->message, &messages_max);
+        bound += step_max_encoded_size(step);
     }
     uint8_t *place = buf_reserve(&s->gather, bound);
     if (!place)
@@ -265,7 +265,7 @@ int steps_pack(struct store *s, const struct job_head *job, size_t values_max)
         return store_nomem(s);
     int error = steps_read(s, job, values_max, page, &list);
     if (!error)
-        error = pack_list(s, &list, values_max);
+        error = pack_step_list(s, &list, values_max);
     page_free(page);
     return error;
 }

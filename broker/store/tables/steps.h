@@ -18,7 +18,7 @@ bool step_totals_decode(struct dec *d, struct step_totals *ret);
 /* Like step_decode(), for a row that a cursor has found. */
 bool step_row_decode(struct slice key, struct slice value, struct step *ret);
 
-/* Whether the job may have JOB_ASLEEP. `awaited` is as from step_awaited(). */
+/* Whether the job may have JOB_ASLEEP. `awaited` is as from step_read_awaited(). */
 static inline bool steps_allow_sleep(const struct job_head *job, const struct step *awaited)
 {
     return job->state == JOB_SCHEDULED && !(job->flags & JOB_BLOCKED) && awaited &&
@@ -34,7 +34,7 @@ int step_get(struct store *s, uint64_t id, struct slice name, struct page *page,
 int step_put(struct store *s, uint64_t id, const struct step *step) MUSTER_MUSTCHECK;
 int step_totals_put(struct store *s, uint64_t id, const struct step_totals *t) MUSTER_MUSTCHECK;
 /* Returns the bytes that the steps add to the space of a parked job. */
-uint64_t step_totals_space(const struct step_totals *t);
+uint64_t step_totals_bytes(const struct step_totals *t);
 
 /* The following functions take any job's head, and treat a job without JOB_STEPS as empty. */
 
@@ -43,8 +43,8 @@ int step_totals_get(struct store *s, const struct job_head *job, struct page *pa
                     struct step_totals *ret) MUSTER_MUSTCHECK;
 /* Reads the step that a run last waited for, which may be closed by now. *ret is NULL if there is
  * none. */
-int step_awaited(struct store *s, const struct job_head *job, struct page *page,
-                 const struct step **ret) MUSTER_MUSTCHECK;
+int step_read_awaited(struct store *s, const struct job_head *job, struct page *page,
+                      const struct step **ret) MUSTER_MUSTCHECK;
 /* Reads all steps of the job, in order. Values larger than `value_max` bytes are left out. */
 int steps_read(struct store *s, const struct job_head *job, size_t value_max, struct page *page,
                struct step_list *ret) MUSTER_MUSTCHECK;

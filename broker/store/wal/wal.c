@@ -101,7 +101,7 @@ static int write_back(struct engine *e, bool keep_logging)
     return 0;
 }
 
-static int write_back_and_suspend(struct engine *e)
+static int write_back_and_stop_logging(struct engine *e)
 {
     if (!wal_of(e)->logged.len)
         return wal_of(e)->failed;
@@ -111,9 +111,9 @@ static int write_back_and_suspend(struct engine *e)
 
 int wal_write_back(struct engine *e)
 {
-    int error = write_back_and_suspend(e);
+    int error = write_back_and_stop_logging(e);
     while (error == MUSTER_ENOSPACE && engine_release(e))
-        error = write_back_and_suspend(e);
+        error = write_back_and_stop_logging(e);
     return error;
 }
 
@@ -135,7 +135,7 @@ static bool can_log(const struct wal *w, uint64_t count)
 
 /* Sets *ret_logged if the transaction is durable in the log. If it is not and there is no error,
  * the log is as it was, and the transaction needs a write-back. */
-static int try_log(struct wal *w, bool *ret_logged)
+static int try_append_to_log(struct wal *w, bool *ret_logged)
 {
     *ret_logged = false;
     if (w->recorder.changes.error) /* the changes were too large to be recorded */
@@ -162,7 +162,7 @@ static int wal_commit(struct engine *e)
     bool logged;
     if (!w->open)
         return wal_misuse(e, "a transaction was committed that had not begun");
-    int error = try_log(w, &logged);
+    int error = try_append_to_log(w, &logged);
     if (!error && !logged)
         return write_back(e, w->disk_has_room);
     if (error) {
@@ -178,7 +178,7 @@ static int wal_commit(struct engine *e)
 
 /* Logged changes have no pages in the data file yet. When space gets short, they are written back,
  * so that the store sees the real figures and the reserve is not promised twice. */
-static int wal_room(struct engine *e, uint64_t need, struct room *ret)
+static int wal_measure_room(struct engine *e, uint64_t need, struct room *ret)
 {
     struct wal *w = wal_of(e);
     uint64_t all = need + 2 * w->logged.len + engine_spread(e->copy, w->changes);
@@ -186,11 +186,11 @@ static int wal_room(struct engine *e, uint64_t need, struct room *ret)
     w->disk_has_room = !error && ret->free >= all + w->reserve && ret->disk_free >= all;
     if (error || w->disk_has_room || !w->logged.len)
         return error;
-    error = write_back_and_suspend(e);
+    error = write_back_and_stop_logging(e);
     return error ? error : recorder_forward_error(e, engine_room(e->copy, need, ret));
 }
 
-static bool wal_release(struct engine *e)
+static bool wal_release_space(struct engine *e)
 {
     wal_of(e)->disk_has_room = false;
     return engine_release(e->copy);
@@ -198,7 +198,7 @@ static bool wal_release(struct engine *e)
 
 /* ---- beginning and ending ---- */
 
-struct engine *wal_end(struct engine *e)
+struct engine *wal_unwrap_engine(struct engine *e)
 {
     struct wal *w = wal_of(e);
     struct engine *lmdb = e->copy;
@@ -214,7 +214,7 @@ struct engine *wal_end(struct engine *e)
 
 static void wal_destroy(struct engine *e)
 {
-    engine_destroy(wal_end(e));
+    engine_destroy(wal_unwrap_engine(e));
 }
 
 static const struct engine_type wal_type = {
@@ -225,10 +225,10 @@ static const struct engine_type wal_type = {
     .put = recorder_put,
     .pick = recorder_pick,
     .drop = recorder_drop,
-    .open = recorder_open,
+    .open = recorder_open_cursor,
     .spread = recorder_spread,
-    .room = wal_room,
-    .release = wal_release,
+    .room = wal_measure_room,
+    .release = wal_release_space,
     .destroy = wal_destroy,
 };
 
@@ -256,7 +256,7 @@ struct engine *wal_begin(struct engine *lmdb, const struct store_options *option
 
 /* ---- after a crash ---- */
 
-static int commit_pending(struct engine *lmdb, const struct buf *pending)
+static int replay_and_commit(struct engine *lmdb, const struct buf *pending)
 {
     int error;
     do {
@@ -269,8 +269,8 @@ static int commit_pending(struct engine *lmdb, const struct buf *pending)
 
 /* The log stays unchanged until the commit is durable, so a recovery can be interrupted at any
  * point. */
-static int recover(struct engine *lmdb, const struct store_options *options, char *why,
-                   size_t why_size)
+static int replay_log_after_crash(struct engine *lmdb, const struct store_options *options,
+                                  char *why, size_t why_size)
 {
     const char *directory = options->directory;
     bool torn = false;
@@ -283,7 +283,7 @@ static int recover(struct engine *lmdb, const struct store_options *options, cha
     if (!error && torn && options->warn)
         options->warn(WAL_TORN_WARNING);
     if (!error && pending.len)
-        error = commit_pending(lmdb, &pending);
+        error = replay_and_commit(lmdb, &pending);
     if (!error && pending.len)
         file_remove(directory, WAL_FILE);
     if (error && !why[0])
@@ -306,7 +306,7 @@ int wal_open_lmdb(struct engine **ret, const struct store_options *options, char
     struct engine *lmdb = NULL;
     int error = engine_lmdb(&lmdb, options, why, why_size);
     if (!error)
-        error = recover(lmdb, options, why, why_size);
+        error = replay_log_after_crash(lmdb, options, why, why_size);
     guard_leave(&g);
     if (error)
         engine_destroy(lmdb);

@@ -23,7 +23,7 @@
 #define FILLER       0xa5
 #define SECTOR_BYTES 512u /* a disk writes a sector whole or not at all */
 
-static size_t record_bytes(size_t changes)
+static size_t padded_record_size(size_t changes)
 {
     return (WAL_HEAD_BYTES + changes + WAL_BLOCK_BYTES - 1) / WAL_BLOCK_BYTES * WAL_BLOCK_BYTES;
 }
@@ -50,13 +50,13 @@ static int write_blocks(const struct wal_file *f, size_t bytes, size_t at)
 
 bool wal_file_has_room(const struct wal_file *f, size_t change_bytes)
 {
-    size_t bytes = record_bytes(change_bytes);
+    size_t bytes = padded_record_size(change_bytes);
     return bytes <= RECORD_MAX && f->end + bytes <= WAL_BYTES;
 }
 
 int wal_file_append(struct wal_file *f, struct slice changes)
 {
-    size_t bytes = record_bytes(changes.len);
+    size_t bytes = padded_record_size(changes.len);
     if (!wal_file_has_room(f, changes.len))
         return MUSTER_EINVAL;
     struct enc sum = {f->blocks}, e = {f->blocks + SUM_BYTES};
@@ -150,7 +150,7 @@ static bool record_fits(struct head h, size_t at)
 
 /* Whether the checksum at `at` is right for a record of `round`, whichever round the record's head
  * names. */
-static bool is_intact(const uint8_t *log, size_t at, struct wal_round round)
+static bool is_record_intact(const uint8_t *log, size_t at, struct wal_round round)
 {
     struct head h = decode_head_at(log, at);
     uint8_t head[WAL_HEAD_BYTES - SUM_BYTES];
@@ -211,14 +211,14 @@ static enum tail classify_tail(const uint8_t *log, size_t end, struct wal_round 
 {
     struct head h = decode_head_at(log, end);
     uint8_t blank = log[WAL_HEAD_BYTES] ? FILLER : 0; /* the byte after the empty first record */
-    if (is_intact(log, end, round))
+    if (is_record_intact(log, end, round))
         return TAIL_DAMAGED; /* only the record's head is wrong */
     if (h.round.file == round.file && h.round.number == round.number)
         return classify_tail_with_head(log, end, h, blank);
     if (round.number == 1)
         return classify_first_round_tail(log, end, blank);
     if (h.round.file == round.file) /* an earlier record, unless it was partly overwritten */
-        return is_intact(log, end, h.round) ? TAIL_CLEAN : TAIL_TORN;
+        return is_record_intact(log, end, h.round) ? TAIL_CLEAN : TAIL_TORN;
     return classify_later_round_tail(log, end, blank);
 }
 
@@ -229,14 +229,14 @@ static const char *collect_changes(const uint8_t *log, struct wal_round round, s
 {
     static const char damaged[] = "has a damaged record";
     struct head h = decode_head_at(log, 0);
-    if (h.round.file != round.file || !is_intact(log, 0, h.round))
+    if (h.round.file != round.file || !is_record_intact(log, 0, h.round))
         return "is damaged, or belongs to another " DATA_FILE;
     size_t end = WAL_BLOCK_BYTES;
     for (size_t at = end; at < WAL_BYTES; at += WAL_BLOCK_BYTES) {
         h = decode_head_at(log, at);
         if (at < end || h.round.file != round.file || h.round.number < round.number)
             continue;
-        bool intact = is_intact(log, at, h.round);
+        bool intact = is_record_intact(log, at, h.round);
         if (intact && h.round.number > round.number)
             return "is newer than " DATA_FILE;
         if (at > end && h.round.number == round.number)
@@ -244,7 +244,7 @@ static const char *collect_changes(const uint8_t *log, struct wal_round round, s
         if (!intact)
             continue;
         (void)buf_append(ret, log + at + WAL_HEAD_BYTES, h.len);
-        end += record_bytes(h.len);
+        end += padded_record_size(h.len);
     }
     enum tail tail = end < WAL_BYTES ? classify_tail(log, end, round) : TAIL_CLEAN;
     *ret_torn = tail == TAIL_TORN;
@@ -313,18 +313,18 @@ static bool find_record(const uint8_t *log, uint64_t file, size_t *at, struct he
 {
     for (; *at < WAL_BYTES; *at += WAL_BLOCK_BYTES) {
         *ret = decode_head_at(log, *at);
-        if ((!file || ret->round.file == file) && is_intact(log, *at, ret->round))
+        if ((!file || ret->round.file == file) && is_record_intact(log, *at, ret->round))
             return true;
     }
     return false;
 }
 
 /* Returns the lowest round from `from` on that has a record; its number is 0 if there is none. */
-static struct wal_round next_round(const uint8_t *log, struct wal_round from)
+static struct wal_round find_next_round(const uint8_t *log, struct wal_round from)
 {
     struct wal_round next = {from.file, 0};
     struct head h;
-    for (size_t at = 0; find_record(log, from.file, &at, &h); at += record_bytes(h.len))
+    for (size_t at = 0; find_record(log, from.file, &at, &h); at += padded_record_size(h.len))
         if (h.round.number >= from.number && (!next.number || h.round.number < next.number))
             next = h.round;
     return next;
@@ -332,7 +332,7 @@ static struct wal_round next_round(const uint8_t *log, struct wal_round from)
 
 /* Each round starts at the front, so the first intact record after the empty one is of the last
  * round. */
-static struct wal_round last_round(const uint8_t *log)
+static struct wal_round find_last_round(const uint8_t *log)
 {
     struct head h;
     size_t at = WAL_BLOCK_BYTES;
@@ -350,15 +350,16 @@ int wal_file_salvage(const char *directory, const struct wal_round *stamped, str
     size_t gapless_end = WAL_BLOCK_BYTES;
     *ret_gapless = ret->len;
     if (read_readable_blocks(directory, log))
-        round = stamped ? next_round(log, *stamped) : last_round(log);
+        round = stamped ? find_next_round(log, *stamped) : find_last_round(log);
     for (; round.number;
-         round = next_round(log, (struct wal_round){round.file, round.number + 1})) {
-        for (size_t at = 0; find_record(log, round.file, &at, &h); at += record_bytes(h.len)) {
+         round = find_next_round(log, (struct wal_round){round.file, round.number + 1})) {
+        for (size_t at = 0; find_record(log, round.file, &at, &h);
+             at += padded_record_size(h.len)) {
             if (h.round.number != round.number)
                 continue;
             (void)buf_append(ret, log + at + WAL_HEAD_BYTES, h.len);
             if (stamped && round.number == stamped->number && at == gapless_end) {
-                gapless_end += record_bytes(h.len);
+                gapless_end += padded_record_size(h.len);
                 *ret_gapless = ret->len;
             }
         }

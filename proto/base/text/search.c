@@ -74,7 +74,7 @@ static bool contains_word(struct slice text, const struct text_search_word *w)
     return false;
 }
 
-static bool all_found(const struct text_search *s)
+static bool are_all_words_found(const struct text_search *s)
 {
     return s->found == (1u << s->count) - 1;
 }
@@ -84,7 +84,7 @@ bool text_search_in_text(struct text_search *s, struct slice text)
     for (uint32_t i = 0; i < s->count; i++)
         if (!(s->found >> i & 1) && contains_word(text, &s->words[i]))
             s->found |= 1u << i;
-    return all_found(s);
+    return are_all_words_found(s);
 }
 
 /* Removes `text` from the beginning of `word`, ignoring case. Returns false if it is not there. */
@@ -216,7 +216,7 @@ bool text_search_in_value(struct text_search *s, struct slice value)
 {
     struct level levels[VALUE_DEPTH_MAX + 1], *in = levels;
     *in = (struct level){.left = UINT64_MAX};
-    while (value.len && !all_found(s)) {
+    while (value.len && !are_all_words_found(s)) {
         struct head h = decode_head(value.data[0]);
         uint64_t number = h.small;
         size_t from = 1 + (size_t)h.size;
@@ -240,7 +240,7 @@ bool text_search_in_value(struct text_search *s, struct slice value)
             in++;
         }
     }
-    return all_found(s);
+    return are_all_words_found(s);
 }
 
 bool text_search_in_job(struct text_search *s, const struct text_search_job *job)

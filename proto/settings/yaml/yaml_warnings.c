@@ -32,7 +32,7 @@ static bool format_text_warning(const char *text, const char *in_yaml_1_1, char 
     return true;
 }
 
-static bool check_old_boolean(const char *text, char *ret)
+static bool warn_if_yaml11_boolean(const char *text, char *ret)
 {
     static const struct {
         const char *words[3], *value;
@@ -48,7 +48,7 @@ static bool check_old_boolean(const char *text, char *ret)
 }
 
 /* Checks for forms such as 1_000 and 0b101, which are numbers only in YAML 1.1. */
-static bool check_old_number(const char *text, char *ret)
+static bool warn_if_yaml11_number(const char *text, char *ret)
 {
     char plain[TEXT_MAX + 1];
     size_t len = 0, sign = sign_length(text);
@@ -78,7 +78,7 @@ static bool format_number_warning(const char *text, const char *value, const cha
 }
 
 /* Checks for integers that lose leading zeros or a plus sign, such as 08901, 0755 and +4930123. */
-static bool check_lossy_integer(const char *text, char *ret)
+static bool warn_if_lossy_integer(const char *text, char *ret)
 {
     const char *first = text + sign_length(text);
     size_t zeros = strspn(first, "0");
@@ -96,7 +96,7 @@ static bool check_lossy_integer(const char *text, char *ret)
 }
 
 /* Checks for floats that will not look as they were written, such as 1.10, 08.5 and 12e4. */
-static bool check_lossy_float(const char *text, size_t whole, char *ret)
+static bool warn_if_lossy_float(const char *text, size_t whole, char *ret)
 {
     char *end, value[TEXT_MAX];
     double number = strtod(text, &end);
@@ -110,37 +110,37 @@ static bool check_lossy_float(const char *text, size_t whole, char *ret)
     return format_number_warning(text, value, "", ret);
 }
 
-static bool check_plain_value(const char *text, char *ret)
+static bool warn_if_ambiguous_value(const char *text, char *ret)
 {
     size_t sign = sign_length(text), whole = strspn(text + sign, DIGITS);
     if (strlen(text) > TEXT_MAX)
         return false;
     if (whole && !text[sign + whole])
-        return check_lossy_integer(text, ret);
-    return check_old_boolean(text, ret) || check_old_number(text, ret) ||
-           (whole && check_lossy_float(text, whole, ret));
+        return warn_if_lossy_integer(text, ret);
+    return warn_if_yaml11_boolean(text, ret) || warn_if_yaml11_number(text, ret) ||
+           (whole && warn_if_lossy_float(text, whole, ret));
 }
 
 /* ---- the tree ---- */
 
 /* The recursion is limited, because yaml_to_msgpack() has accepted the node. */
-static void walk_node(const struct walk *w, const struct yaml_node *node)
+static void warn_recursively(const struct walk *w, const struct yaml_node *node)
 {
     struct yaml_pair pair = {0};
     char text[TEXT_SIZE];
     if (node->kind == YAML_TEXT && node->style == YAML_PLAIN &&
-        check_plain_value(yaml_cstr(w->tree, node), text))
+        warn_if_ambiguous_value(yaml_cstr(w->tree, node), text))
         w->warn(w->user, node, text);
     while (yaml_next_pair(w->tree, node, &pair))
-        walk_node(w, pair.value);
+        warn_recursively(w, pair.value);
     for (const struct yaml_node *item = NULL;
          node->kind == YAML_LIST && (item = yaml_next(w->tree, node, item));)
-        walk_node(w, item);
+        warn_recursively(w, item);
 }
 
 void yaml_find_warnings(const struct yaml_tree *t, const struct yaml_node *node,
                         yaml_warning_fn *warn, void *user)
 {
     const struct walk w = {t, warn, user};
-    walk_node(&w, node);
+    warn_recursively(&w, node);
 }
