@@ -4,33 +4,33 @@
 set -eu
 cd /all-keys
 
-# make FILE NAME OPTION...: creates FILE.new and prints the public key. The caller renames the file
-# when that is saved. If this is interrupted, the next start tries again.
-make() {
+# generate_key FILE NAME OPTION...: creates FILE.new and prints the public key. The caller renames
+# the file when that is saved. If this is interrupted, the next start tries again.
+generate_key() {
     new=$1.new
     shift
     rm -f "$new"
     muster keygen "$@" --out "$new"
 }
 
-# key FILE NAME OPTION...: creates a key for a client or worker
-key() {
+# ensure_key FILE NAME OPTION...: creates a key for a client or worker
+ensure_key() {
     [ ! -e "$1" ] || return 0
-    make "$@" >>broker/keys
+    generate_key "$@" >>broker/keys
     mv "$1.new" "$1"
 }
 
 if [ ! -e broker/broker.key ]; then
-    make broker/broker.key broker --role broker >broker/broker.pub
+    generate_key broker/broker.key broker --role broker >broker/broker.pub
     mv broker/broker.key.new broker/broker.key
 fi
-key broker/muster.key health --role monitor
-key worker/worker.key worker --role worker
-key worker/muster.key audit --role client --queue audit
-key scheduler/muster.key scheduler --role client
-key monitor/muster.key monitor --role monitor
-key web/muster.key web --role admin
-key admin/muster.key admin --role admin
+ensure_key broker/muster.key health --role monitor
+ensure_key worker/worker.key worker --role worker
+ensure_key worker/muster.key audit --role client --queue audit
+ensure_key scheduler/muster.key scheduler --role client
+ensure_key monitor/muster.key monitor --role monitor
+ensure_key web/muster.key web --role admin
+ensure_key admin/muster.key admin --role admin
 if [ ! -e admin/web.token ]; then
     rm -f web/tokens
     muster web token admin --role operate --tokens web/tokens >admin/web.token.new

@@ -18,7 +18,7 @@ static uint64_t logged_ms; /* when the last line was logged; 0: there was nothin
 
 /* Appends a text such as "2 running jobs to finish (mail.send, resize) and for a broker to take 1
  * result". */
-static void append_pending_work(struct buf *text, const struct worker_wait *wait)
+static void describe_pending_work(struct buf *text, const struct worker_wait *wait)
 {
     if (wait->jobs)
         (void)buf_printf(text, "%u running job%s to finish (", wait->jobs,
@@ -46,7 +46,7 @@ static void log_waiting(const struct worker_wait *wait, const char *signal, cons
         (void)buf_printf(&text, "still waiting, until %s, for ", until);
     else
         (void)buf_printf(&text, "waiting up to %s, until %s, for ", most, until);
-    append_pending_work(&text, wait);
+    describe_pending_work(&text, wait);
     if (!wait->left_ms)
         (void)buf_printf(&text, "; unfinished jobs run again later");
     else if (!logged_ms)

@@ -151,7 +151,7 @@ static void on_reload(void *user)
     struct runners *r = user;
 
     if (r->app)
-        app_reload(r->app);
+        app_reload_processes(r->app);
     else
         handlers_reload(&r->handlers, &r->host);
 }
@@ -276,7 +276,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
     int err = app_new(&options, &r->app, why, why_size);
 
     if (!err && config->app_listen) {
-        printf("muster-worker: listening channel=%s\n", app_address(r->app));
+        printf("muster-worker: listening channel=%s\n", app_listen_address(r->app));
         fflush(stdout);
         notify_state("READY=1");
     }

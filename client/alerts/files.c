@@ -20,7 +20,7 @@
 
 /* ---- rules ---- */
 
-int rules_load(const char *path, struct rules *ret, bool to_log)
+int rules_load_and_report(const char *path, struct rules *ret, bool to_log)
 {
     struct yaml_faults faults;
     char line[PATH_MAX + 1000];
@@ -44,7 +44,7 @@ int rules_load(const char *path, struct rules *ret, bool to_log)
 
 /* Replaces the file, and frees the content. Only the first of several failures in a row is logged.
  * If a crash brings the old state back, some alerts are merely sent again. */
-static void write_file(const char *path, struct buf *content, bool durable, bool *failed)
+static void replace_file_or_log(const char *path, struct buf *content, bool durable, bool *failed)
 {
     bool saved = file_replace(path, content, durable);
     if (!saved && !*failed)
@@ -67,7 +67,7 @@ void state_save(struct alerts *a)
     (void)snprintf(path, sizeof path, STATE_FILE, a->options->data);
     buf_init(&state, SAVED_MAX);
     saved_write(&state, watches, a->rules->count, a->endpoints);
-    write_file(path, &state, true, &a->state_failed);
+    replace_file_or_log(path, &state, true, &a->state_failed);
 }
 
 static void state_load(struct alerts *a, uint64_t now_ms)
@@ -86,7 +86,7 @@ static void state_load(struct alerts *a, uint64_t now_ms)
     buf_fini(&state);
 }
 
-int state_open(struct alerts *a, uint64_t now_ms, char *why, size_t why_size)
+int state_lock_and_load(struct alerts *a, uint64_t now_ms, char *why, size_t why_size)
 {
     const char *data = a->options->data;
     if (!data) {
@@ -149,5 +149,5 @@ void metrics_save(struct alerts *a, uint64_t now_ms)
     for (size_t i = 0; i < a->broker_count; i++)
         write_metric_sample(&out, "broker_up", "broker", a->endpoints[i],
                             a->brokers[i].down ? 0 : 1);
-    write_file(a->options->metrics, &out, false, &a->metrics_failed);
+    replace_file_or_log(a->options->metrics, &out, false, &a->metrics_failed);
 }

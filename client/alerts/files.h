@@ -8,11 +8,12 @@
 
 /* Like rules_read(), but prints the mistakes to standard error. With `to_log`, they are formatted
  * as log lines. */
-int rules_load(const char *path, struct rules *ret, bool to_log) MUSTER_MUSTCHECK;
+int rules_load_and_report(const char *path, struct rules *ret, bool to_log) MUSTER_MUSTCHECK;
 
 /* Locks the data directory, and restores the watches from the state in it. Returns 0, or MUSTER_EIO
  * with the reason in `why`. */
-int state_open(struct alerts *a, uint64_t now_ms, char *why, size_t why_size) MUSTER_MUSTCHECK;
+int state_lock_and_load(struct alerts *a, uint64_t now_ms, char *why,
+                        size_t why_size) MUSTER_MUSTCHECK;
 void state_save(struct alerts *a);
 /* Writes the metrics in Prometheus's text format, for the textfile collector of node_exporter. */
 void metrics_save(struct alerts *a, uint64_t now_ms);

@@ -60,7 +60,7 @@ static void mark_broker_down(struct broker *b, const char *why)
     muster_reply_destroy(&b->stats);
 }
 
-static void on_stats(void *user, int error, muster_reply_t *reply)
+static void on_stats_reply(void *user, int error, muster_reply_t *reply)
 {
     struct broker *b = user;
     struct alerts *a = b->alerts;
@@ -84,7 +84,7 @@ static void on_stats(void *user, int error, muster_reply_t *reply)
                              scan_event_counter(a->rules->list[i].on, stats));
 }
 
-static void broker_tick(struct broker *b, uint64_t now_ms)
+static void poll_broker_stats(struct broker *b, uint64_t now_ms)
 {
     struct alerts *a = b->alerts;
     if (b->silent_ms && now_ms >= b->silent_ms + a->options->timeout_ms && !b->down) {
@@ -99,14 +99,14 @@ static void broker_tick(struct broker *b, uint64_t now_ms)
         return;
     b->silent_ms = b->silent_ms ? b->silent_ms : now_ms;
     int error = send_question(a, &b->open_question, b->index, &(struct msg){.type = MSG_STATS},
-                              on_stats, b);
+                              on_stats_reply, b);
     if (error)
         mark_broker_down(b, err_text(error));
 }
 
 /* ---- scans ---- */
 
-static question_fn on_answer;
+static question_fn on_scan_answer;
 
 static void on_scan_failed(struct runner *r, int error, const char *text)
 {
@@ -126,8 +126,8 @@ static bool continue_scan(struct runner *r, int error, const char *text)
 {
     struct scan *scan = &r->scan;
     if (!error && scan->on_reply)
-        error =
-            send_question(r->alerts, &r->open_question, scan->broker, &scan->request, on_answer, r);
+        error = send_question(r->alerts, &r->open_question, scan->broker, &scan->request,
+                              on_scan_answer, r);
     if (!error && scan->on_reply)
         return true;
     if (error)
@@ -140,7 +140,7 @@ static bool continue_scan(struct runner *r, int error, const char *text)
 
 /* Scans the brokers from this one on, until a scan has to wait for a reply. After the last broker,
  * sets the time of the next round. */
-static void continue_round(struct runner *r, size_t broker)
+static void scan_remaining_brokers(struct runner *r, size_t broker)
 {
     struct alerts *a = r->alerts;
     struct scan *scan = &r->scan;
@@ -166,7 +166,7 @@ static void continue_round(struct runner *r, size_t broker)
     r->next_ms = now_ms + min_u64(rest_ms, REST_MAX_MS);
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void on_scan_answer(void *user, int error, muster_reply_t *reply)
 {
     struct runner *r = user;
     r->open_question.question = NULL;
@@ -175,12 +175,12 @@ static void on_answer(void *user, int error, muster_reply_t *reply)
     bool goes_on = continue_scan(r, error, reply ? reply->text : "");
     muster_reply_destroy(&reply);
     if (!goes_on)
-        continue_round(r, r->scan.broker + 1);
+        scan_remaining_brokers(r, r->scan.broker + 1);
 }
 
 /* ---- deliveries ---- */
 
-static void on_delivered(void *user, const struct delivery_result *result)
+static void on_delivery_end(void *user, const struct delivery_result *result)
 {
     struct runner *r = user;
     const char *why = result->why;
@@ -205,17 +205,17 @@ static void runner_tick(struct runner *r, uint64_t now_ms)
     struct alerts *a = r->alerts;
     struct watch *w = &r->watch;
     if (r->open_question.question && now_ms >= r->open_question.asked_ms + a->options->timeout_ms)
-        on_answer(r, cancel_question(a, &r->open_question), NULL);
+        on_scan_answer(r, cancel_question(a, &r->open_question), NULL);
     const struct message *m = r->open_question.question ? NULL : watch_next_message(w, now_ms);
     if (w->unsaved)
         state_save(a);
-    int error = m ? sender_start(a->sender, m, on_delivered, r) : 0;
+    int error = m ? sender_start_delivery(a->sender, m, on_delivery_end, r) : 0;
     if (error)
-        on_delivered(r, &(struct delivery_result){.why = err_text(error)});
+        on_delivery_end(r, &(struct delivery_result){.why = err_text(error)});
     if (!r->open_question.question && now_ms >= r->next_ms) {
         r->began_ms = alerts_now(a);
         r->failed = false;
-        continue_round(r, 0);
+        scan_remaining_brokers(r, 0);
     }
 }
 
@@ -308,7 +308,7 @@ static bool swap_rules(struct alerts *a, struct rules *other)
 static void reload_rules(struct alerts *a)
 {
     struct rules rules;
-    if (rules_load(a->options->file, &rules, true) || !swap_rules(a, &rules)) {
+    if (rules_load_and_report(a->options->file, &rules, true) || !swap_rules(a, &rules)) {
         log_line("error", "%s was not reloaded; the old rules stay in force", a->options->file);
     } else {
         state_save(a);
@@ -341,7 +341,7 @@ static bool is_sending(const struct alerts *a)
 }
 
 /* Lets deliveries finish, because a restart would send their events again under another ID. */
-static void finish_deliveries(struct alerts *a, struct pollfd *fds, nfds_t count)
+static void await_deliveries(struct alerts *a, struct pollfd *fds, nfds_t count)
 {
     uint64_t until_ms = clock_ms() + DRAIN_MS;
     if (is_sending(a))
@@ -366,7 +366,7 @@ static void run_loop(struct alerts *a, int signal_fd)
         sender_process(a->sender);
         uint64_t now_ms = alerts_now(a);
         for (size_t i = 0; i < a->broker_count; i++)
-            broker_tick(&a->brokers[i], now_ms);
+            poll_broker_stats(&a->brokers[i], now_ms);
         for (size_t i = 0; i < a->rules->count; i++)
             runner_tick(a->runners[i], alerts_now(a));
         if (now_ms >= metrics_ms) {
@@ -377,7 +377,7 @@ static void run_loop(struct alerts *a, int signal_fd)
         (void)poll(fds, sizeof fds / sizeof fds[0], TICK_MS);
     }
     notify_state("STOPPING=1");
-    finish_deliveries(a, fds, sizeof fds / sizeof fds[0]);
+    await_deliveries(a, fds, sizeof fds / sizeof fds[0]);
     state_save(a);
 }
 
@@ -400,7 +400,7 @@ static int alerts_init(struct alerts *a, char *why, size_t why_size)
         if (!a->runners[i])
             return MUSTER_ENOMEM;
     }
-    return state_open(a, alerts_now(a), why, why_size);
+    return state_lock_and_load(a, alerts_now(a), why, why_size);
 }
 
 static void alerts_free(struct alerts *a)

@@ -44,7 +44,7 @@ static void print_rule(const struct rule *rule)
     printf("%s\n", rule->args ? ", with args" : "");
 }
 
-static int check_rules(const struct rules *rules)
+static int print_and_check_rules(const struct rules *rules)
 {
     const char *why = sender_check_certificates(rules);
     for (size_t i = 0; i < rules->count; i++)
@@ -61,7 +61,7 @@ struct test_delivery {
     char *why;
 };
 
-static void on_test_delivered(void *user, const struct delivery_result *result)
+static void on_test_delivery_end(void *user, const struct delivery_result *result)
 {
     struct test_delivery *t = user;
     const char *why = result->why;
@@ -90,7 +90,7 @@ static int send_test_message(const struct rule *rule, muster_client_t *client,
                               .group_count = 1};
     struct test_delivery test_delivery = {.why = why};
     (void)snprintf(id, sizeof id, "test_%" PRIu64, clock_read_us(CLOCK_REALTIME));
-    int error = sender_start(sender, &m, on_test_delivered, &test_delivery);
+    int error = sender_start_delivery(sender, &m, on_test_delivery_end, &test_delivery);
     while (!error && !test_delivery.ended) {
         struct pollfd fds[] = {{sender_fd(sender), POLLIN, 0},
                                {muster_client_fd(client), POLLIN, 0}};
@@ -164,9 +164,9 @@ int main(int argc, char **argv)
     notify_open();
     (void)signal(SIGPIPE, SIG_IGN);
     options_read(argc, argv, &options);
-    int error = rules_load(options.file, &rules, false);
+    int error = rules_load_and_report(options.file, &rules, false);
     if (!error && options.task == TASK_CHECK)
-        error = check_rules(&rules);
+        error = print_and_check_rules(&rules);
     if (!error && options.task != TASK_CHECK)
         error = connect_and_run(&options, &rules);
     rules_fini(&rules);

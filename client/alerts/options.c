@@ -33,7 +33,7 @@ static int set_option(void *options, const struct setting *row, const char *valu
                                           : setting_set(o, row, value, why, why_size);
 }
 
-static bool add_argument(void *options, const char *word)
+static bool parse_positional_argument(void *options, const char *word)
 {
     struct options *o = options;
     if (!o->file && o->task == TASK_RUN && strcmp(word, "check") == 0)
@@ -55,11 +55,11 @@ static const struct program program = {
     .settings = &table,
     .store = set_option,
     .words = "FILE\ncheck FILE\ntest FILE RULE",
-    .add_argument = add_argument,
+    .add_argument = parse_positional_argument,
 };
 
 /* Exits unless the URL can be the base of links. Removes a trailing slash, since links add one. */
-static void normalize_page_url(char *url)
+static void check_and_trim_page_url(char *url)
 {
     size_t len = strlen(url);
     if ((strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0) ||
@@ -79,7 +79,7 @@ void options_read(int argc, char **argv, struct options *ret)
         program_refuse(&program, "usage: muster alerts FILE, muster alerts check FILE, or "
                                  "muster alerts test FILE RULE");
     if (ret->page)
-        normalize_page_url(ret->page);
+        check_and_trim_page_url(ret->page);
 }
 
 void options_fini(struct options *o)

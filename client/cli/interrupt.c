@@ -12,7 +12,7 @@
 
 static char message[400];
 
-static void on_interrupt(int number)
+static void print_message_and_reraise(int number)
 {
     (void)!write(STDERR_FILENO, message, strlen(message));
     (void)raise(number); /* SA_RESETHAND has restored the signal's default effect. */
@@ -20,7 +20,9 @@ static void on_interrupt(int number)
 
 void interrupt_set_message(const char *format, ...)
 {
-    struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND}, now;
+    struct sigaction action = {.sa_handler = print_message_and_reraise,
+                               .sa_flags = (int)SA_RESETHAND},
+                     now;
     char text[sizeof message - sizeof "\nmuster: \n"];
     va_list args;
     va_start(args, format);
@@ -68,7 +70,7 @@ bool interrupt_caught(void)
     return caught;
 }
 
-void interrupt_release(void)
+void interrupt_restore_defaults(void)
 {
     replace_handlers(on_stop_signal, SIG_DFL);
 }

@@ -14,7 +14,7 @@ void interrupt_set_message(const char *format, ...) __attribute__((format(printf
 void interrupt_catch(int stream);
 bool interrupt_caught(void);
 /* Gives the signals their default effects again. */
-void interrupt_release(void);
+void interrupt_restore_defaults(void);
 /* Ends the program by the signal that was caught, if any was. */
 void interrupt_exit_if_caught(void);
 

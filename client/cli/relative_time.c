@@ -45,7 +45,7 @@ static int parse_absolute_time(const char *text, uint64_t *ret_unix_ms, char why
 
 /* Sets TZ to the absolute path of a zone's file, because libc does not know the zones that come
  * with muster, and musl ignores TZDIR. */
-static int set_zone_file(const char *directory, const char *name)
+static int set_tz_to_zone_file(const char *directory, const char *name)
 {
     char absolute[PATH_MAX], path[2 * PATH_MAX];
     (void)snprintf(path, sizeof path, ":%s/%s",
@@ -59,7 +59,7 @@ static int set_zone_file(const char *directory, const char *name)
 /* libc silently uses UTC if it does not find the zone that TZ names, which would select the wrong
  * jobs. So the zone is looked up here, and TZ becomes the path of its file. Rules such as CET-1CEST
  * need no file. */
-static int resolve_zone(char why[TIME_WHY_SIZE])
+static int resolve_tz_variable(char why[TIME_WHY_SIZE])
 {
     const char *name = getenv("TZ");
     const struct zone *zone;
@@ -75,7 +75,7 @@ static int resolve_zone(char why[TIME_WHY_SIZE])
     if (error)
         (void)snprintf(why, TIME_WHY_SIZE, "TZ: %s", zones_error(zones));
     else
-        error = set_zone_file(zones_directory(zones), name);
+        error = set_tz_to_zone_file(zones_directory(zones), name);
     zones_free(zones);
     return error;
 }
@@ -92,7 +92,7 @@ int relative_time_parse(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms
         return 0;
     }
     /* An error here matters only if the text is a local time. */
-    int zone_error = resolve_zone(why);
+    int zone_error = resolve_tz_variable(why);
     (void)localtime_r(&now, &at);
     at.tm_hour = at.tm_min = at.tm_sec = 0;
     bool clock = parse_with_format(text, "%H:%M", &at) || parse_with_format(text, "%H:%M:%S", &at);

@@ -168,7 +168,7 @@ static bool parse_count(struct phrase *p)
 
 /* ---- at what time ---- */
 
-static bool add_hour(struct phrase *p, int hour, int minute)
+static bool add_time_of_day(struct phrase *p, int hour, int minute)
 {
     size_t used = strlen(p->hours);
     if (hour > 23 || minute > 59 || (used && minute != p->minute) || used + 4 > sizeof p->hours)
@@ -214,7 +214,7 @@ static bool parse_time_of_day(struct phrase *p)
         return false;
     if (am || pm)
         hour = hour % 12 + (pm ? 12 : 0);
-    return add_hour(p, (int)hour, (int)minute);
+    return add_time_of_day(p, (int)hour, (int)minute);
 }
 
 /* Consumes the "minute 12" of "every hour at minute 12". */

@@ -27,8 +27,8 @@ struct rewrite {
     char every[DURATION_TEXT_BYTES], timezone[CRON_ZONE_SIZE];
 };
 
-__attribute__((format(printf, 3, 4))) static void note_reason(struct rewrite *a, size_t at,
-                                                              const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void set_first_reason(struct rewrite *a, size_t at,
+                                                                   const char *format, ...)
 {
     va_list args;
     if (*a->why)
@@ -58,7 +58,7 @@ static void trim_blanks(struct rewrite *a)
     replace_range(a, 0, strspn(a->text, " \t"), "");
 }
 
-static bool starts_with(const char *text, const char *word)
+static bool starts_with_any_case(const char *text, const char *word)
 {
     return strncasecmp(text, word, strlen(word)) == 0;
 }
@@ -92,9 +92,9 @@ static void remove_newline(struct rewrite *a)
     if (!strchr(a->text + end, '\n'))
         return;
     a->certain = true;
-    note_reason(a, end,
-                last ? "the expression ends with a newline, as | makes one in YAML"
-                     : "a second line begins here; each expression needs its own schedule");
+    set_first_reason(a, end,
+                     last ? "the expression ends with a newline, as | makes one in YAML"
+                          : "a second line begins here; each expression needs its own schedule");
     end = last ? end : 0; /* Of several lines, none is the obvious one to suggest. */
     replace_range(a, end, a->len - end, "");
 }
@@ -105,7 +105,7 @@ static void replace_lookalike_characters(struct rewrite *a)
     while (lookalike_find(slice_of(a->text, a->len), 0, &found)) {
         char what[LOOKALIKE_TEXT_SIZE];
         lookalike_describe(&found, what);
-        note_reason(a, found.at, "%s", what);
+        set_first_reason(a, found.at, "%s", what);
         a->example = a->example || !a->certain;
         a->certain = true;
         replace_range(a, found.at, found.len, found.instead);
@@ -121,8 +121,8 @@ static void remove_quotes(struct rewrite *a)
                 (first || !memchr(a->text, a->text[a->len - 1], a->len - 1));
     if (!first && !last)
         return;
-    note_reason(a, first ? 0 : a->len - 1,
-                "remove the quotes; they are part of the expression here");
+    set_first_reason(a, first ? 0 : a->len - 1,
+                     "remove the quotes; they are part of the expression here");
     if (last)
         replace_range(a, a->len - 1, 1, "");
     if (first)
@@ -134,7 +134,7 @@ static void remove_quotes(struct rewrite *a)
 
 static void save_time_zone(struct rewrite *a, size_t at, size_t len)
 {
-    note_reason(a, at, "set the time zone separately");
+    set_first_reason(a, at, "set the time zone separately");
     (void)snprintf(a->timezone, sizeof a->timezone, "%.*s", (int)len, a->text + at);
 }
 
@@ -142,7 +142,9 @@ static void save_time_zone(struct rewrite *a, size_t at, size_t len)
  * own. */
 static void extract_leading_zone(struct rewrite *a)
 {
-    size_t name = starts_with(a->text, "CRON_TZ=") ? 8 : starts_with(a->text, "TZ=") ? 3 : 0;
+    size_t name = starts_with_any_case(a->text, "CRON_TZ=") ? 8
+                  : starts_with_any_case(a->text, "TZ=")    ? 3
+                                                            : 0;
     if (!name)
         return;
     name += strspn(a->text + name, "\"'");
@@ -172,10 +174,11 @@ static void extract_trailing_zone(struct rewrite *a)
 /* Removes the cron(...) or rate(...) that EventBridge puts around an expression. */
 static void unwrap_eventbridge_call(struct rewrite *a)
 {
-    bool cron = starts_with(a->text, "cron("), rate = starts_with(a->text, "rate(");
+    bool cron = starts_with_any_case(a->text, "cron("),
+         rate = starts_with_any_case(a->text, "rate(");
     if ((!cron && !rate) || a->text[a->len - 1] != ')')
         return;
-    note_reason(a, 0, "%.4s(...) is EventBridge's syntax", a->text);
+    set_first_reason(a, 0, "%.4s(...) is EventBridge's syntax", a->text);
     a->quartz = a->years = cron;
     replace_range(a, a->len - 1, 1, "");
     replace_range(a, 0, 5, "");
@@ -187,9 +190,9 @@ static void translate_english(struct rewrite *a)
     struct cron_english words;
     if (!cron_from_english(slice_of(a->text, a->len), &words))
         return;
-    note_reason(a, 0,
-                *words.every ? "this is an interval, not a cron expression"
-                             : "this is not a cron expression");
+    set_first_reason(a, 0,
+                     *words.every ? "this is an interval, not a cron expression"
+                                  : "this is not a cron expression");
     memcpy(a->every, words.every, sizeof a->every);
     a->len = (size_t)snprintf(a->text, sizeof a->text, "%s", words.cron);
 }
@@ -206,8 +209,8 @@ static void remove_year_field(struct rewrite *a)
     const char *year = a->text + at[count - 1];
     if ((count != FIELDS_MAX && !amazon) || year[strspn(year, "0123456789*-,/")])
         return;
-    note_reason(a, at[count - 1], "years are not supported%s",
-                *year == '*' ? "" : "; use start and end instead");
+    set_first_reason(a, at[count - 1], "years are not supported%s",
+                     *year == '*' ? "" : "; use start and end instead");
     a->quartz = true;
     replace_range(a, at[count - 1], a->len - at[count - 1], "");
     trim_blanks(a);
@@ -222,8 +225,8 @@ static void replace_jenkins_hashes(struct rewrite *a)
         return;
     for (size_t i = 0; i < count; i++)
         if (a->text[at[i]] == 'H')
-            note_reason(a, at[i],
-                        "H is a value that Jenkins chooses; here jitter spreads the runs");
+            set_first_reason(a, at[i],
+                             "H is a value that Jenkins chooses; here jitter spreads the runs");
     for (size_t i = count; i-- > 0;) {
         char *field = a->text + at[i], *close = memchr(field, ')', len[i]);
         if (*field != 'H')
@@ -250,14 +253,14 @@ static void remove_crontab_command(struct rewrite *a)
     bool day = len[5] >= 3 && cron_field_word(CRON_WEEKDAY, slice_of(word, 3)) >= 0;
     if (!strchr("#/.~", *word) && (!letter || len[5] < 2 || day))
         return;
-    note_reason(a, at[5], "an expression only says when; set what runs with kind");
+    set_first_reason(a, at[5], "an expression only says when; set what runs with kind");
     replace_range(a, at[5], a->len - at[5], "");
     trim_blanks(a);
 }
 
 /* ---- the result ---- */
 
-static void write_hint(const struct rewrite *a, struct cron_error *error)
+static void copy_hint_to_error(const struct rewrite *a, struct cron_error *error)
 {
     struct cron cron;
     struct cron_error ignored;
@@ -266,7 +269,7 @@ static void write_hint(const struct rewrite *a, struct cron_error *error)
     size_t at[FIELDS_MAX], len[FIELDS_MAX], count = split_fields(a, at, len);
     int kept = (int)a->len;
     *names = '\0';
-    if (good && a->quartz && cron_quartz_weekdays(slice_of(a->text, a->len), &cron, names))
+    if (good && a->quartz && cron_format_quartz_weekdays(slice_of(a->text, a->len), &cron, names))
         kept = (int)at[count - 1];
     if (!good && !*a->every && !a->certain)
         return;
@@ -298,5 +301,5 @@ void cron_add_hint(struct slice text, struct cron_error *error)
     for (size_t i = 0; i < sizeof steps / sizeof steps[0] && a.len; i++)
         steps[i](&a);
     if (*a.why)
-        write_hint(&a, error);
+        copy_hint_to_error(&a, error);
 }

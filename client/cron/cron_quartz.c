@@ -86,7 +86,8 @@ static bool is_quartz_numbers(struct slice field)
     return field.len > 0;
 }
 
-bool cron_quartz_weekdays(struct slice text, const struct cron *cron, char ret[CRON_QUARTZ_SIZE])
+bool cron_format_quartz_weekdays(struct slice text, const struct cron *cron,
+                                 char ret[CRON_QUARTZ_SIZE])
 {
     size_t end = text.len, at = find_previous_field(text, &end);
     if (!is_quartz_numbers(slice_of(text.data + at, end - at)))
@@ -101,7 +102,8 @@ bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, stru
     size_t end = text.len, at = find_previous_field(text, &end), month_end = at;
     size_t day_end = find_previous_field(text, &month_end),
            day = find_previous_field(text, &day_end);
-    if (day_end - day != 1 || text.data[day] != '?' || !cron_quartz_weekdays(text, cron, there))
+    if (day_end - day != 1 || text.data[day] != '?' ||
+        !cron_format_quartz_weekdays(text, cron, there))
         return false;
     format_weekdays(cron, 0, here);
     if (strcmp(here, there) == 0)

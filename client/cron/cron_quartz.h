@@ -10,7 +10,8 @@
 /* Writes the names of the weekdays that the last field would mean in Quartz, such as "mon-fri" for
  * 2-6. `cron` is the expression as muster has parsed it. Returns false unless that field has only
  * numbers from 1 to 7. */
-bool cron_quartz_weekdays(struct slice text, const struct cron *cron, char ret[CRON_QUARTZ_SIZE]);
+bool cron_format_quartz_weekdays(struct slice text, const struct cron *cron,
+                                 char ret[CRON_QUARTZ_SIZE]);
 /* Returns true if a valid expression may come from Quartz, where it would mean other weekdays: it
  * has a "?", and numbers for weekdays. *ret then explains both meanings. */
 bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, struct cron_error *ret);

@@ -44,7 +44,7 @@ static bool is_ignored_line(struct slice line)
 
 /* Derives a name from a command: "/usr/bin/backup.sh --all" gives "backup". A user or a shell may
  * precede the path. */
-static void derive_name(struct slice command, char ret[CRONTAB_NAME_SIZE])
+static void derive_name_from_command(struct slice command, char ret[CRONTAB_NAME_SIZE])
 {
     struct slice word = next_word(&command);
     if (command.len && *command.data == '/' && !memchr(word.data, '/', word.len))
@@ -69,7 +69,7 @@ static bool parse_entry(struct slice line, struct crontab_entry *ret)
     if (!left.len || times.len >= sizeof ret->times || cron_read(times, &cron, &ignored))
         return false;
     (void)snprintf(ret->times, sizeof ret->times, "%.*s", SLICE_FMT(times));
-    derive_name(left, ret->name);
+    derive_name_from_command(left, ret->name);
     return true;
 }
 

@@ -126,7 +126,7 @@ void csv_split_record(struct slice text, struct csv_dialect dialect, struct csv_
         ret->used = 0;
 }
 
-struct slice csv_field_value(const struct csv_field *field, struct buf *scratch)
+struct slice csv_unescape_field(const struct csv_field *field, struct buf *scratch)
 {
     if (!field->escaped)
         return field->text;

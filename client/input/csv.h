@@ -22,7 +22,7 @@ struct csv_dialect {
 
 struct csv_field {
     struct slice text; /* without the quotes around it */
-    bool escaped;      /* the text has doubled quotes, which csv_field_value() undoes */
+    bool escaped;      /* the text has doubled quotes, which csv_unescape_field() undoes */
 };
 
 struct csv_record {
@@ -40,7 +40,7 @@ struct csv_record {
  * in memory. If the record reaches the end of the text, it may be incomplete. */
 void csv_split_record(struct slice text, struct csv_dialect dialect, struct csv_record *ret);
 /* Returns a field's value, which may be in `scratch`. */
-struct slice csv_field_value(const struct csv_field *field, struct buf *scratch);
+struct slice csv_unescape_field(const struct csv_field *field, struct buf *scratch);
 /* Returns the first line without its line end, and sets *ret_bytes to the length with it. A newline
  * must follow the text in memory. */
 struct slice csv_first_line(struct slice text, size_t *ret_bytes);

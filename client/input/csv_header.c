@@ -60,7 +60,7 @@ static bool looks_like_data(struct slice text)
            (at && memchr(at, '.', text.len - (size_t)(at - text.data)));
 }
 
-static struct shape describe_record(const struct csv_record *c, uint64_t line, size_t at)
+static struct shape measure_record_shape(const struct csv_record *c, uint64_t line, size_t at)
 {
     struct shape s = {.line = line, .at = at, .count = c->count, .used = c->used};
     bool first_colon = false;
@@ -116,7 +116,7 @@ static void sample_records(struct rows *r, char delimiter, struct sample *s)
         if (json && !s->json_line && s->count < TITLES_MAX)
             s->json_line = line;
         if (c->used)
-            s->records[s->count++] = describe_record(c, line, all.len - left.len);
+            s->records[s->count++] = measure_record_shape(c, line, all.len - left.len);
         else if (s->count)
             s->records[s->count - 1].before_empty_row = true;
         if (c->used && c->count > 1)
@@ -178,7 +178,7 @@ static int find_delimiter(struct rows *r)
 
 /* The remark lists the columns' names, so that users notice if the wrong line was taken as the
  * header. */
-static void remark_on_columns(const struct rows *r, const char *names)
+static void report_detected_columns(const struct rows *r, const char *names)
 {
     char other[] = {'"', r->options.delimiter, '"', '\0'};
     const char *name = other;
@@ -341,7 +341,7 @@ static int read_column_names(struct rows *r, struct column_names *column_names,
         struct slice name = SLICE_EMPTY;
         bool spare = i >= c->used && i >= s->used;
         if (i < CSV_FIELDS_MAX)
-            name = blanks_trim(csv_field_value(&c->fields[i], &r->scratch));
+            name = blanks_trim(csv_unescape_field(&c->fields[i], &r->scratch));
         else if (spare)
             break;
         if (r->options.skip && looks_like_data(name) && !warned) {
@@ -381,6 +381,6 @@ int rows_read_header(struct rows *r)
         error = add_column(r, &column_names, name, false);
     idmap_fini(&column_names.by_hash);
     if (!error)
-        remark_on_columns(r, column_names.shown);
+        report_detected_columns(r, column_names.shown);
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }

@@ -93,7 +93,7 @@ static bool accepts_invalid_bytes(const char *encoding)
 
 /* Adds "LE" to the name of an encoding that has no byte order. Otherwise glibc would assume the
  * processor's order, and musl big-endian. */
-static const char *with_byte_order(const char *encoding)
+static const char *encoding_with_byte_order(const char *encoding)
 {
     static const char *const names[][2] = {
         {"UTF-16", "UTF-16LE"}, {"UTF16", "UTF-16LE"}, {"UTF-32", "UTF-32LE"},
@@ -107,7 +107,7 @@ static const char *with_byte_order(const char *encoding)
 
 static bool open_converter(const char *encoding, iconv_t *ret)
 {
-    return !accepts_invalid_bytes(encoding) && open_iconv(with_byte_order(encoding), ret);
+    return !accepts_invalid_bytes(encoding) && open_iconv(encoding_with_byte_order(encoding), ret);
 }
 
 /* The message lists encodings that work. iconv cannot list them, and they depend on the C library,
@@ -246,7 +246,7 @@ int decoder_read_more(struct decoder *d)
 }
 
 /* Removes the byte-order mark from `raw`, and sets the encoding by it. */
-static int read_signature(struct decoder *d, const char **encoding)
+static int detect_and_strip_bom(struct decoder *d, const char **encoding)
 {
     struct slice begin = buf_slice(&d->raw);
     for (size_t i = 0; i < sizeof signatures / sizeof signatures[0]; i++) {
@@ -281,7 +281,7 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
     int error = fill_input(d);
     d->file->gzip = has_gzip_magic(&d->file->z);
     error = error ? error : read_chunk(d, &d->raw);
-    error = error ? error : read_signature(d, &encoding);
+    error = error ? error : detect_and_strip_bom(d, &encoding);
     if (error)
         return error;
     if (!encoding || strcasecmp(encoding, "UTF-8") == 0) {
@@ -328,7 +328,7 @@ static const char *guess_encoding(struct slice text)
 }
 
 /* Whether the text has a Western letter in UTF-8, which another encoding would spoil. */
-static bool has_utf8_letter(struct slice text)
+static bool has_utf8_accented_letter(struct slice text)
 {
     for (size_t i = 0; i + 1 < text.len; i++)
         if (text.data[i] == 0xc3 && (text.data[i + 1] & 0xc0) == 0x80)
@@ -349,7 +349,7 @@ int decoder_refuse_non_text(struct decoder *d, struct slice line)
         first++;
     slice_skip(&line, first > SHOWN_BYTES / 2 ? first - SHOWN_BYTES / 2 : 0);
     const char *likely = guess_encoding(line);
-    if (strcmp(likely, "WINDOWS-1252") == 0 && has_utf8_letter(buf_slice(&d->text)))
+    if (strcmp(likely, "WINDOWS-1252") == 0 && has_utf8_accented_letter(buf_slice(&d->text)))
         return decoder_fail(d, MUSTER_EINVAL, "not UTF-8, though other lines are; correct it");
     (void)convert_sample(
         likely, slice_of(line.data, line.len < SHOWN_BYTES ? line.len : SHOWN_BYTES), shown);

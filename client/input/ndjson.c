@@ -139,7 +139,7 @@ static int format_option_value(struct parser *p, enum job_option option, const s
 
 /* "delay" and "at" exclude each other, so either of them in the line removes the other one if that
  * came from the command line. */
-static void override_start_time(struct parser *p, enum job_option option)
+static void unset_conflicting_start_option(struct parser *p, enum job_option option)
 {
     if (option == JOB_OPTION_delay && !p->at)
         job_option_unset(&p->line->job.options, JOB_OPTION_at);
@@ -163,7 +163,7 @@ static int set_option(struct parser *p, enum job_option option, const struct wir
         job_option_unset(&p->line->job.options, option);
         return 0;
     }
-    override_start_time(p, option);
+    unset_conflicting_start_option(p, option);
     error = job_option_set(&p->line->job.options, option, text, why);
     return error ? set_error(p, error, "%s", why) : 0;
 }
@@ -212,7 +212,7 @@ static int refuse_unknown_key(struct parser *p, struct slice key)
                      nearest_hint(near, hint));
 }
 
-static int set_pair(struct parser *p, struct slice key, struct slice value)
+static int apply_job_field(struct parser *p, struct slice key, struct slice value)
 {
     enum job_option option = job_option_find(key);
     bool kind = slice_is(key, "kind");
@@ -235,7 +235,7 @@ static int set_pair(struct parser *p, struct slice key, struct slice value)
 static enum row_hint_pair classify_pair(void *line, struct slice key, struct slice value)
 {
     struct parser trial = {.line = line};
-    if (!set_pair(&trial, key, value))
+    if (!apply_job_field(&trial, key, value))
         return PAIR_OF_JOB;
     return trial.key || trial.near ? PAIR_WRONG : PAIR_DATA;
 }
@@ -305,7 +305,7 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
         struct slice value;
         if (wire_read(&r, &key) || key.kind != WIRE_STR || wire_skip(&r, &value))
             return set_error(&p, MUSTER_EINVAL, "not a JSON object");
-        error = set_pair(&p, key.bytes, value);
+        error = apply_job_field(&p, key.bytes, value);
         if (error)
             return p.near ? error : suggest_args_example(&p, error);
     }

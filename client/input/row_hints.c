@@ -13,8 +13,9 @@
 
 /* Copies each pair of the line to `job` or to `data`. Returns false if the line already has "args",
  * or has no data. */
-static bool split_pairs(struct slice line, row_hint_fn *classify, void *user,
-                        struct map_writer *job, struct map_writer *data, struct slice *ret_first)
+static bool split_job_and_data_pairs(struct slice line, row_hint_fn *classify, void *user,
+                                     struct map_writer *job, struct map_writer *data,
+                                     struct slice *ret_first)
 {
     bool any = false;
     struct wire_reader r = {line};
@@ -69,7 +70,7 @@ bool row_hint_write_example(struct slice line, row_hint_fn *classify, void *user
     buf_init(&job_bytes, LINE_MAX_BYTES);
     buf_init(&data_bytes, LINE_MAX_BYTES);
     struct map_writer job = wire_map_begin(&job_bytes), data = wire_map_begin(&data_bytes);
-    bool good = split_pairs(line, classify, user, &job, &data, ret_first) &&
+    bool good = split_job_and_data_pairs(line, classify, user, &job, &data, ret_first) &&
                 !write_example(&job, &data, out) && !data_bytes.error;
     buf_fini(&job_bytes);
     buf_fini(&data_bytes);

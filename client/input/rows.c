@@ -44,7 +44,7 @@ static int read_more_of_row(struct rows *r)
                         r->options.max_bytes * JSON_GROWTH);
 }
 
-static void advance(struct rows *r, size_t bytes, uint64_t lines)
+static void advance_input(struct rows *r, size_t bytes, uint64_t lines)
 {
     r->in.at += bytes;
     r->line += lines;
@@ -58,7 +58,7 @@ static int read_line(struct rows *r, struct row *ret)
         *ret = (struct row){.line = r->line,
                             .text = csv_first_line(decoder_unread_text(&r->in), &bytes)};
         if (!may_be_incomplete(r, bytes)) {
-            advance(r, bytes, 1);
+            advance_input(r, bytes, 1);
             return bytes ? 0 : MUSTER_ENOTFOUND;
         }
         int error = read_more_of_row(r);
@@ -71,7 +71,7 @@ static int read_line(struct rows *r, struct row *ret)
 
 /* A wrong quote within one line spoils only that row. Across lines, the error is fatal, because the
  * beginning of the next row is unknown. */
-static int refuse_quote(struct rows *r, uint64_t line)
+static int report_quote_error(struct rows *r, uint64_t line)
 {
     const struct csv_record *c = &r->record;
     const char *hint = " (if quotes are plain text: --quoting off)";
@@ -97,9 +97,9 @@ int rows_read_record(struct rows *r, struct row *ret)
                 return error;
             continue;
         }
-        advance(r, c->bytes, c->lines);
+        advance_input(r, c->bytes, c->lines);
         if (c->fault)
-            return refuse_quote(r, ret->line);
+            return report_quote_error(r, ret->line);
         if (c->used)
             return utf8_is_text(c->text) ? 0 : decoder_refuse_non_text(&r->in, c->text);
         if (!c->bytes)
@@ -175,7 +175,7 @@ static int read_csv_row(struct rows *r, struct row *ret)
     wire_map(&r->value, (uint32_t)width);
     for (size_t i = 0, at = 0; i < width; at = r->name_ends[i++]) {
         wire_raw(&r->value, slice_of(r->names.data + at, r->name_ends[i] - at));
-        wire_str(&r->value, csv_field_value(&c->fields[i], &r->scratch));
+        wire_str(&r->value, csv_unescape_field(&c->fields[i], &r->scratch));
     }
     ret->value = buf_slice(&r->value);
     return 0;
@@ -183,7 +183,7 @@ static int read_csv_row(struct rows *r, struct row *ret)
 
 /* ---- JSON ---- */
 
-static int convert_json_row(struct rows *r, struct slice text, struct row *ret)
+static int json_row_to_msgpack(struct rows *r, struct slice text, struct row *ret)
 {
     /* Two enclosing arrays make the check of the nesting count the levels that a slice of rows
      * adds. */
@@ -215,11 +215,11 @@ static int read_ndjson_row(struct rows *r, struct row *ret)
     }
     if (text.data[text.len - 1] == ',') /* The line was copied out of an array. */
         text.len--;
-    return convert_json_row(r, text, ret);
+    return json_row_to_msgpack(r, text, ret);
 }
 
 /* Skips all bytes that are in `skipped`. Returns MUSTER_ENOTFOUND at the end of the file. */
-static int skip_bytes(struct rows *r, const char *skipped)
+static int skip_bytes_in_set(struct rows *r, const char *skipped)
 {
     for (;;) {
         struct slice ahead = decoder_unread_text(&r->in);
@@ -227,7 +227,7 @@ static int skip_bytes(struct rows *r, const char *skipped)
         while (len < ahead.len && ahead.data[len] && strchr(skipped, ahead.data[len]))
             len++;
         if (!may_be_incomplete(r, len)) {
-            advance(r, len, csv_count_line_ends(slice_of(ahead.data, len)));
+            advance_input(r, len, csv_count_line_ends(slice_of(ahead.data, len)));
             return len < ahead.len ? 0 : MUSTER_ENOTFOUND;
         }
         int error = read_more_of_row(r);
@@ -264,12 +264,12 @@ static size_t json_value_length(struct slice text)
 
 static int read_json_row(struct rows *r, struct row *ret)
 {
-    int error = skip_bytes(r, ", \t\r\n");
+    int error = skip_bytes_in_set(r, ", \t\r\n");
     if (!error && r->format == ROWS_ARRAY && !r->closed &&
         *decoder_unread_text(&r->in).data == ']') {
         r->closed = true;
-        advance(r, 1, 0);
-        error = skip_bytes(r, " \t\r\n");
+        advance_input(r, 1, 0);
+        error = skip_bytes_in_set(r, " \t\r\n");
         if (!error)
             return decoder_fail(&r->in, MUSTER_EPROTO,
                                 "line %" PRIu64 ": text follows the JSON array (if the file is "
@@ -290,8 +290,8 @@ static int read_json_row(struct rows *r, struct row *ret)
         return error;
     ret->line = r->line > r->last_line ? r->line : r->last_line + 1;
     ret->text = slice_of(decoder_unread_text(&r->in).data, bytes);
-    advance(r, bytes, csv_count_line_ends(ret->text));
-    return convert_json_row(r, ret->text, ret);
+    advance_input(r, bytes, csv_count_line_ends(ret->text));
+    return json_row_to_msgpack(r, ret->text, ret);
 }
 
 /* Returns the last key before the first array of objects or arrays; `data` is NULL if there is no
@@ -385,8 +385,8 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
     r->format = detect_format(r);
     if (r->format == ROWS_CSV)
         return rows_read_header(r);
-    if (r->format == ROWS_ARRAY && !skip_bytes(r, " \t\r\n"))
-        advance(r, 1, 0);
+    if (r->format == ROWS_ARRAY && !skip_bytes_in_set(r, " \t\r\n"))
+        advance_input(r, 1, 0);
     return r->format == ROWS_ARRAY || options->skips ? 0 : check_single_object(r);
 }
 

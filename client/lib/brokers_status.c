@@ -21,7 +21,7 @@ const char *brokers_endpoint_at(muster_client_t *handle, size_t index)
     return endpoint;
 }
 
-size_t brokers_count(muster_client_t *handle, uint64_t until_ms)
+size_t brokers_await_and_count(muster_client_t *handle, uint64_t until_ms)
 {
     struct client *c;
     if (client_enter_to_wait(handle, &c))
@@ -148,7 +148,7 @@ bool brokers_find_same_shard(muster_client_t *handle, const char *ret_endpoints[
 
 /* Returns a warning if the list of brokers does not begin with shard 0, "" if the list is right,
  * and NULL if too few brokers have answered to know. */
-static const char *check_shard_order(const struct client *c)
+static const char *shard_order_warning(const struct client *c)
 {
     const struct route *first = c->routes, *lowest = client_lowest_route(c);
     if (c->route_count == 1 || (first->welcomed && first->broker.shard == 0))
@@ -169,9 +169,10 @@ const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms)
     uint64_t until_ms = client_until(wait_ms);
     if (client_enter_to_wait(handle, &c))
         return NULL;
-    while (wait_ms && !check_shard_order(c) && !*c->routes[0].why && client_wait_until(c, until_ms))
+    while (wait_ms && !shard_order_warning(c) && !*c->routes[0].why &&
+           client_wait_until(c, until_ms))
         ;
-    const char *verdict = c->list_judged ? "" : check_shard_order(c);
+    const char *verdict = c->list_judged ? "" : shard_order_warning(c);
     c->list_judged = verdict != NULL;
     client_leave(c);
     return verdict && *verdict ? verdict : NULL;

@@ -11,7 +11,7 @@
 const char *brokers_endpoint_at(muster_client_t *handle, size_t index);
 /* Returns the number of brokers. A new handle with several brokers first gets up to a second, but
  * no longer than `until_ms`, to connect to them. */
-size_t brokers_count(muster_client_t *handle, uint64_t until_ms);
+size_t brokers_await_and_count(muster_client_t *handle, uint64_t until_ms);
 /* Fills in what the broker has said about itself. Returns false if the broker is not connected. */
 bool brokers_get_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info);
 /* Whether the broker has recently said that it accepts no clients. Such a broker still answers

@@ -94,7 +94,7 @@ static int check_name(const char *text, char *why)
     return MUSTER_EINVAL;
 }
 
-static int check_text(const struct job_option_row *row, const char *text, char *why)
+static int check_key_or_meta(const struct job_option_row *row, const char *text, char *why)
 {
     size_t len = strlen(text);
     if (row->kind == JOB_OPTION_IS_KEY && !utf8_is_text(slice_str(text))) {
@@ -148,7 +148,7 @@ static int parse_value(const struct job_option_row *row, const char *text, struc
         return backoff_read(text, &parsed, why);
     case JOB_OPTION_IS_KEY:
     case JOB_OPTION_IS_META:
-        return check_text(row, text, why);
+        return check_key_or_meta(row, text, why);
     case JOB_OPTION_IS_TRACE:
         return check_traceparent(text, why);
     }

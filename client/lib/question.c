@@ -185,7 +185,7 @@ static int post_calls(struct question *q, const struct ask *a, const struct targ
     return error;
 }
 
-static int allocate_question(struct question *q, const struct ask *a, size_t count)
+static int init_question_arrays(struct question *q, const struct ask *a, size_t count)
 {
     q->calls = calloc(count, sizeof(void *));
     q->replies = calloc(count, sizeof(void *));
@@ -204,8 +204,8 @@ static int allocate_question(struct question *q, const struct ask *a, size_t cou
     return 0;
 }
 
-int question_new(struct client *c, const struct ask *a, question_fn *on_answer, void *user,
-                 struct question **ret)
+int question_send(struct client *c, const struct ask *a, question_fn *on_answer, void *user,
+                  struct question **ret)
 {
     struct target targets[CLIENT_ROUTES_MAX];
     muster_reply_t *none;
@@ -217,7 +217,7 @@ int question_new(struct client *c, const struct ask *a, question_fn *on_answer, 
     list_init(&q->link);
     q->client = c;
     size_t count = choose_targets(q, a, targets);
-    int error = allocate_question(q, a, count);
+    int error = init_question_arrays(q, a, count);
     if (error) {
         question_free(q);
         return error;
@@ -233,7 +233,7 @@ int question_new(struct client *c, const struct ask *a, question_fn *on_answer, 
     q->on_answer = on_answer;
     q->user = user;
     *ret = q; /* The caller must have the question before its callback can run. */
-    question_on_reply(q);
+    question_count_reply(q);
     client_unlock(c);
     return 0;
 }
@@ -327,7 +327,7 @@ int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_
     return error;
 }
 
-void question_on_reply(struct question *q)
+void question_count_reply(struct question *q)
 {
     q->unanswered--;
     if (q->unanswered == 0 && q->on_answer) {
@@ -359,7 +359,7 @@ int client_ask_async(muster_client_t *client, const struct ask *a, question_fn *
 {
     struct client *c;
     int error = client_begin(client, &c);
-    return error ? error : client_finish(c, question_new(c, a, on_answer, user, ret));
+    return error ? error : client_finish(c, question_send(c, a, on_answer, user, ret));
 }
 
 bool question_is_in_doubt(const struct question *q)

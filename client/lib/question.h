@@ -17,7 +17,7 @@ enum ask_whom {
 };
 
 /* Describes a request and which brokers get it. What it points to must stay valid until
- * question_new() returns. */
+ * question_send() returns. */
 struct ask {
     struct msg request;
     enum ask_whom whom;
@@ -89,14 +89,14 @@ struct question;
  * client_ask_async(), or NULL if the caller will use question_finish(). Returns 0, MUSTER_EINVAL,
  * MUSTER_ECLOSED or MUSTER_ENOMEM. */
 typedef void question_fn(void *user, int error, muster_reply_t *reply);
-int question_new(struct client *c, const struct ask *a, question_fn *on_answer, void *user,
-                 struct question **ret) MUSTER_MUSTCHECK;
+int question_send(struct client *c, const struct ask *a, question_fn *on_answer, void *user,
+                  struct question **ret) MUSTER_MUSTCHECK;
 /* Waits for the answer until `until_ms`, and frees the question. The results are as for
  * call_collect(). */
 int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply);
 /* Counts one call as answered, and queues the question's callback after the last. Call with the
  * handle's lock held. */
-void question_on_reply(struct question *q);
+void question_count_reply(struct question *q);
 /* Runs the callback of the next answered question, for muster_client_process(). Returns false if no
  * question is waiting for that. */
 bool question_run_next_callback(struct client *c);

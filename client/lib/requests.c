@@ -50,7 +50,7 @@ int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_
         client_await_all(c, client_until(timeout_ms / 2));
         client_unlock(c);
     }
-    error = question_new(c, a, NULL, NULL, &q);
+    error = question_send(c, a, NULL, NULL, &q);
     return client_finish(c, error ? error : question_finish(q, until_ms, ret_reply));
 }
 

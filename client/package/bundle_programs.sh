@@ -13,8 +13,8 @@ die() {
     exit 1
 }
 
-# libraries PROGRAM...: prints the paths of their shared libraries, except the C library
-libraries() {
+# list_shared_libraries PROGRAM...: prints their paths, except that of the C library
+list_shared_libraries() {
     ldd "$@" | sed -n 's/^\t\([^ ]*\) => \(.*\) (0x.*/\1 \2/p' | grep -Ev "$GLIBC" |
         cut -d ' ' -f 2- | sort -u
 }
@@ -25,7 +25,7 @@ for name in muster musterd muster-worker muster-web muster-alerts; do
     strip -o "$folder/bin/$name" "$programs/$name"
 done
 set --
-for library in $(libraries "$folder"/bin/*); do
+for library in $(list_shared_libraries "$folder"/bin/*); do
     cp -L "$library" "$folder/lib/"
     # dpkg may know the library below either /lib or /usr/lib.
     set -- "$@" "${library#/usr}" "/usr${library#/usr}"
@@ -35,7 +35,7 @@ for program in "$folder"/bin/*; do
     # shellcheck disable=SC2016  # for the loader
     patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$program"
 done
-if libraries "$folder"/bin/* | grep -vF "$folder/" >&2; then
+if list_shared_libraries "$folder"/bin/* | grep -vF "$folder/" >&2; then
     die "the programs still load the libraries above from this system"
 fi
 

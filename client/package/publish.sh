@@ -22,8 +22,8 @@ print_notes() {
         "$top/CHANGELOG.md"
 }
 
-# absolute_links: the changelog's links are relative to the repository, and a release's page is not
-absolute_links() {
+# The changelog's links are relative to the repository, and a release's page is not.
+make_links_absolute() {
     sed -E "s,\]\(([^):]*)\),]($(print_repository)/blob/$tag/\1),g"
 }
 
@@ -66,7 +66,7 @@ step_draft() {
         die "the release $tag has the packages of another build; go on with those"
     case $state in
     public) say "the release $tag is there already" && return ;;
-    none) print_notes | absolute_links | gh release create "$tag" --draft --verify-tag -F - ;;
+    none) print_notes | make_links_absolute | gh release create "$tag" --draft --verify-tag -F - ;;
     esac
     gh release upload "$tag" --clobber SHA256SUMS muster-*.tar* muster-*.tgz muster-*.gem ./*.whl
 }

@@ -64,7 +64,7 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
 
 /* ---- times ---- */
 
-bool schedule_next(const struct schedule_status *status, struct occurrence *ret)
+bool schedule_next_occurrence(const struct schedule_status *status, struct occurrence *ret)
 {
     /* Nothing before `through` runs again, even if the clock went back. */
     uint64_t after =
@@ -87,7 +87,7 @@ const char *schedule_state(const struct schedule_status *status)
     struct occurrence next;
     if (!status->planned)
         return "error";
-    if (!schedule_first_due(status) && !schedule_next(status, &next))
+    if (!schedule_first_due(status) && !schedule_next_occurrence(status, &next))
         return "ended";
     if (status->stored.paused)
         return "paused";
@@ -117,7 +117,7 @@ json_t *schedule_time_of(struct slice map, const char *key)
     return time_json(field_number(map, key));
 }
 
-json_t *schedule_value_of(struct slice map, const char *key)
+json_t *schedule_field_json(struct slice map, const char *key)
 {
     struct slice value = field_value(map, key);
     return value.len ? msgpack_to_jansson(value) : json_null();
@@ -132,8 +132,8 @@ static json_t *verdict_json(struct slice row)
     if (!field_pairs_of(row).left.data)
         return json_null();
     return json_pack("{s:o, s:o, s:o, s:o, s:o}", "nominal_time", schedule_time_of(row, "nominal"),
-                     "verdict", schedule_value_of(row, "verdict"), "reason",
-                     schedule_value_of(row, "reason"), "job", schedule_value_of(row, "job"),
+                     "verdict", schedule_field_json(row, "verdict"), "reason",
+                     schedule_field_json(row, "reason"), "job", schedule_field_json(row, "job"),
                      "judged_at", schedule_time_of(row, "judged"));
 }
 
@@ -141,7 +141,7 @@ static json_t *next_times_json(const struct schedule_status *status, unsigned co
 {
     json_t *times = json_array();
     struct occurrence next;
-    bool more = !status->stored.paused && schedule_next(status, &next);
+    bool more = !status->stored.paused && schedule_next_occurrence(status, &next);
     for (unsigned i = 0; i < count && more; i++, more = plan_next(&status->plan, next.utc, &next))
         (void)json_array_append_new(times, occurrence_to_json(&next));
     return times;
@@ -153,11 +153,11 @@ json_t *schedule_json(const struct schedule_status *status, unsigned count)
     bool has_runs = field_entries_of(field_value(state, "runs")).left.data;
     return json_pack(
         "{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
-        schedule_value_of(state, "name"), "source", schedule_value_of(state, "source"), "paused",
-        status->stored.paused, "state", schedule_state(status), "through",
+        schedule_field_json(state, "name"), "source", schedule_field_json(state, "source"),
+        "paused", status->stored.paused, "state", schedule_state(status), "through",
         time_json(status->stored.through_ms), "owed_since", time_json(schedule_first_due(status)),
         "waiting", schedule_time_of(state, "waiting"), "runs",
-        has_runs ? schedule_value_of(state, "runs") : json_null(), "last",
+        has_runs ? schedule_field_json(state, "runs") : json_null(), "last",
         verdict_json(field_value(state, "last")), "next", next_times_json(status, count), "entry",
         status->readable ? entry_view(&status->definition) : json_null(), "error",
         status->planned ? NULL : status->why);
@@ -166,9 +166,9 @@ json_t *schedule_json(const struct schedule_status *status, unsigned count)
 json_t *schedule_ledger_json(struct slice row)
 {
     json_t *object = verdict_json(row);
-    (void)json_object_set_new(object, "job_state", schedule_value_of(row, "job_state"));
+    (void)json_object_set_new(object, "job_state", schedule_field_json(row, "job_state"));
     (void)json_object_set_new(object, "first_time", schedule_time_of(row, "first"));
-    (void)json_object_set_new(object, "count", schedule_value_of(row, "count"));
+    (void)json_object_set_new(object, "count", schedule_field_json(row, "count"));
     return object;
 }
 

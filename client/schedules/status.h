@@ -49,7 +49,7 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
 
 /* Sets *ret to the next run that is after both the broker's current time and the last judged time.
  * Returns false if there is none. */
-bool schedule_next(const struct schedule_status *status, struct occurrence *ret);
+bool schedule_next_occurrence(const struct schedule_status *status, struct occurrence *ret);
 /* Returns the earliest time at which the schedule was due and which has no verdict yet, in Unix ms,
  * or 0 if there is none. */
 uint64_t schedule_first_due(const struct schedule_status *status);
@@ -81,6 +81,6 @@ json_t *schedule_ledger_json(struct slice row);
  * milliseconds, or null if it is 0. */
 json_t *schedule_time_of(struct slice map, const char *key);
 /* Returns the value of a key as a new tree; null if the map has none. */
-json_t *schedule_value_of(struct slice map, const char *key);
+json_t *schedule_field_json(struct slice map, const char *key);
 
 #endif

@@ -4,8 +4,8 @@
 #include "client/lib/brokers_status.h"
 #include "proto/base/os/clock.h"
 
-void survey_broker(muster_client_t *client, size_t broker, struct zones *zones,
-                   const struct schedules_reader *reader, uint64_t until_ms)
+void survey_read_broker_schedules(muster_client_t *client, size_t broker, struct zones *zones,
+                                  const struct schedules_reader *reader, uint64_t until_ms)
 {
     struct schedules_cursor cursor = {0};
     bool more = true;
@@ -47,11 +47,11 @@ json_t *survey_find_duplicate(muster_client_t *client, uint64_t until_ms)
     struct muster_broker_info info;
     struct duplicate_search s = {.shards = json_object()};
     const struct schedules_reader reader = {.take = check_for_duplicate, .user = &s};
-    for (size_t i = brokers_count(client, until_ms); i-- > 0;) {
+    for (size_t i = brokers_await_and_count(client, until_ms); i-- > 0;) {
         if (!brokers_get_info(client, i, &info) || (i == 0 && !json_object_size(s.shards)))
             continue;
         s.shard = info.shard;
-        survey_broker(client, i, NULL, &reader, until_ms);
+        survey_read_broker_schedules(client, i, NULL, &reader, until_ms);
     }
     json_decref(s.shards);
     return s.warning;

@@ -6,8 +6,8 @@
 #include "client/schedules/status.h"
 
 /* Passes the schedules of that broker to the reader. `zones` may be NULL. */
-void survey_broker(muster_client_t *client, size_t broker, struct zones *zones,
-                   const struct schedules_reader *reader, uint64_t until_ms);
+void survey_read_broker_schedules(muster_client_t *client, size_t broker, struct zones *zones,
+                                  const struct schedules_reader *reader, uint64_t until_ms);
 /* Returns a warning about a schedule that exists at two shards, as a new JSON string, or NULL if
  * there is no such schedule. */
 json_t *survey_find_duplicate(muster_client_t *client, uint64_t until_ms);

@@ -10,11 +10,11 @@ muster keygen broker --role broker >broker.pub
     muster keygen web --role admin
 } >keys
 
-# token NAME ROLE: saved without a newline, which would become part of a variable or header
-token() {
+# create_token NAME ROLE: saved without a newline, which would become part of a variable or header
+create_token() {
     token=$(muster web token "$1" --role "$2" --tokens tokens)
     printf %s "$token" >"$1.token"
 }
-token admin operate
-token app submit
-token scaler read
+create_token admin operate
+create_token app submit
+create_token scaler read

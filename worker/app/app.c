@@ -23,7 +23,7 @@ static struct app *app_of(struct pool *pool)
 
 /* ---- jobs ---- */
 
-static void app_submit(struct pool *pool, struct job_bundle *b)
+static void app_enqueue_bundle(struct pool *pool, struct job_bundle *b)
 {
     struct app *a = app_of(pool);
 
@@ -54,8 +54,8 @@ static struct job *app_collect_finished(struct pool *pool, bool readable)
     a->now_us = clock_us();
     if (readable)
         poll_events(a);
-    processes_read(a);
-    runs_expire(a);
+    processes_handle_events(a);
+    runs_enforce_deadlines(a);
     dispatch_jobs(a);
     processes_maintain(a);
     done = a->done;
@@ -83,7 +83,7 @@ static void app_add_report(struct pool *pool, struct report *r)
 
 /* Only asks for another turn. Jobs are revoked in the order in which they came, so dispatch_jobs()
  * finds them at the head of the queue. */
-static void app_purge(struct pool *pool)
+static void app_request_purge(struct pool *pool)
 {
     app_of(pool)->pending = true;
 }
@@ -94,12 +94,13 @@ static uint64_t app_next_poll_us(struct pool *pool)
 
     if (a->pending)
         return 0;
-    return min_u64(processes_due(a), a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
+    return min_u64(processes_next_due_us(a),
+                   a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
 }
 
 /* Only returns the next deadline. Jobs are stopped by app_collect_finished(), after it has read the
  * answers that came in time. */
-static uint64_t app_expire(struct pool *pool, uint64_t now_us)
+static uint64_t app_next_deadline_us(struct pool *pool, uint64_t now_us)
 {
     (void)now_us;
     return app_of(pool)->deadline_us;
@@ -130,7 +131,7 @@ static const struct pool_offer *app_get_offer(struct pool *pool)
 
 /* ---- stopping ---- */
 
-static void app_stop(struct pool *pool, struct job *job)
+static void app_stop_job(struct pool *pool, struct job *job)
 {
     struct app *a = app_of(pool);
     struct app_run *r = atomic_load(&job->place);
@@ -140,12 +141,12 @@ static void app_stop(struct pool *pool, struct job *job)
         run_send_stop(a, r);
 }
 
-static void app_stop_all(struct pool *pool, enum job_stop why)
+static void app_stop_all_jobs(struct pool *pool, enum job_stop why)
 {
     LIST_FOREACH (at, &app_of(pool)->processes)
         LIST_FOREACH (it, &process_at(at)->runs)
             if (job_ask_stop(run_at(it)->job, why))
-                app_stop(pool, run_at(it)->job);
+                app_stop_job(pool, run_at(it)->job);
 }
 
 static void app_drain(struct pool *pool)
@@ -160,7 +161,7 @@ static void app_drain(struct pool *pool)
         process_retire(process_at(it));
 }
 
-void app_reload(struct app *a)
+void app_reload_processes(struct app *a)
 {
     if (!a->options.command) {
         command_log(&a->command, false, ": SIGHUP changes nothing; restart the application");
@@ -191,7 +192,7 @@ bool app_shut_down(struct app *a)
         struct pollfd end = {p->control, POLLIN, 0};
         if (end.fd < 0 || p->due_us == NEVER)
             continue;
-        int ended = poll(&end, 1, wait_ms(p->due_us / 1000, clock_ms()));
+        int ended = poll(&end, 1, poll_timeout_ms(p->due_us / 1000, clock_ms()));
         if (ended < 0 && errno == EINTR)
             return false;
         if (ended <= 0)
@@ -212,7 +213,7 @@ static void app_free(struct pool *pool)
     LIST_FOREACH_SAFE (at, &a->processes) {
         LIST_FOREACH_SAFE (it, &process_at(at)->runs)
             run_free(run_at(it));
-        channel_free(process_at(at));
+        channel_free_process(process_at(at));
     }
     command_log_failure_count(&a->command);
     if (a->handle) {
@@ -230,15 +231,15 @@ static void app_free(struct pool *pool)
 
 static const struct pool_ops ops = {
     .free = app_free,
-    .submit = app_submit,
+    .submit = app_enqueue_bundle,
     .take = app_collect_finished,
     .reports = app_collect_reports,
     .reported = app_add_report,
-    .purge = app_purge,
+    .purge = app_request_purge,
     .look_us = app_next_poll_us,
-    .stop = app_stop,
-    .stop_all = app_stop_all,
-    .expire = app_expire,
+    .stop = app_stop_job,
+    .stop_all = app_stop_all_jobs,
+    .expire = app_next_deadline_us,
     .running = app_count_running,
     .kinds = app_list_running_kinds,
     .drain = app_drain,
@@ -252,7 +253,7 @@ static int start_listening(struct app *a, char *why, size_t why_size)
 
     if (err)
         return err;
-    return channel_watch(a, a->listener, &a->listener_events) ? 0 : MUSTER_EIO;
+    return channel_add_to_epoll(a, a->listener, &a->listener_events) ? 0 : MUSTER_EIO;
 }
 
 int app_new(const struct app_options *options, struct app **ret, char *why, size_t why_size)
@@ -294,7 +295,7 @@ struct pool *app_pool(struct app *a)
     return &a->pool;
 }
 
-const char *app_address(const struct app *a)
+const char *app_listen_address(const struct app *a)
 {
     return a->address;
 }

@@ -33,9 +33,9 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
 /* Freeing the pool also frees the app. */
 struct pool *app_pool(struct app *a);
 /* Returns "tcp://HOST:PORT" with --app-listen, otherwise "". */
-const char *app_address(const struct app *a);
+const char *app_listen_address(const struct app *a);
 /* Replaces the processes with new ones. */
-void app_reload(struct app *a);
+void app_reload_processes(struct app *a);
 /* Closes the channels, and gives the processes stop_ms to exit by themselves. Call this after the
  * worker has stopped. Returns false if a signal has interrupted the wait; call it again to go
  * on. */

@@ -27,7 +27,7 @@
 
 /* ---- start ---- */
 
-bool channel_watch(struct app *a, int fd, uint32_t *events)
+bool channel_add_to_epoll(struct app *a, int fd, uint32_t *events)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = events};
 
@@ -57,7 +57,7 @@ static struct app_process *process_new(struct app *a)
     return p;
 }
 
-void channel_free(struct app_process *p)
+void channel_free_process(struct app_process *p)
 {
     int saved = errno;
 
@@ -91,7 +91,8 @@ static bool open_listener(struct app_process *p, char name[SOCKET_NAME_BYTES])
     memcpy(address.sun_path + 1, name, sizeof address.sun_path - 1);
     p->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     return p->listener >= 0 && !bind(p->listener, (struct sockaddr *)&address, sizeof address) &&
-           !listen(p->listener, BACKLOG) && channel_watch(p->app, p->listener, &p->listener_events);
+           !listen(p->listener, BACKLOG) &&
+           channel_add_to_epoll(p->app, p->listener, &p->listener_events);
 }
 
 /* Fills in the descriptors that the command gets. */
@@ -105,10 +106,10 @@ static bool open_streams(struct app_process *p, int streams[LAUNCH_FDS])
     streams[LAUNCH_CHANNEL] = pair[1];
     set_socket_option(p->channel, SOL_SOCKET, SO_PASSCRED, 1);
     streams[0] = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    return streams[0] >= 0 && channel_watch(p->app, p->channel, &p->channel_events);
+    return streams[0] >= 0 && channel_add_to_epoll(p->app, p->channel, &p->channel_events);
 }
 
-struct app_process *channel_spawn(struct app *a)
+struct app_process *channel_spawn_process(struct app *a)
 {
     struct job_env env = {.channel = "3"};
     int streams[LAUNCH_FDS] = {-1, STDOUT_FILENO, STDERR_FILENO, -1}, err = MUSTER_EIO, saved;
@@ -120,7 +121,7 @@ struct app_process *channel_spawn(struct app *a)
     if (open_listener(p, env.socket) && open_streams(p, streams))
         err = supervisor_spawn(a->options.host->supervisor, 0, &env, streams, &reaper);
     p->control = reaper.control;
-    if (!err && !channel_watch(a, p->control, &p->control_events))
+    if (!err && !channel_add_to_epoll(a, p->control, &p->control_events))
         err = MUSTER_EIO;
     saved = err == MUSTER_ECLOSED ? ESRCH : errno;
     close_fd(&streams[0]);
@@ -128,7 +129,7 @@ struct app_process *channel_spawn(struct app *a)
     close_fd(&reaper.reports);
     errno = saved;
     if (err)
-        channel_free(p);
+        channel_free_process(p);
     return err ? NULL : p;
 }
 
@@ -139,8 +140,8 @@ struct app_process *channel_accept(struct app *a)
     if (!p)
         return NULL;
     p->channel = accept4(a->listener, NULL, NULL, SOCK_CLOEXEC);
-    if (p->channel < 0 || !channel_watch(a, p->channel, &p->channel_events)) {
-        channel_free(p);
+    if (p->channel < 0 || !channel_add_to_epoll(a, p->channel, &p->channel_events)) {
+        channel_free_process(p);
         return NULL;
     }
     set_socket_option(p->channel, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -158,7 +159,7 @@ void channel_switch_to_connection(struct app_process *p)
 
     if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) ||
         !tree_contains(p->app->options.host->supervisor->pid, peer.pid) ||
-        !channel_watch(p->app, fd, &p->channel_events)) {
+        !channel_add_to_epoll(p->app, fd, &p->channel_events)) {
         close_fd(&fd);
         return;
     }
@@ -210,7 +211,7 @@ void channel_reject_line(struct app_process *p, const char *rule, struct slice l
     channel_close(p, CAUSE_BAD_LINE, why, EXIT_GRACE_US);
 }
 
-void channel_kill(struct app_process *p)
+void channel_kill_process(struct app_process *p)
 {
     int32_t sig = SIGKILL;
 
@@ -228,10 +229,10 @@ void channel_kill_overdue(struct app_process *p)
                     ": killing a process that has not exited %s after its channel was closed; "
                     "check its stop hooks, or raise stop-timeout",
                     timeout);
-    channel_kill(p);
+    channel_kill_process(p);
 }
 
-bool channel_read_exit(struct app_process *p)
+bool channel_read_exit_status(struct app_process *p)
 {
     char words[EXIT_TEXT_BYTES];
     bool killed = p->stage == APP_ENDING && p->due_us == NEVER;

@@ -8,7 +8,7 @@
 #define UNWRITTEN_MAX (1u << 20)
 
 /* Whether the process is available for ordinary jobs, which are not suspects. */
-static bool is_shared(const struct app_process *p)
+static bool serves_ordinary_jobs(const struct app_process *p)
 {
     return p->stage == APP_SERVING && !p->extra && !p->group_size;
 }
@@ -45,7 +45,8 @@ static struct app_process *find_least_busy_process(const struct app *a)
         return NULL;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
-        if (is_shared(p) && can_accept_job(p) && (!best || p->run_count < best->run_count))
+        if (serves_ordinary_jobs(p) && can_accept_job(p) &&
+            (!best || p->run_count < best->run_count))
             best = p;
     }
     return best;
@@ -85,7 +86,7 @@ static void dispatch_suspects(struct app *a)
 
 /* Whether a process has crashed and no other is ready yet. Ordinary jobs go back to the broker
  * meanwhile, because they would overtake the suspects if they waited here. */
-static bool is_recovering(const struct app *a)
+static bool is_recovering_from_crash(const struct app *a)
 {
     return a->suspects.count && !dispatch_capacity(a);
 }
@@ -98,7 +99,7 @@ static bool dispatch_first_job(struct app *a)
     struct app_process *p = find_least_busy_process(a);
     /* A reload may have removed the job's kind. */
     bool known = app_hello_has_kind(&a->hello, job->lane->kind);
-    bool unwanted = !known || (!p && !group_size && is_recovering(a));
+    bool unwanted = !known || (!p && !group_size && is_recovering_from_crash(a));
     struct app_run *r;
 
     if (!p && !group_size && !unwanted && atomic_load(&job->stage) == STAGE_WAITING)
@@ -107,12 +108,12 @@ static bool dispatch_first_job(struct app *a)
     if (!a->queue)
         a->queue_end = &a->queue;
     if (!job_claim(job, STAGE_RUNNING) || unwanted) {
-        app_return_job(a, job);
+        app_add_finished_job(a, job);
         return true;
     }
     r = run_new(a, job);
     if (r && group_size)
-        run_wait_for_process(a, r, (uint32_t)group_size);
+        run_add_to_waiting(a, r, (uint32_t)group_size);
     else if (r)
         run_start(r, p);
     return true;
@@ -138,7 +139,7 @@ uint32_t dispatch_capacity(const struct app *a)
 
     LIST_FOREACH (it, &a->processes) {
         const struct app_process *p = process_at(it);
-        if (is_shared(p))
+        if (serves_ordinary_jobs(p))
             shared += a->slots;
         else
             elsewhere += p->run_count;

@@ -120,7 +120,7 @@ static const char *parse_queue_slots(struct app_hello *h, const struct app_optio
     return queue_list_merge(&h->queues, o->queue_slots) ? NULL : TOO_MANY_QUEUES;
 }
 
-static const char *parse_offer(struct app_hello *h, const struct app_options *o)
+static const char *parse_kinds_queues_slots(struct app_hello *h, const struct app_options *o)
 {
     const json_t *slots = get_hello_field(h, "slots");
     uint32_t shared = slots ? (uint32_t)json_integer_value(slots) : 1;
@@ -171,7 +171,7 @@ const char *app_hello_parse(struct slice line, const struct app_options *o, stru
     else if (json_integer_value(get_hello_field(ret, "hello")) != 1)
         rule = version_rule;
     else
-        rule = parse_offer(ret, o);
+        rule = parse_kinds_queues_slots(ret, o);
     if (rule)
         app_hello_fini(ret);
     else

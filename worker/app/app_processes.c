@@ -65,7 +65,7 @@ void process_retire(struct app_process *p)
     if (p->app->draining)
         return; /* when the whole worker drains, the session stops the jobs */
     LIST_FOREACH (it, &p->runs)
-        run_stop_resumable(p->app, run_at(it));
+        run_stop_if_resumable(p->app, run_at(it));
 }
 
 /* ---- hello ---- */
@@ -192,7 +192,7 @@ static void remove_ended_process(struct app_process *p)
             delay_next_start(a, RESTART_US);
     }
     runs_end_orphans(p);
-    channel_free(p);
+    channel_free_process(p);
 }
 
 /* ---- reading ---- */
@@ -211,7 +211,7 @@ static void on_drain_request(struct app_process *p)
 
 /* Reads only one chunk, so that no process can keep the worker from its other work. Returns false
  * if there was nothing. */
-static bool read_lines(struct app_process *p)
+static bool read_and_handle_lines(struct app_process *p)
 {
     struct slice line;
 
@@ -230,10 +230,10 @@ static bool read_lines(struct app_process *p)
 
 static void on_reaper_event(struct app_process *p)
 {
-    for (unsigned i = 0; i < FINAL_READS && read_lines(p); i++)
+    for (unsigned i = 0; i < FINAL_READS && read_and_handle_lines(p); i++)
         continue;
     channel_close(p, CAUSE_ITSELF, "", 0);
-    if (channel_read_exit(p))
+    if (channel_read_exit_status(p))
         p->stage = APP_ENDED;
 }
 
@@ -254,7 +254,7 @@ static void accept_connection(struct app *a)
     }
 }
 
-void processes_read(struct app *a)
+void processes_handle_events(struct app *a)
 {
     if (a->listener_events)
         accept_connection(a);
@@ -268,7 +268,7 @@ void processes_read(struct app *a)
         if (p->control_events)
             on_reaper_event(p);
         else if (p->channel_events)
-            (void)read_lines(p);
+            (void)read_and_handle_lines(p);
         p->channel_events = p->control_events = p->listener_events = 0;
         if (p->stage == APP_ENDED)
             remove_ended_process(p);
@@ -303,7 +303,7 @@ static void start_missing_processes(struct app *a)
     bool extra;
 
     while (a->now_us >= a->start_us && needs_process(a, &extra)) {
-        struct app_process *p = channel_spawn(a);
+        struct app_process *p = channel_spawn_process(a);
         if (p) {
             p->extra = extra;
             p->due_us = a->now_us + HELLO_TIMEOUT_US;
@@ -318,7 +318,7 @@ static void start_missing_processes(struct app *a)
 
 /* Retires a process that exceeds --max-memory, but only after its first job, so that one that is
  * too large from the start still gets some work done. */
-static void check_memory(struct app_process *p)
+static void retire_if_over_memory(struct app_process *p)
 {
     uint64_t most = p->app->options.max_memory;
     uint64_t used = p->stage == APP_SERVING && p->had_job ? channel_resident_bytes(p) : 0;
@@ -333,7 +333,7 @@ static void check_memory(struct app_process *p)
     process_retire(p);
 }
 
-static void on_late_hello(struct app_process *p)
+static void on_hello_timeout(struct app_process *p)
 {
     p->due_us = NEVER;
     if (p->app->options.command)
@@ -350,11 +350,11 @@ static void maintain_process(struct app_process *p)
     const struct app *a = p->app;
 
     if (p->stage == APP_STARTING && a->now_us >= p->due_us)
-        on_late_hello(p);
+        on_hello_timeout(p);
     if (p->stage == APP_SERVING && p->extra && !p->run_count && !a->waiting_count)
         process_retire(p);
     if (p->stuck_count) {
-        runs_end_if_stuck(p);
+        runs_end_process_if_all_stuck(p);
         process_retire(p);
     }
     if (p->stage == APP_DRAINING && !p->run_count)
@@ -373,13 +373,13 @@ void processes_maintain(struct app *a)
         a->memory_us = a->now_us + MEMORY_CHECK_US;
     LIST_FOREACH (it, &a->processes) {
         if (memory_is_due)
-            check_memory(process_at(it));
+            retire_if_over_memory(process_at(it));
         maintain_process(process_at(it));
     }
     start_missing_processes(a);
 }
 
-uint64_t processes_due(const struct app *a)
+uint64_t processes_next_due_us(const struct app *a)
 {
     bool extra;
     uint64_t due = min_u64(a->memory_us, needs_process(a, &extra) ? a->start_us : NEVER);

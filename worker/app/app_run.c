@@ -41,7 +41,7 @@ static muster_run_t *enter_run(const struct app_run *r)
 
 /* ---- beginning and end ---- */
 
-void app_return_job(struct app *a, struct job *job)
+void app_add_finished_job(struct app *a, struct job *job)
 {
     if (!job->decided)
         job->outcome = OUTCOME_RELEASED;
@@ -62,7 +62,7 @@ struct app_run *run_new(struct app *a, struct job *job)
     struct app_run *r = calloc(1, sizeof *r);
 
     if (!r) {
-        app_return_job(a, job);
+        app_add_finished_job(a, job);
         return NULL;
     }
     r->place.pool = &a->pool;
@@ -98,7 +98,7 @@ static void store_log(struct app_run *r)
     run_hide_log(&r->log);
 }
 
-static void append_other_jobs(struct job_note *note, const char *others)
+static void append_other_jobs_to_note(struct job_note *note, const char *others)
 {
     char own[MESSAGE_MAX_BYTES - OTHERS_BYTES];
 
@@ -117,7 +117,7 @@ static void finish_run(struct app *a, struct app_run *r)
         store_log(r);
     run_leave();
     if (r->others && job->outcome == OUTCOME_TIMEOUT && job->note)
-        append_other_jobs(job->note, r->others);
+        append_other_jobs_to_note(job->note, r->others);
     if (job->decided && job->outcome != OUTCOME_COMPLETED)
         command_on_attempt_end(&a->command, job);
     if (p) {
@@ -130,7 +130,7 @@ static void finish_run(struct app *a, struct app_run *r)
             p->group_size = 0;
     }
     run_free(r);
-    app_return_job(a, job);
+    app_add_finished_job(a, job);
 }
 
 static void remove_from_waiting(struct app *a, struct app_run *r)
@@ -140,7 +140,7 @@ static void remove_from_waiting(struct app *a, struct app_run *r)
     list_remove(&r->link);
 }
 
-void run_wait_for_process(struct app *a, struct app_run *r, uint32_t group_size)
+void run_add_to_waiting(struct app *a, struct app_run *r, uint32_t group_size)
 {
     r->group_size = group_size;
     r->due_us = a->now_us + WAIT_US;
@@ -212,7 +212,7 @@ void run_send_stop(struct app *a, struct app_run *r)
     a->deadline_us = min_u64(a->deadline_us, r->due_us);
 }
 
-void run_stop_resumable(struct app *a, struct app_run *r)
+void run_stop_if_resumable(struct app *a, struct app_run *r)
 {
     const struct report *report = r->job->report;
 
@@ -293,13 +293,13 @@ static void on_stop_ignored(struct app *a, struct app_run *r)
                 id, SLICE_FMT(r->job->lane->kind));
 }
 
-void runs_end_if_stuck(struct app_process *p)
+void runs_end_process_if_all_stuck(struct app_process *p)
 {
     if (p->stuck_count == p->run_count)
         end_stuck_process(run_at(p->runs.next));
 }
 
-static void check_run_deadlines(struct app *a, struct app_run *r)
+static void enforce_run_deadlines(struct app *a, struct app_run *r)
 {
     struct job *job = r->job;
 
@@ -315,7 +315,7 @@ static void check_run_deadlines(struct app *a, struct app_run *r)
         a->deadline_us = min_u64(a->deadline_us, job_deadline_us(job));
 }
 
-void runs_expire(struct app *a)
+void runs_enforce_deadlines(struct app *a)
 {
     if (a->now_us < a->deadline_us)
         return;
@@ -323,7 +323,7 @@ void runs_expire(struct app *a)
     LIST_FOREACH (at, &a->processes) {
         struct app_process *p = process_at(at);
         for (struct list *it = p->runs.next; it != &p->runs && p->stage < APP_ENDING; it = it->next)
-            check_run_deadlines(a, run_at(it));
+            enforce_run_deadlines(a, run_at(it));
     }
 }
 
@@ -359,9 +359,9 @@ static void apply_reports(struct app_run *r, const struct serve_answer *answer)
     }
     if (answer->log.len) {
         capture_add(&r->log, answer->log.data, answer->log.len);
-        report_alive(r->job);
+        report_mark_alive(r->job);
     }
-    report_lines_apply(&r->reports, answer);
+    report_lines_apply_answer(&r->reports, answer);
 }
 
 static void apply_answer(struct app_run *r, const struct serve_answer *answer, const char *inexact)
@@ -376,7 +376,7 @@ static void apply_answer(struct app_run *r, const struct serve_answer *answer, c
         run_leave();
         /* When the whole worker drains, the session stops the job instead. */
         if (p->stage == APP_DRAINING && !a->draining)
-            run_stop_resumable(a, r);
+            run_stop_if_resumable(a, r);
         return;
     }
     if (answer->verdict == SERVE_OK && answer->result.len > muster_run_result_max(run))

@@ -141,7 +141,7 @@ static inline bool is_hello_overdue(const struct app_process *p)
 
 /* Starts the command as a new process. Returns NULL and sets errno on failure; ESRCH means that the
  * supervisor is gone. */
-struct app_process *channel_spawn(struct app *a);
+struct app_process *channel_spawn_process(struct app *a);
 /* Accepts a connection of --app-listen as a new process. Returns NULL and sets errno on failure. */
 struct app_process *channel_accept(struct app *a);
 /* Accepts a connection at the process's own listener, and makes that its channel. */
@@ -149,10 +149,10 @@ void channel_switch_to_connection(struct app_process *p);
 /* Records that the process has sent its hello, and closes its listener. */
 void channel_on_hello(struct app_process *p);
 /* Closes the descriptors of the process, and frees it. errno is kept. */
-void channel_free(struct app_process *p);
+void channel_free_process(struct app_process *p);
 /* Adds the descriptor to the pool's epoll instance; each turn stores its events in `events`.
  * Returns false and sets errno on failure. */
-bool channel_watch(struct app *a, int fd, uint32_t *events);
+bool channel_add_to_epoll(struct app *a, int fd, uint32_t *events);
 /* Reads one chunk into `in`. Returns false if there is nothing now, or if the channel was
  * closed. */
 bool channel_read(struct app_process *p);
@@ -166,11 +166,11 @@ void channel_close(struct app_process *p, enum app_cause cause, const char *why,
 /* Closes the channel because the process has sent a line that breaks this rule. */
 void channel_reject_line(struct app_process *p, const char *rule, struct slice line);
 /* Asks the reaper to send SIGKILL to the process. */
-void channel_kill(struct app_process *p);
+void channel_kill_process(struct app_process *p);
 /* Kills a process that has outlived the grace time of channel_close(). */
 void channel_kill_overdue(struct app_process *p);
 /* Reads the reaper's answer. Returns true if the process and all its children have ended. */
-bool channel_read_exit(struct app_process *p);
+bool channel_read_exit_status(struct app_process *p);
 /* The resident memory of the process in bytes; 0 if it is not known. */
 uint64_t channel_resident_bytes(const struct app_process *p);
 
@@ -178,13 +178,13 @@ uint64_t channel_resident_bytes(const struct app_process *p);
 
 /* Adds the job to the finished ones, which the session collects. A job without an outcome is
  * released. */
-void app_return_job(struct app *a, struct job *job);
+void app_add_finished_job(struct app *a, struct job *job);
 /* Creates the run of a job that was just claimed. Without memory, releases the job and returns
  * NULL. */
 struct app_run *run_new(struct app *a, struct job *job);
 void run_free(struct app_run *r);
 /* Lets a suspect wait for a process. */
-void run_wait_for_process(struct app *a, struct app_run *r, uint32_t group_size);
+void run_add_to_waiting(struct app *a, struct app_run *r, uint32_t group_size);
 /* Queues the job's line for the process. If the job cannot begin, its run is ended and freed. */
 void run_start(struct app_run *r, struct app_process *p);
 /* Returns a job that has not reached a process to the broker, and frees its run. */
@@ -193,26 +193,26 @@ void run_release(struct app *a, struct app_run *r);
  * is released instead. */
 void run_send_stop(struct app *a, struct app_run *r);
 /* Stops the job if it has a checkpoint, from which it can continue elsewhere. */
-void run_stop_resumable(struct app *a, struct app_run *r);
+void run_stop_if_resumable(struct app *a, struct app_run *r);
 /* Handles a line after the hello. Returns whether the process asks to be drained. */
 bool runs_on_line(struct app_process *p, struct slice line);
 /* Stops jobs that have reached a time limit, and ends processes with one that does not stop. */
-void runs_expire(struct app *a);
+void runs_enforce_deadlines(struct app *a);
 /* Ends the process if all of its jobs are stuck. */
-void runs_end_if_stuck(struct app_process *p);
+void runs_end_process_if_all_stuck(struct app_process *p);
 /* Ends all jobs of a process that has ended. */
 void runs_end_orphans(struct app_process *p);
 
 /* ---- app_processes.c: starting and replacing processes ---- */
 
 /* Reads from all processes that have events, and removes those that have ended. */
-void processes_read(struct app *a);
+void processes_handle_events(struct app *a);
 /* Starts, replaces and ends processes as needed, and writes their pending output. */
 void processes_maintain(struct app *a);
 /* Whether a process for suspects is idle, is starting, or is about to be started. */
 bool processes_expect_extra(const struct app *a);
 /* Returns when processes_maintain() next has something to do. */
-uint64_t processes_due(const struct app *a);
+uint64_t processes_next_due_us(const struct app *a);
 /* Gives the process no more jobs, and ends it after its last one. */
 void process_retire(struct app_process *p);
 

@@ -72,7 +72,7 @@ void capture_add(struct capture *c, const void *data, size_t len)
     else
         add_to_beginning(c, data, len);
     if (c->live)
-        live_log_unlock(c->live);
+        live_log_unlock_and_notify(c->live);
 }
 
 /* Converts a position in the kept bytes to one in everything that was added. */
@@ -252,7 +252,7 @@ void capture_reason(const struct capture *c, char *out, size_t out_size)
 {
     struct slice left = last_line(c, out, out_size);
 
-    terminal_line_render(stack_trace_reason(left), out, out_size);
+    terminal_line_render(stack_trace_find_error_line(left), out, out_size);
     if (!*out) /* a terminal shows nothing of the line above the trace */
         capture_last_line(c, out, out_size);
 }

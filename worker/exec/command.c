@@ -66,7 +66,7 @@ void command_on_started(struct command *c)
         command_log(c, false, " can be started again");
 }
 
-void command_log_no_room(struct command *c, const char *why)
+void command_log_out_of_resources(struct command *c, const char *why)
 {
     uint64_t now = clock_ms(), next = atomic_load(&c->no_room_log_ms);
 

@@ -53,7 +53,7 @@ void command_on_start_failed(struct command *c, bool final, const char *why);
 void command_on_started(struct command *c);
 /* Logs, at most once a minute, that a job went back to the broker because this machine cannot start
  * another process now. */
-void command_log_no_room(struct command *c, const char *why);
+void command_log_out_of_resources(struct command *c, const char *why);
 
 /* Logs the attempt if it has failed. Beyond ten in a minute, failed attempts are only counted. */
 void command_on_attempt_end(struct command *c, const struct job *job);

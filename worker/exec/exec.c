@@ -292,7 +292,7 @@ static void handle_events(struct exec *x)
         p[ON_IN].fd = x->in;
         p[ON_OUT].fd = x->out;
         p[ON_ERR].fd = x->err;
-        if (poll(p, ON_COUNT, wait_ms(x->kill_ms, clock_ms())) < 0 && errno != EINTR)
+        if (poll(p, ON_COUNT, poll_timeout_ms(x->kill_ms, clock_ms())) < 0 && errno != EINTR)
             break;
         if (p[ON_CANCEL].revents)
             (void)thread_clear_wakeup(x->cancel); /* until there is a stronger reason to stop */
@@ -302,7 +302,7 @@ static void handle_events(struct exec *x)
         if (x->out >= 0 && p[ON_OUT].revents)
             read_output(&x->out, &x->output);
         if (x->err >= 0 && p[ON_ERR].revents && read_output(&x->err, &x->log))
-            report_alive(run_current());
+            report_mark_alive(run_current());
         if (p[ON_SAID].revents)
             read_said_chunk(x);
         if (p[ON_CONTROL].revents)

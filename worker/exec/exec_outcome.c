@@ -90,7 +90,7 @@ static void conclude(muster_run_t *run, const struct command *command, int statu
     const struct exit_row *row = row_for(status);
     char code[EXIT_TEXT_BYTES];
 
-    exit_status_code(status, code);
+    exit_status_format_error_code(status, code);
     if (row->outcome == OUTCOME_COMPLETED)
         complete(run, command, output);
     else if (row->outcome == OUTCOME_SNOOZED)
@@ -155,7 +155,7 @@ bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int sys
     if (!exec_is_shortage(system_error) || !pool_no_room(run_current()))
         return false;
     muster_run_release(run);
-    command_log_no_room(command, strerror(system_error));
+    command_log_out_of_resources(command, strerror(system_error));
     return true;
 }
 

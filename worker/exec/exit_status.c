@@ -48,7 +48,7 @@ const char *exit_status_describe(int status, char out[EXIT_TEXT_BYTES])
     return format_exit_status(status, "ended by ", "exit status ", out);
 }
 
-const char *exit_status_code(int status, char out[EXIT_TEXT_BYTES])
+const char *exit_status_format_error_code(int status, char out[EXIT_TEXT_BYTES])
 {
     return format_exit_status(status, "signal_", "exit_", out);
 }

@@ -14,7 +14,7 @@ const char *signal_name(int sig, char out[SIGNAL_NAME_BYTES]);
 /* Writes a text for people, such as "ended by SIGKILL" or "exit status 3". Returns `out`. */
 const char *exit_status_describe(int status, char out[EXIT_TEXT_BYTES]);
 /* Writes the error code of the failure, such as "signal_SIGKILL" or "exit_3". Returns `out`. */
-const char *exit_status_code(int status, char out[EXIT_TEXT_BYTES]);
+const char *exit_status_format_error_code(int status, char out[EXIT_TEXT_BYTES]);
 /* Records the exit status or the signal in the run's attempt. */
 void exit_status_record(muster_run_t *run, int status);
 

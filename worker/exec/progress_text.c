@@ -151,7 +151,7 @@ static bool parse_field(struct wire_reader *r, struct progress_fields *into)
     return true;
 }
 
-const char *progress_parse_value(struct slice value, struct progress *ret)
+const char *progress_parse_map(struct slice value, struct progress *ret)
 {
     struct wire_reader r = {value};
     struct progress_fields got = {0};

@@ -11,6 +11,6 @@ struct slice progress_next_word(struct slice *text);
 const char *progress_parse_text(struct slice text, struct progress *ret);
 /* Parses {"done": 420, "total": 1000, "text": "..."} or {"percent": 42.5} from msgpack. Without a
  * total, `done` is a plain count. */
-const char *progress_parse_value(struct slice value, struct progress *ret);
+const char *progress_parse_map(struct slice value, struct progress *ret);
 
 #endif

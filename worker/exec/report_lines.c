@@ -44,7 +44,7 @@ void report_lines_fini(struct report_lines *lines)
 
 /* Warns in the job's log that `what` breaks the rule, once per rule. Rules are told apart by their
  * address, so `rule` must be a static string. */
-static void log_warning(struct report_lines *lines, const char *rule, struct slice what)
+static void warn_once_in_job_log(struct report_lines *lines, const char *rule, struct slice what)
 {
     char excerpt[EXCERPT_BYTES + 1];
     size_t i = 0, from = lines->warnings.len;
@@ -81,21 +81,21 @@ static void apply_progress(struct report_lines *lines, const char *rule, const s
                            struct slice text)
 {
     if (rule) {
-        log_warning(lines, rule, text);
+        warn_once_in_job_log(lines, rule, text);
         return;
     }
     if (p->total == lines->last.total && p->done < lines->last.done)
-        log_warning(lines, backwards_rule, text);
+        warn_once_in_job_log(lines, backwards_rule, text);
     lines->last.done = p->done;
     lines->last.total = p->total;
     if (report_progress(run_current(), p))
-        log_warning(lines, memory_rule, text);
+        warn_once_in_job_log(lines, memory_rule, text);
 }
 
 static void on_progress_value(struct report_lines *lines, struct slice value)
 {
     struct progress p;
-    const char *rule = progress_parse_value(value, &p);
+    const char *rule = progress_parse_map(value, &p);
 
     apply_progress(lines, rule, &p, SLICE_EMPTY);
 }
@@ -105,9 +105,10 @@ static void save_checkpoint(struct report_lines *lines, struct slice value)
     int err = muster_run_checkpoint(lines->run, value.data, value.len);
 
     if (err == MUSTER_ETOOBIG)
-        log_warning(lines, size_rule, SLICE_EMPTY);
+        warn_once_in_job_log(lines, size_rule, SLICE_EMPTY);
     else if (err)
-        log_warning(lines, err == MUSTER_ENOMEM ? memory_rule : checkpoint_rule, SLICE_EMPTY);
+        warn_once_in_job_log(lines, err == MUSTER_ENOMEM ? memory_rule : checkpoint_rule,
+                             SLICE_EMPTY);
 }
 
 static void on_progress_line(struct report_lines *lines, struct slice text)
@@ -124,7 +125,7 @@ static void on_checkpoint_line(struct report_lines *lines, struct slice text)
 
     buf_reset(&lines->scratch);
     if (json_to_msgpack((const char *)text.data, text.len, &lines->scratch, why, sizeof why))
-        log_warning(lines, checkpoint_rule, text);
+        warn_once_in_job_log(lines, checkpoint_rule, text);
     else
         save_checkpoint(lines, buf_slice(&lines->scratch));
 }
@@ -133,7 +134,7 @@ static void on_log_line(struct report_lines *lines, struct slice text)
 {
     capture_add(lines->log, text.data, text.len);
     capture_add(lines->log, "\n", 1);
-    report_alive(run_current());
+    report_mark_alive(run_current());
 }
 
 /* Returns the delay in milliseconds, or 0 if the text is not a duration. */
@@ -153,7 +154,7 @@ static void on_again_line(struct report_lines *lines, struct slice text)
     if (delay_ms)
         lines->snooze = (struct snooze){.delay_ms = delay_ms};
     else
-        log_warning(lines, again_rule, text);
+        warn_once_in_job_log(lines, again_rule, text);
 }
 
 static void on_hold_line(struct report_lines *lines, struct slice text)
@@ -166,7 +167,7 @@ static void on_hold_line(struct report_lines *lines, struct slice text)
     if (snooze.delay_ms && snooze.hold && !rest.len)
         lines->snooze = snooze;
     else
-        log_warning(lines, hold_rule, text);
+        warn_once_in_job_log(lines, hold_rule, text);
 }
 
 static const struct line_handler {
@@ -178,7 +179,7 @@ static const struct line_handler {
     {"hold", on_hold_line},
 };
 
-void report_lines_apply(struct report_lines *lines, const struct serve_answer *answer)
+void report_lines_apply_answer(struct report_lines *lines, const struct serve_answer *answer)
 {
     if (answer->progress.len)
         on_progress_value(lines, answer->progress);
@@ -192,9 +193,9 @@ void report_lines_apply_if_own(struct report_lines *lines, const struct serve_an
     char id[MUSTER_RUN_ID_BYTES];
 
     if (slice_is(answer->id, muster_run_id(lines->run, id)))
-        report_lines_apply(lines, answer);
+        report_lines_apply_answer(lines, answer);
     else
-        log_warning(lines, other_rule, line);
+        warn_once_in_job_log(lines, other_rule, line);
 }
 
 static void on_json_line(struct report_lines *lines, struct slice line)
@@ -204,7 +205,7 @@ static void on_json_line(struct report_lines *lines, struct slice line)
 
     if (serve_line_answer(line, &lines->scratch, &answer, why, sizeof why) ||
         answer.verdict != SERVE_NOTHING)
-        log_warning(lines, line_rule, line);
+        warn_once_in_job_log(lines, line_rule, line);
     else
         report_lines_apply_if_own(lines, &answer, line);
 }
@@ -225,7 +226,7 @@ static void handle_line(struct report_lines *lines, struct slice line)
             return;
         }
     }
-    log_warning(lines, line_rule, line);
+    warn_once_in_job_log(lines, line_rule, line);
 }
 
 /* ---- lines ---- */
@@ -235,7 +236,7 @@ static void buffer_partial_line(struct report_lines *lines, struct slice part)
 {
     if (lines->skipping || !part.len || buf_append(&lines->line, part.data, part.len) == 0)
         return;
-    log_warning(lines, length_rule, buf_slice(&lines->line));
+    warn_once_in_job_log(lines, length_rule, buf_slice(&lines->line));
     lines->skipping = true;
 }
 

@@ -36,7 +36,7 @@ void report_lines_end(struct report_lines *lines);
 void report_lines_apply_if_own(struct report_lines *lines, const struct serve_answer *answer,
                                struct slice line);
 /* Applies the progress and checkpoint of a parsed line that is known to be for this job. */
-void report_lines_apply(struct report_lines *lines, const struct serve_answer *answer);
+void report_lines_apply_answer(struct report_lines *lines, const struct serve_answer *answer);
 /* Adds warnings to the log again if later output has pushed them out. Call this before the job's
  * log is stored. */
 void report_lines_repeat_warnings(const struct report_lines *lines);

@@ -104,14 +104,14 @@ static bool has_line_number(const char *after_name)
 }
 
 /* Whether the shell has searched its PATH in vain for a file that is in the current directory. */
-static bool lacks_directory(const struct script *s, const char *after_name)
+static bool needs_dot_slash(const struct script *s, const char *after_name)
 {
     return !strchr(s->path, '/') && (strncmp(after_name, ": not found", 11) == 0 ||
                                      strncmp(after_name, ": command not found", 19) == 0);
 }
 
 /* Whether the shell has read a script of another language. */
-static bool is_other_language(const struct script *s, const char *after_name)
+static bool is_non_shell_without_shebang(const struct script *s, const char *after_name)
 {
     static const char *const ends[] = {".py", ".rb", ".js", ".pl", ".php"};
     bool foreign = false;
@@ -126,16 +126,16 @@ static bool is_other_language(const struct script *s, const char *after_name)
 /* Writes what is wrong with the script, and returns false if nothing explains the failure.
  * `after_name` is what follows the script's name in the message. `exec_failed` means that the shell
  * could not execute something. */
-static bool explain_script(const struct script *s, const char *after_name, bool exec_failed,
-                           char *out, size_t out_size)
+static bool explain_script_failure(const struct script *s, const char *after_name, bool exec_failed,
+                                   char *out, size_t out_size)
 {
     bool blamed = exec_failed && !has_line_number(after_name);
     char program[HEAD_BYTES + 1];
 
     get_interpreter(s, program);
-    if (blamed && lacks_directory(s, after_name))
+    if (blamed && needs_dot_slash(s, after_name))
         snprintf(out, out_size, "write ./%s", s->path);
-    else if (is_other_language(s, after_name))
+    else if (is_non_shell_without_shebang(s, after_name))
         snprintf(out, out_size, "%s has no #! line, so the shell took it for a shell script",
                  s->path);
     else if (s->utf16_message)
@@ -167,7 +167,7 @@ static bool explain_named_scripts(const char *text, bool exec_failed, char *out,
         size_t len = strcspn(text, SEPARATORS);
         snprintf(path, sizeof path, "%.*s", (int)len, text);
         if (len && len < sizeof path && inspect_script(&script, path) &&
-            explain_script(&script, text + len, exec_failed, out, out_size))
+            explain_script_failure(&script, text + len, exec_failed, out, out_size))
             return true;
         text += len;
         text += strspn(text, SEPARATORS);

@@ -91,7 +91,7 @@ static bool pop_last_line(struct slice *log, struct slice *ret)
     return true;
 }
 
-static bool matches_near_pattern(struct slice line, const char *near)
+static bool matches_caret_or_pattern(struct slice line, const char *near)
 {
     return strcmp(near, CARET_LINE) == 0 ? is_caret_line(line) : matches_pattern(line, near);
 }
@@ -143,7 +143,7 @@ static struct slice find_error_line(struct slice log, const struct trace *trace)
     struct slice above = log, line;
 
     while (pop_last_line(&above, &line)) {
-        if (!matches_near_pattern(line, trace->near)) {
+        if (!matches_caret_or_pattern(line, trace->near)) {
             if (trace->place == ABOVE && !is_trace_line(line))
                 break; /* lines further up do not belong to this trace */
             continue;
@@ -157,7 +157,7 @@ static struct slice find_error_line(struct slice log, const struct trace *trace)
     return SLICE_EMPTY;
 }
 
-struct slice stack_trace_reason(struct slice log)
+struct slice stack_trace_find_error_line(struct slice log)
 {
     struct slice rest = log, last = log, reason;
 

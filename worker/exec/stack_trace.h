@@ -7,6 +7,6 @@
 
 /* Returns the line of the log that says what went wrong. That is the last line, unless the log ends
  * with the report of a known runtime. The log must not end with a newline. */
-struct slice stack_trace_reason(struct slice log);
+struct slice stack_trace_find_error_line(struct slice log);
 
 #endif

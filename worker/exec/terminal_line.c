@@ -38,7 +38,7 @@ static void apply_escape(struct screen *s, struct slice escape)
         s->len = 0;
 }
 
-static void write_line(struct screen *s, struct slice line)
+static void draw_line_on_screen(struct screen *s, struct slice line)
 {
     while (line.len) {
         uint8_t c = *line.data;
@@ -66,7 +66,7 @@ void terminal_line_render(struct slice line, char *out, size_t out_size)
     struct screen s = {.len = 0};
     size_t at = 0;
 
-    write_line(&s, line);
+    draw_line_on_screen(&s, line);
     for (size_t i = 0; i < s.len; i++) {
         size_t bytes = strnlen(s.cells[i], CHARACTER_BYTES);
         memcpy(text + at, s.cells[i], bytes);

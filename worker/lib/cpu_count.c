@@ -45,7 +45,7 @@ static int read_numbers(const char *folder, const char *name, long long ret[2])
 }
 
 /* Returns the quota in CPUs, rounded up; UINT32_MAX: no limit. */
-static uint32_t read_group_quota(const char *folder, bool unified)
+static uint32_t read_cgroup_quota(const char *folder, bool unified)
 {
     long long both[2] = {0}, period[2] = {0}; /* in microseconds: the quota, and its period */
 
@@ -78,7 +78,7 @@ static bool has_word(const char *list, const char *word)
 
 /* Parses a line of /proc/self/mountinfo, and returns whether that mount can have CPU quotas. The
  * format is: ID PARENT DEVICE TOP WHERE OPTIONS [TAG...] - TYPE SOURCE OPTIONS */
-static bool parse_mount(const char *line, struct mount *ret)
+static bool parse_cpu_cgroup_mount(const char *line, struct mount *ret)
 {
     const char *rest = strstr(line, " - ");
     char type[32], options[512];
@@ -92,7 +92,7 @@ static bool parse_mount(const char *line, struct mount *ret)
 
 /* Returns the path in a line of /proc/self/cgroup, or NULL if the line is about another hierarchy.
  * The format is NUMBER:CONTROLLERS:PATH. Version 2 has the number 0 and no controllers. */
-static char *parse_group_path(char *line, bool unified)
+static char *parse_cgroup_path(char *line, bool unified)
 {
     char *controllers = strchr(line, ':');
     char *path = controllers ? strchr(controllers + 1, ':') : NULL;
@@ -117,7 +117,7 @@ static uint32_t read_smallest_quota(const char *root, const struct mount *m, con
     mounted = (size_t)snprintf(folder, sizeof folder, "%s%s", root, m->where);
     (void)snprintf(folder + mounted, sizeof folder - mounted, "%s", path + top);
     for (;;) {
-        quota = min_cpus(quota, read_group_quota(folder, m->unified));
+        quota = min_cpus(quota, read_cgroup_quota(folder, m->unified));
         if (strlen(folder) <= mounted)
             return quota;
         *strrchr(folder, '/') = 0;
@@ -142,7 +142,7 @@ static uint32_t read_mount_quota(const char *root, const struct mount *m)
     size_t size = 0;
 
     while (file && getline(&line, &size, file) > 0) {
-        const char *path = parse_group_path(line, m->unified);
+        const char *path = parse_cgroup_path(line, m->unified);
         if (path && strlen(path) < PATH_MAX)
             quota = min_cpus(quota, read_smallest_quota(root, m, path));
     }
@@ -161,7 +161,7 @@ uint32_t cpu_count_quota(const char *root)
     size_t size = 0;
 
     while (file && getline(&line, &size, file) > 0)
-        if (parse_mount(line, &m))
+        if (parse_cpu_cgroup_mount(line, &m))
             quota = min_cpus(quota, read_mount_quota(root, &m));
     free(line);
     if (file)

@@ -33,7 +33,7 @@ void close_fd(int *fd)
     *fd = -1;
 }
 
-int wait_ms(uint64_t due_ms, uint64_t now_ms)
+int poll_timeout_ms(uint64_t due_ms, uint64_t now_ms)
 {
     uint64_t left = due_ms > now_ms ? due_ms - now_ms : 0;
 

@@ -21,6 +21,6 @@ bool make_pipe(int *ours, int *theirs, bool we_write);
 /* Closes the descriptor if it is open, and sets it to -1. */
 void close_fd(int *fd);
 /* Returns the timeout for poll() until `due_ms`, or -1 if that is UINT64_MAX. */
-int wait_ms(uint64_t due_ms, uint64_t now_ms);
+int poll_timeout_ms(uint64_t due_ms, uint64_t now_ms);
 
 #endif

@@ -136,7 +136,7 @@ static void tell_unended(struct serving *s)
 
     s->unended_ms = UINT64_MAX;
     serve_line_unended(buf_slice(&s->child->output), text, sizeof text);
-    serve_log(s->child, text);
+    serve_log_child_problem(s->child, text);
 }
 
 /* Looks for complete lines in the output. The first one that is not blank is the answer; what
@@ -243,7 +243,7 @@ static bool step(struct serving *s)
     p[ON_CANCEL] = (struct pollfd){s->cancel, POLLIN, 0};
     p[ON_IN] = (struct pollfd){writing ? c->in : -1, POLLOUT, 0};
     due = due < s->unended_ms ? due : s->unended_ms;
-    if (poll(p, ON_COUNT, wait_ms(due, clock_ms())) < 0 && errno != EINTR)
+    if (poll(p, ON_COUNT, poll_timeout_ms(due, clock_ms())) < 0 && errno != EINTR)
         return false;
     if (p[ON_CANCEL].revents)
         (void)thread_clear_wakeup(s->cancel); /* until there is a stronger reason to stop */
@@ -252,7 +252,7 @@ static bool step(struct serving *s)
         write_input(s);
     /* poll() checks this after the output, so earlier output is not missed */
     if (p[SERVE_ERR].revents & POLLIN)
-        report_alive(run_current());
+        report_mark_alive(run_current());
     if (p[SERVE_ERR].revents)
         serve_child_read_log(c);
     if (p[SERVE_OUT].revents)
@@ -323,7 +323,7 @@ static bool exchange(struct serving *s)
 
     s->written = s->seen = 0;
     s->unended_ms = UINT64_MAX;
-    report_alive(run_current()); /* starting it does not count as the job's silence */
+    report_mark_alive(run_current()); /* starting it does not count as the job's silence */
     serve_child_job_begins(c, serve_line_max(muster_run_result_max(s->run)) + LINE_MARGIN);
     write_input(s);
     while (!s->answered && !ended)
@@ -354,7 +354,8 @@ static bool await_up(struct serving *s, uint64_t until)
             return false;
         serve_child_items(c, p);
         p[ON_CANCEL] = (struct pollfd){s->cancel, POLLIN, 0};
-        if (poll(p, SERVE_FDS + 1, wait_ms(due < until ? due : until, now)) < 0 && errno != EINTR)
+        if (poll(p, SERVE_FDS + 1, poll_timeout_ms(due < until ? due : until, now)) < 0 &&
+            errno != EINTR)
             return false;
         quiet = c->up && !p[SERVE_OUT].revents && !p[SERVE_CONTROL].revents;
         serve_child_tend(c, p, clock_ms());

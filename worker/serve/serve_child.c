@@ -87,7 +87,7 @@ static void count_failure(struct serve_child *c)
         return;
     if (exec_is_shortage(c->end.error)) {
         c->start_ms = WHEN_WANTED; /* the worker needs what is left */
-        command_log_no_room(c->command, strerror(c->end.error));
+        command_log_out_of_resources(c->command, strerror(c->end.error));
         return;
     }
     serve_describe_start_failure(c, why, sizeof why);
@@ -242,7 +242,8 @@ void serve_child_tick(struct serve_child *c, uint64_t now)
     if (now >= c->closed_ms) {
         c->closed_ms = UINT64_MAX;
         if (!c->ending) {
-            serve_log(c, "closed its standard output but was still running, and was stopped");
+            serve_log_child_problem(
+                c, "closed its standard output but was still running, and was stopped");
             serve_child_end(c, now, c->command->host->grace.timeout_ms);
         }
     }

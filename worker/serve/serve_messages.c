@@ -34,7 +34,7 @@ void serve_describe_start_failure(const struct serve_child *c, char *out, size_t
         script_hint_append(c->command->text, exec_not_executable(c->end.status), out, out_size);
 }
 
-void serve_log(const struct serve_child *c, const char *what)
+void serve_log_child_problem(const struct serve_child *c, const char *what)
 {
     if (!c->leaving)
         command_log(c->command, true, ", child %u: %s", c->number, what);
@@ -53,7 +53,7 @@ void serve_log_exit(const struct serve_child *c, uint64_t now_ms)
     snprintf(text, sizeof text, "%s, after %llu jobs; it starts again in %llu ms", how,
              (unsigned long long)c->jobs,
              (unsigned long long)(c->start_ms > now_ms ? c->start_ms - now_ms : 0));
-    serve_log(c, text);
+    serve_log_child_problem(c, text);
 }
 
 void serve_log_stray_output(const struct serve_child *c, const char *excerpt)
@@ -62,5 +62,5 @@ void serve_log_stray_output(const struct serve_child *c, const char *excerpt)
 
     snprintf(text, sizeof text, "wrote without a job, and is ended: " SERVE_STDOUT_RULE ": %s",
              excerpt);
-    serve_log(c, text);
+    serve_log_child_problem(c, text);
 }

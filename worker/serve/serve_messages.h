@@ -10,7 +10,7 @@ void serve_describe_exit(const struct serve_child *c, char *out, size_t out_size
 void serve_describe_start_failure(const struct serve_child *c, char *out, size_t out_size);
 
 /* Logs a message about the process, unless the worker is stopping. */
-void serve_log(const struct serve_child *c, const char *what);
+void serve_log_child_problem(const struct serve_child *c, const char *what);
 /* Logs that a process has ended unexpectedly although its command works, and when it starts
  * again. */
 void serve_log_exit(const struct serve_child *c, uint64_t now_ms);

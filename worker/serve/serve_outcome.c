@@ -73,7 +73,7 @@ static const char *end_code(const struct serve_child *c, char text[EXIT_TEXT_BYT
         return "cannot_start";
     if (WIFEXITED(c->end.status) && !serve_line_blank(buf_slice(&c->output)))
         return "half_line";
-    return exit_status_code(c->end.status, text);
+    return exit_status_format_error_code(c->end.status, text);
 }
 
 static void note_exit(muster_run_t *run, const struct serve_child *c)

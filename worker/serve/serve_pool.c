@@ -208,7 +208,7 @@ static void *keeper_main(void *arg)
     while (!p->closing) {
         uint64_t now = clock_ms();
         size_t n = watch(p, now, &items, &due);
-        int wait = wait_ms(due, now);
+        int wait = poll_timeout_ms(due, now);
 
         p->asleep = wait < 0 || wait > (int)IDLE_MS;
         pthread_mutex_unlock(&p->lock);

@@ -13,13 +13,13 @@
 /* Even with a scheduler, a run is due for a moment, so only a longer delay counts as late. */
 #define LATE_MS 1000
 
-static void set_request(struct scan *scan, const struct msg *request, scan_reply_fn *on_reply)
+static void set_next_request(struct scan *scan, const struct msg *request, scan_reply_fn *on_reply)
 {
     scan->request = *request;
     scan->on_reply = on_reply;
 }
 
-static uint64_t scan_start_ms(const struct scan *scan)
+static uint64_t scan_range_start_ms(const struct scan *scan)
 {
     return scan->watch->positions[scan->broker].read_ms;
 }
@@ -40,7 +40,7 @@ static void keep_reply_page(struct scan *scan, muster_reply_t **reply, struct sl
 
 /* ---- jobs ---- */
 
-static struct message_group group_of_job(const struct scan *scan, struct slice job)
+static struct message_group make_group_from_job(const struct scan *scan, struct slice job)
 {
     struct slice error = field_value(job, "error");
     return (struct message_group){.count = 1,
@@ -85,22 +85,22 @@ static bool *newly_parked_flag(struct scan *scan, struct slice batch)
 
 static void request_job_batches(struct scan *scan)
 {
-    set_request(scan, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES},
-                on_job_batches_reply);
+    set_next_request(scan, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES},
+                     on_job_batches_reply);
 }
 
 /* Requests the jobs that have at least so many failures and will be retried, or the parked jobs if
  * `failures` is 0. The newest come first, because the list may grow at that end while it is
  * read. */
-static void request_jobs(struct scan *scan, uint64_t failures)
+static void request_failing_or_parked(struct scan *scan, uint64_t failures)
 {
     const struct msg_list list = {.failing = failures,
                                   .state = slice_str(failures ? NULL : "parked"),
                                   .ended = !failures,
-                                  .since = scan_start_ms(scan),
+                                  .since = scan_range_start_ms(scan),
                                   .before = UINT64_MAX,
                                   .limit = PAGE_ENTRIES};
-    set_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_jobs_reply);
+    set_next_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_jobs_reply);
 }
 
 static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
@@ -108,7 +108,7 @@ static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
     const struct rule *rule = scan->watch->rule;
     struct field_list jobs = field_list_of(*reply);
     for (struct slice job; field_list_next(&jobs, &job);) {
-        struct message_group g = group_of_job(scan, job);
+        struct message_group g = make_group_from_job(scan, job);
         if (rule->on == ON_SCHEDULE_FAILED)
             g.name = field_text(job, "schedule");
         if (rule->on == ON_BATCH_FAILED)
@@ -122,7 +122,7 @@ static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
     if ((*reply)->more)
         scan->request.list.before = (*reply)->after;
     else if (scan->request.list.failing)
-        request_jobs(scan, 0); /* some failing jobs may have been parked meanwhile */
+        request_failing_or_parked(scan, 0); /* some failing jobs may have been parked meanwhile */
     else if (rule->on == ON_BATCH_FAILED)
         request_job_batches(scan);
     else
@@ -138,7 +138,7 @@ static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
 
 static scan_reply_fn on_member_reply, on_member_list_reply;
 
-static bool has_filter(const struct scan *scan)
+static bool has_queue_or_kind_filter(const struct scan *scan)
 {
     return scan->watch->rule->queues.count || scan->watch->rule->kinds.count;
 }
@@ -147,8 +147,8 @@ static bool needs_member_search(struct scan *scan)
 {
     uint64_t ended_ms = field_time_ms(scan->entry, "ended_at");
     bool newly_lost =
-        field_number(scan->entry, "lost") && (!ended_ms || ended_ms >= scan_start_ms(scan));
-    return has_filter(scan) &&
+        field_number(scan->entry, "lost") && (!ended_ms || ended_ms >= scan_range_start_ms(scan));
+    return has_queue_or_kind_filter(scan) &&
            (newly_lost || *newly_parked_flag(scan, field_text(scan->entry, "name")));
 }
 
@@ -156,7 +156,7 @@ static void request_member(struct scan *scan)
 {
     column_put_u64(scan->id_column, 0, scan->member);
     struct slice ids = slice_of(scan->id_column, sizeof scan->id_column);
-    set_request(scan, &(struct msg){.type = MSG_GET, .get.ids = ids}, on_member_reply);
+    set_next_request(scan, &(struct msg){.type = MSG_GET, .get.ids = ids}, on_member_reply);
 }
 
 static void scan_next_job_batch(struct scan *scan)
@@ -174,19 +174,19 @@ static void scan_next_job_batch(struct scan *scan)
         }
     }
     scan->next_page.batches.after = slice_str(scan->page->after_name);
-    set_request(scan, &scan->next_page, scan->page->more ? on_job_batches_reply : NULL);
+    set_next_request(scan, &scan->next_page, scan->page->more ? on_job_batches_reply : NULL);
 }
 
 /* Requests the batch's members in the next failed state, or ends the search after the last
  * state. */
-static void search_members(struct scan *scan)
+static void request_next_failed_members(struct scan *scan)
 {
     static const char *const states[] = {"parked", "cancelled", "expired"};
     struct msg_list list = {.batch = field_text(scan->entry, "name"), .limit = PAGE_ENTRIES};
     size_t count = field_number(scan->entry, "lost") ? sizeof states / sizeof states[0] : 1;
     if (scan->states_searched < count) {
         list.state = slice_str(states[scan->states_searched++]);
-        set_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_member_list_reply);
+        set_next_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_member_list_reply);
     } else if (watch_covers(scan->watch, scan->broker, scan->member_ms)) {
         request_member(scan);
     } else {
@@ -198,25 +198,25 @@ static int on_member_list_reply(struct scan *scan, muster_reply_t **reply)
 {
     struct field_list jobs = field_list_of(*reply);
     for (struct slice job; field_list_next(&jobs, &job);) {
-        const struct message_group g = group_of_job(scan, job);
+        const struct message_group g = make_group_from_job(scan, job);
         uint64_t failed_ms = field_time_ms(job, "finished_at");
         if (matches_rule(scan, &g) && failed_ms < scan->member_ms) {
             scan->member = g.job;
             scan->member_ms = failed_ms;
         }
     }
-    if (scan->member_ms < scan_start_ms(scan)) /* an earlier scan has reported this batch */
+    if (scan->member_ms < scan_range_start_ms(scan)) /* an earlier scan has reported this batch */
         scan_next_job_batch(scan);
     else if ((*reply)->more)
         scan->request.list.after = (*reply)->after;
     else
-        search_members(scan);
+        request_next_failed_members(scan);
     return 0;
 }
 
 static int on_member_reply(struct scan *scan, muster_reply_t **reply)
 {
-    struct message_group g = group_of_job(scan, field_first_entry(*reply));
+    struct message_group g = make_group_from_job(scan, field_first_entry(*reply));
     bool gone = !g.kind.len, matches = matches_rule(scan, &g);
     g.name = field_text(scan->entry, "name");
     if (gone) {
@@ -230,7 +230,7 @@ static int on_member_reply(struct scan *scan, muster_reply_t **reply)
         watch_add_event(scan->watch, scan->broker, &g, scan->member_ms);
     scan->member_ms = UINT64_MAX;
     if (!matches && !scan->states_searched && needs_member_search(scan))
-        search_members(scan);
+        request_next_failed_members(scan);
     else
         scan_next_job_batch(scan);
     return 0;
@@ -249,7 +249,7 @@ static scan_reply_fn on_schedules_reply, on_ledger_reply;
 
 /* Fills in the name, queue and kind of the current schedule. Returns false if the rule does not
  * match it, or if it cannot be decoded. */
-static bool group_of_schedule(const struct scan *scan, struct message_group *ret)
+static bool match_current_schedule(const struct scan *scan, struct message_group *ret)
 {
     struct msg_schedule schedule;
     if (wire_decode_schedule(field_token(scan->entry, "definition").bytes, &schedule, NULL, 0))
@@ -263,14 +263,14 @@ static void scan_next_schedule(struct scan *scan)
 {
     struct message_group g;
     while (field_list_next(&scan->left, &scan->entry)) {
-        if (field_number(field_value(scan->entry, "last"), "judged") >= scan_start_ms(scan) &&
-            group_of_schedule(scan, &g)) {
-            set_request(scan, &(struct msg){.type = MSG_LEDGER, .ledger.name = g.name},
-                        on_ledger_reply);
+        if (field_number(field_value(scan->entry, "last"), "judged") >= scan_range_start_ms(scan) &&
+            match_current_schedule(scan, &g)) {
+            set_next_request(scan, &(struct msg){.type = MSG_LEDGER, .ledger.name = g.name},
+                             on_ledger_reply);
             return;
         }
     }
-    set_request(scan, &scan->next_page, scan->page->more ? on_schedules_reply : NULL);
+    set_next_request(scan, &scan->next_page, scan->page->more ? on_schedules_reply : NULL);
 }
 
 static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
@@ -278,7 +278,7 @@ static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
     struct field_list rows = field_list_of(*reply);
     struct message_group g;
     bool recent = false;
-    if (!group_of_schedule(scan, &g))
+    if (!match_current_schedule(scan, &g))
         return MUSTER_EPROTO;
     for (struct slice row; field_list_next(&rows, &row);) {
         uint64_t count = field_number(row, "count"), judged_ms = field_number(row, "judged");
@@ -286,7 +286,7 @@ static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
         g.code = field_text(row, "reason");
         if (slice_is(field_text(row, "verdict"), "missed"))
             watch_add_event(scan->watch, scan->broker, &g, judged_ms);
-        recent = recent || judged_ms >= scan_start_ms(scan);
+        recent = recent || judged_ms >= scan_range_start_ms(scan);
         scan->request.ledger.before_ms = field_number(row, "nominal");
     }
     if (!recent || !(*reply)->more)
@@ -307,7 +307,7 @@ static int on_schedules_reply(struct scan *scan, muster_reply_t **reply)
     return 0;
 }
 
-static int check_schedule_late(void *user, const struct schedule_status *seen)
+static int report_schedule_if_late(void *user, const struct schedule_status *seen)
 {
     struct scan *scan = user;
     const struct msg_schedule *s = &seen->definition;
@@ -322,7 +322,7 @@ static int check_schedule_late(void *user, const struct schedule_status *seen)
 
 static int on_late_schedules_reply(struct scan *scan, muster_reply_t **reply)
 {
-    const struct schedules_reader reader = {.take = check_schedule_late, .user = scan};
+    const struct schedules_reader reader = {.take = report_schedule_if_late, .user = scan};
     int error = schedules_page_read(*reply, scan->zones, &reader, &scan->cursor);
     scan->request.schedules = scan->cursor.at;
     if (!(*reply)->more)
@@ -368,7 +368,7 @@ static int on_queues_reply(struct scan *scan, muster_reply_t **reply)
     return 0;
 }
 
-static void check_broker_status(struct scan *scan, const struct broker_status *broker_status)
+static void report_broker_conditions(struct scan *scan, const struct broker_status *broker_status)
 {
     struct slice health = field_value(broker_status->stats, "health"), reason = SLICE_EMPTY;
     struct field_list reasons = field_entries_of(field_value(health, "reasons"));
@@ -400,36 +400,38 @@ void scan_begin(struct scan *scan, const struct broker_status *broker_status, ui
     switch (scan->watch->rule->on) {
     case ON_JOB_PARKED:
     case ON_SCHEDULE_FAILED:
-        request_jobs(scan, 0);
+        request_failing_or_parked(scan, 0);
         break;
     case ON_JOB_FAILING:
-        request_jobs(scan, scan->watch->rule->failures);
+        request_failing_or_parked(scan, scan->watch->rule->failures);
         break;
     case ON_BATCH_FAILED:
         memset(scan->newly_parked, 0, sizeof scan->newly_parked);
-        if (has_filter(scan))
-            request_jobs(scan, 0);
+        if (has_queue_or_kind_filter(scan))
+            request_failing_or_parked(scan, 0);
         else
             request_job_batches(scan);
         break;
     case ON_SCHEDULE_MISSED:
-        set_request(scan, &(struct msg){.type = MSG_SCHEDULES}, on_schedules_reply);
+        set_next_request(scan, &(struct msg){.type = MSG_SCHEDULES}, on_schedules_reply);
         break;
     case ON_SCHEDULE_LATE:
-        set_request(scan, &(struct msg){.type = MSG_SCHEDULES}, on_late_schedules_reply);
+        set_next_request(scan, &(struct msg){.type = MSG_SCHEDULES}, on_late_schedules_reply);
         break;
     case ON_WORKER_LOST:
-        set_request(scan, &(struct msg){.type = MSG_WORKERS, .workers.lost = 1}, on_workers_reply);
+        set_next_request(scan, &(struct msg){.type = MSG_WORKERS, .workers.lost = 1},
+                         on_workers_reply);
         break;
     case ON_QUEUE_WAITING:
     case ON_QUEUE_NO_WORKER:
-        set_request(scan, &(struct msg){.type = MSG_QUEUES, .queues.metrics = 1}, on_queues_reply);
+        set_next_request(scan, &(struct msg){.type = MSG_QUEUES, .queues.metrics = 1},
+                         on_queues_reply);
         break;
     case ON_BROKER_UNHEALTHY:
     case ON_BROKER_WARNING:
     case ON_BROKER_DOWN:
     case TRIGGER_COUNT:
-        check_broker_status(scan, broker_status);
+        report_broker_conditions(scan, broker_status);
         break;
     }
 }

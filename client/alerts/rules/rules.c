@@ -125,7 +125,8 @@ static const char *read_filter(struct reader *r, const struct yaml_node *node, s
     return access_set(ret, patterns, count) ? "out of memory" : NULL;
 }
 
-static void read_value(struct reader *r, const struct setting *row, const struct yaml_node *node)
+static void read_rule_value(struct reader *r, const struct setting *row,
+                            const struct yaml_node *node)
 {
     const unsigned key = 1u << (row - keys);
     const char *wrong = NULL;
@@ -149,7 +150,7 @@ static void read_value(struct reader *r, const struct setting *row, const struct
         FAULT(r, node, "%s: %s", row->key, wrong);
 }
 
-static void read_pair(struct reader *r, const struct yaml_pair *pair)
+static void read_rule_pair(struct reader *r, const struct yaml_pair *pair)
 {
     struct nearest near;
     nearest_init(&near, yaml_text(r->tree, pair->key));
@@ -166,7 +167,7 @@ static void read_pair(struct reader *r, const struct yaml_pair *pair)
     if (key & KEYS_ACTION)
         r->rule->action = (enum rule_action)(row - keys);
     r->given |= key;
-    read_value(r, row, pair->value);
+    read_rule_value(r, row, pair->value);
 }
 
 /* Reports keys that have no effect with the rule's trigger and action, since they would mislead. */
@@ -203,7 +204,7 @@ static void read_rule(struct reader *r, const struct yaml_pair *named)
         return;
     }
     for (struct yaml_pair pair = {0}; yaml_next_pair(r->tree, map, &pair);)
-        read_pair(r, &pair);
+        read_rule_pair(r, &pair);
     if (!(r->given & KEY_ON))
         FAULT(r, named->key, "the rule has no event; add a line such as `on: job.parked`");
     if (!(r->given & KEYS_ACTION))
@@ -215,7 +216,7 @@ static void read_rule(struct reader *r, const struct yaml_pair *named)
         rule->for_ms = triggers[rule->on].for_ms;
 }
 
-static void read_section(struct reader *r, struct rules *ret)
+static void read_alerts_section(struct reader *r, struct rules *ret)
 {
     const struct yaml_node *map = section_find(r->tree, SECTION_ALERTS);
     sections_check(r->tree, r->faults);
@@ -243,7 +244,7 @@ int rules_read(const char *path, struct rules *ret, struct yaml_faults *faults)
     struct reader r = {.tree = &tree, .faults = faults};
     *ret = (struct rules){0};
     if (yaml_tree_read(&tree, path, faults) == 0)
-        read_section(&r, ret);
+        read_alerts_section(&r, ret);
     yaml_tree_fini(&tree);
     yaml_faults_sort(faults);
     return yaml_faults_any(faults) ? MUSTER_EINVAL : 0;

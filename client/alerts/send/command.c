@@ -16,7 +16,7 @@
 /* Has the child close all descriptors above standard error, because libcurl's and those that we
  * have inherited lack FD_CLOEXEC. Numbers that are not open are included, since another thread may
  * open one at any moment. */
-static bool close_others(posix_spawn_file_actions_t *files)
+static bool add_close_fd_actions(posix_spawn_file_actions_t *files)
 {
     long limit = sysconf(_SC_OPEN_MAX);
     for (int fd = STDERR_FILENO + 1; fd < limit && fd < CLOSED_FDS; fd++)
@@ -46,7 +46,7 @@ static int spawn_command(struct delivery *d, int in, int err)
         !posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO) &&
         !posix_spawn_file_actions_adddup2(&files, err, STDERR_FILENO) &&
         !posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0) &&
-        close_others(&files);
+        add_close_fd_actions(&files);
     int error = prepared ? posix_spawn(&d->pid, shell, &files, &attr, words, environ) : ENOMEM;
     (void)posix_spawnattr_destroy(&attr);
     (void)posix_spawn_file_actions_destroy(&files);
@@ -84,7 +84,7 @@ static void read_stderr(struct delivery *d)
     delivery_append_output(d, bytes, got > 0 ? (size_t)got : 0);
 }
 
-void command_advance(struct delivery *d)
+void command_poll_exit(struct delivery *d)
 {
     char output[sizeof d->output];
     int status = 0;

@@ -118,7 +118,7 @@ static void put_group(struct buf *out, const struct message *m, const struct mes
     wire_map_end(&map);
 }
 
-static int pack_for_programs(const struct message *m, const char *page, struct buf *out)
+static int pack_generic_payload(const struct message *m, const char *page, struct buf *out)
 {
     char time[TIME_TEXT_BYTES], text[TEXT_BYTES], link[LINK_BYTES];
     struct map_writer map = wire_map_begin(out);
@@ -158,7 +158,7 @@ static void put_slack_section(struct buf *out, struct slice text, bool plain)
 
 /* Appends `before` and the value, escaped for Slack. Appends nothing if the value is empty, and
  * stops when the line is full. */
-static void append_escaped(struct buf *line, const char *before, struct slice value)
+static void append_slack_escaped(struct buf *line, const char *before, struct slice value)
 {
     char text[TEXT_BYTES];
     struct slice rest = slice_of(text, clean_line(value, text, sizeof text));
@@ -172,7 +172,8 @@ static void append_escaped(struct buf *line, const char *before, struct slice va
     }
 }
 
-static void describe_group(struct buf *line, const struct message *m, const struct message_group *g)
+static void format_group_for_slack(struct buf *line, const struct message *m,
+                                   const struct message_group *g)
 {
     char error[TEXT_BYTES];
     struct buf room;
@@ -180,18 +181,22 @@ static void describe_group(struct buf *line, const struct message *m, const stru
                      m->max_bytes ? SHORT_BYTES : TEXT_BYTES);
     if (g->count > 1)
         (void)buf_printf(line, "%" PRIu64 " ×", g->count);
-    append_escaped(line, line->len ? " " : "", g->name);
-    append_escaped(line, g->name.len ? ": " : line->len ? " " : "", g->kind);
-    append_escaped(line, g->kind.len ? " in " : line->len ? " in queue " : "queue ", g->queue);
-    append_escaped(line, m->over ? "\nThe problem was: " : "\n", slice_str(error));
-    append_escaped(line, "\nargs: ", args_to_json(m, g, &room));
+    append_slack_escaped(line, line->len ? " " : "", g->name);
+    append_slack_escaped(line, g->name.len ? ": " : line->len ? " " : "", g->kind);
+    append_slack_escaped(line,
+                         g->kind.len ? " in "
+                         : line->len ? " in queue "
+                                     : "queue ",
+                         g->queue);
+    append_slack_escaped(line, m->over ? "\nThe problem was: " : "\n", slice_str(error));
+    append_slack_escaped(line, "\nargs: ", args_to_json(m, g, &room));
     buf_fini(&room);
     if (!line->len) /* Slack refuses an empty block */
         (void)buf_printf(line, "no details");
 }
 
 /* Only the headline is markup. Everything that comes from jobs is in blocks of plain text. */
-static int pack_for_slack(const struct message *m, const char *page, struct buf *out)
+static int pack_slack_payload(const struct message *m, const char *page, struct buf *out)
 {
     char text[TEXT_BYTES], link[LINK_BYTES];
     struct buf line;
@@ -206,7 +211,7 @@ static int pack_for_slack(const struct message *m, const char *page, struct buf 
     put_slack_section(out, buf_slice(&line), false);
     for (uint32_t i = 0; i < count_shown_groups(m) && !line.error; i++) {
         buf_reset(&line);
-        describe_group(&line, m, &m->groups[i]);
+        format_group_for_slack(&line, m, &m->groups[i]);
         put_slack_section(out, buf_slice(&line), true);
     }
     wire_map_end(&map);
@@ -219,8 +224,8 @@ static int write_as_json(const struct message *m, const char *page, struct buf *
 {
     struct buf packed;
     buf_init(&packed, MESSAGE_MAX);
-    int error = m->rule->action == ACTION_SLACK ? pack_for_slack(m, page, &packed)
-                                                : pack_for_programs(m, page, &packed);
+    int error = m->rule->action == ACTION_SLACK ? pack_slack_payload(m, page, &packed)
+                                                : pack_generic_payload(m, page, &packed);
     error = error ? error : msgpack_to_json(buf_slice(&packed), out);
     buf_fini(&packed);
     return error;
@@ -231,7 +236,7 @@ int message_write(struct message *m, const char *page, struct buf *out)
     for (m->group_count = count_shown_groups(m);; m->group_count--) {
         buf_reset(out);
         int error =
-            (m->rule->action == ACTION_JOB ? pack_for_programs : write_as_json)(m, page, out);
+            (m->rule->action == ACTION_JOB ? pack_generic_payload : write_as_json)(m, page, out);
         if (error || !m->max_bytes || out->len <= m->max_bytes || !m->group_count)
             return error;
     }

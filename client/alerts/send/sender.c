@@ -138,7 +138,8 @@ static void submit_as_job(const struct sender *s, struct delivery *d, const char
                       error == MUSTER_EFULL ? "no broker takes it" : err_text(error));
 }
 
-int sender_start(struct sender *s, const struct message *m, sender_done_fn *done, void *user)
+int sender_start_delivery(struct sender *s, const struct message *m, sender_done_fn *done,
+                          void *user)
 {
     const enum rule_action action = m->rule->action;
     struct delivery *d = malloc(sizeof *d);
@@ -176,11 +177,11 @@ void sender_cancel(struct sender *s, const void *user)
     }
 }
 
-static void advance_delivery(const struct sender *s, struct delivery *d)
+static void finish_delivery_if_due(const struct sender *s, struct delivery *d)
 {
     char time[DURATION_TEXT_BYTES];
     sender_done_fn *done = d->done;
-    command_advance(d);
+    command_poll_exit(d);
     if (!done || (!d->ended && clock_ms() < d->started_ms + d->timeout_ms))
         return;
     webhook_stop(s->webhooks, d);
@@ -204,7 +205,7 @@ void sender_process(struct sender *s)
     webhooks_advance(s->webhooks);
     for (struct list *at = s->deliveries.next; at != &s->deliveries;) {
         struct delivery *d = CONTAINER_OF(at, struct delivery, link);
-        advance_delivery(s, d);
+        finish_delivery_if_due(s, d);
         at = at->next;
         busy = busy || d->done || d->pid;
         if (!d->done && !d->pid && !d->submitted)

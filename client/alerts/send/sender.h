@@ -24,8 +24,8 @@ void sender_free(struct sender *s);
 
 /* Starts a delivery; nothing of `m` has to outlive the call. Unless it returns MUSTER_ENOMEM,
  * `done` is called exactly once, from sender_process(). */
-int sender_start(struct sender *s, const struct message *m, sender_done_fn *done,
-                 void *user) MUSTER_MUSTCHECK;
+int sender_start_delivery(struct sender *s, const struct message *m, sender_done_fn *done,
+                          void *user) MUSTER_MUSTCHECK;
 /* Ends the deliveries of `user` without calling back. */
 void sender_cancel(struct sender *s, const void *user);
 /* A descriptor that is readable when sender_process() has something to do, timeouts included. */

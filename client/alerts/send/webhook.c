@@ -66,7 +66,7 @@ static bool add_headers(struct delivery *d, const char *id)
 }
 
 // NOLINTNEXTLINE(readability-non-const-parameter): libcurl's type
-static size_t on_answer_bytes(char *bytes, size_t size, size_t count, void *user)
+static size_t count_response_bytes(char *bytes, size_t size, size_t count, void *user)
 {
     struct delivery *d = user;
     (void)bytes;
@@ -74,10 +74,10 @@ static size_t on_answer_bytes(char *bytes, size_t size, size_t count, void *user
     return d->answer_bytes > ANSWER_MAX ? 0 : size * count;
 }
 
-static size_t on_body_bytes(char *bytes, size_t size, size_t count, void *user)
+static size_t on_response_body(char *bytes, size_t size, size_t count, void *user)
 {
     delivery_append_output(user, bytes, size * count);
-    return on_answer_bytes(bytes, size, count, user);
+    return count_response_bytes(bytes, size, count, user);
 }
 
 static bool set_curl_options(CURL *c, struct delivery *d)
@@ -93,9 +93,9 @@ static bool set_curl_options(CURL *c, struct delivery *d)
            !curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE, (long)d->body.len) &&
            !curl_easy_setopt(c, CURLOPT_POSTFIELDS, d->body.data) &&
            !curl_easy_setopt(c, CURLOPT_FORBID_REUSE, 1L) && /* the next alert is minutes away */
-           !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_answer_bytes) &&
+           !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, count_response_bytes) &&
            !curl_easy_setopt(c, CURLOPT_HEADERDATA, d) &&
-           !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body_bytes) &&
+           !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_response_body) &&
            !curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
 }
 
@@ -109,7 +109,7 @@ static const char *const system_files[] = {
     "/etc/ssl/cert.pem",                                 /* Alpine */
 };
 
-static bool has_certificate(const char *path)
+static bool file_has_certificate(const char *path)
 {
     struct buf text;
     buf_init(&text, PEM_MAX);
@@ -122,18 +122,18 @@ static bool has_certificate(const char *path)
 /* Finds the file of certificates on each call, so that installing it needs no restart. Returns an
  * error message if the rule needs the file and there is none, otherwise NULL. *ret_chosen says
  * whether SSL_CERT_FILE has named it. */
-static const char *find_certificates(const struct rule *rule, const char **ret, bool *ret_chosen)
+static const char *find_ca_file(const struct rule *rule, const char **ret, bool *ret_chosen)
 {
     bool https = rule->action <= ACTION_SLACK && strncasecmp(rule->target, "https:", 6) == 0;
     *ret = getenv("SSL_CERT_FILE"); /* libcurl itself ignores this variable */
     *ret_chosen = *ret && **ret;
     if (*ret_chosen)
-        return !https || has_certificate(*ret)
+        return !https || file_has_certificate(*ret)
                    ? NULL
                    : "SSL_CERT_FILE must name a readable file of certificates in PEM format";
     for (size_t i = 0; i < sizeof system_files / sizeof system_files[0]; i++) {
         *ret = system_files[i];
-        if (has_certificate(*ret))
+        if (file_has_certificate(*ret))
             return NULL;
     }
     return https ? "this system has no certificates for HTTPS; install the package "
@@ -146,14 +146,14 @@ const char *sender_check_certificates(const struct rules *rules)
     const char *file, *why = NULL;
     bool chosen;
     for (size_t i = 0; i < rules->count && !why; i++)
-        why = find_certificates(&rules->list[i], &file, &chosen);
+        why = find_ca_file(&rules->list[i], &file, &chosen);
     return why;
 }
 
-static bool set_certificates(CURL *c, struct delivery *d)
+static bool set_ca_file(CURL *c, struct delivery *d)
 {
     bool chosen;
-    const char *file, *why = find_certificates(d->rule, &file, &chosen);
+    const char *file, *why = find_ca_file(d->rule, &file, &chosen);
     if (why)
         delivery_fail(d, "%s", why);
     if (chosen) /* libcurl may have a default folder, too */
@@ -167,13 +167,13 @@ void webhook_start(struct webhooks *w, struct delivery *d, const char *id)
 {
     d->request = curl_easy_init();
     if (!d->request || !add_headers(d, id) || !set_curl_options(d->request, d) ||
-        !set_certificates(d->request, d) || curl_multi_add_handle((CURLM *)w, d->request))
+        !set_ca_file(d->request, d) || curl_multi_add_handle((CURLM *)w, d->request))
         delivery_fail(d, "out of memory");
 }
 
 /* Copies the answer, and returns whether it is one word, as Slack's reasons are. Other answers must
  * not be logged, since they may quote the URL. */
-static bool read_reason(const struct delivery *d, char *ret, size_t size)
+static bool read_loggable_reason(const struct delivery *d, char *ret, size_t size)
 {
     char *url = NULL;
     size_t len = clean_line(slice_of(d->output, d->output_len), ret, size);
@@ -196,7 +196,7 @@ static void apply_http_status(struct delivery *d)
         d->result.refused = REFUSED_SIZE;
     else if (status != 429 && wait_s <= 0 && (status || sent))
         d->result.refused = REFUSED_MAYBE;
-    bool explained = read_reason(d, reason, sizeof reason);
+    bool explained = read_loggable_reason(d, reason, sizeof reason);
     if (status >= 300)
         delivery_fail(d, "the receiver answered %ld%s%s%s", status, explained ? " " : "",
                       explained ? reason : "", status < 400 ? "; redirects are not followed" : "");

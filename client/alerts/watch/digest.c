@@ -65,7 +65,7 @@ static size_t evict_rarest_group(struct digest *d)
 }
 
 /* Counts events for a group, and moves it ahead of smaller ones. */
-static void count_events(struct digest *d, size_t i, uint64_t count)
+static void add_count_and_reorder(struct digest *d, size_t i, uint64_t count)
 {
     struct message_group group = d->groups[i];
     struct tally tally = d->tallies[i];
@@ -97,7 +97,7 @@ void digest_add(struct digest *d, const struct message_group *example, uint64_t 
         d->groups[i] = copy;
         d->tallies[i] = (struct tally){key, d->replaced};
     }
-    count_events(d, i, example->count);
+    add_count_and_reorder(d, i, example->count);
 }
 
 void digest_clear(struct digest *d)

@@ -54,7 +54,7 @@ void saved_write(struct buf *out, const struct watch *const *watches, size_t cou
     }
 }
 
-static void read_subject(struct slice map, struct watch *w, size_t broker)
+static void restore_subject(struct slice map, struct watch *w, size_t broker)
 {
     const struct message_group g = {.queue = field_text(map, "queue"),
                                     .kind = field_text(map, "kind"),
@@ -66,7 +66,7 @@ static void read_subject(struct slice map, struct watch *w, size_t broker)
         s->state = (enum subject_state)(field_number(map, "state") % SUBJECT_STATES);
 }
 
-static void read_entry(struct slice map, struct watch *w, size_t broker, uint64_t now_ms)
+static void restore_broker_state(struct slice map, struct watch *w, size_t broker, uint64_t now_ms)
 {
     struct field_list subjects = field_entries_of(field_value(map, "subjects"));
     /* The saved quiet times are capped, because the clock or the rule may have changed. */
@@ -75,7 +75,7 @@ static void read_entry(struct slice map, struct watch *w, size_t broker, uint64_
     w->quiet_ms[false] = min_u64(field_number(map, "quiet"), latest_ms);
     w->quiet_ms[true] = min_u64(field_number(map, "quiet_over"), latest_ms);
     for (struct slice subject; w->subjects && field_list_next(&subjects, &subject);)
-        read_subject(subject, w, broker);
+        restore_subject(subject, w, broker);
 }
 
 bool saved_read(struct slice saved, struct watch *w, const char *const *endpoints, uint64_t now_ms)
@@ -89,7 +89,7 @@ bool saved_read(struct slice saved, struct watch *w, const char *const *endpoint
             continue;
         for (size_t broker = 0; broker < w->broker_count; broker++)
             if (slice_is(field_text(map, "broker"), endpoints[broker]))
-                read_entry(map, w, broker, now_ms);
+                restore_broker_state(map, w, broker, now_ms);
     }
     return true;
 }

@@ -12,7 +12,7 @@
  * because changes can cancel out. */
 #define SWEEP_MS 10000
 
-static bool is_condition(const struct watch *w)
+static bool has_condition_trigger(const struct watch *w)
 {
     return triggers[w->rule->on].condition;
 }
@@ -21,9 +21,9 @@ int watch_init(struct watch *w, const struct rule *rule, size_t broker_count, ui
 {
     *w = (struct watch){.rule = rule, .broker_count = broker_count, .unsaved = true};
     w->positions = calloc(broker_count, sizeof *w->positions);
-    if (is_condition(w))
+    if (has_condition_trigger(w))
         w->subjects = calloc(WATCH_SUBJECTS_MAX, sizeof *w->subjects);
-    if (!w->positions || (is_condition(w) && !w->subjects))
+    if (!w->positions || (has_condition_trigger(w) && !w->subjects))
         return MUSTER_ENOMEM;
     for (size_t i = 0; i < broker_count; i++)
         w->positions[i].delivered_ms = w->positions[i].read_ms = now_ms;
@@ -77,7 +77,7 @@ bool watch_begin_scan(struct watch *w, size_t broker, uint64_t now_ms)
     struct position *p = &w->positions[broker];
     for (size_t i = 0; i < w->subject_count; i++)
         w->subjects[i].seen = false;
-    if (is_condition(w))
+    if (has_condition_trigger(w))
         return true;
     /* Until the next message may go, events wait in the broker. */
     if (w->message.rule || now_ms < w->quiet_ms[false] || p->clock_ms <= p->read_ms)
@@ -100,7 +100,7 @@ void watch_add_event(struct watch *w, size_t broker, const struct message_group 
 }
 
 /* Each warning of a broker is a subject of its own. With other conditions, the code may change. */
-static uint64_t code_hash(const struct watch *w, const struct message_group *g)
+static uint64_t warning_code_hash(const struct watch *w, const struct message_group *g)
 {
     return w->rule->on == ON_BROKER_WARNING ? hash_bytes(g->code) : 0;
 }
@@ -108,7 +108,7 @@ static uint64_t code_hash(const struct watch *w, const struct message_group *g)
 struct subject *watch_report_condition(struct watch *w, size_t broker,
                                        const struct message_group *g, uint64_t since_ms)
 {
-    uint64_t key = group_hash(g, broker + code_hash(w, g));
+    uint64_t key = group_hash(g, broker + warning_code_hash(w, g));
     struct subject *s = w->subjects, *end = s + w->subject_count;
     while (s < end && s->key != key)
         s++;
@@ -176,7 +176,7 @@ static bool collect_due_subjects(struct watch *w, bool over, uint64_t now_ms)
         if (!s->in_message)
             continue;
         digest_add(&w->digest, &s->group, s->since_ms);
-        w->digest.identity += code_hash(w, &s->group);
+        w->digest.identity += warning_code_hash(w, &s->group);
         if (s->ended_ms && s->ended_ms < first_ms)
             first_ms = s->ended_ms;
     }
@@ -188,8 +188,8 @@ static bool collect_due_subjects(struct watch *w, bool over, uint64_t now_ms)
 static void make_message(struct watch *w, uint64_t now_ms)
 {
     struct digest *d = &w->digest;
-    bool over = is_condition(w) && collect_due_subjects(w, true, now_ms);
-    if (is_condition(w) && !over)
+    bool over = has_condition_trigger(w) && collect_due_subjects(w, true, now_ms);
+    if (has_condition_trigger(w) && !over)
         (void)collect_due_subjects(w, false, now_ms);
     if (!d->count)
         return;

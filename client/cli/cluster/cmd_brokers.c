@@ -60,7 +60,7 @@ static void print_brokers(const struct cli *cli, const json_t *rows)
     table_print(cli, columns, rows);
 }
 
-static int run_brokers(struct cli *cli, const void *values, char **args, int count)
+static int run_list_brokers(struct cli *cli, const void *values, char **args, int count)
 {
     struct muster_broker_info info;
     (void)values;
@@ -192,7 +192,7 @@ static int run_handover(struct cli *cli, const void *values, char **args, int co
 }
 
 const struct cli_command cmd_brokers = {
-    .run = run_brokers,
+    .run = run_list_brokers,
     .details = "STANDBYS are the hosts of brokers that are ready to take over; this needs\n"
                "PostgreSQL (musterd --store). A narrow terminal shows fewer columns; --json has\n"
                "everything.",

@@ -124,8 +124,8 @@ struct defaults_change {
     struct buf done; /* the endpoints of the brokers where all succeeded */
 };
 
-static bool change_names_scope(const struct defaults_change *change,
-                               const struct msg_defaults_set *other)
+static bool change_includes_scope(const struct defaults_change *change,
+                                  const struct msg_defaults_set *other)
 {
     for (size_t i = 0; i < change->count; i++)
         if (slice_eq(change->sets[i].defaults_set.kind, other->kind) &&
@@ -135,8 +135,8 @@ static bool change_names_scope(const struct defaults_change *change,
 }
 
 /* Removes the defaults of the kinds and queues that the change does not name. */
-static int remove_other_defaults(const struct defaults_change *change, size_t broker,
-                                 const char *endpoint)
+static int remove_unlisted_defaults(const struct defaults_change *change, size_t broker,
+                                    const char *endpoint)
 {
     muster_reply_t *all, *reply = NULL;
     struct slice entry;
@@ -149,7 +149,7 @@ static int remove_other_defaults(const struct defaults_change *change, size_t br
                                           .queue = field_text(entry, "queue"),
                                           .unset = UINT64_MAX}};
         muster_reply_destroy(&reply);
-        if (!change_names_scope(change, &m.defaults_set))
+        if (!change_includes_scope(change, &m.defaults_set))
             error =
                 brokers_ask(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &reply);
     }
@@ -161,7 +161,8 @@ static int remove_other_defaults(const struct defaults_change *change, size_t br
 
 static int apply_to_broker(struct defaults_change *change, size_t broker, const char *endpoint)
 {
-    int error = 0, status = change->replace ? remove_other_defaults(change, broker, endpoint) : 0;
+    int error = 0,
+        status = change->replace ? remove_unlisted_defaults(change, broker, endpoint) : 0;
     if (status)
         return status;
     json_t *rows = json_array();
@@ -241,7 +242,8 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
     if (v->file && (v->kind || v->queue || set.has))
         return cli_usage(cli, "defaults set", "--file cannot be combined with other options");
     if (v->file)
-        return scope_file_send(cli, v->file, &defaults_form, v->replace, apply_to_all_brokers);
+        return scope_file_read_and_send(cli, v->file, &defaults_form, v->replace,
+                                        apply_to_all_brokers);
     if (v->replace)
         return cli_usage(cli, "defaults set", "--replace needs --file");
     int status = set_scope(cli, "defaults set", v->kind, v->queue, &set);

@@ -89,7 +89,7 @@ static void warn_of_schedules(struct cli *cli, json_t *health, uint64_t until_ms
     const struct schedules_reader reader = {.take = note_overdue, .user = &found};
     if (zones_new(&zones, NULL))
         return;
-    survey_broker(cli->client, 0, zones, &reader, until_ms);
+    survey_read_broker_schedules(cli->client, 0, zones, &reader, until_ms);
     zones_free(zones);
     table_duration(text, sizeof text, (double)found.ms);
     if (found.ms)

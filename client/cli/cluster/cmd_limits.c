@@ -56,7 +56,7 @@ static const struct option_row unset_rows[] = {SCOPE_ROWS, {0}};
 
 /* Sends the request, and appends its answer, a map or an array of maps, to `rows`. Returns the exit
  * status. */
-static int fetch_rows(const struct cli *cli, struct ask a, json_t *rows)
+static int ask_and_append_rows(const struct cli *cli, struct ask a, json_t *rows)
 {
     muster_reply_t *reply;
     int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply), status = 0;
@@ -131,10 +131,10 @@ static bool has_same_scope_as_any(const struct msg_limit_set *a, const struct ms
 
 /* Removes the limits that the file does not name. Holds stay: they come from handlers, and end by
  * themselves. */
-static int remove_other_limits(const struct cli *cli, const struct msg *sets, size_t count)
+static int remove_unlisted_limits(const struct cli *cli, const struct msg *sets, size_t count)
 {
     json_t *all = json_array(), *removed = json_array();
-    int status = fetch_rows(cli, ask_limits(), all);
+    int status = ask_and_append_rows(cli, ask_limits(), all);
     for (size_t i = 0; i < json_array_size(all) && !status; i++) {
         const json_t *row = json_array_get(all, i);
         struct msg_limit_set set = {.queue = slice_str(json_text(row, "queue")),
@@ -146,7 +146,7 @@ static int remove_other_limits(const struct cli *cli, const struct msg *sets, si
                        json_is_string(json_object_get(row, "rate"));
         if (!limited || has_same_scope_as_any(&set, sets, count))
             continue;
-        status = fetch_rows(cli, ask_limit_set(&set), removed);
+        status = ask_and_append_rows(cli, ask_limit_set(&set), removed);
         if (!status)
             cli_remark(cli, "removed the limit of %s%s %.*s, which is not in the file",
                        set.each_group ? "each group of " : "", set.kind.len ? "kind" : "queue",
@@ -167,18 +167,18 @@ static void warn_if_queue_mistyped(const struct cli *cli, struct slice queue)
         cli_remark(cli, "there is no queue %s yet%s", name, meant);
 }
 
-static int set_limits(struct cli *cli, const struct msg *sets, size_t count, bool replace)
+static int set_and_print_limits(struct cli *cli, const struct msg *sets, size_t count, bool replace)
 {
     bool at_each_broker = false;
     int status = cli_open(cli);
     json_t *rows = json_array();
     if (!status && replace)
-        status = remove_other_limits(cli, sets, count);
+        status = remove_unlisted_limits(cli, sets, count);
     for (size_t i = 0; i < count && !status; i++) {
         struct msg_limit_set set = sets[i].limit_set;
         if (replace)
             set.unset = ALL_BUT_HOLD & ~set.has;
-        status = fetch_rows(cli, ask_limit_set(&set), rows);
+        status = ask_and_append_rows(cli, ask_limit_set(&set), rows);
         if (!status && set.queue.len)
             warn_if_queue_mistyped(cli, set.queue);
         if (!set.group_key.len && !set.each_group && (set.has & ALL_BUT_HOLD))
@@ -198,8 +198,9 @@ static int set_limit_from_flags(struct cli *cli, const char *command,
 {
     struct msg set;
     char why[LIMIT_WHY_SIZE];
-    return limit_parse(limit, true, &set.limit_set, why) ? cli_usage(cli, command, "%s", why)
-                                                         : set_limits(cli, &set, 1, false);
+    return limit_parse(limit, true, &set.limit_set, why)
+               ? cli_usage(cli, command, "%s", why)
+               : set_and_print_limits(cli, &set, 1, false);
 }
 
 static int run_set(struct cli *cli, const void *values, char **args, int count)
@@ -215,7 +216,8 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
         return cli_usage(cli, "limit set", "--file can be combined only with --replace");
     if (v->replace && !v->file)
         return cli_usage(cli, "limit set", "--replace needs --file");
-    return v->file ? scope_file_send(cli, v->file, &limits_form, v->replace, set_limits)
+    return v->file ? scope_file_read_and_send(cli, v->file, &limits_form, v->replace,
+                                              set_and_print_limits)
                    : set_limit_from_flags(cli, "limit set", l);
 }
 
@@ -239,9 +241,9 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     (void)count;
     json_t *rows = json_array();
     int status = cli_open(cli);
-    status = status ? status : fetch_rows(cli, ask_limits(), rows);
+    status = status ? status : ask_and_append_rows(cli, ask_limits(), rows);
     if (!status && !cli->json)
-        totals_merge(cli, rows, identity);
+        totals_merge_broker_rows(cli, rows, identity);
     if (!status) {
         print_limits(cli, rows);
         cli_note(cli, "%sfor single groups, see muster groups QUEUE --limited",
@@ -271,8 +273,8 @@ static const struct option_row groups_rows[] = {
     {0},
 };
 
-static int fetch_groups(const struct cli *cli, const void *filter, const char *after,
-                        uint32_t limit, muster_reply_t **ret_reply)
+static int fetch_group_page(const struct cli *cli, const void *filter, const char *after,
+                            uint32_t limit, muster_reply_t **ret_reply)
 {
     struct muster_group_filter page = *(const struct muster_group_filter *)filter;
     page.after = after;
@@ -280,7 +282,7 @@ static int fetch_groups(const struct cli *cli, const void *filter, const char *a
     return muster_groups(cli->client, &page, cli_timeout_ms(cli), ret_reply);
 }
 
-static int run_groups(struct cli *cli, const void *values, char **args, int count)
+static int run_list_groups(struct cli *cli, const void *values, char **args, int count)
 {
     struct table_column columns[] = {
         {"GROUP", "group_key", TABLE_TEXT},      {"ACTIVE", "active", TABLE_NUMBER},
@@ -293,7 +295,7 @@ static int run_groups(struct cli *cli, const void *values, char **args, int coun
     const struct muster_group_filter filter = {
         .queue = args[0], .group_key = v->group_key, .limited = v->limited};
     struct list_pages list = {
-        .fetch = fetch_groups, .filter = &filter, .after = v->after, .limit = v->limit};
+        .fetch = fetch_group_page, .filter = &filter, .after = v->after, .limit = v->limit};
     (void)count;
     if (!name_valid(slice_str(args[0])))
         return cli_usage(cli, "groups", "invalid queue name \"%s\"", args[0]);
@@ -349,7 +351,7 @@ const struct cli_command cmd_groups = {
     .values_size = sizeof(struct groups_values),
     .min_args = 1,
     .max_args = 1,
-    .run = run_groups,
+    .run = run_list_groups,
     .details =
         "ACTIVE jobs are ready or running; BLOCKED ones wait in the group's line. EXCEPTION says\n"
         "whether the group has limits of its own. HOLD is how long nothing starts. OWNER is the\n"

@@ -29,7 +29,7 @@ static const struct option_row rows[] = {
     {0},
 };
 
-static int run_token(struct cli *cli, const void *values, char **args, int count)
+static int run_create_token(struct cli *cli, const void *values, char **args, int count)
 {
     const struct token_values *v = values;
     struct token token = {.name = ""};
@@ -76,7 +76,7 @@ const struct cli_command cmd_web_token = {
     .values_size = sizeof(struct token_values),
     .min_args = 1,
     .max_args = 1,
-    .run = run_token,
+    .run = run_create_token,
     .details = "Prints the token and adds its hash to the file. Programs send it as\n"
                "  Authorization: Bearer TOKEN\n"
                "To revoke it, delete its line and reload muster web. Example:\n"

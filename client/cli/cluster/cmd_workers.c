@@ -46,7 +46,7 @@ static const char *const identity[] = {"session", "pid", "slots", "queues", "kin
 /* ---- workers ---- */
 
 /* Replaces the list under `key` by one text, which a narrow table can truncate. */
-static void join_list(json_t *worker, const char *key)
+static void replace_list_with_text(json_t *worker, const char *key)
 {
     char *text = table_cell(json_object_get(worker, key));
     (void)json_object_set_new(worker, key, json_string(text ? text : "?"));
@@ -54,7 +54,7 @@ static void join_list(json_t *worker, const char *key)
 }
 
 /* Shows a queue with slots of its own as video=1. */
-static void add_queue_slots(json_t *worker)
+static void append_slots_to_queue_names(json_t *worker)
 {
     size_t i;
     json_t *name, *queues = json_object_get(worker, "queues");
@@ -77,9 +77,9 @@ static void print_workers(const struct cli *cli, const json_t *workers)
     memcpy(shown, columns, sizeof columns);
     json_array_foreach(workers, w, worker)
     {
-        join_list(worker, "kinds");
-        add_queue_slots(worker);
-        join_list(worker, "queues");
+        replace_list_with_text(worker, "kinds");
+        append_slots_to_queue_names(worker);
+        replace_list_with_text(worker, "queues");
     }
     table_drop_if_wide(cli, shown, workers, "jobs");
     table_trim(cli, shown, workers, "kinds", 24);
@@ -146,7 +146,7 @@ static void print_progress(const struct cli *cli, const json_t *workers)
     json_decref(rows);
 }
 
-static int run_workers(struct cli *cli, const void *values, char **args, int count)
+static int run_list_workers(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
     (void)args;
@@ -168,7 +168,7 @@ static int run_workers(struct cli *cli, const void *values, char **args, int cou
     if (workers && json_array_size(workers) == 0)
         cli_note(cli, "no workers are connected");
     if (workers) {
-        totals_merge(cli, workers, identity);
+        totals_merge_broker_rows(cli, workers, identity);
         print_workers(cli, workers);
         print_progress(cli, workers);
         print_failing_kinds(cli, workers);
@@ -182,7 +182,7 @@ static int run_workers(struct cli *cli, const void *values, char **args, int cou
 
 /* Whether `who` is the worker's name without the prefix that its key adds, as "w2" is for
  * "worker-2/w2". */
-static bool is_name_without_key(const char *name, const char *who)
+static bool matches_name_without_key(const char *name, const char *who)
 {
     const char *own = strchr(name, '/');
     return own && strcmp(own + 1, who) == 0;
@@ -204,7 +204,7 @@ static int report_unknown_worker(const struct cli *cli, const char *who)
     json_array_foreach(workers, i, worker)
     {
         nearest_offer(&nearest, json_text(worker, "name"));
-        if (is_name_without_key(json_text(worker, "name"), who))
+        if (matches_name_without_key(json_text(worker, "name"), who))
             meant = json_text(worker, "name");
         else if (strncmp(json_text(worker, "session"), who, strlen(who)) == 0)
             meant = json_text(worker, "session");
@@ -248,7 +248,7 @@ static int print_drain_reply(const struct cli *cli, const muster_reply_t *reply,
 {
     json_t *workers = msgpack_to_jansson(reply_body(reply));
     int status = json_is_array(workers) ? 0 : cli_unreadable(cli);
-    totals_merge(cli, workers, identity);
+    totals_merge_broker_rows(cli, workers, identity);
     if (cli->json && !status)
         cli_print_json(reply_body(reply));
     for (size_t i = 0; !cli->json && i < json_array_size(workers); i++)
@@ -290,7 +290,7 @@ static int run_resume(struct cli *cli, const void *values, char **args, int coun
 }
 
 const struct cli_command cmd_workers = {
-    .run = run_workers,
+    .run = run_list_workers,
     .of_all = true,
     .details =
         "A worker that misses three heartbeats is suspect and gets no more jobs; "

@@ -102,7 +102,7 @@ static void parse_scope_defaults(struct scope_file *f, struct slice kind, struct
     struct yaml_pair option = {0};
     while (yaml_next_pair(&f->tree, map, &option))
         parse_option(f, &option, &m.defaults_set);
-    scope_file_add(f, map, &m);
+    scope_file_add_message(f, map, &m);
 }
 
 const struct scope_form defaults_form = {

@@ -39,7 +39,7 @@ static void parse_limit(struct scope_file *f, const struct yaml_node *map, struc
     if (set.burst && !set.rate_count && f->faults.count == faults)
         SCOPE_FAULT(f, map, "burst needs a rate");
     if (set.has || set.unset)
-        scope_file_add(f, map, &(struct msg){.type = MSG_LIMIT_SET, .limit_set = set});
+        scope_file_add_message(f, map, &(struct msg){.type = MSG_LIMIT_SET, .limit_set = set});
 }
 
 static void parse_scope_limits(struct scope_file *f, struct slice kind, struct slice queue,

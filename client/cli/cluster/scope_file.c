@@ -10,7 +10,8 @@
 #define MESSAGES_MAX DEFAULTS_MAX /* A broker keeps as many limits as defaults. */
 #define TWO_MAPS     "a file of %s has two maps: %s"
 
-void scope_file_add(struct scope_file *f, const struct yaml_node *map, const struct msg *message)
+void scope_file_add_message(struct scope_file *f, const struct yaml_node *map,
+                            const struct msg *message)
 {
     if (f->count < MESSAGES_MAX)
         f->messages[f->count++] = *message;
@@ -55,8 +56,8 @@ static void parse_file(struct scope_file *f, const struct scope_form *form)
     yaml_faults_sort(&f->faults);
 }
 
-int scope_file_send(struct cli *cli, const char *name, const struct scope_form *form, bool replace,
-                    scope_send_fn *send)
+int scope_file_read_and_send(struct cli *cli, const char *name, const struct scope_form *form,
+                             bool replace, scope_send_fn *send)
 {
     const char *path = strcmp(name, "-") == 0 ? "/dev/stdin" : name;
     char line[PATH_MAX + 1000];

@@ -32,9 +32,10 @@ extern const struct scope_form defaults_form, limits_form;
 typedef int scope_send_fn(struct cli *cli, const struct msg *sets, size_t count, bool replace);
 /* Reads the file ("-": standard input) and sends it, or reports all its mistakes. Returns the exit
  * status. */
-int scope_file_send(struct cli *cli, const char *name, const struct scope_form *form, bool replace,
-                    scope_send_fn *send);
+int scope_file_read_and_send(struct cli *cli, const char *name, const struct scope_form *form,
+                             bool replace, scope_send_fn *send);
 /* Adds the message for the settings in `map`. Called by a form's parse_scope(). */
-void scope_file_add(struct scope_file *f, const struct yaml_node *map, const struct msg *message);
+void scope_file_add_message(struct scope_file *f, const struct yaml_node *map,
+                            const struct msg *message);
 
 #endif

@@ -30,7 +30,7 @@ static json_t *merge_values(const char *key, json_t *a, json_t *b)
     return json_incref(y > x ? b : a);
 }
 
-void totals_merge(const struct cli *cli, json_t *rows, const char *const *identity)
+void totals_merge_broker_rows(const struct cli *cli, json_t *rows, const char *const *identity)
 {
     if (!brokers_endpoint_at(cli->client, 1))
         return;

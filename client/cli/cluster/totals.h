@@ -6,6 +6,6 @@
 
 /* With several brokers, merges the rows that have the same values for the keys of `identity`, which
  * ends with NULL. Each row gets "brokers", the number of rows that it stands for. */
-void totals_merge(const struct cli *cli, json_t *rows, const char *const *identity);
+void totals_merge_broker_rows(const struct cli *cli, json_t *rows, const char *const *identity);
 
 #endif

@@ -60,7 +60,7 @@ static enum quoting parse_quoting(const char *text)
     return on ? QUOTING_ON : off ? QUOTING_OFF : QUOTING_UNKNOWN;
 }
 
-static int check_options(struct import *im)
+static int check_and_apply_options(struct import *im)
 {
     const struct import_values *v = im->values;
     char why[JOB_OPTIONS_CONFLICT_SIZE];
@@ -95,7 +95,7 @@ static int check_options(struct import *im)
                : 0;
 }
 
-static void name_batch(struct import *im, const char *path)
+static void set_batch_name(struct import *im, const char *path)
 {
     char file[NAME_PART_BYTES + 1];
     const char *slash = strrchr(path, '/'), *asked = im->values->submit.asked[JOB_OPTION_batch];
@@ -151,20 +151,20 @@ static void print_summary(const struct import *im)
 static int import_file(struct import *im, int fd, const char *path)
 {
     int status = im->values->dry_run ? 0 : fetch_max_payload(im);
-    status = status ? status : import_read(im, fd);
+    status = status ? status : import_read_into_spool(im, fd);
     if (status)
         return status;
-    name_batch(im, path);
+    set_batch_name(im, path);
     if (!im->jobs && !im->values->submit.then)
         cli_remark(im->cli, "%s has no rows, so nothing was submitted", im->name);
     else
-        status = im->values->dry_run ? import_print(im) : import_send(im);
+        status = im->values->dry_run ? import_print_jobs(im) : import_submit_jobs(im);
     if (status)
         return status;
     if (im->jobs && im->values->submit.wait) {
         status = job_batch_wait(im->cli, im->batch, false);
         bool ended = status == EXIT_DONE || status == EXIT_JOBS;
-        int collected = ended ? import_reject_results(im, status == EXIT_DONE) : 0;
+        int collected = ended ? import_collect_rejected_rows(im, status == EXIT_DONE) : 0;
         status = status ? status : collected;
     }
     /* A repeated import without --wait does not learn which rows the handlers have rejected, so it
@@ -194,7 +194,7 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
                         .values = v,
                         .name = input ? "standard input" : path,
                         .max_payload = MAX_PAYLOAD_DEFAULT};
-    int status = check_options(&im);
+    int status = check_and_apply_options(&im);
     if (status)
         return status;
     int fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);

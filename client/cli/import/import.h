@@ -43,20 +43,21 @@ struct import {
 };
 
 /* slices.c: checks the input, fills the spools, and sets the counts and hashes. */
-int import_read(struct import *im, int fd);
+int import_read_into_spool(struct import *im, int fd);
 /* Reports the errno of a failed spool function, and returns the exit status. */
 int import_report_spool_error(const struct import *im);
 
 /* sending.c: submits the jobs that the batch does not have yet. With --again, it may change the
  * batch's name. */
-int import_send(struct import *im);
+int import_submit_jobs(struct import *im);
 /* Prints the jobs instead of submitting them, for --dry-run. */
-int import_print(struct import *im);
+int import_print_jobs(struct import *im);
 
 /* rejected.c: adds a row to the file of rejected rows. `line` is 0 if it is unknown. */
-int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text);
+int import_write_rejected_row(struct import *im, uint64_t line, struct slice reason,
+                              struct slice text);
 /* Adds the rows that the handlers' results reject. Fails if a result cannot be read. */
-int import_reject_results(struct import *im, bool all_completed);
+int import_collect_rejected_rows(struct import *im, bool all_completed);
 /* Deletes the file of rejected rows that an earlier run has left. */
 void import_delete_old_rejected(struct import *im);
 /* Closes the file of rejected rows, if it was opened. */

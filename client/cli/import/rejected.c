@@ -37,7 +37,8 @@ static void write_cell(FILE *out, char delimiter, struct slice text)
 
 /* The file is meant to open in the spreadsheet that made the input. So it has a byte-order mark,
  * and uses semicolons if the input does. */
-int import_reject(struct import *im, uint64_t line, struct slice reason, struct slice text)
+int import_write_rejected_row(struct import *im, uint64_t line, struct slice reason,
+                              struct slice text)
 {
     char delimiter = im->reading.delimiter == ';' ? ';' : ',';
     if (im->keeps_rejected) {
@@ -101,7 +102,7 @@ struct collector {
     char first[200];  /* the first unreadable result's job, and why */
 };
 
-static int compare_lines(const void *a, const void *b)
+static int compare_line_numbers(const void *a, const void *b)
 {
     const struct rejection *x = a, *y = b;
     return (x->line > y->line) - (x->line < y->line);
@@ -116,19 +117,19 @@ static int add_rejected_row(struct import *im, const struct rejection *one, uint
             return import_report_spool_error(im);
         *at = 0;
     }
-    while (im->texts.file && *at < one->line && spool_get(&im->texts, at))
+    while (im->texts.file && *at < one->line && spool_read_next(&im->texts, at))
         ;
     struct slice text = buf_slice(&im->texts.bytes);
     if (!one->line || *at != one->line || !text.len)
-        return import_reject(im, one->line, one->error, SLICE_EMPTY);
+        return import_write_rejected_row(im, one->line, one->error, SLICE_EMPTY);
     uint64_t line = slice_u64_at(text, 0);
     slice_skip(&text, sizeof line);
-    return import_reject(im, line, one->error, text);
+    return import_write_rejected_row(im, line, one->error, text);
 }
 
 /* Returns why the rejected rows of a member's result cannot be read, or NULL if they can. Workers
  * store a result as text if it is too large or not JSON. */
-static const char *why_unreadable(struct slice member)
+static const char *why_result_unreadable(struct slice member)
 {
     struct slice text = field_text(member, "result");
     struct wire_token rejected = field_token(field_value(member, "result"), "rejected");
@@ -148,7 +149,7 @@ static int collect_rejected_rows(void *user, struct slice member)
 {
     struct collector *c = user;
     struct slice result = field_value(member, "result"), entry;
-    const char *why = why_unreadable(member);
+    const char *why = why_result_unreadable(member);
     if (why && c->unreadable == 0)
         (void)snprintf(c->first, sizeof c->first, "job %.*s: %s",
                        SLICE_FMT(field_text(member, "id")), why);
@@ -163,7 +164,7 @@ static int collect_rejected_rows(void *user, struct slice member)
         return cli_error(c->im->cli, MUSTER_ENOMEM, "out of memory");
     while (field_list_next(&list, &entry))
         all[count++] = (struct rejection){field_number(entry, "line"), field_text(entry, "error")};
-    qsort(all, count, sizeof *all, compare_lines);
+    qsort(all, count, sizeof *all, compare_line_numbers);
     int status = 0;
     for (size_t i = 0; i < count && !status; i++)
         status = add_rejected_row(c->im, &all[i], &c->at);
@@ -171,7 +172,7 @@ static int collect_rejected_rows(void *user, struct slice member)
     return status;
 }
 
-int import_reject_results(struct import *im, bool all_completed)
+int import_collect_rejected_rows(struct import *im, bool all_completed)
 {
     struct collector c = {.im = im};
     int status = job_batch_fetch_results(im->cli, im->batch, collect_rejected_rows, &c);

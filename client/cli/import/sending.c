@@ -61,7 +61,7 @@ static int fetch_batch_info(const struct import *im, struct job_batch_info *ret)
 
 /* Chooses the batch, and sets *ret_had to the number of jobs that it already has. With --again, it
  * is the first of NAME, NAME/2 and so on that is new, or that this import has left unfinished. */
-static int find_batch(struct import *im, uint64_t *ret_had)
+static int choose_batch_to_resume(struct import *im, uint64_t *ret_had)
 {
     char first[sizeof im->batch];
     struct job_batch_info batch;
@@ -137,7 +137,7 @@ static int report_send_error(struct import *im, int error, const char *why)
 
 /* Draws the progress bar. Fails if the broker has refused a job, or has acknowledged none within
  * --timeout. */
-static int check_progress(struct sender *s)
+static int show_progress_and_check_acks(struct sender *s)
 {
     struct import *im = s->im;
     struct muster_client_status status;
@@ -162,7 +162,7 @@ static int check_progress(struct sender *s)
 
 static int send_job(struct sender *s, struct new_job *job)
 {
-    int status = job->source.position % JOBS_PER_CHECK ? 0 : check_progress(s);
+    int status = job->source.position % JOBS_PER_CHECK ? 0 : show_progress_and_check_acks(s);
     job->source.hash = s->im->source;
     job->nonblocking = true;
     job->on_ack = on_ack;
@@ -173,7 +173,7 @@ static int send_job(struct sender *s, struct new_job *job)
         if (error != MUSTER_EFULL)
             return report_send_error(s->im, error, err_text(error));
         (void)muster_client_await_room(s->im->cli->client, CHECK_INTERVAL_MS);
-        status = check_progress(s);
+        status = show_progress_and_check_acks(s);
     }
     return status;
 }
@@ -185,7 +185,7 @@ static int send_members(struct sender *s)
     int status = 0;
     job.user = im;
     for (uint64_t n = 0; n < im->jobs && !status; n++) {
-        if (!spool_get(&im->args, &job.source.position))
+        if (!spool_read_next(&im->args, &job.source.position))
             return import_report_spool_error(im);
         job.args = buf_slice(&im->args.bytes);
         job.source.seal = n + 1 == im->jobs;
@@ -197,10 +197,10 @@ static int send_members(struct sender *s)
     return status;
 }
 
-int import_send(struct import *im)
+int import_submit_jobs(struct import *im)
 {
     struct sender s = {.im = im};
-    int status = find_batch(im, &s.had);
+    int status = choose_batch_to_resume(im, &s.had);
     if (status)
         return status;
     uint64_t had = s.had < im->jobs ? s.had : im->jobs;
@@ -215,7 +215,7 @@ int import_send(struct import *im)
     }
     for (bool done = false; !status && !done;) {
         done = !muster_client_flush(im->cli->client, CHECK_INTERVAL_MS, NULL);
-        status = check_progress(&s);
+        status = show_progress_and_check_acks(&s);
     }
     progress_clear(&im->progress);
     im->duplicates = had + acks.duplicates;
@@ -244,13 +244,13 @@ static void print_job(const struct new_job *job, const struct submit_values *v, 
     cli_print_json(buf_slice(line));
 }
 
-int import_print(struct import *im)
+int import_print_jobs(struct import *im)
 {
     struct new_job job = make_member_job(im);
     struct buf line;
     uint64_t printed = 0, position;
     buf_init(&line, SIZE_MAX);
-    for (; !ferror(stdout) && spool_get(&im->args, &position); printed++) {
+    for (; !ferror(stdout) && spool_read_next(&im->args, &position); printed++) {
         job.args = buf_slice(&im->args.bytes);
         print_job(&job, &im->values->submit, &line);
     }

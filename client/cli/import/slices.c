@@ -37,7 +37,7 @@ int import_report_spool_error(const struct import *im)
                      strerror(errno));
 }
 
-static bool finish_slice(struct slicer *s)
+static bool spool_slice_as_job(struct slicer *s)
 {
     if (!s->count)
         return true;
@@ -52,7 +52,7 @@ static bool finish_slice(struct slicer *s)
     s->count = 0;
     s->rows.len = 0;
     return !s->args.error && !s->rows.error &&
-           spool_put(&s->im->args, s->im->jobs++, buf_slice(&s->args));
+           spool_append(&s->im->args, s->im->jobs++, buf_slice(&s->args));
 }
 
 /* Spools the row's text and real line number. The key is the slice's first line plus the row's
@@ -62,20 +62,20 @@ static bool spool_row_text(struct slicer *s, const struct row *row)
     buf_reset(&s->args);
     (void)buf_u64(&s->args, row->line);
     return !buf_append(&s->args, row->text.data, row->text.len) &&
-           spool_put(&s->im->texts, s->line + s->count, buf_slice(&s->args));
+           spool_append(&s->im->texts, s->line + s->count, buf_slice(&s->args));
 }
 
-static bool add_row(struct slicer *s, const struct row *row)
+static bool add_row_to_slice(struct slicer *s, const struct row *row)
 {
     struct import *im = s->im;
     const struct option_number *asked = &im->values->rows;
     im->rows++;
     im->content = hash_add(im->content, hash_bytes(row->value));
     if (im->values->each)
-        return spool_put(&im->args, im->jobs++, row->value);
+        return spool_append(&im->args, im->jobs++, row->value);
     bool full = s->count == (asked->given ? asked->value : ROWS_DEFAULT) ||
                 SLICE_BYTES + s->rows.len + row->value.len > im->max_payload / 2;
-    if (full && !finish_slice(s))
+    if (full && !spool_slice_as_job(s))
         return false;
     if (!s->count)
         s->line = row->line;
@@ -97,7 +97,7 @@ static int reject_row(struct slicer *s, const struct row *row)
     char line[32], rest[160];
     uint64_t allowed = s->im->values->max_rejected.value;
     if (s->im->rejected < allowed)
-        return import_reject(s->im, row->line, slice_str(s->reader.in.why), row->text);
+        return import_write_rejected_row(s->im, row->line, slice_str(s->reader.in.why), row->text);
     (void)snprintf(line, sizeof line, "line %" PRIu64 ": ", row->line);
     (void)snprintf(rest, sizeof rest,
                    allowed ? ". Nothing was submitted: there are more than %" PRIu64
@@ -114,10 +114,10 @@ static int read_rows(struct slicer *s, int fd)
         struct row row;
         int status = 0, error = rows_next(&s->reader, &row);
         if (error == MUSTER_ENOTFOUND)
-            return finish_slice(s) ? 0 : import_report_spool_error(im);
+            return spool_slice_as_job(s) ? 0 : import_report_spool_error(im);
         if (error)
             status = error == MUSTER_EINVAL ? reject_row(s, &row) : report_input_error(s, "", "");
-        else if (!add_row(s, &row))
+        else if (!add_row_to_slice(s, &row))
             status = import_report_spool_error(im);
         if (status)
             return status;
@@ -127,13 +127,13 @@ static int read_rows(struct slicer *s, int fd)
     }
 }
 
-static void on_remark(void *user, const char *text)
+static void print_reader_remark(void *user, const char *text)
 {
     const struct import *im = user;
     cli_remark(im->cli, "%s: %s", im->name, text);
 }
 
-int import_read(struct import *im, int fd)
+int import_read_into_spool(struct import *im, int fd)
 {
     struct stat about;
     struct slicer s = {.im = im};
@@ -141,7 +141,7 @@ int import_read(struct import *im, int fd)
         (im->values->submit.wait && !im->values->each && !spool_open(&im->texts)))
         return import_report_spool_error(im);
     im->reading.max_bytes = im->max_payload > SLICE_BYTES ? im->max_payload - SLICE_BYTES : 1;
-    im->reading.say = on_remark;
+    im->reading.say = print_reader_remark;
     im->reading.user = im;
     buf_init(&s.rows, SIZE_MAX);
     buf_init(&s.args, SIZE_MAX);

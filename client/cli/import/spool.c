@@ -20,7 +20,7 @@ bool spool_open(struct spool *s)
     return s->file;
 }
 
-bool spool_put(struct spool *s, uint64_t key, struct slice bytes)
+bool spool_append(struct spool *s, uint64_t key, struct slice bytes)
 {
     const uint64_t head[] = {key, bytes.len};
     return fwrite(head, sizeof head, 1, s->file) && fwrite(bytes.data, bytes.len, 1, s->file);
@@ -31,7 +31,7 @@ bool spool_rewind(struct spool *s)
     return fseek(s->file, 0, SEEK_SET) == 0;
 }
 
-bool spool_get(struct spool *s, uint64_t *ret_key)
+bool spool_read_next(struct spool *s, uint64_t *ret_key)
 {
     uint64_t head[2];
     buf_reset(&s->bytes);

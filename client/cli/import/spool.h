@@ -14,12 +14,12 @@ struct spool {
 /* Returns $TMPDIR, or else /var/tmp, because /tmp is often in memory. */
 const char *spool_folder(void);
 
-/* These four return false and set errno after an error. spool_get() also returns false at the
+/* These four return false and set errno after an error. spool_read_next() also returns false at the
  * end. */
 bool spool_open(struct spool *s);
-bool spool_put(struct spool *s, uint64_t key, struct slice bytes);
+bool spool_append(struct spool *s, uint64_t key, struct slice bytes);
 bool spool_rewind(struct spool *s);
-bool spool_get(struct spool *s, uint64_t *ret_key);
+bool spool_read_next(struct spool *s, uint64_t *ret_key);
 /* Closes the spool. A zeroed spool that was never opened may be closed, too. */
 void spool_close(struct spool *s);
 

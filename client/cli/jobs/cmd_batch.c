@@ -12,7 +12,7 @@
 #include "proto/json/json.h"
 #include "proto/model/job_batch_state.h"
 
-static int check_name_and_open(struct cli *cli, const char *command, const char *name)
+static int check_name_and_connect(struct cli *cli, const char *command, const char *name)
 {
     if (!name_valid(slice_str(name)))
         return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, name);
@@ -60,7 +60,7 @@ static int run_show(struct cli *cli, const void *values, char **args, int count)
     json_t *batch = NULL;
     (void)values;
     (void)count;
-    int status = check_name_and_open(cli, "batch show", args[0]);
+    int status = check_name_and_connect(cli, "batch show", args[0]);
     status = status ? status : job_batch_fetch(cli, args[0], &batch);
     if (!status && cli->json)
         table_print_json(batch);
@@ -87,8 +87,8 @@ static const struct option_row list_rows[] = {
     {0},
 };
 
-static int fetch_batches(const struct cli *cli, const void *filter, const char *after,
-                         uint32_t limit, muster_reply_t **ret_reply)
+static int fetch_batch_page(const struct cli *cli, const void *filter, const char *after,
+                            uint32_t limit, muster_reply_t **ret_reply)
 {
     struct muster_batch_filter page = *(const struct muster_batch_filter *)filter;
     page.after = after;
@@ -118,7 +118,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     char pattern[NAME_MAX_BYTES + 2];
     const struct muster_batch_filter filter = {.name = pattern, .state = v->state};
     struct list_pages list = {
-        .fetch = fetch_batches, .filter = &filter, .after = v->after, .limit = v->limit};
+        .fetch = fetch_batch_page, .filter = &filter, .after = v->after, .limit = v->limit};
     struct slice prefix = slice_str(count ? args[0] : "");
     if (prefix.len && prefix.data[prefix.len - 1] == '*')
         prefix.len--;
@@ -155,7 +155,7 @@ static int run_results(struct cli *cli, const void *values, char **args, int cou
     bool printed = false;
     (void)values;
     (void)count;
-    int status = check_name_and_open(cli, "batch results", args[0]);
+    int status = check_name_and_connect(cli, "batch results", args[0]);
     status = status ? status : job_batch_fetch_results(cli, args[0], print_result, &printed);
     if (!status && !printed)
         cli_note(cli, "no results; they are kept when a member with --keep-result completes");

@@ -62,13 +62,14 @@ static int delete_chunk(void *deleting, const uint64_t *ids, size_t count)
     return status;
 }
 
-static int find_jobs(const struct cli *cli, const struct delete_values *v, struct buf *ids)
+static int find_finished_job_ids(const struct cli *cli, const struct delete_values *v,
+                                 struct buf *ids)
 {
     struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
     int status = 0;
     for (enum job_state state = JOB_COMPLETED; state <= JOB_EXPIRED && !status; state++) {
         filter.state = job_state_name(state);
-        status = search_find(cli, &v->found, filter, UINT64_MAX, ids);
+        status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, ids);
     }
     return status;
 }
@@ -76,7 +77,7 @@ static int find_jobs(const struct cli *cli, const struct delete_values *v, struc
 static int delete_jobs(struct cli *cli, const struct delete_values *v, struct buf *ids)
 {
     struct deleting d = {.cli = cli, .named = !v->all};
-    int status = v->all ? find_jobs(cli, v, ids) : 0;
+    int status = v->all ? find_finished_job_ids(cli, v, ids) : 0;
     status = status ? status : search_for_each_chunk(ids, delete_chunk, &d);
     if (!status && v->all)
         status = search_check_all_answered(cli, &v->found);
@@ -104,7 +105,7 @@ static int run_delete(struct cli *cli, const void *values, char **args, int coun
     int status = v->all ? 0 : cli_ids(cli, "delete", args, count, &named);
     if (!status && buf_append(&ids, named, (size_t)count * sizeof *named))
         status = cli_error(cli, MUSTER_ENOMEM, "out of memory");
-    status = status ? status : search_open(cli, "delete", &v->found);
+    status = status ? status : search_check_and_connect(cli, "delete", &v->found);
     status = status ? status : delete_jobs(cli, v, &ids);
     buf_fini(&ids);
     free(named);

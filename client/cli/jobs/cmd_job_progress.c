@@ -19,7 +19,7 @@
 
 /* Joins the words into one line. Line breaks in them become spaces, which does not change the
  * meaning of JSON. */
-static int make_line(const char *what, char **words, int count, struct buf *line)
+static int join_control_line(const char *what, char **words, int count, struct buf *line)
 {
     int error = buf_append(line, what, strlen(what));
     for (int i = 0; i < count && !error; i++)
@@ -76,7 +76,7 @@ static int send_to_worker(struct cli *cli, const char *command, char **words, in
                          "their job with it. There is no job here (" CONTROL " is not set)",
                          command);
     buf_init(&line, LINE_MAX_BYTES);
-    if (make_line(command + strlen("job "), words, count, &line))
+    if (join_control_line(command + strlen("job "), words, count, &line))
         status = cli_error(cli, MUSTER_ETOOBIG, "%s: that is too long", command);
     else if (write_to_control_pipe(path, buf_slice(&line)))
         status = cli_error(cli, MUSTER_EIO, "cannot reach the worker: %s (" CONTROL "=%s)",

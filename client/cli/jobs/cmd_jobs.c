@@ -298,7 +298,7 @@ static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t 
     for (size_t i = 0; i < sizeof states / sizeof states[0] && !status; i++) {
         struct muster_filter filter = {.state = states[i], .queue = v->queue, .kind = v->kind};
         if (!v->state || strcmp(v->state, states[i]) == 0)
-            status = search_find(cli, &v->found, filter, before, &ids);
+            status = search_collect_ids(cli, &v->found, filter, before, &ids);
     }
     status = status ? status : search_for_each_chunk(&ids, cancel_listed, c);
     buf_fini(&ids);
@@ -328,11 +328,12 @@ static int cancel_matching(struct cli *cli, const struct cancel_values *v)
     if (v->state && (job_state_parse(slice_str(v->state), &state) || state > JOB_RUNNING))
         return cli_usage(cli, "cancel", "--state is scheduled, ready or running, not \"%s\"",
                          v->state);
-    int status = search_open(cli, "cancel", &v->found);
+    int status = search_check_and_connect(cli, "cancel", &v->found);
     if (status)
         return status;
     progress_begin(&c.progress, !cli->json, 0, clock_ms());
-    status = search_needs_listing(&v->found) ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
+    status =
+        search_has_text_or_time(&v->found) ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
     if (cli->json)
         printf("{\"cancelled\":%" PRIu64 ",\"running\":%" PRIu64 "}\n", c.count, c.running);
     else if (c.running)

@@ -99,7 +99,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     if (v->before && muster_id_parse(v->before, &before))
         return cli_usage(cli, command, "--before: \"%s\" is not a job ID", v->before);
     before += v->before && !before;
-    int status = search_open(cli, command, &v->found);
+    int status = search_check_and_connect(cli, command, &v->found);
     if (status)
         return status;
     struct jobs_out out;

@@ -55,7 +55,7 @@ static bool has_job_ended(const struct log_part *p)
 
 /* ---- output ---- */
 
-static void print_lines(struct slice text)
+static void print_sanitized_lines(struct slice text)
 {
     struct buf clean;
     buf_init(&clean, SIZE_MAX / 2);
@@ -85,13 +85,13 @@ static void print_part_as_json(const struct log_reader *r, const struct log_part
     buf_fini(&clean);
 }
 
-static void print_collected(struct log_reader *r, const struct log_part *p, size_t len)
+static void flush_log_prefix(struct log_reader *r, const struct log_part *p, size_t len)
 {
     struct slice text = slice_of(r->text.data, len);
     if (r->cli->json)
         print_part_as_json(r, p, text);
     else if (len)
-        print_lines(text);
+        print_sanitized_lines(text);
     r->missed = r->cli->json ? 0 : r->missed;
     if (len)
         memmove(r->text.data, r->text.data + len, r->text.len - len);
@@ -110,7 +110,7 @@ static void flush_lines(struct log_reader *r, const struct log_part *p, bool all
     else if (r->text.len > LOG_LAST_BYTES)
         len = r->text.len - utf8_cut_at_end(buf_slice(&r->text));
     if (len || (all && r->cli->json))
-        print_collected(r, p, len);
+        flush_log_prefix(r, p, len);
 }
 
 /* Returns how many bytes to skip at the start of a log whose beginning is missing: the incomplete
@@ -165,7 +165,7 @@ static size_t handle_gap(struct log_reader *r, const struct log_part *p)
     return cut;
 }
 
-static void collect_part(struct log_reader *r, const struct log_part *p)
+static void append_log_part(struct log_reader *r, const struct log_part *p)
 {
     size_t cut = handle_gap(r, p);
     (void)buf_append(&r->text, p->log.data + cut, p->log.len - cut);
@@ -177,7 +177,7 @@ static void collect_part(struct log_reader *r, const struct log_part *p)
 
 /* ---- asking ---- */
 
-static uint64_t left_ms(const struct log_reader *r)
+static uint64_t ms_until_deadline(const struct log_reader *r)
 {
     uint64_t now = clock_ms();
     return r->until_ms > now ? r->until_ms - now : 0;
@@ -185,7 +185,7 @@ static uint64_t left_ms(const struct log_reader *r)
 
 static void sleep_within_deadline(const struct log_reader *r, uint64_t ms)
 {
-    uint64_t left = left_ms(r);
+    uint64_t left = ms_until_deadline(r);
     clock_sleep_ms(ms < left ? ms : left);
 }
 
@@ -201,11 +201,11 @@ static int fetch_log_part(struct log_reader *r, muster_reply_t **ret_reply)
     struct log_place place = {.id = r->id, .attempt = r->attempt, .offset = r->known};
     int error;
     for (;;) {
-        uint64_t left = left_ms(r), hold = left < HOLD_MS ? left : HOLD_MS;
+        uint64_t left = ms_until_deadline(r), hold = left < HOLD_MS ? left : HOLD_MS;
         uint64_t most = r->follow && hold + SLACK_MS < left ? hold + SLACK_MS : left;
         place.hold_ms = r->follow ? (uint32_t)hold : 0;
         error = client_log(r->cli->client, &place, most, ret_reply);
-        if (!r->follow || !is_no_answer_error(error) || *ret_reply || !left_ms(r))
+        if (!r->follow || !is_no_answer_error(error) || *ret_reply || !ms_until_deadline(r))
             return error;
         char absence[CLI_ABSENCE_BYTES];
         cli_put_absence(r->cli, r->cli->broker, absence);
@@ -316,11 +316,11 @@ static int on_log_part(struct log_reader *r, const struct log_part *p)
     }
     if (!p->attempt)
         return on_missing_attempt(r, p);
-    collect_part(r, p);
+    append_log_part(r, p);
     return p->outcome.len ? on_ended_attempt(r, p) : on_running_attempt(r, p);
 }
 
-static int read_log(struct log_reader *r)
+static int fetch_and_print_log(struct log_reader *r)
 {
     int status = ASK_AGAIN;
     while (status == ASK_AGAIN) {
@@ -336,7 +336,7 @@ static int read_log(struct log_reader *r)
             status = on_log_part(r, &p);
         }
         muster_reply_destroy(&reply);
-        if (status == ASK_AGAIN && !left_ms(r))
+        if (status == ASK_AGAIN && !ms_until_deadline(r))
             status = cli_error(r->cli, MUSTER_ETIMEOUT, "job %s has not ended", r->id_text);
     }
     report_missed_bytes(r, true);
@@ -363,7 +363,7 @@ static int run_logs(struct cli *cli, const void *values, char **args, int count)
         return status;
     r.until_ms = client_until(v->follow ? cli_wait_ms(cli) : cli_timeout_ms(cli));
     buf_init(&r.text, SIZE_MAX / 2);
-    status = read_log(&r);
+    status = fetch_and_print_log(&r);
     buf_fini(&r.text);
     return status;
 }

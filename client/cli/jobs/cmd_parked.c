@@ -110,10 +110,10 @@ static int retry_found(struct cli *cli, const struct order *order, struct jobs_o
     struct retrying r = {out, order};
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
-    int status = search_find(cli, &v->found, filter, UINT64_MAX, &ids);
+    int status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, &ids);
     filter.state = "scheduled"; /* until their next attempt */
     if (!status && (order == &retry || order == &retry_from_start))
-        status = search_find(cli, &v->found, filter, UINT64_MAX, &ids);
+        status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, &ids);
     status = status ? status : search_for_each_chunk(&ids, retry_listed, &r);
     status = status ? status : search_check_all_answered(cli, &v->found);
     buf_fini(&ids);
@@ -217,7 +217,7 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
                      const uint64_t *ids, size_t count)
 {
     bool remove = order->action == MUSTER_PARKED_DELETE;
-    bool by_listing = v->found.group || search_needs_listing(&v->found);
+    bool by_listing = v->found.group || search_has_text_or_time(&v->found);
     struct jobs_out out;
     int status = 0;
     jobs_begin(&out, cli, true, remove ? JOBS_ANY_STATE : RETRIED);
@@ -255,7 +255,7 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
             cli, order->command,
             "--queue, --kind, --group, --batch, --text, --since and --until need --all");
     int status = v->all ? 0 : cli_ids(cli, order->command, args, count, &ids);
-    status = status ? status : search_open(cli, order->command, &v->found);
+    status = status ? status : search_check_and_connect(cli, order->command, &v->found);
     status = status ? status : carry_out(cli, order, v, ids, (size_t)count);
     free(ids);
     return status;

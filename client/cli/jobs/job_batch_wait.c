@@ -25,7 +25,7 @@ struct waiting {
     json_t *progress; /* in the form of a job's progress, so that it is shown in the same way */
 };
 
-static json_int_t count_of(const json_t *batch, const char *key)
+static json_int_t get_integer_field(const json_t *batch, const char *key)
 {
     return json_integer_value(json_object_get(batch, key));
 }
@@ -99,19 +99,20 @@ static void format_obstacle(const struct waiting *w, char *text, size_t size)
 static void draw_progress(struct waiting *w)
 {
     char now[TIME_TEXT_BYTES], parked[48] = "", why[256] = "", text[JOB_PROGRESS_TEXT_BYTES];
-    json_int_t total = count_of(w->batch, "members"), done = total - count_of(w->batch, "pending");
+    json_int_t total = get_integer_field(w->batch, "members"),
+               done = total - get_integer_field(w->batch, "pending");
     double percent = total ? (double)done * 100 / (double)total : 0;
     time_format(clock_wall_ms(), now);
     if (!w->progress)
         w->progress =
             json_pack("{s:f,s:s,s:s}", "first_percent", percent, "first_at", now, "at", now);
-    else if (done != count_of(w->progress, "done"))
+    else if (done != get_integer_field(w->progress, "done"))
         (void)json_object_set_new(w->progress, "at", json_string(now));
     else
         format_obstacle(w, why, sizeof why);
-    if (count_of(w->batch, "parked"))
+    if (get_integer_field(w->batch, "parked"))
         (void)snprintf(parked, sizeof parked, "%" JSON_INTEGER_FORMAT " parked%s",
-                       count_of(w->batch, "parked"), *why ? "; " : "");
+                       get_integer_field(w->batch, "parked"), *why ? "; " : "");
     (void)json_object_update_new(w->progress,
                                  json_pack("{s:I,s:I,s:f,s:s+}", "done", done, "total", total,
                                            "percent", percent, "text", parked, why));
@@ -128,7 +129,7 @@ static bool is_transient_error(int error)
            error == MUSTER_ESHUTDOWN;
 }
 
-static int poll_until_idle(struct waiting *w, muster_reply_t **reply)
+static int poll_until_none_pending(struct waiting *w, muster_reply_t **reply)
 {
     char absence[CLI_ABSENCE_BYTES];
     uint64_t limit_ms = cli_wait_ms(w->cli), pause_ms = PAUSE_FIRST_MS;
@@ -138,7 +139,7 @@ static int poll_until_idle(struct waiting *w, muster_reply_t **reply)
             fetch_batch(w->cli, w->name, min_u64(limit_ms, CLI_TIMEOUT_MS), &w->batch, reply);
         if (error && !is_transient_error(error))
             return error;
-        if (!error && !count_of(w->batch, "pending") && !is_import_unfinished(w->batch))
+        if (!error && !get_integer_field(w->batch, "pending") && !is_import_unfinished(w->batch))
             return 0;
         uint64_t passed_ms = clock_ms() - w->line.begun_ms;
         if (passed_ms >= limit_ms)
@@ -155,7 +156,7 @@ static int poll_until_idle(struct waiting *w, muster_reply_t **reply)
 
 static int report_batch_outcome(const struct cli *cli, const char *name, const json_t *batch)
 {
-    json_int_t parked = count_of(batch, "parked"), lost = count_of(batch, "lost");
+    json_int_t parked = get_integer_field(batch, "parked"), lost = get_integer_field(batch, "lost");
     if (json_is_true(json_object_get(batch, "cancelled")))
         cli_remark(cli, "batch %s was cancelled", name);
     else if (lost)
@@ -181,13 +182,13 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     else if (w.line.shown)
         interrupt_set_message(
             "the batch continues; to wait again, repeat the import with --batch %s", name);
-    int error = poll_until_idle(&w, &reply);
+    int error = poll_until_none_pending(&w, &reply);
     progress_clear(&w.line);
     if (print && w.batch && cli->json)
         cli_print_tree(stdout, json_incref(w.batch));
     else if (print && w.batch)
         printf("%s: %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " completed\n", name,
-               count_of(w.batch, "completed"), count_of(w.batch, "members"));
+               get_integer_field(w.batch, "completed"), get_integer_field(w.batch, "members"));
     (void)fflush(stdout);
     int status = error ? cli_reply_error(cli, error, reply,
                                          error == MUSTER_ETIMEOUT ? "the batch has not ended" : "")

@@ -13,14 +13,14 @@
 #include "proto/base/text/text.h"
 #include "proto/model/access.h"
 
-bool search_needs_listing(const struct search_values *v)
+bool search_has_text_or_time(const struct search_values *v)
 {
     return v->text || v->since.given || v->until.given;
 }
 
 bool search_has_filters(const struct search_values *v)
 {
-    return v->group || v->batch || search_needs_listing(v);
+    return v->group || v->batch || search_has_text_or_time(v);
 }
 
 static int check_search_values(const struct cli *cli, const char *command,
@@ -38,7 +38,7 @@ static int check_search_values(const struct cli *cli, const char *command,
                      TEXT_SEARCH_BYTES - 1);
 }
 
-int search_open(struct cli *cli, const char *command, const struct search_values *v)
+int search_check_and_connect(struct cli *cli, const char *command, const struct search_values *v)
 {
     json_t *batch = NULL;
     int status = check_search_values(cli, command, v);
@@ -71,7 +71,7 @@ int search_check_all_answered(const struct cli *cli, const struct search_values 
                : 0;
 }
 
-static void add_ids(const muster_reply_t *list, struct buf *ids)
+static void append_reply_ids(const muster_reply_t *list, struct buf *ids)
 {
     struct field_list entries = field_list_of(list);
     struct slice entry;
@@ -90,7 +90,7 @@ static int fetch_id_page(const struct cli *cli, const struct muster_filter *filt
     muster_reply_t *list;
     int error = client_list(cli->client, filter, search, *before, cli_timeout_ms(cli), &list);
     int status = error ? cli_reply_error(cli, error, list, "") : 0;
-    add_ids(list, ids);
+    append_reply_ids(list, ids);
     if (!muster_reply_more(list, before))
         *before = 0;
     muster_reply_destroy(&list);
@@ -116,8 +116,8 @@ int search_get_id_bound(const struct cli *cli, uint64_t *ret_before)
     return status;
 }
 
-int search_find(const struct cli *cli, const struct search_values *v, struct muster_filter filter,
-                uint64_t before, struct buf *ids)
+int search_collect_ids(const struct cli *cli, const struct search_values *v,
+                       struct muster_filter filter, uint64_t before, struct buf *ids)
 {
     const struct client_search search = search_to_filter(v);
     int status = 0;

@@ -34,10 +34,10 @@ struct search_values {
 bool search_has_filters(const struct search_values *v);
 /* Whether there are filters that only LIST supports, so that the jobs must be listed before they
  * can be changed. */
-bool search_needs_listing(const struct search_values *v);
+bool search_has_text_or_time(const struct search_values *v);
 /* Checks the values, calls cli_open(), and checks that the batch exists. Returns 0, or the exit
  * status after reporting the error. */
-int search_open(struct cli *cli, const char *command, const struct search_values *v);
+int search_check_and_connect(struct cli *cli, const char *command, const struct search_values *v);
 struct client_search search_to_filter(const struct search_values *v);
 
 /* The functions below are for commands that change the jobs that they find. They return 0, or the
@@ -47,8 +47,8 @@ struct client_search search_to_filter(const struct search_values *v);
  * are submitted while it runs. It is 0 if there are no jobs. */
 int search_get_id_bound(const struct cli *cli, uint64_t *ret_before);
 /* Appends the IDs below `before` of the jobs that match. */
-int search_find(const struct cli *cli, const struct search_values *v, struct muster_filter filter,
-                uint64_t before, struct buf *ids);
+int search_collect_ids(const struct cli *cli, const struct search_values *v,
+                       struct muster_filter filter, uint64_t before, struct buf *ids);
 /* Calls `on_chunk` with the IDs, as many at a time as a request may have. `on_chunk` returns 0 or
  * the exit status. */
 typedef int search_chunk_fn(void *user, const uint64_t *ids, size_t count);

@@ -9,7 +9,7 @@
 #include "proto/json/json.h"
 
 /* Returns whether the queue is in the list. If not, `near` has the most similar name, if any. */
-static bool find_queue(const json_t *queues, const char *queue, struct nearest *near)
+static bool find_queue_or_nearest(const json_t *queues, const char *queue, struct nearest *near)
 {
     size_t i;
     json_t *one;
@@ -30,7 +30,7 @@ bool queue_is_missing(const struct cli *cli, const char *queue, char meant[QUEUE
     int error = muster_queues(cli->client, cli_timeout_ms(cli), &reply);
     json_t *queues = error ? NULL : msgpack_to_jansson(reply_body(reply));
     nearest_init(&near, slice_str(queue));
-    bool missing = json_is_array(queues) && !find_queue(queues, queue, &near);
+    bool missing = json_is_array(queues) && !find_queue_or_nearest(queues, queue, &near);
     const char *name = missing ? nearest_close(&near) : NULL;
     (void)snprintf(meant, QUEUE_MEANT_BYTES, "%s%s%s", name ? " (did you mean " : "",
                    name ? name : "", name ? "?)" : "");

@@ -165,7 +165,7 @@ static bool is_broker_absent(struct slice job)
 
 /* Whether the job waits for something other than a free worker, so that people should be told
  * why. */
-static bool has_obstacle(struct slice job)
+static bool is_job_blocked(struct slice job)
 {
     struct slice reason = field_text(field_value(job, "waits"), "reason");
     return slice_is(reason, "no_worker") || slice_is(reason, "paused") ||
@@ -176,7 +176,7 @@ void wait_display_format_obstacle(struct slice job, char *text, size_t size)
 {
     char next[64];
     *text = '\0';
-    if (has_obstacle(job)) {
+    if (is_job_blocked(job)) {
         format_wait_reason(job, text, size);
     } else if (waits_for_retry(job)) {
         format_next_attempt(job, next, sizeof next);
@@ -200,7 +200,7 @@ static void show_job_counts(struct wait_display *w, struct field_list jobs)
             failed++;
         else if (state < JOB_RUNNING)
             waiting++;
-        if (!*why && has_obstacle(job))
+        if (!*why && is_job_blocked(job))
             format_wait_reason(job, why, sizeof why);
     }
     (void)snprintf(line, sizeof line,
@@ -240,7 +240,7 @@ static void print_new_progress_json(struct wait_display *w, struct field_list jo
 
 /* ---- both ---- */
 
-static void print_broker_absence(struct wait_display *w)
+static void show_broker_unreachable(struct wait_display *w)
 {
     char absence[CLI_ABSENCE_BYTES], text[sizeof w->last_state];
     cli_put_absence(w->cli, w->cli->broker, absence);
@@ -263,7 +263,7 @@ void wait_display_update(struct wait_display *w, const muster_reply_t *reply)
     if (!wait_display_is_shown(w))
         print_new_progress_json(w, jobs);
     else if (!reply)
-        print_broker_absence(w);
+        show_broker_unreachable(w);
     else if (w->total > 1)
         show_job_counts(w, jobs);
     else if (jobs.count)

@@ -28,7 +28,7 @@ static json_t *job_cell(struct slice row)
 {
     uint64_t count = field_number(row, "count"), first = field_number(row, "first");
     if (!count)
-        return schedule_value_of(row, "job");
+        return schedule_field_json(row, "job");
     json_t *from = schedule_seconds(first);
     json_t *cell = first ? json_sprintf("%" PRIu64 " from %s", count, json_string_value(from))
                          : json_sprintf("%" PRIu64 " times", count);
@@ -40,8 +40,9 @@ static json_t *table_row(struct slice row)
 {
     return json_pack("{s:o, s:o, s:o, s:o?, s:o, s:o}", "time",
                      schedule_seconds(field_number(row, "nominal")), "verdict",
-                     schedule_value_of(row, "verdict"), "reason", schedule_value_of(row, "reason"),
-                     "job", job_cell(row), "state", schedule_value_of(row, "job_state"), "judged",
+                     schedule_field_json(row, "verdict"), "reason",
+                     schedule_field_json(row, "reason"), "job", job_cell(row), "state",
+                     schedule_field_json(row, "job_state"), "judged",
                      schedule_seconds(field_number(row, "judged")));
 }
 

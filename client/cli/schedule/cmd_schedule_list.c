@@ -69,7 +69,7 @@ static const char *next_word(const struct schedule_status *seen, uint64_t *ret_a
     *ret_at = 0;
     if (schedule_overdue(seen))
         return "owed";
-    if (!seen->planned || seen->stored.paused || !schedule_next(seen, &next))
+    if (!seen->planned || seen->stored.paused || !schedule_next_occurrence(seen, &next))
         return schedule_state(seen);
     *ret_at = (uint64_t)next.utc * 1000;
     return NULL;

@@ -98,7 +98,7 @@ static int tell(struct cli *cli, struct zones *zones, const char *name, bool cha
         printf("%s %s", changed ? "put" : "unchanged:", name);
         if (seen.stored.paused) {
             printf(", paused\n");
-        } else if (schedule_next(&seen, &next)) {
+        } else if (schedule_next_occurrence(&seen, &next)) {
             occurrence_format_utc(&next, utc);
             occurrence_format_local(&next, local);
             printf(", next: %s", utc);

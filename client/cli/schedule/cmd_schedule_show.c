@@ -86,7 +86,7 @@ static void print_times(const struct cli *cli, const struct schedule_status *see
                                                   {0}};
     json_t *times = json_array();
     struct occurrence next;
-    bool more = schedule_next(seen, &next);
+    bool more = schedule_next_occurrence(seen, &next);
     if (!more && seen->planned)
         print_text(cli, "next", json_string("none"));
     for (unsigned i = 0; i < TIMES && more; i++, more = plan_next(&seen->plan, next.utc, &next)) {

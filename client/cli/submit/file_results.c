@@ -35,7 +35,7 @@ static struct file_results_job *job_of(struct file_results_state *state)
     return CONTAINER_OF(state, struct file_results_job, state);
 }
 
-static void free_state(struct file_results_state *state)
+static void free_tracked_job(struct file_results_state *state)
 {
     list_remove(&state->order);
     list_remove(&state->open);
@@ -45,11 +45,11 @@ static void free_state(struct file_results_state *state)
 void file_results_fini(struct file_results *f)
 {
     LIST_FOREACH_SAFE (it, &f->unprinted)
-        free_state(CONTAINER_OF(it, struct file_results_state, order));
+        free_tracked_job(CONTAINER_OF(it, struct file_results_state, order));
     LIST_FOREACH_SAFE (open, &f->open)
-        free_state(CONTAINER_OF(open, struct file_results_state, open));
+        free_tracked_job(CONTAINER_OF(open, struct file_results_state, open));
     LIST_FOREACH_SAFE (lost, &f->lost)
-        free_state(CONTAINER_OF(lost, struct file_results_state, open));
+        free_tracked_job(CONTAINER_OF(lost, struct file_results_state, open));
     buf_fini(&f->duplicates);
 }
 
@@ -58,7 +58,7 @@ void file_results_fini(struct file_results *f)
 static void free_if_done(struct file_results_state *state)
 {
     if (state->answered && list_empty(&state->order) && list_empty(&state->open))
-        free_state(state);
+        free_tracked_job(state);
 }
 
 static void print_id(struct file_results *f, uint64_t id)
@@ -76,7 +76,7 @@ static void print_id(struct file_results *f, uint64_t id)
 }
 
 /* An ID is printed after those of all lines before it. */
-static void print_ids(struct file_results *f)
+static void print_acked_ids_in_order(struct file_results *f)
 {
     bool any = false;
     LIST_FOREACH_SAFE (it, &f->unprinted) {
@@ -120,7 +120,7 @@ struct file_results_job *file_results_add(struct file_results *f, uint64_t line)
     return job;
 }
 
-void file_results_skip(struct file_results *f, uint64_t line)
+void file_results_skip_line(struct file_results *f, uint64_t line)
 {
     struct file_results_job *job = f->ids ? new_tracked_job(f, line) : NULL;
     if (!job)
@@ -147,13 +147,13 @@ void file_results_on_ack(struct file_results_job *job, const struct muster_ack *
     else if (f->wait && exists)
         list_push_back(&f->open, &state->open);
     if (f->ids)
-        print_ids(f);
+        print_acked_ids_in_order(f);
     else
         free_if_done(state);
 }
 
-static void count_end(struct file_results *f, const char *id, struct slice state, struct slice code,
-                      struct slice message)
+static void record_job_end(struct file_results *f, const char *id, struct slice state,
+                           struct slice code, struct slice message)
 {
     enum job_state known;
     f->ended++;
@@ -182,7 +182,7 @@ void file_results_on_end(void *user, const struct muster_end *end)
         f->gone--;
         f->ended--;
     }
-    count_end(f, id, slice_str(end->state), slice_str(end->code), slice_str(end->message));
+    record_job_end(f, id, slice_str(end->state), slice_str(end->code), slice_str(end->message));
     list_remove(&job->state[0].open);
     free_if_done(job->state);
     if (list_empty(&f->open))
@@ -206,7 +206,7 @@ static void draw_progress(struct file_results *f)
 
 /* If no job has ended for a while, asks the broker why the oldest one waits, and shows that on the
  * terminal. Releases the lock meanwhile. */
-static void show_obstacle(struct file_results *f, uint64_t left_ms)
+static void fetch_and_show_wait_reason(struct file_results *f, uint64_t left_ms)
 {
     muster_reply_t *reply;
     if (!f->progress->shown || list_empty(&f->open) || clock_ms() - f->ended_ms < QUIET_MS)
@@ -225,7 +225,8 @@ static void show_obstacle(struct file_results *f, uint64_t left_ms)
 
 /* A job counts as gone once the broker has lacked it in two checks in a row. After the first, its
  * end may still be on its way. */
-static void update_missing(struct file_results *f, struct file_results_state *state, bool missing)
+static void mark_gone_if_missing_twice(struct file_results *f, struct file_results_state *state,
+                                       bool missing)
 {
     if (missing && state->missing) {
         state->lost = true;
@@ -239,8 +240,8 @@ static void update_missing(struct file_results *f, struct file_results_state *st
 
 /* Handles the reply to a GET of `ids`. The jobs that were asked for are those with this `check_ms`.
  * They are still in the order of `ids`, but some may have ended and left the list. */
-static void on_check_reply(struct file_results *f, const uint64_t *ids, uint64_t check_ms,
-                           const muster_reply_t *reply)
+static void on_poll_reply(struct file_results *f, const uint64_t *ids, uint64_t check_ms,
+                          const muster_reply_t *reply)
 {
     struct field_list jobs = field_list_of(reply);
     struct slice job;
@@ -257,13 +258,13 @@ static void on_check_reply(struct file_results *f, const uint64_t *ids, uint64_t
         bool missing = field_job_is_gone(job, reply);
         if (!missing && !field_text(job, "expires_at").len && !field_text(job, "total_timeout").len)
             state->check_ms += RARE_CHECK_MS;
-        update_missing(f, state, missing);
+        mark_gone_if_missing_twice(f, state, missing);
     }
 }
 
 /* Asks the broker for the jobs that are due for a check, because it expires a job only when
  * somebody reads it. Releases the lock meanwhile. Returns whether more jobs are due now. */
-static bool check_for_expired_jobs(struct file_results *f, uint64_t left_ms)
+static bool poll_due_open_jobs(struct file_results *f, uint64_t left_ms)
 {
     uint64_t ids[IDS_PER_REQUEST] = {0}, now_ms = clock_ms();
     size_t count = 0;
@@ -286,7 +287,7 @@ static bool check_for_expired_jobs(struct file_results *f, uint64_t left_ms)
                            left_ms < CLI_TIMEOUT_MS ? left_ms : CLI_TIMEOUT_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
-        on_check_reply(f, ids, now_ms + CHECK_INTERVAL_MS, reply);
+        on_poll_reply(f, ids, now_ms + CHECK_INTERVAL_MS, reply);
     muster_reply_destroy(&reply);
     return !error && count == IDS_PER_REQUEST;
 }
@@ -309,8 +310,8 @@ static int await_open_jobs(struct file_results *f, uint64_t begun_ms)
         draw_progress(f);
         if (more || clock_ms() - checked_ms >= QUIET_MS) {
             if (!more)
-                show_obstacle(f, limit_ms - passed_ms);
-            more = check_for_expired_jobs(f, limit_ms - passed_ms);
+                fetch_and_show_wait_reason(f, limit_ms - passed_ms);
+            more = poll_due_open_jobs(f, limit_ms - passed_ms);
             checked_ms = clock_ms();
         }
         passed_ms = clock_ms() - begun_ms;
@@ -321,7 +322,7 @@ static int await_open_jobs(struct file_results *f, uint64_t begun_ms)
 }
 
 /* Counts the jobs in a reply to WAIT as ended. */
-static void count_ends(struct file_results *f, const muster_reply_t *reply)
+static void record_job_ends(struct file_results *f, const muster_reply_t *reply)
 {
     struct field_list jobs = field_list_of(reply);
     struct slice job;
@@ -335,8 +336,8 @@ static void count_ends(struct file_results *f, const muster_reply_t *reply)
             continue;
         }
         (void)snprintf(id, sizeof id, "%.*s", SLICE_FMT(field_text(job, "id")));
-        count_end(f, id, field_text(job, "state"), field_text(why, "code"),
-                  field_text(why, "message"));
+        record_job_end(f, id, field_text(job, "state"), field_text(why, "code"),
+                       field_text(why, "message"));
     }
 }
 
@@ -362,7 +363,7 @@ static int await_duplicates(struct file_results *f, uint64_t begun_ms)
         bool exists = !some_missing && reply_body(reply).len;
         int status = 0;
         if (exists)
-            count_ends(f, reply);
+            record_job_ends(f, reply);
         else if (error != MUSTER_ETIMEOUT)
             status = cli_reply_error(f->cli, error, reply, "");
         at += exists ? some : 0;
@@ -400,7 +401,7 @@ int file_results_await(struct file_results *f)
     return status ? status : final_exit_status(f);
 }
 
-void file_results_print_ends(const struct file_results *f, FILE *out)
+void file_results_print_state_counts(const struct file_results *f, FILE *out)
 {
     static const enum job_state ends[] = {JOB_COMPLETED, JOB_PARKED, JOB_CANCELLED, JOB_EXPIRED};
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {

@@ -55,7 +55,7 @@ void file_results_fini(struct file_results *f);
 /* Adds a line that is being sent; NULL when out of memory. */
 struct file_results_job *file_results_add(struct file_results *f, uint64_t line);
 /* Adds a line without a job. */
-void file_results_skip(struct file_results *f, uint64_t line);
+void file_results_skip_line(struct file_results *f, uint64_t line);
 /* Records the broker's answer for a job; `ack` is NULL if the job was never sent. `job` may be
  * freed by this call. */
 void file_results_on_ack(struct file_results_job *job, const struct muster_ack *ack);
@@ -65,6 +65,6 @@ muster_end_fn file_results_on_end;
 int file_results_await(struct file_results *f);
 /* Prints how the jobs ended: as ", 2 completed, 1 parked" for people, or as further keys of a JSON
  * object. */
-void file_results_print_ends(const struct file_results *f, FILE *out);
+void file_results_print_state_counts(const struct file_results *f, FILE *out);
 
 #endif

@@ -70,7 +70,7 @@ static void print_moved_lines_hint(const struct line_errors *r, const char *key,
                submitted ? " What was submitted just now may be there twice." : "");
 }
 
-void line_errors_end(const struct line_errors *r, const char *key, uint64_t submitted)
+void line_errors_print_summary(const struct line_errors *r, const char *key, uint64_t submitted)
 {
     uint64_t silent = r->count - r->printed - (r->cli->json ? 0 : r->moved);
     if (silent)

@@ -28,6 +28,6 @@ void line_errors_add(struct line_errors *r, uint64_t line, int error, const char
 void line_errors_add_moved(struct line_errors *r, uint64_t line, int error, const char *why);
 /* Prints the closing remarks about refused lines. `key` is the prefix of the idempotency keys, or
  * NULL. `submitted` is the number of jobs that this run has added. */
-void line_errors_end(const struct line_errors *r, const char *key, uint64_t submitted);
+void line_errors_print_summary(const struct line_errors *r, const char *key, uint64_t submitted);
 
 #endif

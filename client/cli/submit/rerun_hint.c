@@ -15,7 +15,7 @@ static bool points_into(const char *word, const char *old)
     return place >= begin && place <= begin + len;
 }
 
-static void add_word(struct buf *line, const char *word)
+static void append_quoted_word(struct buf *line, const char *word)
 {
     char quoted[SHELL_WORD_BYTES];
     const char *text = shell_word_quote(word, quoted);
@@ -24,8 +24,8 @@ static void add_word(struct buf *line, const char *word)
     buf_printf(line, " %s", text);
 }
 
-void rerun_hint(const struct cli *cli, const char *old, const char *instead,
-                char out[RERUN_HINT_BYTES])
+void rerun_hint_format(const struct cli *cli, const char *old, const char *instead,
+                       char out[RERUN_HINT_BYTES])
 {
     struct buf line;
     buf_init(&line, RERUN_HINT_BYTES - 1);
@@ -35,7 +35,7 @@ void rerun_hint(const struct cli *cli, const char *old, const char *instead,
         if (points_into(word, old)) /* A prefix such as "--file=" is kept. */
             buf_printf(&line, " %.*s%s", (int)(old - word), word, instead);
         else
-            add_word(&line, word);
+            append_quoted_word(&line, word);
     }
     if (line.error)
         (void)snprintf(out, RERUN_HINT_BYTES, "muster submit %s, with your other options",

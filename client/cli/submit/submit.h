@@ -38,8 +38,8 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
 /* submit --file. */
 int submit_file(struct cli *cli, const struct submit_values *v, const char *kind);
 /* Submits the job of --then, which waits for the batch. Returns 0 or the exit status. */
-int submit_then(const struct cli *cli, const struct submit_values *v, uint64_t members,
-                uint64_t *ret_id);
+int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64_t members,
+                    uint64_t *ret_id);
 /* After MUSTER_EBATCH_ENDED, says when that was. Does nothing if `name` is NULL. */
 void submit_report_batch_end(const struct cli *cli, const char *name);
 

@@ -21,8 +21,8 @@ void submit_report_batch_end(const struct cli *cli, const char *name)
     muster_reply_destroy(&reply);
 }
 
-int submit_then(const struct cli *cli, const struct submit_values *v, uint64_t members,
-                uint64_t *ret_id)
+int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64_t members,
+                    uint64_t *ret_id)
 {
     const char *batch = v->asked[JOB_OPTION_batch], *queue = v->asked[JOB_OPTION_queue];
     char key[KEY_MAX_BYTES + 1], expect[24], why[MESSAGE_MAX_BYTES + 1] = "";

@@ -170,7 +170,7 @@ static void skip_job(struct bulk *b, uint64_t line, int error, const char *why)
 {
     lock(b);
     line_errors_add(&b->refusals, line, error, why);
-    file_results_skip(&b->results, line);
+    file_results_skip_line(&b->results, line);
     unlock(b);
 }
 
@@ -302,7 +302,7 @@ static int end_batch(struct bulk *b)
         submit_report_batch_end(b->cli, v->asked[JOB_OPTION_batch]);
     if (v->then && b->refusals.count)
         cli_remark(b->cli, "%s (--then) was not submitted, because lines were refused", v->then);
-    return v->then && !b->refusals.count ? submit_then(b->cli, v, b->members, &b->then_id) : 0;
+    return v->then && !b->refusals.count ? submit_then_job(b->cli, v, b->members, &b->then_id) : 0;
 }
 
 /* With --ids, standard output contains nothing else. */
@@ -316,7 +316,7 @@ static void tell_sum(struct bulk *b)
                          : "%" PRIu64 " submitted, %" PRIu64 " duplicates, %" PRIu64 " refused",
             b->submitted, b->duplicates, b->refusals.count);
     if (b->results.wait)
-        file_results_print_ends(&b->results, out);
+        file_results_print_state_counts(&b->results, out);
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(b->then_id, id);
     if (b->then_id)
@@ -362,7 +362,7 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
 {
     char word[SHELL_WORD_BYTES], again[RERUN_HINT_BYTES];
     bool input = strcmp(b->values->file, "-") == 0;
-    rerun_hint(b->cli, b->values->file, "-", again);
+    rerun_hint_format(b->cli, b->values->file, "-", again);
     if (b->keys.key)
         (void)snprintf(out, out_size, "%s", repeat_with_key);
     else
@@ -386,7 +386,7 @@ static void tell_left(struct bulk *b)
 static void tell_rest(struct bulk *b)
 {
     const char *key = b->keys.by_content ? NULL : b->keys.key;
-    line_errors_end(&b->refusals, key, b->submitted);
+    line_errors_print_summary(&b->refusals, key, b->submitted);
     if (b->unknown && !b->keys.key)
         tell_unknown(b);
     else if (b->unknown)
@@ -414,7 +414,7 @@ static int open_file(const struct cli *cli, const char *name, int *ret_fd, uint6
  * not submit the jobs twice. */
 static void prepare_interrupt(const struct bulk *b)
 {
-    interrupt_release();
+    interrupt_restore_defaults();
     if (!b->values->wait || !b->progress.shown)
         return;
     interrupt_set_message("submitted jobs continue; %s",

@@ -138,7 +138,7 @@ static int check_args_size(const struct cli *cli, size_t bytes, bool at_least)
 }
 
 /* Submits, and waits for the acknowledgement. Returns 0 or the exit status. */
-static int send_single(struct single *s, struct new_job *job)
+static int submit_and_await_ack(struct single *s, struct new_job *job)
 {
     struct cli *cli = s->cli;
     int status = check_args_size(cli, job->args.len, false);
@@ -265,7 +265,7 @@ static int report_timeout(const struct single *s)
 }
 
 /* The end of a duplicate is only reported to whoever submitted it first, so ask for it. */
-static int wait_duplicate(struct single *s)
+static int await_and_print_duplicate(struct single *s)
 {
     muster_reply_t *reply;
     int ignored, status;
@@ -325,7 +325,7 @@ static int await_end(struct single *s, const struct new_job *job, muster_reply_t
 }
 
 /* Reports why the end is not known. */
-static int report_unknown_end(const struct single *s, int error, const muster_reply_t *reply)
+static int report_wait_error(const struct single *s, int error, const muster_reply_t *reply)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     if (error == MUSTER_ETIMEOUT)
@@ -347,18 +347,18 @@ static void set_interrupt_message(uint64_t id)
     interrupt_set_message("job %s continues; to wait again: muster wait %s", text, text);
 }
 
-static int wait_single(struct single *s, const struct new_job *job)
+static int await_and_print_result(struct single *s, const struct new_job *job)
 {
     if (wait_display_is_shown(&s->waiting))
         set_interrupt_message(s->ack.id);
     if (s->ack.duplicate)
-        return wait_duplicate(s);
+        return await_and_print_duplicate(s);
     s->waiting.since_submit = true;
     muster_reply_t *reply = NULL;
     int ignored, status, error = await_end(s, job, &reply);
     wait_display_end(&s->waiting);
     if (error) {
-        status = report_unknown_end(s, error, reply);
+        status = report_wait_error(s, error, reply);
         muster_reply_destroy(&reply);
         return status;
     }
@@ -375,7 +375,7 @@ static int wait_single(struct single *s, const struct new_job *job)
 
 /* Converts the args to msgpack, and opens the client. Errors in the args are reported before a
  * broker is needed, unless they are so large that reading them in vain would take long. */
-static int pack_args_and_open(struct cli *cli, const char *word, struct buf *packed)
+static int pack_args_and_connect(struct cli *cli, const char *word, struct buf *packed)
 {
     const struct args_input input = {"submit", "ARGS", "{}", word};
     struct buf text;
@@ -395,7 +395,7 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
     struct buf packed;
     struct single s;
     buf_init(&packed, ARGS_INPUT_MAX);
-    int status = pack_args_and_open(cli, count > 1 ? args[1] : NULL, &packed);
+    int status = pack_args_and_connect(cli, count > 1 ? args[1] : NULL, &packed);
     if (status) {
         buf_fini(&packed);
         return status;
@@ -406,9 +406,9 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
     job.on_ack = on_ack;
     job.on_end = v->wait ? on_end : NULL;
     job.user = &s;
-    status = send_single(&s, &job);
+    status = submit_and_await_ack(&s, &job);
     if (!status)
-        status = v->wait ? wait_single(&s, &job) : print_job_id(&s);
+        status = v->wait ? await_and_print_result(&s, &job) : print_job_id(&s);
     muster_client_destroy(&cli->client); /* no callback runs after this */
     buf_fini(&s.result);
     buf_fini(&packed);

@@ -32,7 +32,7 @@ static void format_counts(const json_t *progress, char *text, size_t size)
 }
 
 /* A count without a total has no bar. */
-static void format_amount(const json_t *progress, char text[AMOUNT_BYTES])
+static void format_bar_or_count(const json_t *progress, char text[AMOUNT_BYTES])
 {
     char bar[BAR_WIDTH + 1], counts[48];
     const json_t *percent = json_object_get(progress, "percent");
@@ -88,7 +88,7 @@ void job_progress_format(const json_t *job, uint64_t now_ms, char text[JOB_PROGR
     *text = '\0';
     if (!json_is_object(progress))
         return;
-    format_amount(progress, amount);
+    format_bar_or_count(progress, amount);
     format_time_left(job, now_ms, left, sizeof left);
     /* The handler's text comes last, so that it is what a narrow terminal cuts off. */
     (void)snprintf(text, JOB_PROGRESS_TEXT_BYTES, "%s%s%s%s", amount, left, *message ? "  " : "",

@@ -20,7 +20,8 @@ static const char *configured_endpoint(const struct up *up, enum broker_socket s
 {
     static const char *const variables[SOCKET_COUNT] = {"MUSTERD_FRONTEND", "MUSTERD_BACKEND",
                                                         "MUSTERD_FEED"};
-    return config_file_value(&up->config, SECTION_BROKER, socket_names[socket], variables[socket]);
+    return config_file_env_or_value(&up->config, SECTION_BROKER, socket_names[socket],
+                                    variables[socket]);
 }
 
 /* Returns the HOST:PORT on which muster web is to listen. */
@@ -28,7 +29,7 @@ static const char *web_address(const struct up *up)
 {
     const char *asked = up->options->listen;
     if (!asked)
-        asked = config_file_value(&up->config, SECTION_WEB, "listen", "MUSTER_WEB_LISTEN");
+        asked = config_file_env_or_value(&up->config, SECTION_WEB, "listen", "MUSTER_WEB_LISTEN");
     return asked ? asked : WEB_ADDRESS;
 }
 
@@ -74,7 +75,7 @@ static bool is_port_in_use(unsigned port)
 
 /* The ports are checked here, because the broker's own error message would suggest an option that
  * `muster up` does not have. */
-int addresses_check(const struct up *up)
+int addresses_check_ports_free(const struct up *up)
 {
     unsigned port =
         strcmp(web_address(up), WEB_ADDRESS) == 0 && is_port_in_use(WEB_PORT) ? WEB_PORT : 0;

@@ -15,7 +15,7 @@ const char *address_of_socket(const struct up *up, enum broker_socket socket,
 /* Whether other hosts could connect to web. */
 bool address_of_web_is_public(const struct up *up);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */
-int addresses_check(const struct up *up);
+int addresses_check_ports_free(const struct up *up);
 
 /* These parse the addresses in a part's ready line, and store them in `up`. */
 void addresses_parse_broker_line(struct up *up, const char *line);

@@ -33,7 +33,7 @@ static const struct option_row rows[] = {
 };
 
 /* Returns a command for the shell that runs exactly these words, or NULL without memory. */
-static char *quote_words(char **words, int count)
+static char *format_exec_command(char **words, int count)
 {
     struct buf text;
     buf_init(&text, SIZE_MAX / 2);
@@ -59,16 +59,18 @@ static char *quote_words(char **words, int count)
  * answer. */
 static bool clients_lack_key(const struct up *up)
 {
-    return config_file_value(&up->config, SECTION_BROKER, "key", "MUSTERD_KEY") && !up->cli->key &&
-           !config_file_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
+    return config_file_env_or_value(&up->config, SECTION_BROKER, "key", "MUSTERD_KEY") &&
+           !up->cli->key &&
+           !config_file_env_or_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
 }
 
 /* Makes a token if other hosts can reach web and no tokens are configured. `muster dev` ignores an
  * address in muster.yaml for this, since that is meant for production. */
-static int prepare_token(struct up *up)
+static int prepare_token_if_needed(struct up *up)
 {
-    up->own_tokens = address_of_web_is_public(up) && (up->options->listen || !up->dev) &&
-                     !config_file_value(&up->config, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS");
+    up->own_tokens =
+        address_of_web_is_public(up) && (up->options->listen || !up->dev) &&
+        !config_file_env_or_value(&up->config, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS");
     return up->own_tokens || up->options->app_listen ? data_dir_load_or_create_token(up) : 0;
 }
 
@@ -81,21 +83,21 @@ static bool is_source_file(const char *word)
 static int prepare_to_start(struct up *up, char **words, int count)
 {
     if (count && is_source_file(words[0]))
-        return cli_usage(up->cli, up_name(up),
+        return cli_usage(up->cli, up_command_name(up),
                          "%s is a source file, not a command. Support for running a file of "
                          "jobs " WITH_LIBRARIES,
                          words[0]);
-    up->app = count ? quote_words(words, count) : NULL;
+    up->app = count ? format_exec_command(words, count) : NULL;
     if (count && !up->app)
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
     if (up->cli->broker != up->cli->broker_unasked)
-        return cli_usage(up->cli, up_name(up),
+        return cli_usage(up->cli, up_command_name(up),
                          "%s starts a broker of its own; set its address as `frontend` under "
                          "`broker` in " CONFIG_FILE_NAME,
-                         up_name(up));
+                         up_command_name(up));
     /* `muster dev` waits for errors in the file to be corrected, unless --config names no file. */
     if (up->dev && (!up->config.required || access(up->config.path, F_OK) == 0))
-        dev_begin(up);
+        dev_init(up);
     else if (!config_file_read(&up->config, up->cli, false))
         return EXIT_USAGE;
     if (clients_lack_key(up))
@@ -107,8 +109,8 @@ static int prepare_to_start(struct up *up, char **words, int count)
     if (status)
         return status;
     (void)data_dir_path(up, DATA_SOURCES, up->sources.imports.list);
-    status = addresses_check(up);
-    return status ? status : prepare_token(up);
+    status = addresses_check_ports_free(up);
+    return status ? status : prepare_token_if_needed(up);
 }
 
 static int run_up_or_dev(struct cli *cli, const struct up_options *options, bool dev, char **words,
@@ -130,7 +132,7 @@ static int run_up_or_dev(struct cli *cli, const struct up_options *options, bool
     }
     notify_open();
     int status = prepare_to_start(&up, words, count);
-    status = status ? status : supervise(&up);
+    status = status ? status : supervise_parts(&up);
     source_watch_fini(&up.sources);
     data_dir_close(&up);
     config_file_fini(&up.config);

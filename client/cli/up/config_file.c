@@ -70,8 +70,8 @@ void config_file_fini(struct config_file *c)
     yaml_tree_fini(&c->tree);
 }
 
-const char *config_file_value(const struct config_file *c, enum section section, const char *key,
-                              const char *variable)
+const char *config_file_env_or_value(const struct config_file *c, enum section section,
+                                     const char *key, const char *variable)
 {
     const struct yaml_node *map = section_find(&c->tree, section);
     const char *value = variable ? getenv(variable) : NULL;

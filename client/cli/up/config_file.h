@@ -24,7 +24,7 @@ void config_file_fini(struct config_file *c);
 /* Returns the value that the section's program will use: that of the variable (which may be NULL),
  * otherwise that of the key ("" for a list or map), otherwise NULL. It is valid until the file is
  * read again. */
-const char *config_file_value(const struct config_file *c, enum section section, const char *key,
-                              const char *variable);
+const char *config_file_env_or_value(const struct config_file *c, enum section section,
+                                     const char *key, const char *variable);
 
 #endif

@@ -28,7 +28,7 @@ static int report_write_error(const struct up *up, const char *path)
                           strerror(errno));
 }
 
-static int write_line(const struct up *up, const char *name, const char *text, mode_t mode)
+static int write_one_line_file(const struct up *up, const char *name, const char *text, mode_t mode)
 {
     char path[PATH_MAX];
     int fd = open(data_dir_path(up, name, path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
@@ -60,7 +60,7 @@ static int lock_directory(struct up *up)
         return report_write_error(up, up->data);
     if (flock(up->lock_fd, LOCK_EX | LOCK_NB) == 0) {
         (void)!ftruncate(up->lock_fd, 0);
-        (void)dprintf(up->lock_fd, "muster %s, process %ld", up_name(up), (long)getpid());
+        (void)dprintf(up->lock_fd, "muster %s, process %ld", up_command_name(up), (long)getpid());
         return 0;
     }
     if (errno != EWOULDBLOCK)
@@ -88,17 +88,17 @@ int data_dir_open(struct up *up)
     char *usual = NULL, why[200];
     if (!path && up->dev) {
         int status = create_and_lock(up, DEV_DATA);
-        return status ? status : write_line(up, ".gitignore", "*", 0644);
+        return status ? status : write_one_line_file(up, ".gitignore", "*", 0644);
     }
     if (!path)
-        path = config_file_value(&up->config, SECTION_BROKER, "data", "MUSTERD_DATA");
+        path = config_file_env_or_value(&up->config, SECTION_BROKER, "data", "MUSTERD_DATA");
     if (path && *path == '~')
         return cli_error(up->cli, MUSTER_EINVAL,
                          "data directory %s: write the full path instead of ~", path);
     if (path && *path)
         return create_and_lock(up, path);
     if (setting_default_data(&usual, why, sizeof why))
-        return cli_usage(up->cli, up_name(up), "%s", why);
+        return cli_usage(up->cli, up_command_name(up), "%s", why);
     int status = create_and_lock(up, usual);
     free(usual);
     return status;
@@ -137,7 +137,7 @@ static int make_token(struct up *up)
     if (token_make(up->token, token.hash))
         return cli_error(up->cli, MUSTER_EIO, "the system provides no random numbers");
     (void)unlink(data_dir_tokens_path(up, path));
-    int status = write_line(up, token_file_name(up), up->token, 0600);
+    int status = write_one_line_file(up, token_file_name(up), up->token, 0600);
     if (!status && tokens_add(path, &token, why, sizeof why))
         return cli_error(up->cli, MUSTER_EIO, "%s", why);
     return status;

@@ -21,7 +21,7 @@ static bool read_config(struct up *up)
     return !up->config_broken;
 }
 
-void dev_begin(struct up *up)
+void dev_init(struct up *up)
 {
     static atomic_bool unshared;
     void *shared =
@@ -50,7 +50,7 @@ void dev_print_variables(const struct up *up)
 
 /* ---- muster.yaml ---- */
 
-static void restart_from(struct up *up, enum part_id first)
+static void schedule_restart_from_part(struct up *up, enum part_id first)
 {
     for (enum part_id id = first; id < PART_COUNT; id++)
         up->parts[id].proven = false;
@@ -58,7 +58,7 @@ static void restart_from(struct up *up, enum part_id first)
         up->stop_from = first;
 }
 
-static void reapply_section(struct up *up, enum section section, enum part_id id)
+static void rerun_part_for_section(struct up *up, enum section section, enum part_id id)
 {
     const char *name = section_names[section];
     if (!up->config.hashes[section])
@@ -68,7 +68,7 @@ static void reapply_section(struct up *up, enum section section, enum part_id id
         part_stop(up, id);
 }
 
-static void apply_config(struct up *up)
+static void reload_and_apply_config(struct up *up)
 {
     static const struct {
         enum section section;
@@ -84,16 +84,16 @@ static void apply_config(struct up *up)
         if (before[section] == up->config.hashes[section])
             continue;
         dev_log(up, "info", "%s: new settings under `%s`", up->config.path, section_names[section]);
-        restart_from(up, restarts[i].part);
+        schedule_restart_from_part(up, restarts[i].part);
         if (section == SECTION_BROKER)
             memset(up->endpoints, 0, sizeof up->endpoints);
         if (section == SECTION_WEB && !up->options->listen)
             up->listen[0] = '\0';
     }
     if (before[SECTION_DEFAULTS] != up->config.hashes[SECTION_DEFAULTS])
-        reapply_section(up, SECTION_DEFAULTS, PART_DEFAULTS);
+        rerun_part_for_section(up, SECTION_DEFAULTS, PART_DEFAULTS);
     if (before[SECTION_LIMITS] != up->config.hashes[SECTION_LIMITS])
-        reapply_section(up, SECTION_LIMITS, PART_LIMITS);
+        rerun_part_for_section(up, SECTION_LIMITS, PART_LIMITS);
     for (struct part *p = up->parts; p < up->parts + PART_COUNT; p++) {
         if (p->state == PART_IDLE && !p->proven)
             p->state = PART_DUE;
@@ -123,7 +123,7 @@ uint64_t dev_poll_changes(struct up *up)
     if (clock_ms() >= up->config_check_ms) {
         up->config_check_ms = clock_ms() + FILE_WATCH_LOOK_MS;
         if (file_watch_look(&up->config_watch))
-            apply_config(up);
+            reload_and_apply_config(up);
     }
     /* Handlers that connect over TCP run elsewhere, and are restarted there. */
     bool local = part_is_wanted(up, PART_WORKER) && !up->options->app_listen;

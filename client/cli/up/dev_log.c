@@ -82,7 +82,7 @@ void dev_log(const struct up *up, const char *level, const char *format, ...)
     }
 }
 
-struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[PIPE_BUF])
+struct slice dev_log_reformat_or_drop(const struct cli *cli, struct slice line, char room[PIPE_BUF])
 {
     char text[PIPE_BUF + 1];
     (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(line));
@@ -104,7 +104,7 @@ void dev_log_track_app_start(struct up *up, struct slice line)
         *up->code_broken = false;
 }
 
-bool dev_log_is_repeat(struct failed_start *first, struct slice line)
+bool dev_log_track_repeat(struct failed_start *first, struct slice line)
 {
     uint64_t hash = hash_bytes(line);
     for (size_t i = 0; first->over && i < first->count; i++)

@@ -13,12 +13,13 @@ void dev_log(const struct up *up, const char *level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Returns what to show for a line on a part's standard error: nothing, the line, or a text in
  * `room`. */
-struct slice dev_log_filter(const struct cli *cli, struct slice line, char room[PIPE_BUF]);
+struct slice dev_log_reformat_or_drop(const struct cli *cli, struct slice line,
+                                      char room[PIPE_BUF]);
 /* Sets or clears `code_broken` if this log line of the worker says whether the application could
  * start. */
 void dev_log_track_app_start(struct up *up, struct slice line);
 /* Whether a line of a worker that is not ready only repeats the application's first failure. The
  * worker keeps trying, but one stack trace is enough. */
-bool dev_log_is_repeat(struct failed_start *first, struct slice line);
+bool dev_log_track_repeat(struct failed_start *first, struct slice line);
 
 #endif

@@ -39,7 +39,7 @@ static json_int_t hash_content(const char *path)
 
 /* Compares contents, not only times: an application that regenerates a file at each start would
  * otherwise be reloaded forever. */
-static bool has_changed(const char *path, json_t *known)
+static bool refresh_and_detect_change(const char *path, json_t *known)
 {
     json_t *stamp = json_array_get(known, 0), *content = json_array_get(known, 1);
     json_int_t stamp_now = hash_stamp(read_stamp(path)), before = json_integer_value(content);
@@ -50,7 +50,7 @@ static bool has_changed(const char *path, json_t *known)
     return json_integer_value(content) != before;
 }
 
-void imports_clear_list(struct imports *im)
+void imports_truncate_list_file(struct imports *im)
 {
     FILE *file = fopen(im->list, "we");
     if (file)
@@ -58,14 +58,14 @@ void imports_clear_list(struct imports *im)
     im->offset = 0;
 }
 
-static void add_name(struct imports *im, const char *path)
+static void add_watched_basename(struct imports *im, const char *path)
 {
     (void)json_object_set_new_nocheck(im->names, strrchr(path, '/') + 1, json_null());
 }
 
 /* Begins to watch a file. If it was saved after the list was written, the application has loaded an
  * older version, so it is entered as changed. */
-static void add_file(struct imports *im, const char *path)
+static void track_imported_file(struct imports *im, const char *path)
 {
     if (*path != '/' || json_object_get(im->files, path) ||
         json_object_size(im->files) >= FILES_MAX)
@@ -77,11 +77,11 @@ static void add_file(struct imports *im, const char *path)
                         ? json_pack("[II]", hash_stamp(stamp), content)
                         : json_pack("[ii]", -1, -1);
     (void)json_object_set_new_nocheck(im->files, path, known);
-    add_name(im, path);
+    add_watched_basename(im, path);
 }
 
 /* A last line without its newline is still being written. */
-static void read_list(struct imports *im)
+static void read_new_import_paths(struct imports *im)
 {
     char line[PATH_MAX + 1];
     FILE *file = fopen(im->list, "re");
@@ -91,7 +91,7 @@ static void read_list(struct imports *im)
     while (fgets(line, sizeof line, file) && !feof(file)) {
         im->offset = ftell(file);
         line[strcspn(line, "\n")] = '\0';
-        add_file(im, line);
+        track_imported_file(im, line);
     }
     (void)fclose(file);
 }
@@ -108,22 +108,22 @@ static void watch_folder(struct imports *im, const char *path, int notify_fd, ui
             im->unwatched = true;
             return;
         }
-        add_name(im, folder);
+        add_watched_basename(im, folder);
     }
 }
 
-const char *imports_poll(struct imports *im, int notify_fd, uint32_t events)
+const char *imports_find_changed_file(struct imports *im, int notify_fd, uint32_t events)
 {
     const char *path, *changed = NULL;
     json_t *known;
     im->files = im->files ? im->files : json_object();
     im->names = im->names ? im->names : json_object();
     im->unwatched = inotify_add_watch(notify_fd, im->list, IN_MODIFY) < 0;
-    read_list(im);
+    read_new_import_paths(im);
     json_object_foreach(im->files, path, known)
     {
         watch_folder(im, path, notify_fd, events);
-        if (has_changed(path, known))
+        if (refresh_and_detect_change(path, known))
             changed = path;
     }
     return changed;

@@ -18,11 +18,11 @@ struct imports {
 };
 
 /* Empties the list, or creates it. The files that were read from it stay known. */
-void imports_clear_list(struct imports *im);
+void imports_truncate_list_file(struct imports *im);
 /* Reads what was added to the list, and has the inotify instance `notify_fd` (-1: none) report
  * `events` for the files' folders. Returns the path of a file that has changed since the last call,
  * valid until imports_fini(), or NULL. */
-const char *imports_poll(struct imports *im, int notify_fd, uint32_t events);
+const char *imports_find_changed_file(struct imports *im, int notify_fd, uint32_t events);
 /* Whether one of the files has this name, in any folder. */
 bool imports_have_name(const struct imports *im, const char *name);
 void imports_fini(struct imports *im);

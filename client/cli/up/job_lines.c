@@ -29,7 +29,7 @@ struct display {
 };
 
 /* Writes the event's word from its topic: "job.failed.mail" gives "failed". */
-static void event_word(struct slice topic, char ret[WORD_BYTES])
+static void extract_event_word(struct slice topic, char ret[WORD_BYTES])
 {
     slice_skip(&topic, slice_is(topic, SKIPPED_TOPIC) ? strlen("schedule.") : strlen("job."));
     (void)snprintf(ret, WORD_BYTES, "%.*s", SLICE_FMT(topic));
@@ -43,7 +43,7 @@ static void print_line_prefix(const struct cli *cli, const char *word)
     printf("%s %s%-9s%s ", clock, table_state_colour(cli, word), word, cli_colour(cli, "reset"));
 }
 
-static void print_link(const struct display *d, struct slice id)
+static void print_job_link(const struct display *d, struct slice id)
 {
     printf("  %s%s/job?id=%.*s%s\n", cli_colour(d->cli, "dim"), d->url, SLICE_FMT(id),
            cli_colour(d->cli, "reset"));
@@ -121,7 +121,7 @@ static bool print_step_wait(const struct display *d, const json_t *job)
     print_line_prefix(d->cli, "waiting");
     fputs(json_text(job, "kind"), stdout);
     print_reason(json_text(waits, "text"));
-    print_link(d, slice_str(json_text(job, "id")));
+    print_job_link(d, slice_str(json_text(job, "id")));
     return true;
 }
 
@@ -152,7 +152,7 @@ static void print_job_event(const struct display *d, const char *word, const jso
         print_error(event, failed ? attempt : json_object_get(job, "error"));
     if (snoozed)
         print_last_log_line(attempt);
-    print_link(d, slice_str(json_text(event, "id")));
+    print_job_link(d, slice_str(json_text(event, "id")));
 }
 
 static void print_kind_without_worker(void *user, const char *queue, const char *kind)
@@ -166,7 +166,7 @@ static void print_kind_without_worker(void *user, const char *queue, const char 
     print_line_prefix(d->cli, "waiting");
     printf(WAITING_JOBS_FORMAT, kind, queue);
     if (id.len)
-        print_link(d, id);
+        print_job_link(d, id);
     else
         putchar('\n');
     muster_reply_destroy(&reply);
@@ -184,10 +184,11 @@ static void print_skipped_schedule(const struct display *d, const json_t *event,
     print_line_prefix(d->cli, "skipped");
     printf("schedule %s: no new runs until its earlier job (%s) ends or you cancel it", schedule,
            json_text(job, "kind"));
-    print_link(d, slice_str(id));
+    print_job_link(d, slice_str(id));
 }
 
-static void show_event(const struct display *d, const char *word, const json_t *event)
+static void fetch_job_and_print_event(const struct display *d, const char *word,
+                                      const json_t *event)
 {
     muster_reply_t *reply = NULL;
     json_t *job = NULL;
@@ -215,7 +216,7 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
             waiting_jobs_poll(&d->waiting, d->cli, print_kind_without_worker, d);
         return;
     }
-    event_word(topic, word);
+    extract_event_word(topic, word);
     if (events->elided) {
         print_line_prefix(d->cli, word);
         printf("%" PRIu64 " jobs, too many to show  %s/jobs\n", events->count, d->url);
@@ -223,11 +224,11 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
     }
     json_t *items = msgpack_to_jansson(events->items), *event;
     size_t index;
-    json_array_foreach(items, index, event) show_event(d, word, event);
+    json_array_foreach(items, index, event) fetch_job_and_print_event(d, word, event);
     json_decref(items);
 }
 
-static void on_live(void *user)
+static void print_ready_marker(void *user)
 {
     (void)user;
     fputs(JOB_LINES_READY, stdout);
@@ -245,7 +246,7 @@ int job_lines_run(struct cli *cli, const char *url, const atomic_bool *code_brok
                     "job.expired", SKIPPED_TOPIC, TICK_TOPIC},
                    8},
         .count = UINT64_MAX,
-        .on_live = on_live,
+        .on_live = print_ready_marker,
         .on_events = on_events,
         .user = &d};
     (void)setvbuf(stdout, NULL, _IOLBF, 0);

@@ -104,7 +104,7 @@ struct source {
     char line[PIPE_BUF + 1];
 };
 
-static struct slice filter_stdout(void *user, struct slice line)
+static struct slice detect_ready_in_stdout(void *user, struct slice line)
 {
     struct source *s = user;
     struct part *p = &s->up->parts[s->id];
@@ -140,16 +140,16 @@ static struct slice filter_stderr(void *user, struct slice line)
     if (s->id == PART_WORKER)
         dev_log_track_app_start(s->up, line);
     if (s->id == PART_WORKER && s->up->parts[s->id].state == PART_STARTING &&
-        dev_log_is_repeat(&s->up->failed_start, line))
+        dev_log_track_repeat(&s->up->failed_start, line))
         return SLICE_EMPTY;
-    return dev_log_filter(s->up->cli, line, s->line);
+    return dev_log_reformat_or_drop(s->up->cli, line, s->line);
 }
 
 void part_relay_output(struct up *up, enum part_id id)
 {
     struct source s = {.up = up, .id = id};
-    relay_run(&up->parts[id].out, filter_stdout, &s);
-    relay_run(&up->parts[id].err, filter_stderr, &s);
+    relay_forward_available(&up->parts[id].out, detect_ready_in_stdout, &s);
+    relay_forward_available(&up->parts[id].err, filter_stderr, &s);
 }
 
 /* ---- signals ---- */
@@ -182,7 +182,7 @@ void part_reload(struct up *up, enum part_id id)
 
 /* ---- end ---- */
 
-static void restart_later(struct up *up, enum part_id id, int status)
+static void schedule_restart_with_backoff(struct up *up, enum part_id id, int status)
 {
     struct part *p = &up->parts[id];
     char how[100], wait[DURATION_TEXT_BYTES];
@@ -238,8 +238,8 @@ void part_on_exit(struct up *up, enum part_id id, int status)
 {
     struct part *p = &up->parts[id];
     struct source s = {.up = up, .id = id};
-    relay_end(&p->out, filter_stdout, &s);
-    relay_end(&p->err, filter_stderr, &s);
+    relay_drain_and_close(&p->out, detect_ready_in_stdout, &s);
+    relay_drain_and_close(&p->err, filter_stderr, &s);
     bool expected = is_expected_exit(up, id, status);
     p->pid = 0;
     p->state = PART_DUE;
@@ -254,6 +254,6 @@ void part_on_exit(struct up *up, enum part_id id, int status)
     } else if (is_restart_pointless(up, p, status)) {
         give_up_on_part(up, id, WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE);
     } else {
-        restart_later(up, id, status);
+        schedule_restart_with_backoff(up, id, status);
     }
 }

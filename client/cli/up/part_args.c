@@ -36,11 +36,11 @@ static void add_option(struct words *w, const char *name, const char *value)
 static bool is_configured(const struct up *up, enum section section, const char *key,
                           const char *variable)
 {
-    return config_file_value(&up->config, section, key, variable) != NULL;
+    return config_file_env_or_value(&up->config, section, key, variable) != NULL;
 }
 
-static void add_program(struct words *w, const struct up *up, const char *name,
-                        enum section section)
+static void add_program_and_config(struct words *w, const struct up *up, const char *name,
+                                   enum section section)
 {
     add_word(w, name);
     add_option(w, "config", up->config.hashes[section] ? up->config.path : NULL);
@@ -49,7 +49,7 @@ static void add_program(struct words *w, const struct up *up, const char *name,
 static void build_broker_args(struct words *w, const struct up *up)
 {
     char room[ADDRESS_BYTES];
-    add_program(w, up, "musterd", SECTION_BROKER);
+    add_program_and_config(w, up, "musterd", SECTION_BROKER);
     add_option(w, "data", up->data);
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
         add_option(w, socket_names[i], address_of_socket(up, i, room));
@@ -67,7 +67,7 @@ static void build_broker_args(struct words *w, const struct up *up)
 static void build_web_args(struct words *w, const struct up *up)
 {
     char path[PATH_MAX];
-    add_program(w, up, "muster-web", SECTION_WEB);
+    add_program_and_config(w, up, "muster-web", SECTION_WEB);
     add_option(w, "broker", up->endpoints[SOCKET_FRONTEND]);
     add_option(w, "listen", *up->listen ? up->listen : up->options->listen);
     add_option(w, "key", up->cli->key);
@@ -81,7 +81,7 @@ static void build_web_args(struct words *w, const struct up *up)
 static void build_worker_args(struct words *w, const struct up *up)
 {
     const struct up_options *o = up->options;
-    add_program(w, up, "muster-worker", SECTION_WORKER);
+    add_program_and_config(w, up, "muster-worker", SECTION_WORKER);
     add_option(w, "broker", up->endpoints[SOCKET_BACKEND]);
     add_option(w, "app", up->app);
     add_option(w, "app-listen", *up->channel ? up->channel : o->app_listen);
@@ -114,10 +114,10 @@ static void set_cli_connection(const struct up *up)
     struct cli *cli = up->cli;
     cli->broker = up->endpoints[SOCKET_FRONTEND];
     if (!cli->key)
-        cli->key = config_file_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
+        cli->key = config_file_env_or_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
     if (!cli->server_key)
         cli->server_key =
-            config_file_value(&up->config, SECTION_WEB, "server-key", "MUSTER_SERVER_KEY");
+            config_file_env_or_value(&up->config, SECTION_WEB, "server-key", "MUSTER_SERVER_KEY");
 }
 
 static void add_muster_command(struct words *w, const struct up *up, const char *command)
@@ -166,7 +166,7 @@ static void build_alerts_args(struct words *w, const struct up *up)
 {
     char path[PATH_MAX];
     const char *page =
-        config_file_value(&up->config, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
+        config_file_env_or_value(&up->config, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
     add_muster_command(w, up, "alerts");
     add_option(w, "page", page ? page : up->url);
     add_option(w, "data", data_dir_path(up, DATA_ALERTS, path));
@@ -214,7 +214,7 @@ int part_exec(struct up *up, enum part_id id)
     if (id == PART_JOB_LINES) {
         set_cli_connection(up);
         return up->dev ? job_lines_run(up->cli, up->url, up->code_broken)
-                       : waiting_jobs_run(up->cli, part_is_wanted(up, PART_WORKER));
+                       : waiting_jobs_poll_forever(up->cli, part_is_wanted(up, PART_WORKER));
     }
     fill[id](&w, up);
     return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")

@@ -22,7 +22,7 @@ static void close_pipe(struct relay *r)
     r->from = -1;
 }
 
-static void write_lines(struct relay *r, relay_filter_fn *filter, void *user)
+static void write_filtered_lines(struct relay *r, relay_filter_fn *filter, void *user)
 {
     size_t done = 0;
     r->blocked = false;
@@ -56,19 +56,19 @@ static bool read_more(struct relay *r)
     return got > 0;
 }
 
-void relay_run(struct relay *r, relay_filter_fn *filter, void *user)
+void relay_forward_available(struct relay *r, relay_filter_fn *filter, void *user)
 {
     (void)read_more(r);
-    write_lines(r, filter, user);
+    write_filtered_lines(r, filter, user);
 }
 
-void relay_end(struct relay *r, relay_filter_fn *filter, void *user)
+void relay_drain_and_close(struct relay *r, relay_filter_fn *filter, void *user)
 {
     uint64_t end_ms = clock_ms() + END_MS;
     while (clock_ms() < end_ms && (r->blocked ? fd_is_writable(r->to, END_MS) : read_more(r)))
-        write_lines(r, filter, user);
+        write_filtered_lines(r, filter, user);
     close_pipe(r);
-    write_lines(r, filter, user);
+    write_filtered_lines(r, filter, user);
     r->len = 0;
     r->blocked = false;
 }

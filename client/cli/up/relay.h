@@ -20,12 +20,12 @@ struct relay {
  * output has no room for that, the filter gets the same line again later. */
 typedef struct slice relay_filter_fn(void *user, struct slice line);
 
-/* Returns the event to poll for before the next relay_run(). */
+/* Returns the event to poll for before the next relay_forward_available(). */
 struct pollfd relay_pollfd(const struct relay *r);
 /* Passes on some of what has arrived. */
-void relay_run(struct relay *r, relay_filter_fn *filter, void *user);
+void relay_forward_available(struct relay *r, relay_filter_fn *filter, void *user);
 /* After the child has exited, passes on the rest of its output and closes the pipe. What cannot be
  * written within a moment is dropped. */
-void relay_end(struct relay *r, relay_filter_fn *filter, void *user);
+void relay_drain_and_close(struct relay *r, relay_filter_fn *filter, void *user);
 
 #endif

@@ -50,7 +50,7 @@ static bool may_be_source(const char *name)
 
 /* ---- scanning ---- */
 
-static void close_notifications(struct source_watch *w)
+static void close_inotify(struct source_watch *w)
 {
     if (w->fd >= 0)
         (void)close(w->fd);
@@ -59,12 +59,12 @@ static void close_notifications(struct source_watch *w)
 
 static void fall_back_to_polling(struct source_watch *w)
 {
-    close_notifications(w);
+    close_inotify(w);
     w->warning = "the limit of inotify is reached, so files are checked several times a second; to "
                  "save processor time, raise fs.inotify.max_user_watches and max_user_instances";
 }
 
-static void scan_file(struct source_watch *w, const char *path, const char *name)
+static void add_file_to_checksum(struct source_watch *w, const char *path, const char *name)
 {
     struct stat about;
     if (!may_be_source(name) || stat(path, &about) || !S_ISREG(about.st_mode) ||
@@ -101,7 +101,7 @@ static void scan_directory(struct source_watch *w, char path[PATH_MAX], size_t *
         if ((size_t)snprintf(path + len, room, "/%s", entry->d_name) >= room)
             continue;
         if (!is_directory(path, entry))
-            scan_file(w, path, entry->d_name);
+            add_file_to_checksum(w, path, entry->d_name);
         else if (is_source_directory(entry->d_name, len == strlen(".")))
             scan_directory(w, path, count);
     }
@@ -133,7 +133,7 @@ static bool is_relevant_event(const struct source_watch *w, const struct inotify
                                   : may_be_source(event->name);
 }
 
-static bool read_relevant_event(const struct source_watch *w)
+static bool poll_for_relevant_event(const struct source_watch *w)
 {
     _Alignas(struct inotify_event) char bytes[16384];
     ssize_t len = w->fd < 0 ? 0 : read(w->fd, bytes, sizeof bytes);
@@ -152,24 +152,24 @@ const char *source_watch_poll(struct source_watch *w)
     uint64_t now = clock_ms(), before = w->sum;
     w->begun = true;
     if (first)
-        imports_clear_list(&w->imports);
+        imports_truncate_list_file(&w->imports);
     if (first && (w->fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) < 0)
         fall_back_to_polling(w);
-    if (read_relevant_event(w) && w->due_ms == UINT64_MAX)
+    if (poll_for_relevant_event(w) && w->due_ms == UINT64_MAX)
         w->due_ms = now + SETTLE_MS;
     if (now < w->due_ms)
         return NULL;
     scan_tree(w);
-    const char *import = imports_poll(&w->imports, w->fd, EVENTS);
+    const char *import = imports_find_changed_file(&w->imports, w->fd, EVENTS);
     w->due_ms = w->fd >= 0 && !w->imports.unwatched ? UINT64_MAX : clock_ms() + POLL_MS;
     if (first || (w->sum == before && !import))
         return NULL;
-    imports_clear_list(&w->imports); /* the new code fills it again */
+    imports_truncate_list_file(&w->imports); /* the new code fills it again */
     return *w->newest ? w->newest : import ? import : "a file";
 }
 
 void source_watch_fini(struct source_watch *w)
 {
-    close_notifications(w);
+    close_inotify(w);
     imports_fini(&w->imports);
 }

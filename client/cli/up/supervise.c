@@ -39,7 +39,7 @@ static uint64_t stop_last_part(struct up *up)
     return UINT64_MAX;
 }
 
-static void print_ready_line(struct up *up)
+static void announce_ready(struct up *up)
 {
     up->announced = true;
     if (!part_is_wanted(up, PART_WORKER) && up->config.hashes[SECTION_WORKER])
@@ -49,7 +49,7 @@ static void print_ready_line(struct up *up)
                 up->config.path);
     else if (!part_is_wanted(up, PART_WORKER) && up->dev)
         cli_note(up->cli, "no worker runs; to run jobs, name their command: muster dev -- COMMAND");
-    printf("muster %s: ready url=%s\n", up_name(up), up->url);
+    printf("muster %s: ready url=%s\n", up_command_name(up), up->url);
     (void)fflush(stdout);
     notify_state("READY=1");
     if (up->dev)
@@ -70,7 +70,7 @@ static bool blocks_later_parts(const struct up *up, enum part_id id)
 
 /* Whether the ready line can be printed. `muster dev` does not wait for code or schedules that are
  * broken. */
-static bool is_ready(const struct up *up)
+static bool are_parts_ready(const struct up *up)
 {
     const struct part *scheduler = &up->parts[PART_SCHEDULER];
     return (scheduler->proven || (up->dev && scheduler->state == PART_IDLE)) &&
@@ -97,8 +97,8 @@ static uint64_t start_due_parts(struct up *up)
         if (blocks_later_parts(up, id))
             return next_ms;
     }
-    if (!up->announced && up->stop_from == PART_COUNT && is_ready(up))
-        print_ready_line(up);
+    if (!up->announced && up->stop_from == PART_COUNT && are_parts_ready(up))
+        announce_ready(up);
     return next_ms;
 }
 
@@ -159,7 +159,7 @@ static void reload_parts(struct up *up)
     }
 }
 
-static int open_signals(void)
+static int open_signal_fd(void)
 {
     sigset_t set;
     sigemptyset(&set);
@@ -187,7 +187,7 @@ static void handle_signals(struct up *up, int fd, bool in_terminal)
 
 /* ---- the loop ---- */
 
-static void wait_until(struct up *up, int signal_fd, uint64_t due_ms)
+static void poll_fds_until(struct up *up, int signal_fd, uint64_t due_ms)
 {
     struct pollfd fds[2 * PART_COUNT + 2];
     nfds_t count = 0;
@@ -201,11 +201,11 @@ static void wait_until(struct up *up, int signal_fd, uint64_t due_ms)
     (void)poll(fds, count, due_ms <= now ? 0 : (int)min_u64(due_ms - now, INT_MAX));
 }
 
-int supervise(struct up *up)
+int supervise_parts(struct up *up)
 {
     /* This is checked now, because a closed terminal no longer counts as one. */
     bool in_terminal = isatty(STDIN_FILENO);
-    int signal_fd = open_signals();
+    int signal_fd = open_signal_fd();
     if (signal_fd < 0)
         return cli_error(up->cli, MUSTER_EIO, "cannot handle signals");
     while (!up->quitting || is_any_part_running(up)) {
@@ -215,7 +215,7 @@ int supervise(struct up *up)
             due_ms = min_u64(due_ms, start_due_parts(up));
         if (up->quitting && !is_any_part_running(up))
             break;
-        wait_until(up, signal_fd, min_u64(due_ms, notify_deadline()));
+        poll_fds_until(up, signal_fd, min_u64(due_ms, notify_deadline()));
         notify_alive(clock_ms());
         for (enum part_id id = 0; id < PART_COUNT; id++)
             part_relay_output(up, id);

@@ -5,6 +5,6 @@
 #include "client/cli/up/up.h"
 
 /* Runs the parts until a signal says stop, or one cannot start. Returns the exit status. */
-int supervise(struct up *up);
+int supervise_parts(struct up *up);
 
 #endif

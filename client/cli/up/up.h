@@ -96,7 +96,7 @@ struct up {
     atomic_bool *code_broken; /* the application's last start failed; shared with PART_JOB_LINES */
 };
 
-static inline const char *up_name(const struct up *up)
+static inline const char *up_command_name(const struct up *up)
 {
     return up->dev ? "dev" : "up";
 }

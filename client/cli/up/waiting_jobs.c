@@ -43,7 +43,7 @@ static bool has_worker(const muster_reply_t *reply, const char *queue, const cha
     return false;
 }
 
-static void check_queue(const struct poll_state *l, struct slice figures)
+static void report_kinds_without_worker(const struct poll_state *l, struct slice figures)
 {
     char queue[NAME_MAX_BYTES + 1], kind[sizeof queue], key[2 * sizeof queue];
     struct field_list kinds = field_entries_of(field_value(figures, "waiting"));
@@ -72,7 +72,7 @@ void waiting_jobs_poll(struct waiting_jobs *w, const struct cli *cli, waiting_jo
         struct poll_state l = {w->poll_counts, json_object(), workers, report, user};
         struct field_list list = field_list_of(queues);
         for (struct slice figures; field_list_next(&list, &figures);)
-            check_queue(&l, figures);
+            report_kinds_without_worker(&l, figures);
         json_decref(w->poll_counts);
         w->poll_counts = l.counts;
     }
@@ -85,13 +85,13 @@ void waiting_jobs_fini(struct waiting_jobs *w)
     json_decref(w->poll_counts);
 }
 
-static void log_waiting(void *user, const char *queue, const char *kind)
+static void log_kind_without_worker(void *user, const char *queue, const char *kind)
 {
     (void)user;
     log_line("warn", "jobs wait: " WAITING_JOBS_FORMAT, kind, queue);
 }
 
-int waiting_jobs_run(struct cli *cli, bool expects_worker)
+int waiting_jobs_poll_forever(struct cli *cli, bool expects_worker)
 {
     struct waiting_jobs w = {.expects_worker = expects_worker};
     int status = cli_open(cli);
@@ -101,6 +101,6 @@ int waiting_jobs_run(struct cli *cli, bool expects_worker)
     (void)fflush(stdout);
     for (;;) {
         clock_sleep_ms(POLL_MS);
-        waiting_jobs_poll(&w, cli, log_waiting, NULL);
+        waiting_jobs_poll(&w, cli, log_kind_without_worker, NULL);
     }
 }

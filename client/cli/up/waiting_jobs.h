@@ -28,6 +28,6 @@ void waiting_jobs_fini(struct waiting_jobs *w);
 
 /* The part of `muster up` that logs jobs without a worker. It runs until the process is killed, or
  * returns an exit status. */
-int waiting_jobs_run(struct cli *cli, bool expects_worker);
+int waiting_jobs_poll_forever(struct cli *cli, bool expects_worker);
 
 #endif

@@ -22,8 +22,8 @@ run_logged() {
     exit 1
 }
 
-# follow_recipe LIBRARY: a recipe runs in an empty folder, and installs $source into $prefix
-follow_recipe() {
+# build_library LIBRARY: a recipe runs in an empty folder, and installs $source into $prefix
+build_library() {
     work=$prefix/work
     rm -rf "$work"
     mkdir -p "$work/build"
@@ -35,16 +35,16 @@ follow_recipe() {
     rm -rf "$work"
 }
 
-# list_names FOLDER: the symbols that its objects and archives define, except weak ones
-list_names() {
+# list_symbols FOLDER: the symbols that its objects and archives define, except weak ones
+list_symbols() {
     find "$1" -name '*.[ao]' -exec nm --extern-only --defined-only --quiet {} + |
         awk 'NF == 3 && $2 !~ /[VW]/ { print $3 }' | sort -u
 }
 
-# check_names: if muster and a library define the same name, a static link silently takes either
-check_names() {
-    list_names "$prefix/lib" >"$build/names"
-    if list_names "$build" | grep -xFf "$build/names"; then
+# If muster and a library define the same name, a static link silently takes either.
+check_symbol_clashes() {
+    list_symbols "$prefix/lib" >"$build/names"
+    if list_symbols "$build" | grep -xFf "$build/names"; then
         echo "muster and a library both define the names above; rename or remove one of each"
         return 1
     fi
@@ -57,7 +57,7 @@ build_programs() {
         -DCMAKE_EXE_LINKER_FLAGS="-static -Wl,-z,stack-size=8388608 $prefix/lib/mimalloc.o"
     rm -f "$build"/bin/* # ninja does not know all the libraries, and would not link again
     ninja -C "$build" programs
-    check_names
+    check_symbol_clashes
 }
 
 make_bundle() {
@@ -91,7 +91,7 @@ for library; do
     [ "$inputs" != "$(cat "$prefix/$library.built" 2>/dev/null)" ] || continue
     echo "run: $arch: building $library (library $step of $#)"
     rm -rf "$prefix/$library.built"
-    run_logged "$prefix/$library.log" follow_recipe "$library"
+    run_logged "$prefix/$library.log" build_library "$library"
     echo "$inputs" >"$prefix/$library.built"
 done
 echo "run: $arch: building muster"

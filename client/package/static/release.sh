@@ -22,7 +22,7 @@ die() {
     exit 2
 }
 
-need_zig() {
+install_zig_if_missing() {
     export PATH="$cache/zig/bin:$PATH" ZIG_GLOBAL_CACHE_DIR="$cache/zig-cache"
     [ "$(zig version 2>/dev/null)" != $ZIG_VERSION ] || return 0
     command -v micromamba >/dev/null ||
@@ -60,7 +60,7 @@ flock --nonblock 9 || die "another ./run release is using $cache; wait until it 
 trap 'trap - INT; kill 0' INT
 rm -rf "$packages"
 
-need_zig
+install_zig_if_missing
 say "fetching the libraries' sources"
 # shellcheck disable=SC2086
 sh "$here/sources.sh" "$cache/sources" $LIBRARIES

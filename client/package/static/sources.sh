@@ -8,34 +8,34 @@ shift
 apt=$folder/apt
 KEYS=/usr/share/keyrings/debian-archive-keyring.gpg
 
-# own_apt ARGUMENT...: runs apt-get with package lists of its own, so that it needs no root
-own_apt() {
+# private_apt ARGUMENT...: runs apt-get with package lists of its own, so that it needs no root
+private_apt() {
     apt-get -qq -o Dir::Etc::SourceList="$apt/sources.list" -o Dir::Etc::SourceParts=- \
         -o Dir::State::Lists="$apt/lists" -o Dir::Cache="$apt/cache" \
         -o Dir::State::Status=/dev/null -o APT::Sandbox::User="$(id -un)" -o Acquire::Retries=3 "$@"
 }
 
-# download SUITES PACKAGE...: downloads from the suites that match the regular expression SUITES
-download() {
+# fetch_sources SUITES PACKAGE...: uses the suites that match the regular expression SUITES
+fetch_sources() {
     # shellcheck disable=SC2016  # variables of apt
     apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' |
         sort -u | sed -nE "s,^\S+ ($1) main$,deb-src [signed-by=$KEYS] &,p" >"$apt/sources.list"
     shift
-    own_apt update --error-on=any &&
-        (cd "$folder/downloads" && own_apt source --only-source --download-only "$@")
+    private_apt update --error-on=any &&
+        (cd "$folder/downloads" && private_apt source --only-source --download-only "$@")
 }
 
 mkdir -p "$apt/lists/partial" "$apt/cache" "$folder/downloads"
 rm -rf "$folder/outdated" "$folder/current"
-if ! download 'bookworm|bookworm-updates|bookworm-security' "$@" >"$apt/log" 2>&1 ||
+if ! fetch_sources 'bookworm|bookworm-updates|bookworm-security' "$@" >"$apt/log" 2>&1 ||
     ! grep -q bookworm-security "$apt/sources.list"; then
-    download 'bookworm|bookworm-updates' "$@"
+    fetch_sources 'bookworm|bookworm-updates' "$@"
     cp "$apt/log" "$folder/outdated"
 fi
 
 # The downloads may include older versions. In an empty folder, apt lists the current files.
 mkdir "$folder/current"
 cd "$folder/current"
-own_apt source --only-source --print-uris "$@" | while read -r _ file _; do
+private_apt source --only-source --print-uris "$@" | while read -r _ file _; do
     ln "../downloads/$file" .
 done

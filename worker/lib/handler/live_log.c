@@ -45,7 +45,7 @@ void live_log_lock(struct live_log *l)
     pthread_mutex_lock(&l->lock);
 }
 
-void live_log_unlock(struct live_log *l)
+void live_log_unlock_and_notify(struct live_log *l)
 {
     bool awaited = l->awaited;
 

@@ -32,7 +32,7 @@ void live_log_begin(struct live_log *l, const struct job *job, struct capture *l
 uint64_t live_log_end(struct capture *log);
 /* Call these around each change of a log that others can read. */
 void live_log_lock(struct live_log *l);
-void live_log_unlock(struct live_log *l);
+void live_log_unlock_and_notify(struct live_log *l);
 
 /* Copies up to `max` bytes that the job has logged after *offset to `out`; any thread may call
  * this. Bytes that are no longer kept are skipped, and *offset becomes the position of the first

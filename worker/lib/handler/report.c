@@ -30,7 +30,7 @@ static struct report *get_or_create_report(struct job *job)
  * itself. */
 static void announce_report(struct report *r)
 {
-    report_alive(r->job);
+    report_mark_alive(r->job);
     if (!r->is_announced)
         pool_reported(r);
     r->is_announced = true;
@@ -69,7 +69,7 @@ int report_checkpoint(struct job *job, struct slice value)
     return 0;
 }
 
-void report_alive(struct job *job)
+void report_mark_alive(struct job *job)
 {
     if (job->stall_ms)
         atomic_store_explicit(&job->alive_us, clock_us(), memory_order_relaxed);

@@ -41,7 +41,7 @@ int report_progress(struct job *job, const struct progress *progress);
  * CHECKPOINT_MAX_BYTES. */
 int report_checkpoint(struct job *job, struct slice value);
 /* Restarts the job's stall timeout after a sign of life, such as a log line. */
-void report_alive(struct job *job);
+void report_mark_alive(struct job *job);
 
 /* No other thread may still use the report. NULL is allowed. */
 void report_free(struct report *r);

@@ -420,7 +420,7 @@ int muster_run_set_log(muster_run_t *run, const void *log, size_t log_bytes)
             return MUSTER_ENOMEM;
         memcpy(copy, log, log_bytes);
     }
-    report_alive(job);
+    report_mark_alive(job);
     free(note->log);
     note->log = copy;
     note->log_len = log_bytes;

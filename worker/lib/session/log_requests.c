@@ -72,7 +72,7 @@ void log_requests_answer(struct worker_core *c, uint64_t now)
     }
 }
 
-uint64_t log_requests_due(const struct worker_core *c)
+uint64_t log_requests_next_due_ms(const struct worker_core *c)
 {
     uint64_t due = UINT64_MAX;
 
@@ -109,7 +109,7 @@ void log_requests_on_job_end(struct worker_core *c, const struct job *job)
     }
 }
 
-void log_requests_drop(struct worker_core *c)
+void log_requests_drop_all(struct worker_core *c)
 {
     LIST_FOREACH_SAFE (it, &c->log_requests)
         remove_request(c, request_at(it));

@@ -12,12 +12,12 @@ void log_requests_add(struct worker_core *c, const struct msg *m, uint64_t now);
  * results, so that the client's next request finds them in the store. */
 void log_requests_answer(struct worker_core *c, uint64_t now);
 /* Returns the earliest time at which a request must be answered; UINT64_MAX: none is waiting. */
-uint64_t log_requests_due(const struct worker_core *c);
+uint64_t log_requests_next_due_ms(const struct worker_core *c);
 /* Answers the requests for a job whose run is over, with the rest of its log. Call this before the
  * job is freed. */
 void log_requests_on_job_end(struct worker_core *c, const struct job *job);
 /* Drops all requests without an answer. The broker forgets them with the connection, and at each
  * HELLO. */
-void log_requests_drop(struct worker_core *c);
+void log_requests_drop_all(struct worker_core *c);
 
 #endif

@@ -117,7 +117,8 @@ static void reset_columns(struct report_sender *sender)
 }
 
 /* Whether another report with `more` bytes fits into the message; the first one always does. */
-static bool has_room(const struct report_sender *sender, const struct layout *layout, size_t more)
+static bool message_has_room(const struct report_sender *sender, const struct layout *layout,
+                             size_t more)
 {
     size_t count = sender->columns[IDS].len / 8;
     size_t bytes =
@@ -135,12 +136,13 @@ static bool must_hold_checkpoint(const struct report *r, uint64_t now)
            (r->job && (now < r->next_checkpoint_ms || r->checkpoint_sent > r->checkpoint_acked));
 }
 
-static void add_checkpoint(struct report_sender *sender, struct report *r, uint64_t now)
+static void append_checkpoint_to_message(struct report_sender *sender, struct report *r,
+                                         uint64_t now)
 {
     struct buf *c = sender->columns;
 
     pthread_mutex_lock(&r->lock);
-    if (has_room(sender, &checkpoint_layout, r->checkpoint_len)) {
+    if (message_has_room(sender, &checkpoint_layout, r->checkpoint_len)) {
         (void)buf_u64(&c[IDS], r->id);
         (void)buf_u32(&c[RUNS], r->run);
         (void)buf_u32(&c[CHECKPOINT_NUMBERS], r->checkpoint_number);
@@ -153,7 +155,7 @@ static void add_checkpoint(struct report_sender *sender, struct report *r, uint6
     pthread_mutex_unlock(&r->lock);
 }
 
-static void add_progress(struct report_sender *sender, struct report *r)
+static void append_progress_to_message(struct report_sender *sender, struct report *r)
 {
     struct buf *c = sender->columns;
     const struct progress *p = &r->progress;
@@ -164,7 +166,7 @@ static void add_progress(struct report_sender *sender, struct report *r)
         r->progress_sent = r->progress_count;
     bool is_new = r->progress_count != r->progress_sent;
     /* Progress that does not fit into this message stays due for the next one. */
-    r->due = is_new && !has_room(sender, &progress_layout, p->text_len);
+    r->due = is_new && !message_has_room(sender, &progress_layout, p->text_len);
     if (is_new && !r->due) {
         (void)buf_u64(&c[IDS], r->id);
         (void)buf_u32(&c[RUNS], r->run);
@@ -178,7 +180,7 @@ static void add_progress(struct report_sender *sender, struct report *r)
 }
 
 /* Marks all progress, and every checkpoint that is not acknowledged, to be sent again. */
-static void mark_unsent(struct report_sender *sender)
+static void mark_all_unsent(struct report_sender *sender)
 {
     LIST_FOREACH (it, &sender->all) {
         struct report *r = report_at(it);
@@ -194,7 +196,7 @@ static bool finish_columns(struct report_sender *sender)
 {
     for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++) {
         if (sender->columns[i].error) {
-            mark_unsent(sender);
+            mark_all_unsent(sender);
             return false;
         }
     }
@@ -208,7 +210,7 @@ static bool build_checkpoint_message(struct report_sender *sender, uint64_t now,
     reset_columns(sender);
     LIST_FOREACH (it, &sender->all)
         if (!must_hold_checkpoint(report_at(it), now))
-            add_checkpoint(sender, report_at(it), now);
+            append_checkpoint_to_message(sender, report_at(it), now);
     *ret = (struct msg){.type = MSG_CHECKPOINT};
     ret->checkpoint.ids = buf_slice(&c[IDS]);
     ret->checkpoint.runs = buf_slice(&c[RUNS]);
@@ -226,7 +228,7 @@ static bool build_progress_message(struct report_sender *sender, struct msg *ret
     LIST_FOREACH_SAFE (it, &sender->all) {
         struct report *r = report_at(it);
         if (r->due)
-            add_progress(sender, r);
+            append_progress_to_message(sender, r);
         if (!r->job && is_flushed(r))
             remove_report(sender, r);
     }
@@ -240,7 +242,7 @@ static bool build_progress_message(struct report_sender *sender, struct msg *ret
     return finish_columns(sender);
 }
 
-static void set_due(struct report_sender *sender, bool due)
+static void set_all_due(struct report_sender *sender, bool due)
 {
     LIST_FOREACH (it, &sender->all)
         report_at(it)->due = due;
@@ -251,7 +253,7 @@ bool report_sender_next(struct report_sender *sender, uint64_t now, struct msg *
 {
     if (now >= sender->beat_ms) {
         sender->beat_ms = now + REPORT_SENDER_BEAT_MS;
-        set_due(sender, true);
+        set_all_due(sender, true);
     }
     if (now >= sender->check_ms) {
         /* The next check is at a multiple of the interval, so that delays do not add up. */
@@ -262,16 +264,17 @@ bool report_sender_next(struct report_sender *sender, uint64_t now, struct msg *
         return false;
     if (build_checkpoint_message(sender, now, ret) || build_progress_message(sender, ret))
         return true;
-    set_due(sender, false);
+    set_all_due(sender, false);
     return false;
 }
 
-uint64_t report_sender_due(const struct report_sender *sender)
+uint64_t report_sender_next_due_ms(const struct report_sender *sender)
 {
     return list_empty(&sender->all) ? UINT64_MAX : sender->check_ms;
 }
 
-void report_sender_ack(struct report_sender *sender, const struct msg_checkpoint_ack *m)
+void report_sender_on_checkpoint_ack(struct report_sender *sender,
+                                     const struct msg_checkpoint_ack *m)
 {
     for (size_t i = 0; i < m->ids.len / 8; i++) {
         struct report *r = idmap_get(&sender->by_id, slice_u64_at(m->ids, i));
@@ -286,11 +289,11 @@ void report_sender_ack(struct report_sender *sender, const struct msg_checkpoint
     }
 }
 
-void report_sender_rewind(struct report_sender *sender, bool accepts_reports)
+void report_sender_resend_all(struct report_sender *sender, bool accepts_reports)
 {
-    mark_unsent(sender);
+    mark_all_unsent(sender);
     LIST_FOREACH_SAFE (it, &sender->all)
         if (!accepts_reports && !report_at(it)->job)
             remove_report(sender, report_at(it));
-    set_due(sender, true);
+    set_all_due(sender, true);
 }

@@ -46,11 +46,12 @@ void report_sender_remove(struct report_sender *sender, const struct job *job);
 /* Returns the next message to send now, or false. It is borrowed until the next call. */
 bool report_sender_next(struct report_sender *sender, uint64_t now_ms, struct msg *ret);
 /* Returns when to call report_sender_next() again if nothing else happens; UINT64_MAX: never. */
-uint64_t report_sender_due(const struct report_sender *sender);
+uint64_t report_sender_next_due_ms(const struct report_sender *sender);
 /* Records which checkpoints the broker has stored. Entries for other runs are ignored. */
-void report_sender_ack(struct report_sender *sender, const struct msg_checkpoint_ack *m);
+void report_sender_on_checkpoint_ack(struct report_sender *sender,
+                                     const struct msg_checkpoint_ack *m);
 /* Call this after a new WELCOME. Everything is sent again, except for acknowledged checkpoints. If
  * the broker does not accept reports, those of ended runs are dropped. */
-void report_sender_rewind(struct report_sender *sender, bool accepts_reports);
+void report_sender_resend_all(struct report_sender *sender, bool accepts_reports);
 
 #endif

@@ -52,7 +52,7 @@ static void free_bundles(struct list *bundles)
 
 void worker_core_fini(struct worker_core *c)
 {
-    log_requests_drop(c);
+    log_requests_drop_all(c);
     buf_fini(&c->log_part);
     report_sender_fini(
         &c->reports); /* before the jobs, since they own reports that this only lists */
@@ -131,7 +131,7 @@ static void greet(struct worker_core *c, uint64_t now)
         return;
     }
     results_unsend(&c->results);
-    log_requests_drop(c);
+    log_requests_drop_all(c);
     c->hello++;
     c->state = LINK_GREETING;
     c->greeted_ms = c->heard_ms = now;
@@ -190,7 +190,7 @@ void worker_core_lost(struct worker_core *c, const char *why, uint64_t now)
     tell_trouble(c, why);
     c->ops->close(c->ctx, false);
     results_unsend(&c->results);
-    log_requests_drop(c);
+    log_requests_drop_all(c);
     c->open_ms = retry_at(c, good, now);
 }
 
@@ -246,7 +246,7 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     results_rewind(&c->results, w->results_next);
     c->takes_reports = w->capabilities & CAN_REPORTS;
     c->reports.accepts_counts = w->capabilities & CAN_COUNTS;
-    report_sender_rewind(&c->reports, c->takes_reports);
+    report_sender_resend_all(&c->reports, c->takes_reports);
     c->credit_told = false;
     if (c->told_count)
         c->ops->note(c->ctx, false, "connected");
@@ -275,7 +275,7 @@ static void on_results_ack(struct worker_core *c, const struct msg *m, uint64_t 
 static void on_checkpoint_ack(struct worker_core *c, const struct msg *m, uint64_t now)
 {
     (void)now;
-    report_sender_ack(&c->reports, &m->checkpoint_ack);
+    report_sender_on_checkpoint_ack(&c->reports, &m->checkpoint_ack);
 }
 
 static void on_abandon(struct worker_core *c, const struct msg *m, uint64_t now)
@@ -508,10 +508,10 @@ static uint64_t link_deadline(const struct worker_core *c)
     case LINK_GREETING:
         return c->greeted_ms + greet_limit(c);
     case LINK_SERVING:
-        beat = c->takes_reports && report_sender_due(&c->reports) < beat
-                   ? report_sender_due(&c->reports)
+        beat = c->takes_reports && report_sender_next_due_ms(&c->reports) < beat
+                   ? report_sender_next_due_ms(&c->reports)
                    : beat;
-        beat = log_requests_due(c) < beat ? log_requests_due(c) : beat;
+        beat = log_requests_next_due_ms(c) < beat ? log_requests_next_due_ms(c) : beat;
         return silent < beat ? silent : beat;
     case LINK_OPENING:
     case LINK_ENDED:
