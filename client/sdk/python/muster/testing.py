@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
-from typing import Any
+from typing import Any, Protocol
 
 from ._calls import collector
 from ._config import config
@@ -88,14 +88,30 @@ def _waiter_verdict(run_if: str | None, batches: list[BatchInfo]) -> str:
     return "go" if completed else "wait"
 
 
+class _DjangoTask(Protocol):
+    """What Django's @task returns. Its `module_path` is the kind of its jobs."""
+
+    @property
+    def module_path(self) -> str: ...
+
+
+def _to_job_definition(job: Job[..., Any] | _DjangoTask) -> Job[..., Any]:
+    if not hasattr(job, "module_path"):
+        return job
+    from .django._tasks import job_of  # only here, since Django may not be installed
+    return job_of(job)
+
+
 class Fake:
     """Takes all submits of the process while it is entered. `jobs` win over registered ones.
 
+    A task of Django may stand for a job, in `jobs` and in args_of().
     With `inline`, a submit gives its job an attempt at once, and raises what the job raises.
     """
 
-    def __init__(self, jobs: Iterable[Job[..., Any]] = (), *, inline: bool = False) -> None:
-        self._handlers, self.inline = [*jobs], inline
+    def __init__(self, jobs: Iterable[Job[..., Any] | _DjangoTask] = (), *,
+                 inline: bool = False) -> None:
+        self._handlers, self.inline = [*map(_to_job_definition, jobs)], inline
         self.clear()
 
     def clear(self) -> None:
@@ -125,9 +141,12 @@ class Fake:
         """Every job that was submitted, in order."""
         return list(self._jobs.values())
 
-    def args_of(self, job: Job[..., Any] | str) -> list[Any]:
+    def args_of(self, job: Job[..., Any] | _DjangoTask | str) -> list[Any]:
         """The args of the submitted jobs of this kind, as JSON."""
-        kind = job if isinstance(job, str) else job.kind
+        if isinstance(job, str):
+            kind = job
+        else:
+            kind = job.module_path if hasattr(job, "module_path") else job.kind
         return [each.args for each in self.all if each.kind == kind]
 
     def run(self) -> list[FakeJob]:

@@ -359,6 +359,22 @@ class WithTheFake(TestCase):
             result.refresh()
         self.assertEqual(result.return_value, "tea")
 
+    def test_args_of_accepts_a_task(self):
+        with Fake() as jobs, self.captureOnCommitCallbacks(execute=True):
+            tasks.echo.enqueue(1, size=2)
+            reminders.remind.enqueue()
+        for task in tasks.echo, tasks.echo.using(queue_name="mail"):
+            self.assertEqual(jobs.args_of(task), [{"args": [1], "kwargs": {"size": 2}}])
+        self.assertEqual(jobs.args_of(reminders.elsewhere), [])
+
+    def test_the_fakes_own_jobs_may_be_tasks(self):
+        with Fake([tasks.ship, reminders.elsewhere]) as jobs:
+            with self.captureOnCommitCallbacks(execute=True):
+                tasks.ship.enqueue(7)
+            muster.prepare(reminders.elsewhere.module_path, {}).submit()
+            self.assertEqual([(job.state, job.result) for job in jobs.run()],
+                             [("parked", None), ("completed", None), ("completed", "7: KeyError")])
+
     def test_only_the_jobs_own_transaction_forbids_steps(self):
         with Fake() as jobs, transaction.atomic():
             with self.captureOnCommitCallbacks(execute=True):
