@@ -5,7 +5,8 @@
 
 #include <stdio.h>
 
-static int submit(muster_client_t *client, const char *kind, char **options, char *why, size_t size)
+static int submit_and_print_id(muster_client_t *client, const char *kind, char **options, char *why,
+                               size_t size)
 {
     muster_job_t *job;
     struct muster_ack ack;
@@ -36,7 +37,7 @@ int main(int argc, char **argv)
     options.broker_count = 1;
     int error = muster_client_new(&options, &client, why, sizeof why);
     if (!error) {
-        error = submit(client, argv[2], argv + 3, why, sizeof why);
+        error = submit_and_print_id(client, argv[2], argv + 3, why, sizeof why);
         (void)muster_client_destroy(&client);
     }
     if (error)

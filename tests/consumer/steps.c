@@ -7,7 +7,7 @@
 static const unsigned char large[65540] = {0xc6, 0, 0, 0xff, 0xff};
 
 /* What the library refuses, and what stands nevertheless. */
-static int takes_wrong_words(muster_run_t *run)
+static int accepts_invalid_reports(muster_run_t *run)
 {
     return muster_run_progress(run, 1, 0, "of nothing") != MUSTER_EINVAL ||
            muster_run_checkpoint(run, "\xc1", 1) != MUSTER_EINVAL ||
@@ -15,7 +15,7 @@ static int takes_wrong_words(muster_run_t *run)
 }
 
 /* In msgpack a small number is a byte. */
-static void steps(muster_run_t *run, void *user)
+static void run_next_step(muster_run_t *run, void *user)
 {
     size_t bytes;
     const unsigned char *last = muster_run_last_checkpoint(run, &bytes);
@@ -23,7 +23,7 @@ static void steps(muster_run_t *run, void *user)
 
     (void)user;
     if (muster_run_progress(run, step, 3, "steps") || muster_run_checkpoint(run, &step, 1) ||
-        takes_wrong_words(run))
+        accepts_invalid_reports(run))
         (void)muster_run_park(run, "wrong", NULL);
     else if (step < 3)
         (void)muster_run_fail(run, "interrupted", NULL, 1);
@@ -40,7 +40,7 @@ int main(int argc, char **argv)
     options.brokers = (const char *const *)&argv[1];
     options.broker_count = (size_t)argc - 1;
     if (muster_worker_new(&options, &worker, why, sizeof why) ||
-        muster_worker_handle(worker, "steps", steps, NULL) || muster_worker_run(worker)) {
+        muster_worker_handle(worker, "steps", run_next_step, NULL) || muster_worker_run(worker)) {
         fprintf(stderr, "%s\n", why);
         return 1;
     }

@@ -16,7 +16,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
 
-def inputs(name: str) -> Iterator[tuple[str, bytes]]:
+def read_inputs(name: str) -> Iterator[tuple[str, bytes]]:
     """Each input, with a file name that tells where it comes from."""
     for path in sorted((HERE / "corpus" / name).glob("*")):
         if path.suffix != ".lines":
@@ -36,7 +36,7 @@ def unpack(name: str, folder: Path) -> list[Path]:
     """Writes each input to a file of its own."""
     folder.mkdir(parents=True, exist_ok=True)
     paths = []
-    for file_name, content in inputs(name):
+    for file_name, content in read_inputs(name):
         paths.append(folder / file_name)
         paths[-1].write_bytes(content)
     return paths

@@ -39,7 +39,7 @@ uint8_t fuzz_read_byte(struct slice *input)
     return byte;
 }
 
-const char *fuzz_file(struct slice content)
+const char *fuzz_write_memfd(struct slice content)
 {
     static int fd = -1;
     static char path[32];
@@ -63,10 +63,10 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
 
 static void remove_folder(void)
 {
-    (void)nftw(fuzz_folder(), remove_entry, 1, FTW_DEPTH | FTW_PHYS);
+    (void)nftw(fuzz_temp_folder(), remove_entry, 1, FTW_DEPTH | FTW_PHYS);
 }
 
-const char *fuzz_folder(void)
+const char *fuzz_temp_folder(void)
 {
     static char pattern[] = "/tmp/muster-fuzz-XXXXXX", *folder;
     if (!folder)
@@ -74,10 +74,10 @@ const char *fuzz_folder(void)
     return folder;
 }
 
-const char *fuzz_path(const char *name)
+const char *fuzz_fresh_path(const char *name)
 {
     static char path[64];
-    snprintf(path, sizeof path, "%s/%s", fuzz_folder(), name);
+    snprintf(path, sizeof path, "%s/%s", fuzz_temp_folder(), name);
     (void)unlink(path);
     return path;
 }

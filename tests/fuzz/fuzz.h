@@ -17,16 +17,16 @@ _Noreturn void fuzz_fail(const char *file, int line, const char *condition);
 /* Removes the first line from the input, and returns it without its line feed. */
 struct slice fuzz_read_line(struct slice *input);
 /* Returns the path of a file in memory with this content, valid until the next call. */
-const char *fuzz_file(struct slice content);
+const char *fuzz_write_memfd(struct slice content);
 
 /* Removes the first byte, and returns it; 0 if there is none. */
 uint8_t fuzz_read_byte(struct slice *input);
 /* Like fuzz_read_line(), with another separator. */
 struct slice fuzz_read_until(struct slice *input, char separator);
 /* A temporary folder, which is removed when the program exits. */
-const char *fuzz_folder(void);
+const char *fuzz_temp_folder(void);
 /* Deletes the file `name` in that folder, if any. Returns its path, valid until the next call. */
-const char *fuzz_path(const char *name);
+const char *fuzz_fresh_path(const char *name);
 
 /* Called by libFuzzer, or by replay.c. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -40,12 +40,12 @@ class Result:
         return str(found[-1]) if found else ""
 
 
-def program(name: str) -> Path:
+def program_path(name: str) -> Path:
     return BUILD / "tests" / f"fuzz_{name}"
 
 
-def build(names: list[str]) -> None:
-    commands = [["ninja", "-C", str(BUILD), *(program(name).name for name in names)]]
+def build_fuzzers(names: list[str]) -> None:
+    commands = [["ninja", "-C", str(BUILD), *(program_path(name).name for name in names)]]
     if not (BUILD / "build.ninja").exists():
         commands.insert(0, ["cmake", "-S", str(corpus.ROOT), "-B", str(BUILD), "-G", "Ninja",
                             *CONFIGURATION])
@@ -56,12 +56,12 @@ def build(names: list[str]) -> None:
                      "libFuzzer (Debian: clang and libclang-rt-dev)")
 
 
-def run(name: str, seconds: int) -> Result:
+def run_fuzzer(name: str, seconds: int) -> Result:
     learned, findings = BUILD / "corpus" / name, BUILD / "findings"
     corpus.unpack(name, learned)
     findings.mkdir(exist_ok=True)
     dictionary = corpus.HERE / "corpus" / f"{name}.dict"
-    command = [str(program(name)), *LIMITS, f"-max_total_time={seconds}", "-close_fd_mask=3",
+    command = [str(program_path(name)), *LIMITS, f"-max_total_time={seconds}", "-close_fd_mask=3",
                "-print_final_stats=1", f"-artifact_prefix={findings}/{name}-",
                *([f"-dict={dictionary}"] if dictionary.exists() else []), str(learned)]
     log = BUILD / f"{name}.log"
@@ -71,7 +71,7 @@ def run(name: str, seconds: int) -> Result:
     return Result(name, time.monotonic() - began, status != 0, log)
 
 
-def report(result: Result) -> None:
+def print_result(result: Result) -> None:
     executions = int(result.last_match(r"number_of_executed_units: (\d+)") or 0)
     edges = int(result.last_match(r" cov: (\d+)") or 0)
     print(ROW.format(result.name, round(result.seconds), f"{executions:,}", f"{edges:,}",
@@ -81,7 +81,7 @@ def report(result: Result) -> None:
     print("  " + (result.last_match(r"SUMMARY: (.*)") or "it ended without a summary"))
     print(f"  log:    {os.path.relpath(result.log)}")
     if kept := result.last_match(r"Test unit written to (.*)"):
-        print(f"  replay: {os.path.relpath(program(result.name))} {os.path.relpath(kept)}")
+        print(f"  replay: {os.path.relpath(program_path(result.name))} {os.path.relpath(kept)}")
         print(f"  When it is mended, add the input to tests/fuzz/corpus/{result.name}/.")
 
 
@@ -102,12 +102,12 @@ def parse_arguments() -> tuple[int, list[str]]:
 def main() -> int:
     seconds, names = parse_arguments()
     print(f"Building in {os.path.relpath(BUILD)}", flush=True)
-    build(names)
+    build_fuzzers(names)
     print(ROW.format("fuzzer", "seconds", "executions", "edges", "findings"), flush=True)
     failed = False
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for result in pool.map(lambda name: run(name, seconds), names):
-            report(result)
+        for result in pool.map(lambda name: run_fuzzer(name, seconds), names):
+            print_result(result)
             failed |= result.failed
     return int(failed)
 

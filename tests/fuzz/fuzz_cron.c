@@ -9,7 +9,7 @@
 
 /* Checks that successive times rise and match the rule, and that going backward finds no others
  * between them. */
-static void check_times(const struct plan *plan, int64_t after)
+static void check_occurrences(const struct plan *plan, int64_t after)
 {
     struct occurrence next, previous;
     for (int i = 0; i < TIMES && plan_next(plan, after, &next); i++) {
@@ -23,7 +23,7 @@ static void check_times(const struct plan *plan, int64_t after)
 }
 
 /* Checks that the expression which an error message suggests is itself accepted. */
-static void check_advice(const struct cron_error *error)
+static void check_suggestion_parses(const struct cron_error *error)
 {
     struct plan plan = {0};
     struct cron_error next;
@@ -41,14 +41,14 @@ static void check_as_expression(struct slice text)
     struct cron_error error;
     int64_t next;
     if (cron_parse(text, &plan.cron, &error)) {
-        check_advice(&error);
+        check_suggestion_parses(&error);
         return;
     }
     if (cron_check_quartz_weekdays(text, &plan.cron, &error))
-        check_advice(&error);
+        check_suggestion_parses(&error);
     CHECK(cron_next(&plan.cron, NOW_S, &next)); /* one that never fires is refused */
-    check_times(&plan, NOW_S);
-    check_times(&plan, PLAN_LAST - 86400);
+    check_occurrences(&plan, NOW_S);
+    check_occurrences(&plan, PLAN_LAST - 86400);
 }
 
 static void check_as_interval(struct slice input)
@@ -56,7 +56,7 @@ static void check_as_interval(struct slice input)
     char *text = slice_dup(input);
     uint64_t ms;
     if (duration_parse(text, &ms) == 0 && ms >= 1000 && ms / 1000 <= UINT32_MAX)
-        check_times(&(struct plan){.every_s = (uint32_t)(ms / 1000)}, NOW_S);
+        check_occurrences(&(struct plan){.every_s = (uint32_t)(ms / 1000)}, NOW_S);
     free(text);
 }
 

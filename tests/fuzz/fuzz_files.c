@@ -27,9 +27,10 @@ static void read_bytes(struct slice *input, void *object, size_t size)
 }
 
 /* Returns the path of a new file, which ends with the checksum as text or as bytes. */
-static const char *write_file(const char *name, struct slice content, struct slice checksum)
+static const char *write_with_checksum(const char *name, struct slice content,
+                                       struct slice checksum)
 {
-    const char *path = fuzz_path(name);
+    const char *path = fuzz_fresh_path(name);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     CHECK(write(fd, content.data, content.len) == (ssize_t)content.len);
     CHECK(write(fd, checksum.data, checksum.len) == (ssize_t)checksum.len);
@@ -37,13 +38,13 @@ static const char *write_file(const char *name, struct slice content, struct sli
     return path;
 }
 
-static void read_manifest(struct slice text)
+static void fuzz_manifest(struct slice text)
 {
     char check[32], why[256] = "", again[MANIFEST_BYTES];
     struct manifest manifest;
     snprintf(check, sizeof check, "check %08x\n", crc32c(0, text.data, text.len));
-    write_file(MANIFEST_FILE, text, slice_str(check));
-    int error = manifest_read(&manifest, fuzz_folder(), why, sizeof why);
+    write_with_checksum(MANIFEST_FILE, text, slice_str(check));
+    int error = manifest_read(&manifest, fuzz_temp_folder(), why, sizeof why);
     if (error)
         CHECK((error == MUSTER_EDAMAGED || error == MUSTER_ENEWER) && *why);
     else
@@ -53,11 +54,11 @@ static void read_manifest(struct slice text)
 /* Each line of the input becomes a record of the log. Its first three bytes give the record's
  * block, its round, and how many more blocks it claims than its changes fill. The changes
  * follow. */
-static void read_wal(struct slice input)
+static void fuzz_wal(struct slice input)
 {
     static uint8_t record[WAL_BYTES];
     const struct wal_round round = {.file = 7, .number = 2};
-    int fd = open(fuzz_path(WAL_FILE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int fd = open(fuzz_fresh_path(WAL_FILE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     CHECK(ftruncate(fd, WAL_BYTES) == 0);
     while (input.len) {
         struct slice line = fuzz_read_line(&input);
@@ -78,19 +79,20 @@ static void read_wal(struct slice input)
     char why[256] = "";
     buf_init(&changes, WAL_BYTES);
     bool torn;
-    int error = wal_file_read(fuzz_folder(), round, &changes, &torn, why, sizeof why);
+    int error = wal_file_read(fuzz_temp_folder(), round, &changes, &torn, why, sizeof why);
     CHECK(!error || (error == MUSTER_EDAMAGED && *why));
     buf_fini(&changes);
 }
 
-static void read_calendar(struct slice content)
+static void fuzz_calendar(struct slice content)
 {
     struct calendar calendar, again;
     uint32_t check = crc32c(0, content.data, content.len);
     calendar_init(&calendar);
     calendar_init(&again);
-    calendar_load(&calendar, write_file("calendar", content, slice_of(&check, sizeof check)));
-    const char *path = fuzz_path("calendar");
+    calendar_load(&calendar,
+                  write_with_checksum("calendar", content, slice_of(&check, sizeof check)));
+    const char *path = fuzz_fresh_path("calendar");
     calendar_save(&calendar, path);
     calendar_load(&again, path);
     size_t cursor = 0;
@@ -117,14 +119,15 @@ static struct queue_history *open_history(struct queue_history_file *file)
         CHECK(queue_history_init(&history) == 0);
     strmap_fini(&history.names);
     history = (struct queue_history){.rows = history.rows, .columns = history.columns, .used = 1};
-    queue_history_file_init(file, fuzz_folder());
+    queue_history_file_init(file, fuzz_temp_folder());
     CHECK(queue_history_file_open(file, &history) && queue_history_rebuild_index(&history) == 0);
     return &history;
 }
 
 /* Lets the real writer store any column and any row. Returns the row. */
-static struct queue_history_row *write_history(struct queue_history_file *file,
-                                               struct queue_history *history, struct slice *input)
+static struct queue_history_row *write_fuzzed_row(struct queue_history_file *file,
+                                                  struct queue_history *history,
+                                                  struct slice *input)
 {
     struct queue_history_row *row =
         &history->rows[queue_history_row_at(queue_history_spans, NOW_S)];
@@ -145,12 +148,12 @@ static struct queue_history_row *write_history(struct queue_history_file *file,
 }
 
 /* What is left of the input is an offset, and bytes to be written there. */
-static void read_history(struct slice input)
+static void fuzz_history(struct slice input)
 {
     struct queue_history_file file;
     uint32_t offset = 0;
-    (void)fuzz_path("history");
-    struct queue_history_row *row = write_history(&file, open_history(&file), &input);
+    (void)fuzz_fresh_path("history");
+    struct queue_history_row *row = write_fuzzed_row(&file, open_history(&file), &input);
     const struct queue_history_row written = *row;
     memset(row, 0, sizeof *row);
     read_bytes(&input, &offset, 3);
@@ -170,11 +173,11 @@ void fuzz(struct slice input)
 {
     uint8_t which = fuzz_read_byte(&input);
     if (which == 'm')
-        read_manifest(input);
+        fuzz_manifest(input);
     else if (which == 'w')
-        read_wal(input);
+        fuzz_wal(input);
     else if (which == 'c')
-        read_calendar(input);
+        fuzz_calendar(input);
     else if (which == 'h')
-        read_history(input);
+        fuzz_history(input);
 }

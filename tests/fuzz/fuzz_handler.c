@@ -35,7 +35,7 @@ static bool is_one_line(const char *text)
 
 /* ---- answers ---- */
 
-static void read_answer(struct slice line, bool on_channel)
+static void fuzz_answer_line(struct slice line, bool on_channel)
 {
     struct serve_answer answer;
     struct buf scratch;
@@ -56,7 +56,7 @@ static void read_answer(struct slice line, bool on_channel)
     buf_fini(&scratch);
 }
 
-static void read_hello(struct slice line)
+static void fuzz_hello_line(struct slice line)
 {
     static const struct queue_list none;
     const struct app_options options = {
@@ -71,7 +71,7 @@ static void read_hello(struct slice line)
     app_hello_fini(&hello);
 }
 
-static void read_channel(struct slice text)
+static void fuzz_channel(struct slice text)
 {
     static struct app app;
     int ends[2];
@@ -85,9 +85,9 @@ static void read_channel(struct slice text)
         for (; channel_next_line(&process, &line); process.greeted = true) {
             CHECK(slice_eq(line, fuzz_read_line(&expected)));
             if (process.greeted)
-                read_answer(line, true);
+                fuzz_answer_line(line, true);
             else
-                read_hello(line);
+                fuzz_hello_line(line);
         }
         CHECK(!memchr(expected.data, '\n', expected.len - text.len));
     }
@@ -100,7 +100,7 @@ static void read_channel(struct slice text)
 
 /* Parses the text as a handler's reports, and returns the resulting log, snooze, progress and
  * checkpoint in one buffer. */
-static struct buf read_reports(struct slice text, bool in_pieces)
+static struct buf parse_reports(struct slice text, bool in_pieces)
 {
     struct report report = {.is_announced = true, .lock = PTHREAD_MUTEX_INITIALIZER};
     struct job job = {.value = HANDLE_RUN, .report = &report};
@@ -150,7 +150,7 @@ static struct capture capture_text(struct slice text, bool in_pieces, bool keep_
     return c;
 }
 
-static struct buf read_result(struct slice text, bool in_pieces)
+static struct buf extract_result(struct slice text, bool in_pieces)
 {
     struct capture output = capture_text(text, in_pieces, false);
     struct buf result;
@@ -164,7 +164,7 @@ static struct buf read_result(struct slice text, bool in_pieces)
 
 /* Returns the last line of a command's error output, and the reason for its failure, which may
  * stand above a stack trace. */
-static struct buf read_reason(struct slice text, bool in_pieces)
+static struct buf extract_reason(struct slice text, bool in_pieces)
 {
     struct capture log = capture_text(text, in_pieces, true);
     struct buf lines;
@@ -178,7 +178,8 @@ static struct buf read_reason(struct slice text, bool in_pieces)
     return lines;
 }
 
-static void check_pieces(struct buf (*reader)(struct slice, bool in_pieces), struct slice text)
+static void check_same_in_pieces(struct buf (*reader)(struct slice, bool in_pieces),
+                                 struct slice text)
 {
     struct buf whole = reader(text, false), pieces = reader(text, true);
     CHECK(slice_eq(buf_slice(&whole), buf_slice(&pieces)));
@@ -190,13 +191,13 @@ void fuzz(struct slice input)
 {
     uint8_t where = fuzz_read_byte(&input);
     if (where == 'a')
-        read_answer(fuzz_read_line(&input), false);
+        fuzz_answer_line(fuzz_read_line(&input), false);
     else if (where == 'c')
-        read_channel(input);
+        fuzz_channel(input);
     else if (where == 'd')
-        check_pieces(read_reports, input);
+        check_same_in_pieces(parse_reports, input);
     else if (where == 'o')
-        check_pieces(read_result, input);
+        check_same_in_pieces(extract_result, input);
     else if (where == 'e')
-        check_pieces(read_reason, input);
+        check_same_in_pieces(extract_reason, input);
 }

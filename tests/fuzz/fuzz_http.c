@@ -36,7 +36,7 @@ static struct tokens *read_tokens(struct slice text)
 {
     struct tokens *tokens;
     char why[700] = "";
-    const char *path = fuzz_file(text);
+    const char *path = fuzz_write_memfd(text);
     CHECK(chmod(path, 0600) == 0);
     int error = tokens_read(path, &tokens, why, sizeof why);
     CHECK(error ? error == MUSTER_EINVAL && *why : tokens->by_name.count > 0);
@@ -98,7 +98,7 @@ static void start_web(void)
 {
     static char base_path[] = "/muster";
     char endpoint[128], why[256];
-    snprintf(endpoint, sizeof endpoint, "ipc://%s", fuzz_path("no-broker"));
+    snprintf(endpoint, sizeof endpoint, "ipc://%s", fuzz_fresh_path("no-broker"));
     const struct muster_client_options client = {
         .brokers = (const char *[]){endpoint}, .broker_count = 1, .own_loop = true};
     web.options = (struct options){
@@ -138,7 +138,7 @@ static char *read_expanded_line(struct slice *input)
     return (char *)text.data;
 }
 
-static bool has_secret(const char *text)
+static bool contains_valid_token(const char *text)
 {
     for (size_t i = OPERATOR; text && i <= SESSION; i++)
         if (strstr(text, values[i]))
@@ -148,11 +148,12 @@ static bool has_secret(const char *text)
 
 /* Checks that a server with tokens serves a protected route only if the request contains a valid
  * token. */
-static void check_admitted(const struct request *r)
+static void check_has_credentials(const struct request *r)
 {
     CHECK(web.rules.open || r->route->right == RIGHT_ANYONE ||
-          has_secret(http_header(r, "Authorization")) || has_secret(http_header(r, "Cookie")) ||
-          has_secret(http_param(r, "token")));
+          contains_valid_token(http_header(r, "Authorization")) ||
+          contains_valid_token(http_header(r, "Cookie")) ||
+          contains_valid_token(http_param(r, "token")));
 }
 
 /* Passes the request to the routes, as client/web/http/http.c does. */
@@ -166,7 +167,7 @@ static void route_request(struct exchange *e, char *address, struct slice body)
         routes_begin(r);
     if (e->status)
         return;
-    check_admitted(r);
+    check_has_credentials(r);
     if (!r->on_body) {
         r->body = body;
         routes_handle(r);

@@ -18,13 +18,13 @@
 static struct harness broker;
 static unsigned unanswered;
 
-static void on_action(void *ctx, const struct action *action)
+static void count_answered_submit(void *ctx, const struct action *action)
 {
     (void)ctx;
     unanswered -= action->type == ACT_SUBMIT_ACK || action->type == ACT_BUSY;
 }
 
-static int delete_row(struct engine *engine, uint64_t row)
+static int ignore_taken_row(struct engine *engine, uint64_t row)
 {
     (void)engine;
     (void)row;
@@ -34,16 +34,16 @@ static int delete_row(struct engine *engine, uint64_t row)
 /* The engine in memory has no inbox of its own. */
 static void start_broker(void)
 {
-    static const struct harness_hooks hooks = {.action = on_action};
+    static const struct harness_hooks hooks = {.action = count_answered_submit};
     static struct engine_type with_inbox;
     harness_start(&broker, &CORE_OPTIONS_DEFAULT, &hooks, NULL);
     struct engine *engine = store_engine(broker.store);
     with_inbox = *engine->type;
-    with_inbox.taken = delete_row;
+    with_inbox.taken = ignore_taken_row;
     engine->type = &with_inbox;
 }
 
-static void submit(struct draft *draft)
+static void submit_draft(struct draft *draft)
 {
     static struct translator translator = {.max_payload = MAX_PAYLOAD};
     static const uint64_t ids[ROWS_MAX];
@@ -70,7 +70,7 @@ static void add_row(struct draft *draft, const struct inbox_row *row)
     char why[WHY_BYTES] = "";
     int error = draft_add(draft, row, why, sizeof why);
     if (error == MUSTER_EFULL) {
-        submit(draft);
+        submit_draft(draft);
         error = draft_add(draft, row, why, sizeof why);
     }
     CHECK(!error || ((error == MUSTER_EINVAL || error == MUSTER_ETOOBIG) && *why));
@@ -116,7 +116,7 @@ void fuzz(struct slice input)
         add_row(&draft, &row);
     }
     if (draft.count)
-        submit(&draft);
+        submit_draft(&draft);
     harness_advance(&broker, LATER_MS, true);
     verify_store();
     harness_stop(&broker);

@@ -11,7 +11,7 @@
 typedef int reader(const char *text, size_t len, struct buf *out, char *why, size_t why_size);
 
 /* Returns the value in a buffer that the caller frees; it is empty if the text is refused. */
-static struct buf read_with(reader *read, struct slice text)
+static struct buf parse_json_with(reader *read, struct slice text)
 {
     struct buf value;
     buf_init(&value, MAX_BYTES);
@@ -30,26 +30,28 @@ static void check_round_trip(struct slice value)
     buf_init(&text, MAX_BYTES);
     CHECK(wire_value_check(value) == 0 && msgpack_to_json(value, &text) == 0);
     CHECK(text.len <= JSON_GROWTH * value.len);
-    struct buf again = read_with(json_to_msgpack, buf_slice(&text));
+    struct buf again = parse_json_with(json_to_msgpack, buf_slice(&text));
     CHECK(slice_eq(buf_slice(&again), value));
     buf_fini(&again);
     buf_fini(&text);
 }
 
-static int read_by_tree(const char *text, size_t len, struct buf *out, char *why, size_t why_size)
+static int parse_json_by_tree(const char *text, size_t len, struct buf *out, char *why,
+                              size_t why_size)
 {
     return json_tree_to_msgpack(slice_of(text, len), out, why, why_size);
 }
 
-static void check_as_text(struct slice text)
+static void check_as_json(struct slice text)
 {
-    struct buf exact = read_with(json_to_msgpack, text), by_tree = read_with(read_by_tree, text);
+    struct buf exact = parse_json_with(json_to_msgpack, text),
+               by_tree = parse_json_with(parse_json_by_tree, text);
     CHECK(slice_eq(buf_slice(&exact), buf_slice(&by_tree)));
     buf_fini(&by_tree);
     CHECK(!exact.len || (json_least(text) <= exact.len && !json_is_open(text)));
     reader *const lenient[] = {json_to_msgpack_near, json_to_msgpack_wide};
     for (size_t i = 0; i < 2; i++) {
-        struct buf value = read_with(lenient[i], text);
+        struct buf value = parse_json_with(lenient[i], text);
         CHECK(!exact.len || slice_eq(buf_slice(&value), buf_slice(&exact)));
         if (value.len)
             check_round_trip(buf_slice(&value));
@@ -58,14 +60,14 @@ static void check_as_text(struct slice text)
     buf_fini(&exact);
 }
 
-static void check_as_value(struct slice value)
+static void check_as_msgpack(struct slice value)
 {
     struct buf text;
     buf_init(&text, MAX_BYTES);
     if (wire_answer_check(value) == 0) {
         CHECK(msgpack_to_json(value, &text) == 0);
         CHECK(text.len <= GROWTH_MAX * value.len);
-        struct buf again = read_with(json_to_msgpack_near, buf_slice(&text));
+        struct buf again = parse_json_with(json_to_msgpack_near, buf_slice(&text));
         CHECK(again.len > 0);
         buf_fini(&again);
         json_t *tree = msgpack_to_printed(value);
@@ -78,6 +80,6 @@ static void check_as_value(struct slice value)
 
 void fuzz(struct slice input)
 {
-    check_as_text(input);
-    check_as_value(input);
+    check_as_json(input);
+    check_as_msgpack(input);
 }

@@ -65,7 +65,7 @@ static void append_log_line(void *log, const char *text)
     (void)buf_printf(log, "%s\n", text);
 }
 
-static void log_rows(int fd, struct rows_options options, struct buf *log)
+static void parse_and_log_rows(int fd, struct rows_options options, struct buf *log)
 {
     static struct rows rows;
     options.max_bytes = MAX_BYTES;
@@ -92,7 +92,7 @@ static void log_rows(int fd, struct rows_options options, struct buf *log)
 
 /* Logs nothing if the file is not taken for text. That can depend on the size of the pieces, since
  * a stream's format is guessed from the bytes that arrive with its first line. */
-static void log_jobs(int fd, struct buf *log)
+static void parse_and_log_jobs(int fd, struct buf *log)
 {
     struct lines lines;
     struct ndjson_line job;
@@ -120,17 +120,17 @@ static void log_jobs(int fd, struct buf *log)
 }
 
 /* Returns a log of all rows and messages, in a buffer that the caller frees. */
-static struct buf read_file(struct slice content, size_t choice, size_t piece_bytes)
+static struct buf parse_file_to_log(struct slice content, size_t choice, size_t piece_bytes)
 {
     struct buf log;
     buf_init(&log, SIZE_MAX);
-    int fd = open(fuzz_file(content), O_RDONLY | O_CLOEXEC);
+    int fd = open(fuzz_write_memfd(content), O_RDONLY | O_CLOEXEC);
     CHECK(fd >= 0);
     piece = piece_bytes;
     if (choice == JOBS)
-        log_jobs(fd, &log);
+        parse_and_log_jobs(fd, &log);
     else
-        log_rows(fd, choices[choice], &log);
+        parse_and_log_rows(fd, choices[choice], &log);
     piece = 0;
     close(fd);
     return log;
@@ -157,8 +157,9 @@ void fuzz(struct slice input)
     slice_skip(&input, 2);
     /* 0x1f: the input may be gzip already */
     bool compress = step == 0 && choice != JOBS && input.data[0] != 0x1f;
-    struct buf whole = read_file(input, choice, 0);
-    struct buf cut = read_file(compress ? gzip(input) : input, choice, 1 + step + input.len / 64);
+    struct buf whole = parse_file_to_log(input, choice, 0);
+    struct buf cut =
+        parse_file_to_log(compress ? gzip(input) : input, choice, 1 + step + input.len / 64);
     CHECK(!whole.len || !cut.len || slice_eq(buf_slice(&whole), buf_slice(&cut)));
     buf_fini(&whole);
     buf_fini(&cut);

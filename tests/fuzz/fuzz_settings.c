@@ -29,7 +29,7 @@ const char *__wrap_getenv(const char *name)
     return name;
 }
 
-static void read_broker(const char *path)
+static void fuzz_broker_config(const char *path)
 {
     struct config config;
     char why[WHY_SIZE] = "";
@@ -39,7 +39,7 @@ static void read_broker(const char *path)
     config_fini(&config);
 }
 
-static void read_schedules(const char *path)
+static void fuzz_schedules_file(const char *path)
 {
     struct entries entries;
     struct yaml_faults faults, warnings;
@@ -58,7 +58,7 @@ static void read_schedules(const char *path)
     zones_free(zones);
 }
 
-static void read_alerts(const char *path)
+static void fuzz_alerts_file(const char *path)
 {
     struct rules rules;
     struct yaml_faults faults;
@@ -73,7 +73,7 @@ static void read_alerts(const char *path)
     yaml_faults_fini(&faults);
 }
 
-static void read_keys(const char *path)
+static void fuzz_key_files(const char *path)
 {
     struct keyring *keys;
     struct curve_identity identity;
@@ -87,7 +87,7 @@ static void read_keys(const char *path)
 }
 
 /* Each value that has a writer is the same after it is written and read again. */
-static void read_value(const char *text)
+static void fuzz_value_parsers(const char *text)
 {
     char why[WHY_SIZE], printed[RATE_TEXT_BYTES];
     uint64_t value, again, period, period_again;
@@ -124,16 +124,16 @@ static void read_value(const char *text)
 void fuzz(struct slice input)
 {
     static void (*const readers[UINT8_MAX + 1])(const char *path) = {
-        ['a'] = read_alerts,    ['b'] = read_broker,          ['k'] = read_keys,
-        ['s'] = read_schedules, ['w'] = worker_settings_read,
+        ['a'] = fuzz_alerts_file,    ['b'] = fuzz_broker_config,   ['k'] = fuzz_key_files,
+        ['s'] = fuzz_schedules_file, ['w'] = fuzz_worker_settings,
     };
     struct slice name = fuzz_read_line(&input);
     if (name.len && readers[name.data[0]]) {
-        input_path = fuzz_file(input);
+        input_path = fuzz_write_memfd(input);
         readers[name.data[0]](input_path);
         return;
     }
     char *text = slice_dup(input);
-    read_value(text);
+    fuzz_value_parsers(text);
     free(text);
 }

@@ -65,7 +65,7 @@ static bool recode_job(struct dec d, struct slice *ret)
     return true;
 }
 
-static void check_record(struct slice input)
+static void check_record_round_trip(struct slice input)
 {
 #define ENTRY(name, type, bound) recode_##name,
     static bool (*const sorts[])(struct dec, struct slice *) = {recode_job, RECORDS(ENTRY)};
@@ -171,12 +171,12 @@ static void check_salvage(struct engine *rows, const struct store_options *optio
     CHECK(store_exercise(engine, options));
 }
 
-static void check_store(struct slice input, bool edits)
+static void check_altered_store(struct slice input, bool edits)
 {
     static struct fixture *small;
     static struct buf rows;
     if (!small) {
-        small = small_store();
+        small = small_store_new();
         CHECK(engine_begin(small->engine) == 0);
         dump_rows(small->engine, &rows);
     }
@@ -201,7 +201,7 @@ void fuzz(struct slice input)
 {
     uint8_t what = fuzz_read_byte(&input);
     if (what == 'r')
-        check_record(input);
+        check_record_round_trip(input);
     else if (what == 'e' || what == 'w')
-        check_store(input, what == 'e');
+        check_altered_store(input, what == 'e');
 }

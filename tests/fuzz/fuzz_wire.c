@@ -37,7 +37,7 @@ static void check_as_request(struct slice bytes, enum side side, struct principa
     CHECK(frame.refs == 1);
 }
 
-static void read_schedules(struct slice body)
+static void check_as_schedules_reply(struct slice body)
 {
     struct schedules_answer answer;
     struct schedule_status status;
@@ -58,7 +58,7 @@ static void check_as_reply(struct slice body)
     struct fire_answer fired;
     struct field_list rows;
     uint64_t before_ms = 0;
-    read_schedules(body);
+    check_as_schedules_reply(body);
     if (fire_answer_read(body, 1, &fired) == 0)
         CHECK(fired.verdicts.len == 1 && fired.through_ms.len == 8 && fired.jobs.len == 8);
     if (ledger_page_read(body, &before_ms, &rows) == 0)

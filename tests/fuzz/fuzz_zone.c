@@ -12,7 +12,7 @@ static void check_period(const struct zone *zone, int64_t utc, struct zone_perio
 }
 
 /* A scheduler that restarts goes backward, and must find the times that it found going forward. */
-static void check_times(const struct zone *zone, const char *expression, int64_t after)
+static void check_occurrences(const struct zone *zone, const char *expression, int64_t after)
 {
     struct plan plan = {.zone = zone};
     struct cron_error error;
@@ -35,8 +35,8 @@ static void check_zone(const struct zone *zone)
     struct zone_period period;
     int64_t utc = (int64_t)FUZZ_NOW_MS / 1000;
     for (int i = 0; i < PERIODS && utc < PLAN_LAST; i++, utc = period.until) {
-        check_times(zone, "30 2 * * *", utc - 1);
-        check_times(zone, "*/20 * * * *", utc - 1);
+        check_occurrences(zone, "30 2 * * *", utc - 1);
+        check_occurrences(zone, "*/20 * * * *", utc - 1);
         check_period(zone, utc, &period);
     }
     zone_period_at(zone, INT64_MIN, &period);
@@ -44,7 +44,7 @@ static void check_zone(const struct zone *zone)
 }
 
 /* Writes a file without transitions, in which the rule always applies. */
-static void wrap_rule(struct slice rule, struct buf *file)
+static void wrap_rule_in_tzif(struct slice rule, struct buf *file)
 {
     enum { TYPE_COUNT = 39, CHAR_COUNT = 43, BLOCK_BYTES = 51 };
     const uint8_t block[BLOCK_BYTES] = {
@@ -62,7 +62,7 @@ void fuzz(struct slice input)
     bool changed;
     buf_init(&file, ZONE_FILE_MAX);
     if (input.len < 4 || memcmp(input.data, "TZif", 4) != 0) {
-        wrap_rule(input, &file);
+        wrap_rule_in_tzif(input, &file);
         input = buf_slice(&file);
     }
     if (zone_new(&zone, "Fuzz", input, why) == 0) {

@@ -77,7 +77,7 @@ static void add_batch(struct fixture *fx)
 }
 
 /* Four jobs with steps: running, asleep, parked and completed. */
-static void add_steps(struct fixture *fx)
+static void add_jobs_with_steps(struct fixture *fx)
 {
     uint64_t first = fx_submit(fx, 1, 4, "")->submit.first_id;
     for (uint64_t id = first; id < first + 4 * STEP; id += STEP) {
@@ -112,7 +112,7 @@ static void add_schedule(struct fixture *fx)
     buf_fini(&definition);
 }
 
-struct fixture *small_store(void)
+struct fixture *small_store_new(void)
 {
     void *state;
     (void)fixture_memory(&state);
@@ -122,7 +122,7 @@ struct fixture *small_store(void)
     add_groups(fx);
     add_batch(fx);
     add_schedule(fx);
-    add_steps(fx);
+    add_jobs_with_steps(fx);
     fx_verify(fx);
     return fx;
 }

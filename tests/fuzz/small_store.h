@@ -5,6 +5,6 @@
 #include "tests/unit/broker/store/fixture.h"
 
 /* The store is in memory. End it with fixture_down(). */
-struct fixture *small_store(void);
+struct fixture *small_store_new(void);
 
 #endif

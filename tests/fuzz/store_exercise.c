@@ -87,13 +87,13 @@ static void add_step(struct batch *b, enum op_type type, uint64_t id, uint32_t r
 
 /* An error must come with a message, and must not be lack of memory: that would mean that a damaged
  * length in the store was trusted. */
-static bool succeeded(int error, const char *why)
+static bool check_error_and_is_ok(int error, const char *why)
 {
     CHECK(!error || (error != MUSTER_ENOMEM && *why));
     return !error;
 }
 
-static void check_state(const struct record *jobs, uint32_t count, enum job_state state)
+static void check_job_states(const struct record *jobs, uint32_t count, enum job_state state)
 {
     for (uint32_t i = 0; i < count; i++)
         CHECK(jobs[i].head.state == state);
@@ -101,23 +101,23 @@ static void check_state(const struct record *jobs, uint32_t count, enum job_stat
 
 /* Commits the batch, and checks that the jobs it has read have the state that the core relies
  * on. */
-static bool commit(struct store *store, struct batch *batch)
+static bool commit_and_check(struct store *store, struct batch *batch)
 {
     char why[STORE_WHY_BYTES] = "";
-    if (!succeeded(store_commit(store, &batch, 1, why, sizeof why), why))
+    if (!check_error_and_is_ok(store_commit(store, &batch, 1, why, sizeof why), why))
         return false;
     for (const struct op *op = batch->ops; op && op < batch->ops + batch->op_count; op++) {
         if (op->type == OP_PAGE)
-            check_state(op->page.records, op->page.count, JOB_READY);
+            check_job_states(op->page.records, op->page.count, JOB_READY);
         else if (op->type == OP_DUE)
-            check_state(op->due.records, op->due.count, JOB_SCHEDULED);
+            check_job_states(op->due.records, op->due.count, JOB_SCHEDULED);
     }
     return true;
 }
 
 /* Reads the steps of the first jobs that are listed, as GET and as their runs do. Then each run
  * writes a step, and each job gets a signal. */
-static bool use_steps(struct store *store, const struct batch *reads)
+static bool exercise_steps(struct store *store, const struct batch *reads)
 {
     const struct op *list = reads->ops;
     struct batch *b = batch_new();
@@ -134,12 +134,12 @@ static bool use_steps(struct store *store, const struct batch *reads)
         add_step(b, OP_STEP, job->id, job->head.run);
         add_step(b, OP_STEP, job->id, 0);
     }
-    bool worked = commit(store, b);
+    bool worked = commit_and_check(store, b);
     batch_free(b);
     return worked;
 }
 
-static void on_jobs(struct run *r, const struct action *a)
+static void prepare_results(struct run *r, const struct action *a)
 {
     static const uint8_t outcomes[] = {OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_PARKED};
     for (uint32_t i = 0; i < a->jobs.count && r->held < ROWS; i++, r->held++) {
@@ -166,9 +166,9 @@ static void step_until_idle(struct run *r, struct event event)
             if (a.type == ACT_STORE)
                 sealed = a.batch;
             else if (a.type == ACT_JOBS)
-                on_jobs(r, &a);
+                prepare_results(r, &a);
         }
-        r->stopped |= sealed && !commit(r->store, sealed);
+        r->stopped |= sealed && !commit_and_check(r->store, sealed);
         if (!sealed && !core_wants_turn(r->core))
             return;
         event = (struct event){.type = sealed ? EV_STORED : EV_TURN, .stored.batch = sealed};
@@ -236,14 +236,14 @@ bool store_exercise(struct engine *engine, const struct store_options *options)
     struct boot boot = {0};
     struct schedule_def *defs = NULL;
     char why[STORE_WHY_BYTES] = "";
-    if (!succeeded(store_open_engine(&store, engine, options, why, sizeof why), why))
+    if (!check_error_and_is_ok(store_open_engine(&store, engine, options, why, sizeof why), why))
         return false;
     struct batch *reads = batch_new();
     reads->wall_ms = options->now_ms;
     add_reads(reads);
-    bool worked = succeeded(store_boot(store, &boot, why, sizeof why), why) &&
-                  succeeded(boot_schedules_read(&boot, &defs, why, sizeof why), why) &&
-                  commit(store, reads) && use_steps(store, reads) &&
+    bool worked = check_error_and_is_ok(store_boot(store, &boot, why, sizeof why), why) &&
+                  check_error_and_is_ok(boot_schedules_read(&boot, &defs, why, sizeof why), why) &&
+                  commit_and_check(store, reads) && exercise_steps(store, reads) &&
                   run_core(store, &boot, options->now_ms);
     batch_free(reads);
     free(defs);

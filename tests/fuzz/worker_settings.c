@@ -4,7 +4,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "worker/config.h"
 
-void worker_settings_read(const char *path)
+void fuzz_worker_settings(const char *path)
 {
     struct config config;
     char why[1024] = "";

@@ -2,6 +2,6 @@
 #ifndef TESTS_FUZZ_WORKER_SETTINGS_H
 #define TESTS_FUZZ_WORKER_SETTINGS_H
 
-void worker_settings_read(const char *path);
+void fuzz_worker_settings(const char *path);
 
 #endif

@@ -48,20 +48,20 @@ void fake_broker_init(struct fake_broker *b)
 
 void fake_broker_fini(struct fake_broker *b)
 {
-    fake_broker_down(b);
+    fake_broker_close_socket(b);
     zmq_msg_close(&b->frame);
     buf_fini(&b->out);
     zmq_ctx_term(b->zmq);
 }
 
-void fake_broker_down(struct fake_broker *b)
+void fake_broker_close_socket(struct fake_broker *b)
 {
     if (b->router)
         zmq_close(b->router);
     b->router = NULL;
 }
 
-void fake_broker_up(struct fake_broker *b)
+void fake_broker_restart(struct fake_broker *b)
 {
     char endpoint[sizeof b->endpoint];
 
@@ -70,7 +70,7 @@ void fake_broker_up(struct fake_broker *b)
     bind_router(b, endpoint);
 }
 
-void fake_broker_must(bool true_here, const char *what)
+void fake_broker_assert(bool true_here, const char *what)
 {
     if (true_here)
         return;
@@ -86,11 +86,11 @@ bool fake_broker_receive(struct fake_broker *b, int wait_ms)
     if (zmq_poll(&item, 1, wait_ms) != 1)
         return false;
     int n = zmq_recv(b->router, b->route, sizeof b->route, 0);
-    fake_broker_must(n > 0 && zmq_msg_recv(&b->frame, b->router, 0) >= 0, "cannot receive");
-    fake_broker_must(!zmq_msg_more(&b->frame), "more than one frame came");
+    fake_broker_assert(n > 0 && zmq_msg_recv(&b->frame, b->router, 0) >= 0, "cannot receive");
+    fake_broker_assert(!zmq_msg_more(&b->frame), "more than one frame came");
     b->route_len = (size_t)n;
     struct slice frame = slice_of(zmq_msg_data(&b->frame), zmq_msg_size(&b->frame));
-    fake_broker_must(wire_decode(frame, &b->msg, why, sizeof why) == 0, why);
+    fake_broker_assert(wire_decode(frame, &b->msg, why, sizeof why) == 0, why);
     return true;
 }
 
@@ -100,10 +100,10 @@ static bool send_bytes(struct fake_broker *b, const void *bytes, size_t len, int
            zmq_send(b->router, bytes, len, flags) >= 0;
 }
 
-bool fake_broker_answer(struct fake_broker *b, const struct msg *m)
+bool fake_broker_try_send(struct fake_broker *b, const struct msg *m)
 {
     buf_reset(&b->out);
-    fake_broker_must(wire_encode(&b->out, m) == 0, "cannot encode");
+    fake_broker_assert(wire_encode(&b->out, m) == 0, "cannot encode");
     return send_bytes(b, b->out.data, b->out.len, 0);
 }
 
@@ -129,7 +129,7 @@ void fake_broker_send_raw(struct fake_broker *b, const void *bytes, size_t len, 
 
 void fake_broker_send(struct fake_broker *b, const struct msg *m)
 {
-    assert_true(fake_broker_answer(b, m));
+    assert_true(fake_broker_try_send(b, m));
 }
 
 void fake_broker_welcome(struct fake_broker *b, uint64_t results_next)
@@ -149,8 +149,8 @@ void fake_broker_welcome(struct fake_broker *b, uint64_t results_next)
     fake_broker_send(b, &m);
 }
 
-void fake_broker_jobs(struct fake_broker *b, const char *kind, uint64_t first, uint32_t count,
-                      struct slice args, uint32_t timeout_ms)
+void fake_broker_send_jobs(struct fake_broker *b, const char *kind, uint64_t first, uint32_t count,
+                           struct slice args, uint32_t timeout_ms)
 {
     struct slice queue = slice_str("default"), kind_name = slice_str(kind);
     uint32_t lengths[BATCH_JOBS_MAX], timeouts[BATCH_JOBS_MAX];
@@ -176,7 +176,7 @@ void fake_broker_jobs(struct fake_broker *b, const char *kind, uint64_t first, u
     buf_fini(&all);
 }
 
-void fake_broker_ack(struct fake_broker *b, uint64_t number)
+void fake_broker_ack_results(struct fake_broker *b, uint64_t number)
 {
     struct msg m = {.type = MSG_RESULTS_ACK};
 

@@ -21,19 +21,19 @@ struct fake_broker {
 void fake_broker_init(struct fake_broker *b);
 void fake_broker_fini(struct fake_broker *b);
 /* Closes the socket, which breaks all connections. */
-void fake_broker_down(struct fake_broker *b);
+void fake_broker_close_socket(struct fake_broker *b);
 /* Binds the same port again, with a new epoch. */
-void fake_broker_up(struct fake_broker *b);
+void fake_broker_restart(struct fake_broker *b);
 
 /* The next three functions may be called in any thread. If something is wrong, such as a message
  * that cannot be decoded or encoded, they end the process, because a test with a broken broker
  * proves nothing. */
-void fake_broker_must(bool true_here, const char *what);
+void fake_broker_assert(bool true_here, const char *what);
 
 /* Receives the next message into b->msg. Returns false if none arrives within `wait_ms`. */
 bool fake_broker_receive(struct fake_broker *b, int wait_ms);
 /* Sends `m` to the sender of the latest message. Returns false if that peer is gone. */
-bool fake_broker_answer(struct fake_broker *b, const struct msg *m);
+bool fake_broker_try_send(struct fake_broker *b, const struct msg *m);
 
 /* The functions below fail the running test if something is wrong, so call them in its thread. */
 
@@ -46,8 +46,8 @@ void fake_broker_send_raw(struct fake_broker *b, const void *bytes, size_t len, 
 /* Receives HELLO and sends WELCOME. */
 void fake_broker_welcome(struct fake_broker *b, uint64_t results_next);
 /* Sends JOBS with `count` jobs of a kind, numbered from `first`, each with these args. */
-void fake_broker_jobs(struct fake_broker *b, const char *kind, uint64_t first, uint32_t count,
-                      struct slice args, uint32_t timeout_ms);
-void fake_broker_ack(struct fake_broker *b, uint64_t number);
+void fake_broker_send_jobs(struct fake_broker *b, const char *kind, uint64_t first, uint32_t count,
+                           struct slice args, uint32_t timeout_ms);
+void fake_broker_ack_results(struct fake_broker *b, uint64_t number);
 
 #endif

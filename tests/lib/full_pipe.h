@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 /* Creates a pipe and fills it, so that write() to fds[1] blocks. Returns false after an error. */
-static inline bool full_pipe(int fds[2])
+static inline bool open_full_pipe(int fds[2])
 {
     char zeros[4096] = "";
 

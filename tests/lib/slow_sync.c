@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-static void delay(void)
+static void sleep_one_ms(void)
 {
     (void)prctl(PR_SET_TIMERSLACK, 1); /* or the kernel adds 50 microseconds */
     (void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
@@ -15,20 +15,20 @@ static void delay(void)
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): those of the C library
 int fsync(int fd)
 {
-    delay();
+    sleep_one_ms();
     return (int)syscall(SYS_fsync, fd);
 }
 
 int fdatasync(int fd)
 {
-    delay();
+    sleep_one_ms();
     return (int)syscall(SYS_fdatasync, fd);
 }
 
 ssize_t pwrite(int fd, const void *data, size_t bytes, off_t offset)
 {
     if (fcntl(fd, F_GETFL) & O_DSYNC)
-        delay();
+        sleep_one_ms();
     return syscall(SYS_pwrite64, fd, data, bytes, offset);
 }
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)

@@ -13,7 +13,7 @@
 
 static struct sweep *_Atomic armed;
 
-static bool stack_is_new(unsigned kind)
+static bool record_stack_if_new(unsigned kind)
 {
     static struct idmap tried; /* hashes of stacks */
     void *frames[STACK_DEPTH];
@@ -25,20 +25,20 @@ static bool stack_is_new(unsigned kind)
     return is_new;
 }
 
-static bool is_spared(const struct sweep *s)
+static bool is_thread_spared(const struct sweep *s)
 {
     return pthread_equal(s->spared[0], pthread_self()) ||
            pthread_equal(s->spared[1], pthread_self());
 }
 
-bool sweep_fails(void)
+bool sweep_should_fail(void)
 {
     struct sweep *s = armed;
-    if (!s || is_spared(s))
+    if (!s || is_thread_spared(s))
         return false;
     uint32_t call = ++s->calls;
     if (s->round == 1) {
-        if (s->new_stacks_only && call <= CALLS_MAX && stack_is_new(s->kind))
+        if (s->new_stacks_only && call <= CALLS_MAX && record_stack_if_new(s->kind))
             s->chosen[s->chosen_count++] = call;
         return false;
     }

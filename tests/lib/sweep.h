@@ -9,7 +9,8 @@
  *
  * Nothing fails in the first round, which finds the calls. Each then fails twice: alone, and with
  * all calls after it. The calls are our code's allocations, which the linker sends here, and
- * whatever else asks sweep_fails(). Allocations within shared libraries are not among them. */
+ * whatever else asks sweep_should_fail(). Allocations within shared libraries are not among them.
+ */
 #ifndef TESTS_LIB_SWEEP_H
 #define TESTS_LIB_SWEEP_H
 
@@ -42,7 +43,7 @@ bool sweep_next(struct sweep *s);
 /* From now on, calls count for `s`, or with NULL for none. Returns the sweep that was armed. */
 struct sweep *sweep_arm(struct sweep *s);
 /* Counts a call, and says whether it has to fail. */
-bool sweep_fails(void);
+bool sweep_should_fail(void);
 
 /* Defines the function that the linker's --wrap calls instead of `name`. It returns `failure` if
  * `can_fail` holds and the sweep has chosen this call. */
@@ -51,7 +52,7 @@ bool sweep_fails(void);
     type __wrap_##name parameters;                                                                 \
     type __wrap_##name parameters                                                                  \
     {                                                                                              \
-        return (can_fail) && sweep_fails() ? (failure) : __real_##name arguments;                  \
+        return (can_fail) && sweep_should_fail() ? (failure) : __real_##name arguments;            \
     }
 
 #endif

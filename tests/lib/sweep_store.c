@@ -25,7 +25,7 @@ _Noreturn static void abort_rehearsal(const char *what)
 }
 
 /* The first half of the row, with a checksum that fits. Rows that were read before stay valid. */
-static struct slice cut_short(enum table table, struct slice key, struct slice value)
+static struct slice truncate_row(enum table table, struct slice key, struct slice value)
 {
     static struct buf rows[64];
     static unsigned count;
@@ -49,10 +49,10 @@ static int damage_row_if_chosen(int error, enum table table, const struct slice 
         return error;
     reading->kind = (unsigned)harm * TABLE_COUNT + table;
     sweep_arm(reading);
-    bool hit = sweep_fails();
+    bool hit = sweep_should_fail();
     sweep_arm(NULL);
     if (hit && harm == HARM_CUT)
-        *value = cut_short(table, *key, *value);
+        *value = truncate_row(table, *key, *value);
     if (hit && harm == HARM_DAMAGE && value->len)
         value->len--;
     return hit && harm == HARM_LOSS ? MUSTER_ENOTFOUND : 0;
@@ -60,14 +60,14 @@ static int damage_row_if_chosen(int error, enum table table, const struct slice 
 
 static int swept_begin(struct engine *e)
 {
-    return sweep_fails() ? MUSTER_EIO : real->begin(e);
+    return sweep_should_fail() ? MUSTER_EIO : real->begin(e);
 }
 
 static int swept_commit(struct engine *e)
 {
     if (rehearsal && rehearsal->failed && harm == HARM_ERROR)
         abort_rehearsal("the store commits");
-    bool fails = sweep_fails();
+    bool fails = sweep_should_fail();
     if (fails || rehearsal) {
         real->abort(e);
         return fails ? MUSTER_EIO : 0;
@@ -78,37 +78,41 @@ static int swept_commit(struct engine *e)
 
 static int swept_get(struct engine *e, enum table table, struct slice key, struct slice *ret)
 {
-    return sweep_fails() ? MUSTER_EIO
-                         : damage_row_if_chosen(real->get(e, table, key, ret), table, &key, ret);
+    return sweep_should_fail()
+               ? MUSTER_EIO
+               : damage_row_if_chosen(real->get(e, table, key, ret), table, &key, ret);
 }
 
 static int swept_pick(struct engine *e, enum table table, struct slice key, struct slice *ret)
 {
-    return sweep_fails() ? MUSTER_EIO
-                         : damage_row_if_chosen(real->pick(e, table, key, ret), table, &key, ret);
+    return sweep_should_fail()
+               ? MUSTER_EIO
+               : damage_row_if_chosen(real->pick(e, table, key, ret), table, &key, ret);
 }
 
 static int swept_seek(struct cursor *c, struct slice key)
 {
-    return sweep_fails() ? MUSTER_EIO
-                         : damage_row_if_chosen(real->seek(c, key), c->table, &c->key, &c->value);
+    return sweep_should_fail()
+               ? MUSTER_EIO
+               : damage_row_if_chosen(real->seek(c, key), c->table, &c->key, &c->value);
 }
 
 static int swept_next(struct cursor *c)
 {
-    return sweep_fails() ? MUSTER_EIO
-                         : damage_row_if_chosen(real->next(c), c->table, &c->key, &c->value);
+    return sweep_should_fail() ? MUSTER_EIO
+                               : damage_row_if_chosen(real->next(c), c->table, &c->key, &c->value);
 }
 
 static int swept_before(struct cursor *c, struct slice key)
 {
-    return sweep_fails() ? MUSTER_EIO
-                         : damage_row_if_chosen(real->before(c, key), c->table, &c->key, &c->value);
+    return sweep_should_fail()
+               ? MUSTER_EIO
+               : damage_row_if_chosen(real->before(c, key), c->table, &c->key, &c->value);
 }
 
 static int swept_drop(struct engine *e, enum table table)
 {
-    return sweep_fails() ? MUSTER_EIO : real->drop(e, table);
+    return sweep_should_fail() ? MUSTER_EIO : real->drop(e, table);
 }
 
 static void swept_destroy(struct engine *e)
@@ -119,7 +123,7 @@ static void swept_destroy(struct engine *e)
 
 /* Putting a row and opening a cursor need no wrapper: they allocate, so the sweep can fail them
  * already. */
-void sweep_engine(struct engine *engine)
+void sweep_wrap_engine(struct engine *engine)
 {
     real = engine->type;
     swept = *real;
@@ -142,7 +146,8 @@ uint32_t sweep_engine_take_commits(void)
     return taken;
 }
 
-static int open_and_work(const struct store *like, int (*work)(struct store *, void *), void *arg)
+static int run_on_second_store(const struct store *like, int (*work)(struct store *, void *),
+                               void *arg)
 {
     struct store *second;
     char why[STORE_WHY_BYTES];
@@ -156,13 +161,13 @@ static int open_and_work(const struct store *like, int (*work)(struct store *, v
     return error;
 }
 
-static void rehearse_harm(struct store *store, int (*work)(struct store *, void *), void *arg)
+static void sweep_one_harm(struct store *store, int (*work)(struct store *, void *), void *arg)
 {
     struct sweep s = {.new_stacks_only = true};
     for (rehearsal = &s; sweep_next(&s);) {
         reading = harm == HARM_ERROR ? NULL : &s;
         sweep_arm(reading ? NULL : &s);
-        int error = open_and_work(store, work, arg);
+        int error = run_on_second_store(store, work, arg);
         sweep_arm(NULL);
         if (harm == HARM_ERROR && s.failed && !error)
             abort_rehearsal("the store reports success");
@@ -170,13 +175,13 @@ static void rehearse_harm(struct store *store, int (*work)(struct store *, void 
     rehearsal = reading = NULL;
 }
 
-void rehearse(struct store *store, int (*work)(struct store *, void *arg), void *arg)
+void rehearse_with_faults(struct store *store, int (*work)(struct store *, void *arg), void *arg)
 {
     struct engine *engine = store->engine, before = *engine;
     memset(engine->faults, 0, sizeof engine->faults);
-    sweep_engine(engine);
+    sweep_wrap_engine(engine);
     for (harm = HARM_ERROR; harm < HARM_COUNT; harm++)
-        rehearse_harm(store, work, arg);
+        sweep_one_harm(store, work, arg);
     *engine = before;
 }
 

@@ -6,17 +6,17 @@
 #include "broker/store/store.h"
 #include "tests/lib/sweep.h"
 
-/* From now on, each call of the engine asks sweep_fails(), and fails with MUSTER_EIO. */
-void sweep_engine(struct engine *engine);
+/* From now on, each call of the engine asks sweep_should_fail(), and fails with MUSTER_EIO. */
+void sweep_wrap_engine(struct engine *engine);
 /* Returns how many transactions the swept engine has committed since the last call. */
 uint32_t sweep_engine_take_commits(void);
 
 /* Sweeps opening a second store on the engine of `store`, and `work` on it; nothing is stored. Ends
  * the program if a call fails and the work does not, or if it tries to commit afterwards. Then
  * sweeps again with damaged, shortened and missing rows, which must not crash it. */
-void rehearse(struct store *store, int (*work)(struct store *, void *arg), void *arg);
-/* A `work` function for rehearse(): commits a struct batch, and then removes the store's answers
- * from it, so that it can be committed again. */
+void rehearse_with_faults(struct store *store, int (*work)(struct store *, void *arg), void *arg);
+/* A `work` function for rehearse_with_faults(): commits a struct batch, and then removes the
+ * store's answers from it, so that it can be committed again. */
 int rehearse_commit(struct store *store, void *batch);
 
 #endif

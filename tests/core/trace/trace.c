@@ -9,7 +9,7 @@
 
 static struct buf script; /* the script with the core's actual output, for --write */
 
-static bool accept_all(struct trace *t, struct slice output, struct slice expected)
+static bool accept_any_output(struct trace *t, struct slice output, struct slice expected)
 {
     (void)t;
     (void)output;
@@ -29,7 +29,7 @@ static bool compare_output(struct trace *t, struct slice output, struct slice ex
 
 /* Passes a command's output to `check`, with the expected output: the lines after the command that
  * begin with ">". */
-static bool end_command(struct trace *t, const struct buf *expected, trace_check_fn *check)
+static bool check_command_output(struct trace *t, const struct buf *expected, trace_check_fn *check)
 {
     buf_append(&script, t->out.data, t->out.len);
     bool goes_on = check(t, buf_slice(&t->out), buf_slice(expected));
@@ -44,8 +44,8 @@ static void run_command(struct trace *t, const char *line)
     command_parse(t, &c, goes_on ? line + 1 : line);
     if (c.count == 0)
         return;
-    if (!trace_peer_command(t, &c) && !trace_schedule_command(t, &c) &&
-        !trace_broker_command(t, &c))
+    if (!trace_run_peer_command(t, &c) && !trace_run_schedule_command(t, &c) &&
+        !trace_run_broker_command(t, &c))
         trace_fail(t, "expected a command of tests/core/README.md, not \"%.40s\"", c.words[0]);
     if (goes_on)
         return;
@@ -71,7 +71,7 @@ void trace_run_script(struct trace *t, FILE *file, trace_check_fn *check)
             buf_printf(&expected, "%s", line);
             continue;
         }
-        if ((open && !end_command(t, &expected, check)) || !more)
+        if ((open && !check_command_output(t, &expected, check)) || !more)
             break;
         buf_reset(&expected);
         buf_printf(&script, "%s", line);
@@ -86,7 +86,7 @@ void trace_run_script(struct trace *t, FILE *file, trace_check_fn *check)
         trace_fail(t, "expected a text with commands of tests/core/README.md, and found none");
 }
 
-static int write_back(const char *path)
+static int rewrite_script_file(const char *path)
 {
     FILE *file = fopen(path, "w");
     if (!file)
@@ -95,14 +95,14 @@ static int write_back(const char *path)
     return fclose(file) == 0 && written == script.len ? 0 : 1;
 }
 
-static int run_once(struct trace *t, FILE *file, bool writes)
+static int check_or_rewrite_script(struct trace *t, FILE *file, bool writes)
 {
     struct core_options options = CORE_OPTIONS_DEFAULT;
     trace_boot(t, &options);
     buf_reset(&t->out);
-    trace_run_script(t, file, writes ? accept_all : compare_output);
+    trace_run_script(t, file, writes ? accept_any_output : compare_output);
     harness_stop(&t->h);
-    return writes ? write_back(t->file) : t->wrong != 0;
+    return writes ? rewrite_script_file(t->file) : t->wrong != 0;
 }
 
 int main(int argc, char **argv)
@@ -128,7 +128,8 @@ int main(int argc, char **argv)
                     t.file);
             return 2;
         }
-        status |= fails ? trace_sweep(&t, file) != 0 : run_once(&t, file, writes);
+        status |=
+            fails ? trace_sweep_failures(&t, file) != 0 : check_or_rewrite_script(&t, file, writes);
         fclose(file);
     }
     buf_fini(&t.out);

@@ -93,7 +93,7 @@ void trace_run_script(struct trace *t, FILE *file, trace_check_fn *check);
 
 /* trace_failures.c: runs the script many times with injected failures. Returns the number of rounds
  * in which the broker misbehaved. */
-unsigned trace_sweep(struct trace *t, FILE *file);
+unsigned trace_sweep_failures(struct trace *t, FILE *file);
 /* The harness calls this when the broker stops with an error. Only injected failures are
  * allowed. */
 void trace_on_broker_failure(void *ctx, int error, const char *why);
@@ -102,7 +102,7 @@ void trace_on_broker_failure(void *ctx, int error, const char *why);
 void command_parse(struct trace *t, struct command *c, const char *line);
 /* The value of key=value, or NULL. */
 const char *command_option(const struct command *c, const char *key);
-bool command_has(const struct command *c, const char *word);
+bool command_has_word(const struct command *c, const char *word);
 uint64_t command_number(const struct trace *t, const struct command *c, const char *key,
                         uint64_t otherwise);
 uint64_t command_duration(const struct trace *t, const struct command *c, const char *key,
@@ -116,9 +116,9 @@ uint64_t trace_parse_duration(const struct trace *t, const char *text);
 uint32_t trace_split_list(char *text, char **items, uint32_t max);
 
 /* trace_names.c */
-struct peer *trace_peer(struct trace *t, const char *name);
+struct peer *trace_find_or_add_peer(struct trace *t, const char *name);
 struct peer *trace_peer_on_route(struct trace *t, route_t route);
-struct named_job *trace_job(struct trace *t, const char *name);
+struct named_job *trace_find_or_add_job(struct trace *t, const char *name);
 /* Parses "A" or "A.2". Returns the job's ID, and gives the run, by default the last one seen. */
 uint64_t trace_parse_run(struct trace *t, const char *text, uint32_t *ret_run);
 /* A script's job names get their IDs when a batch is sealed. They lose them if the submit is
@@ -130,9 +130,9 @@ struct namer trace_namer(struct trace *t);
 
 /* trace_peers.c, trace_schedules.c, trace_broker.c: each runs the command if it is one of that
  * file's, and otherwise returns false. */
-bool trace_peer_command(struct trace *t, const struct command *c);
-bool trace_schedule_command(struct trace *t, const struct command *c);
-bool trace_broker_command(struct trace *t, const struct command *c);
+bool trace_run_peer_command(struct trace *t, const struct command *c);
+bool trace_run_schedule_command(struct trace *t, const struct command *c);
+bool trace_run_broker_command(struct trace *t, const struct command *c);
 /* Remembers what a reply about schedules has reported, as defaults for the peer's later
  * commands. */
 void trace_on_schedule_reply(struct trace *t, const struct action *a);

@@ -30,7 +30,7 @@ static void print_output_line(struct trace *t, const struct action *a, const str
     buf_fini(&line);
 }
 
-static bool on_jobs(void *ctx, const struct action *a)
+static bool peer_accepts_frame(void *ctx, const struct action *a)
 {
     struct trace *t = ctx;
     const struct peer *p = trace_peer_on_route(t, a->route);
@@ -50,13 +50,13 @@ static void on_action(void *ctx, const struct action *a)
     struct trace *t = ctx;
     if (a->type == ACT_JOBS)
         record_runs(t, a);
-    if ((a->type == ACT_RESULTS_ACK || a->type == ACT_STOP_JOBS) && !on_jobs(t, a))
+    if ((a->type == ACT_RESULTS_ACK || a->type == ACT_STOP_JOBS) && !peer_accepts_frame(t, a))
         core_worker_missed(t->h.core, a);
     print_output_line(t, a, NULL, NULL);
     trace_on_schedule_reply(t, a);
 }
 
-static void on_ignored(void *ctx, const struct ignored *i)
+static void print_ignored(void *ctx, const struct ignored *i)
 {
     struct sweep *armed = sweep_arm(NULL); /* no injected failures in the test's own code */
     print_output_line(ctx, NULL, NULL, i);
@@ -77,7 +77,7 @@ static uint8_t *refusal_flag_of(struct op *op)
     return op->type == OP_VERDICT ? (uint8_t *)&op->verdict.verdict->row.verdict : NULL;
 }
 
-static void on_committing(void *ctx, struct batch *b)
+static void mark_refused_ops(void *ctx, struct batch *b)
 {
     struct trace *t = ctx;
     for (uint32_t i = 0; t->refuse > 0 && i < b->op_count; i++) {
@@ -89,7 +89,7 @@ static void on_committing(void *ctx, struct batch *b)
     }
 }
 
-static void on_committed(void *ctx, struct batch *b)
+static void apply_refusals(void *ctx, struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++) {
         struct op *op = &b->ops[i];
@@ -104,7 +104,7 @@ static void on_committed(void *ctx, struct batch *b)
     trace_confirm_ids(ctx, b);
 }
 
-static void on_stepped(void *ctx, const struct event *e)
+static void check_core_invariants(void *ctx, const struct event *e)
 {
     struct trace *t = ctx;
     char why[256];
@@ -112,21 +112,21 @@ static void on_stepped(void *ctx, const struct event *e)
         trace_fail(t, "after event %d the core's inside does not agree: %s", (int)e->type, why);
 }
 
-static void on_store(void *ctx, struct store_options *options)
+static void set_store_options(void *ctx, struct store_options *options)
 {
     const struct trace *t = ctx;
     if (t->parked_bytes)
         options->parked_bytes = t->parked_bytes;
 }
 
-const struct harness_hooks trace_hooks = {.store = on_store,
-                                          .jobs = on_jobs,
+const struct harness_hooks trace_hooks = {.store = set_store_options,
+                                          .jobs = peer_accepts_frame,
                                           .action = on_action,
-                                          .ignored = on_ignored,
+                                          .ignored = print_ignored,
                                           .sealed = on_sealed,
-                                          .committing = on_committing,
-                                          .committed = on_committed,
-                                          .stepped = on_stepped,
+                                          .committing = mark_refused_ops,
+                                          .committed = apply_refusals,
+                                          .stepped = check_core_invariants,
                                           .failed = trace_on_broker_failure};
 
 void trace_boot(struct trace *t, const struct core_options *options)
@@ -138,7 +138,7 @@ void trace_boot(struct trace *t, const struct core_options *options)
 
 /* Restarts the core with other options and an empty store, so this must be a script's first
  * command. */
-static void cmd_options(struct trace *t, const struct command *c)
+static void cmd_restart_with_options(struct trace *t, const struct command *c)
 {
     struct core_options o = CORE_OPTIONS_DEFAULT;
     o.heartbeat_ms = command_duration(t, c, "heartbeat", o.heartbeat_ms);
@@ -154,7 +154,7 @@ static void cmd_options(struct trace *t, const struct command *c)
     trace_boot(t, &o);
 }
 
-static void cmd_store(struct trace *t, const struct command *c)
+static void cmd_commit_and_deliver(struct trace *t, const struct command *c)
 {
     (void)c;
     harness_turn(&t->h);
@@ -184,7 +184,7 @@ static void cmd_settle(struct trace *t, const struct command *c)
     harness_settle(&t->h);
 }
 
-static void cmd_auto(struct trace *t, const struct command *c)
+static void cmd_auto_settle(struct trace *t, const struct command *c)
 {
     t->settles = strcmp(command_word(t, c, 0), "on") == 0;
 }
@@ -194,7 +194,7 @@ static void send_heartbeats(struct trace *t, char *text)
     char *names[TRACE_PEERS];
     uint32_t count = trace_split_list(text, names, TRACE_PEERS);
     for (uint32_t i = 0; i < count; i++) {
-        const struct peer *p = trace_peer(t, names[i]);
+        const struct peer *p = trace_find_or_add_peer(t, names[i]);
         struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_HEARTBEAT : EV_CLIENT_HEARTBEAT,
                           .route = p->route};
         harness_step(&t->h, &e);
@@ -217,12 +217,12 @@ static void cmd_advance(struct trace *t, const struct command *c)
 }
 
 /* Lets time pass without any turn of the broker. */
-static void cmd_stall(struct trace *t, const struct command *c)
+static void cmd_skip_time(struct trace *t, const struct command *c)
 {
     t->h.now_ms += trace_parse_duration(t, command_word(t, c, 0));
 }
 
-static void cmd_wall(struct trace *t, const struct command *c)
+static void cmd_shift_wall_clock(struct trace *t, const struct command *c)
 {
     const char *by = command_word(t, c, 0);
     int64_t ms = (int64_t)trace_parse_duration(t, by + 1);
@@ -241,7 +241,7 @@ static void cmd_crash(struct trace *t, const struct command *c)
 
 /* Imitates a restored backup: writes the row that a restore adds, and restarts the broker. See
  * session_is_unknown(). */
-static void cmd_restored(struct trace *t, const struct command *c)
+static void cmd_simulate_restore(struct trace *t, const struct command *c)
 {
     core_op(t->h.core, OP_WORKER)->worker.lapsed = true;
     harness_settle(&t->h);
@@ -249,22 +249,22 @@ static void cmd_restored(struct trace *t, const struct command *c)
         cmd_crash(t, c);
 }
 
-static void cmd_full_or_room(struct trace *t, const struct command *c)
+static void cmd_set_peer_full(struct trace *t, const struct command *c)
 {
-    trace_peer(t, command_word(t, c, 0))->full = c->words[0][0] == 'f';
+    trace_find_or_add_peer(t, command_word(t, c, 0))->full = c->words[0][0] == 'f';
 }
 
-static void cmd_refuse(struct trace *t, const struct command *c)
+static void cmd_refuse_writes(struct trace *t, const struct command *c)
 {
-    t->refusing = command_has(c, "always");
+    t->refusing = command_has_word(c, "always");
     t->refuse = t->refusing ? UINT32_MAX : (uint32_t)trace_parse_number(t, command_word(t, c, 0));
 }
 
-static void cmd_watch(struct trace *t, const struct command *c)
+static void cmd_watch_topics(struct trace *t, const struct command *c)
 {
     struct event e = {.type = EV_WATCH};
     for (uint32_t i = 0; i < TOPIC_COUNT; i++)
-        if (command_has(c, "all") || command_has(c, topic_name((enum topic)i)))
+        if (command_has_word(c, "all") || command_has_word(c, topic_name((enum topic)i)))
             e.watch.topics |= 1u << i;
     harness_step(&t->h, &e);
 }
@@ -275,14 +275,14 @@ static void cmd_tick(struct trace *t, const struct command *c)
     harness_plain(&t->h, EV_TICK);
 }
 
-static void cmd_turn(struct trace *t, const struct command *c)
+static void cmd_do_nothing(struct trace *t, const struct command *c)
 {
     (void)t;
     (void)c;
 }
 
 /* Prints the core's counters, such as the jobs that are out, in doubt, and in memory. */
-static void cmd_counts(struct trace *t, const struct command *c)
+static void cmd_print_counts(struct trace *t, const struct command *c)
 {
     struct core_stats s;
     (void)c;
@@ -294,7 +294,7 @@ static void cmd_counts(struct trace *t, const struct command *c)
                (unsigned long long)s.duplicate_submits, (unsigned long long)s.lapses);
 }
 
-static void cmd_empty(struct trace *t, const struct command *c)
+static void cmd_assert_empty(struct trace *t, const struct command *c)
 {
     char why[256];
     (void)c;
@@ -302,19 +302,31 @@ static void cmd_empty(struct trace *t, const struct command *c)
         trace_fail(t, "the core is not empty: %s", why);
 }
 
-bool trace_broker_command(struct trace *t, const struct command *c)
+bool trace_run_broker_command(struct trace *t, const struct command *c)
 {
     static const struct {
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"options", cmd_options},   {"store", cmd_store},       {"commit", cmd_commit},
-        {"deliver", cmd_deliver},   {"settle", cmd_settle},     {"auto", cmd_auto},
-        {"advance", cmd_advance},   {"stall", cmd_stall},       {"wall", cmd_wall},
-        {"crash", cmd_crash},       {"full", cmd_full_or_room}, {"room", cmd_full_or_room},
-        {"refuse", cmd_refuse},     {"watch", cmd_watch},       {"tick", cmd_tick},
-        {"turn", cmd_turn},         {"counts", cmd_counts},     {"empty", cmd_empty},
-        {"restored", cmd_restored},
+        {"options", cmd_restart_with_options},
+        {"store", cmd_commit_and_deliver},
+        {"commit", cmd_commit},
+        {"deliver", cmd_deliver},
+        {"settle", cmd_settle},
+        {"auto", cmd_auto_settle},
+        {"advance", cmd_advance},
+        {"stall", cmd_skip_time},
+        {"wall", cmd_shift_wall_clock},
+        {"crash", cmd_crash},
+        {"full", cmd_set_peer_full},
+        {"room", cmd_set_peer_full},
+        {"refuse", cmd_refuse_writes},
+        {"watch", cmd_watch_topics},
+        {"tick", cmd_tick},
+        {"turn", cmd_do_nothing},
+        {"counts", cmd_print_counts},
+        {"empty", cmd_assert_empty},
+        {"restored", cmd_simulate_restore},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
         if (strcmp(c->words[0], table[i].name) == 0) {

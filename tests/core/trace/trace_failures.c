@@ -36,7 +36,7 @@ static uint64_t digest_of(struct engine *e)
 
 /* Call this after anything that may have committed. Even a start that fails may have stored its
  * epoch. */
-static void note_digest(struct store *s)
+static void record_store_digest(struct store *s)
 {
     uint32_t before = commits;
     commits += sweep_engine_take_commits();
@@ -77,7 +77,7 @@ WRAP(int, store_open_mem, (struct store * *ret, const struct store_options *opti
 {
     int error = __real_store_open_mem(ret, options);
     if (!error) {
-        sweep_engine((*ret)->engine);
+        sweep_wrap_engine((*ret)->engine);
         digests[++commits % COMMITS_MAX] = digest_of((*ret)->engine);
     }
     return error;
@@ -88,7 +88,7 @@ WRAP(int, store_boot, (struct store * s, struct boot *ret, char *why, size_t why
     sweep_arm(sweep);
     int error = __real_store_boot(s, ret, why, why_size);
     sweep_arm(NULL);
-    note_digest(s);
+    record_store_digest(s);
     return error;
 }
 
@@ -97,7 +97,7 @@ WRAP(int, store_commit, (struct store * s, struct batch **all, size_t n, char *w
     sweep_arm(sweep);
     int error = __real_store_commit(s, all, n, why, size);
     sweep_arm(NULL);
-    note_digest(s);
+    record_store_digest(s);
     return error;
 }
 
@@ -138,7 +138,7 @@ static bool store_verifies(struct engine *e)
     return !error && !v.problems;
 }
 
-static void play_round(struct trace *t, FILE *file, struct sweep *s)
+static void run_sweep_round(struct trace *t, FILE *file, struct sweep *s)
 {
     struct core_options options = CORE_OPTIONS_DEFAULT;
     sweep = s;
@@ -159,7 +159,7 @@ static void play_round(struct trace *t, FILE *file, struct sweep *s)
     harness_stop(&t->h);
 }
 
-unsigned trace_sweep(struct trace *t, FILE *file)
+unsigned trace_sweep_failures(struct trace *t, FILE *file)
 {
     const char *name = t->file;
     struct buf out = t->out;
@@ -169,7 +169,7 @@ unsigned trace_sweep(struct trace *t, FILE *file)
         t->file = name;
         t->out = out;
         t->repeats = true;
-        play_round(t, file, &s);
+        run_sweep_round(t, file, &s);
         out = t->out;
         wrong += t->wrong;
     }

@@ -5,7 +5,7 @@
 #include "tests/core/trace/trace.h"
 #include "tests/lib/say_schedules.h"
 
-struct peer *trace_peer(struct trace *t, const char *name)
+struct peer *trace_find_or_add_peer(struct trace *t, const char *name)
 {
     for (uint32_t i = 0; i < t->peer_count; i++)
         if (strcmp(t->peers[i].name, name) == 0)
@@ -37,7 +37,7 @@ static struct named_job *find_job(struct trace *t, const char *name, size_t len)
     return NULL;
 }
 
-struct named_job *trace_job(struct trace *t, const char *name)
+struct named_job *trace_find_or_add_job(struct trace *t, const char *name)
 {
     struct named_job *j = find_job(t, name, strlen(name));
     if (j)
@@ -65,7 +65,7 @@ uint64_t trace_parse_run(struct trace *t, const char *text, uint32_t *ret_run)
 }
 
 /* A schedule's run is called after it and its nominal time: S@60. */
-static struct named_job *schedule_run_job(struct trace *t, const struct op *op)
+static struct named_job *job_for_schedule_run(struct trace *t, const struct op *op)
 {
     struct buf name;
     buf_init(&name, NAME_BYTES);
@@ -74,7 +74,7 @@ static struct named_job *schedule_run_job(struct trace *t, const struct op *op)
     buf_append(&name, "", 1);
     if (name.error)
         trace_fail(t, "the name of a schedule is too long");
-    struct named_job *j = trace_job(t, (const char *)name.data);
+    struct named_job *j = trace_find_or_add_job(t, (const char *)name.data);
     buf_fini(&name);
     return j;
 }
@@ -86,8 +86,8 @@ void trace_assign_ids(struct trace *t, const struct batch *b)
         const uint8_t *args = op->submit.args.data;
         for (uint32_t n = 0; op->type == OP_SUBMIT && n < op->submit.count; n++) {
             size_t len = slice_u32_at(op->submit.arg_lengths, n);
-            struct named_job *j =
-                op->submit.verdict ? schedule_run_job(t, op) : find_job(t, (const char *)args, len);
+            struct named_job *j = op->submit.verdict ? job_for_schedule_run(t, op)
+                                                     : find_job(t, (const char *)args, len);
             bool anew = j && op->submit.verdict && !j->stored;
             if (j && (!j->id || anew))
                 j->id = op->submit.first_id + 256 * (uint64_t)n;
@@ -101,7 +101,7 @@ void trace_confirm_ids(struct trace *t, const struct batch *b)
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         if (op->type == OP_SUBMIT && op->submit.verdict && op->result == 0)
-            schedule_run_job(t, op)->id = op->submit.first_id;
+            job_for_schedule_run(t, op)->id = op->submit.first_id;
         for (uint32_t n = 0; op->type == OP_SUBMIT && n < t->job_count; n++) {
             struct named_job *j = &t->jobs[n];
             uint64_t first = op->submit.first_id;

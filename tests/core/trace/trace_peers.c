@@ -14,14 +14,14 @@ static void send_event(struct trace *t, struct event *e)
     event_release(e);
 }
 
-static struct peer *command_peer(struct trace *t, const struct command *c)
+static struct peer *connect_command_peer(struct trace *t, const struct command *c)
 {
-    struct peer *p = trace_peer(t, command_word(t, c, 0));
+    struct peer *p = trace_find_or_add_peer(t, command_word(t, c, 0));
     const char *on = command_option(c, "on"); /* another peer's connection */
     if (on) {
-        p->route = trace_peer(t, on)->route;
-        trace_peer(t, on)->route = 0;
-    } else if (!p->route || command_has(c, "new")) {
+        p->route = trace_find_or_add_peer(t, on)->route;
+        trace_find_or_add_peer(t, on)->route = 0;
+    } else if (!p->route || command_has_word(c, "new")) {
         p->route = ++t->last_route;
     }
     return p;
@@ -48,9 +48,9 @@ static void copy_text(const struct trace *t, char *to, size_t size, const char *
 /* ---- keys ---- */
 
 /* key c1 N [queues=a,b*]: the peer has key number N from now on. */
-static void cmd_key(struct trace *t, const struct command *c)
+static void cmd_set_key(struct trace *t, const struct command *c)
 {
-    struct peer *p = trace_peer(t, command_word(t, c, 0));
+    struct peer *p = trace_find_or_add_peer(t, command_word(t, c, 0));
     copy_text(t, p->patterns, sizeof p->patterns, command_option(c, "queues"));
     p->access =
         (struct access){.owner = trace_parse_number(t, command_word(t, c, 1)),
@@ -69,7 +69,7 @@ static void cmd_revoke(struct trace *t, const struct command *c)
 
 /* Parses held jobs such as "A.1:5s,B". The time is how long the job has run; a job without one has
  * not started. */
-static uint32_t parse_held(struct trace *t, char *text, struct held_text *to)
+static uint32_t parse_held_jobs(struct trace *t, char *text, struct held_text *to)
 {
     char *items[ITEMS_MAX];
     uint32_t count = trace_split_list(text, items, ITEMS_MAX);
@@ -94,12 +94,12 @@ static const uint32_t *parse_numbers(struct trace *t, const char *list, uint32_t
     return count ? room : NULL;
 }
 
-static void cmd_hello(struct trace *t, const struct command *c)
+static void cmd_worker_hello(struct trace *t, const struct command *c)
 {
     static struct held_text held[ITEMS_MAX];
     static struct slice queues[ITEMS_MAX], kinds[ITEMS_MAX];
     static uint32_t weights[ITEMS_MAX], queue_slots[ITEMS_MAX];
-    struct peer *p = command_peer(t, c);
+    struct peer *p = connect_command_peer(t, c);
     const char *part = command_option(c, "part"), *list = command_option(c, "held");
     char text[4096] = "", queue_text[256], kind_text[256];
     copy_text(t, p->queues, sizeof p->queues, command_option(c, "queues"));
@@ -120,8 +120,8 @@ static void cmd_hello(struct trace *t, const struct command *c)
                            .part = part ? (uint32_t)(part[0] - '0') : 0,
                            .parts = part ? (uint32_t)(part[2] - '0') : 1,
                            .slots = p->slots,
-                           .strict = command_has(c, "strict"),
-                           .draining = command_has(c, "draining"),
+                           .strict = command_has_word(c, "strict"),
+                           .draining = command_has_word(c, "draining"),
                            .name = p->name,
                            .queues = queues,
                            .kinds = kinds,
@@ -130,15 +130,15 @@ static void cmd_hello(struct trace *t, const struct command *c)
                            .held = held};
     h.queue_count = split_slices(queue_text, queues, ITEMS_MAX);
     h.kind_count = split_slices(kind_text, kinds, ITEMS_MAX);
-    h.held_count = parse_held(t, text, held);
+    h.held_count = parse_held_jobs(t, text, held);
     struct event e = event_hello(p->route, &h);
-    e.worker_hello.shows_logs = !command_has(c, "old");
+    e.worker_hello.shows_logs = !command_has_word(c, "old");
     send_event(t, &e);
 }
 
 static void cmd_credit(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_CREDIT, .route = p->route};
     e.credit.hello = command_number(t, c, "hello", p->hello);
     e.credit.credit = (uint32_t)trace_parse_number(t, command_word(t, c, 1));
@@ -186,7 +186,7 @@ static void cmd_results(struct trace *t, const struct command *c)
 {
     struct result_text texts[TRACE_WORDS];
     uint32_t count = 0;
-    struct peer *p = command_peer(t, c);
+    struct peer *p = connect_command_peer(t, c);
     uint64_t number = command_number(t, c, "number", p->number + 1);
     uint64_t output = command_number(t, c, "hello", p->hello);
     for (uint32_t i = 2; i < c->count; i++) {
@@ -208,7 +208,7 @@ static void cmd_results(struct trace *t, const struct command *c)
 /* progress w1 A 3/10 [text]; checkpoint w1 A VALUE [number=N] */
 static void cmd_progress_or_checkpoint(struct trace *t, const struct command *c)
 {
-    struct peer *p = command_peer(t, c);
+    struct peer *p = connect_command_peer(t, c);
     bool progress = c->words[0][0] == 'p';
     char *word = c->words[3], *total = strchr(word, '/');
     struct report_text r = {.number = (uint32_t)command_number(t, c, "number", p->checkpoints + 1)};
@@ -226,9 +226,9 @@ static void cmd_progress_or_checkpoint(struct trace *t, const struct command *c)
 }
 
 /* shows w1 NUMBER TEXT [from=N]: the worker's answer to request NUMBER for a job's log. */
-static void cmd_show_log(struct trace *t, const struct command *c)
+static void cmd_send_log_part(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_LOG_PART, .route = p->route};
     e.request = trace_parse_number(t, command_word(t, c, 1));
     e.log_part.offset = command_number(t, c, "from", 0);
@@ -237,10 +237,10 @@ static void cmd_show_log(struct trace *t, const struct command *c)
     send_event(t, &e);
 }
 
-static void cmd_beat(struct trace *t, const struct command *c)
+static void cmd_heartbeat(struct trace *t, const struct command *c)
 {
     for (uint32_t i = 0; i < command_word_count(c); i++) {
-        const struct peer *p = trace_peer(t, command_word(t, c, i));
+        const struct peer *p = trace_find_or_add_peer(t, command_word(t, c, i));
         struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_HEARTBEAT : EV_CLIENT_HEARTBEAT,
                           .route = p->route};
         send_event(t, &e);
@@ -249,7 +249,7 @@ static void cmd_beat(struct trace *t, const struct command *c)
 
 static void cmd_goodbye(struct trace *t, const struct command *c)
 {
-    struct peer *p = command_peer(t, c);
+    struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_GOODBYE : EV_CLIENT_GOODBYE,
                       .route = p->route};
     send_event(t, &e);
@@ -257,9 +257,9 @@ static void cmd_goodbye(struct trace *t, const struct command *c)
 
 /* ---- clients ---- */
 
-static void cmd_client(struct trace *t, const struct command *c)
+static void cmd_client_hello(struct trace *t, const struct command *c)
 {
-    struct peer *p = command_peer(t, c);
+    struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_CLIENT_HELLO, .route = p->route};
     p->hello = command_number(t, c, "number", p->hello + 1);
     e.client_hello.session = p->session;
@@ -269,7 +269,7 @@ static void cmd_client(struct trace *t, const struct command *c)
     send_event(t, &e);
 }
 
-static uint64_t at_option(const struct trace *t, const struct command *c)
+static uint64_t parse_at_option(const struct trace *t, const struct command *c)
 {
     uint64_t in = command_duration(t, c, "at", 0);
     return in ? harness_wall_ms(&t->h) + in : 0;
@@ -292,7 +292,7 @@ static uint32_t parse_jobs(struct trace *t, char *text, char *keys, struct job_t
                 snprintf(names[made], NAME_BYTES, "%.16s%u", items[i], (unsigned)n);
             else
                 copy_text(t, names[made], NAME_BYTES, items[i]);
-            trace_job(t, names[made]);
+            trace_find_or_add_job(t, names[made]);
             to[made] = (struct job_text){.args = names[made]};
             if (i < key_count && strcmp(key_items[i], "-") != 0)
                 to[made].key = key_items[i];
@@ -306,10 +306,10 @@ static void parse_batch_options(const struct trace *t, const struct command *c,
 {
     s->spec.batch = slice_str(command_option(c, "batch"));
     s->spec.after = slice_str(command_option(c, "after"));
-    s->spec.run_if = command_has(c, "if_ended")    ? RUN_IF_ENDED
-                     : command_has(c, "if_failed") ? RUN_IF_FAILED
-                                                   : RUN_IF_COMPLETED;
-    s->spec.keep_result = command_has(c, "keep_result");
+    s->spec.run_if = command_has_word(c, "if_ended")    ? RUN_IF_ENDED
+                     : command_has_word(c, "if_failed") ? RUN_IF_FAILED
+                                                        : RUN_IF_COMPLETED;
+    s->spec.keep_result = command_has_word(c, "keep_result");
     s->terms.expect = command_number(t, c, "expect", 1);
     s->in_order = s->spec.after.len > 0;
 }
@@ -318,16 +318,16 @@ static void cmd_submit(struct trace *t, const struct command *c)
 {
     static struct job_text jobs[BATCH_JOBS_MAX];
     char text[4096] = "", keys[4096] = "";
-    struct peer *p = command_peer(t, c);
+    struct peer *p = connect_command_peer(t, c);
     struct submit_text s = {.number = command_number(t, c, "number", p->number + 1),
                             .confirmed = command_number(t, c, "confirmed", 0),
                             .queue = command_option(c, "queue"),
                             .kind = command_option(c, "kind"),
                             .priority = (uint8_t)command_number(t, c, "priority", 5),
                             .delay_ms = command_duration(t, c, "delay", 0),
-                            .at_ms = at_option(t, c),
+                            .at_ms = parse_at_option(t, c),
                             .expires_in_ms = command_duration(t, c, "expires", 0),
-                            .notify = command_has(c, "notify"),
+                            .notify = command_has_word(c, "notify"),
                             .spec = job_spec_default,
                             .jobs = jobs};
     const char *backoff = command_option(c, "backoff");
@@ -337,7 +337,7 @@ static void cmd_submit(struct trace *t, const struct command *c)
     s.spec.run_timeout_ms = (uint32_t)command_duration(t, c, "timeout", RUN_TIMEOUT_DEFAULT_MS);
     s.spec.total_timeout_ms = command_duration(t, c, "total", 0);
     s.spec.on_failure = slice_str(command_option(c, "on_failure"));
-    s.spec.discard_failed = command_has(c, "discard_failed");
+    s.spec.discard_failed = command_has_word(c, "discard_failed");
     if (backoff && backoff_parse(backoff, &s.spec.backoff) != 0)
         trace_fail(t, "%s is no backoff", backoff);
     parse_batch_options(t, c, &s);
@@ -362,7 +362,7 @@ static uint32_t parse_ids(struct trace *t, const struct command *c, uint64_t *id
  * stay. */
 static void cmd_cancel_all(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     const char *state = command_option(c, "state");
     struct event e = {.type = EV_CANCEL_ALL, .route = p->route};
     enum job_state parsed;
@@ -371,14 +371,14 @@ static void cmd_cancel_all(struct trace *t, const struct command *c)
         e.cancel_all.state = (int)parsed;
     e.cancel_all.queue = slice_str(command_option(c, "queue"));
     e.cancel_all.kind = slice_str(command_option(c, "kind"));
-    e.cancel_all.from.by_id = command_has(c, "by_id");
+    e.cancel_all.from.by_id = command_has_word(c, "by_id");
     send_event(t, &e);
 }
 
 static void cmd_get_wait_or_cancel(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     char first = c->words[0][0];
     enum event_type type = first == 'g' ? EV_GET : first == 'w' ? EV_WAIT : EV_CANCEL;
     uint32_t count = parse_ids(t, c, ids);
@@ -388,10 +388,10 @@ static void cmd_get_wait_or_cancel(struct trace *t, const struct command *c)
 }
 
 /* log c1 A [attempt=N] [from=N] [hold=T] */
-static void cmd_log(struct trace *t, const struct command *c)
+static void cmd_request_log(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     (void)parse_ids(t, c, ids);
     struct event e = {.type = EV_LOG, .route = p->route};
     e.log.id = ids[0];
@@ -404,14 +404,14 @@ static void cmd_log(struct trace *t, const struct command *c)
 static void cmd_parked_order(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     char first = c->words[0][0];
     enum parked_action action = first == 'd'   ? PARKED_DELETE
                                 : first == 'n' ? PARKED_RUN_NOW
                                 : first == 'h' ? PARKED_RUN_DELAYED
                                 : first == 'f' ? PARKED_FROM_START
                                                : PARKED_RETRY;
-    bool all = command_has(c, "all");
+    bool all = command_has_word(c, "all");
     uint32_t count = all ? 0 : parse_ids(t, c, ids);
     struct event e = event_parked(p->route, action, ids, count);
     e.parked.all = all;
@@ -421,7 +421,7 @@ static void cmd_parked_order(struct trace *t, const struct command *c)
 
 static void cmd_pause_or_resume(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_PAUSE, .route = p->route};
     e.pause.queue = slice_str(command_word(t, c, 1));
     e.pause.paused = c->words[0][0] == 'p';
@@ -430,9 +430,9 @@ static void cmd_pause_or_resume(struct trace *t, const struct command *c)
 
 /* defaults C kind=K|queue=Q [priority=N] [max_attempts=N] [delay=T] [expires=T] [unset]; without a
  * name they are listed. */
-static void cmd_defaults(struct trace *t, const struct command *c)
+static void cmd_set_or_list_defaults(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     const char *kind = command_option(c, "kind"), *queue = command_option(c, "queue");
     struct event e = {.type = kind || queue ? EV_DEFAULTS_SET : EV_DEFAULTS, .route = p->route};
     struct defaults *set = &e.defaults.set;
@@ -445,13 +445,13 @@ static void cmd_defaults(struct trace *t, const struct command *c)
     set->asked.spec.max_attempts =
         (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
     set->asked.said = job_request_non_default_bits(&set->asked);
-    e.defaults.unset = command_has(c, "unset") ? UINT32_MAX : 0;
+    e.defaults.unset = command_has_word(c, "unset") ? UINT32_MAX : 0;
     send_event(t, &e);
 }
 
-static void cmd_drain(struct trace *t, const struct command *c)
+static void cmd_set_drained(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_DRAIN, .route = p->route};
     e.drain.who = slice_str(command_word(t, c, 1));
     e.drain.drained = c->words[0][0] == 'd';
@@ -460,7 +460,7 @@ static void cmd_drain(struct trace *t, const struct command *c)
 
 static void cmd_list(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     const char *state = command_option(c, "state");
     struct event e = {.type = EV_LIST, .route = p->route};
     enum job_state parsed;
@@ -482,7 +482,7 @@ static void cmd_question(struct trace *t, const struct command *c)
                  {"workers", EV_WORKERS},
                  {"stats", EV_STATS},
                  {"snapshot", EV_SNAPSHOT}};
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(c->words[0], kinds[i].name) == 0) {
             struct event e = {.type = kinds[i].type, .route = p->route};
@@ -490,37 +490,37 @@ static void cmd_question(struct trace *t, const struct command *c)
         }
 }
 
-static void cmd_batch_results(struct trace *t, const struct command *c)
+static void cmd_get_batch_results(struct trace *t, const struct command *c)
 {
     struct op read = {.type = OP_BATCH_RESULTS};
     read.batch_results.name = slice_str(command_word(t, c, 1));
     read.batch_results.limit = 100;
-    harness_ask(&t->h, command_peer(t, c)->route, 0, &read);
+    harness_ask(&t->h, connect_command_peer(t, c)->route, 0, &read);
 }
 
 static void cmd_done_ack(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_DONE_ACK, .route = p->route};
     e.done_ack.number = trace_parse_number(t, command_word(t, c, 1));
     send_event(t, &e);
 }
 
-bool trace_peer_command(struct trace *t, const struct command *c)
+bool trace_run_peer_command(struct trace *t, const struct command *c)
 {
     static const struct {
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"key", cmd_key},
+        {"key", cmd_set_key},
         {"revoke", cmd_revoke},
-        {"hello", cmd_hello},
+        {"hello", cmd_worker_hello},
         {"credit", cmd_credit},
         {"results", cmd_results},
         {"progress", cmd_progress_or_checkpoint},
         {"checkpoint", cmd_progress_or_checkpoint},
-        {"beat", cmd_beat},
-        {"client", cmd_client},
+        {"beat", cmd_heartbeat},
+        {"client", cmd_client_hello},
         {"goodbye", cmd_goodbye},
         {"submit", cmd_submit},
         {"get", cmd_get_wait_or_cancel},
@@ -535,17 +535,17 @@ bool trace_peer_command(struct trace *t, const struct command *c)
         {"list", cmd_list},
         {"pause", cmd_pause_or_resume},
         {"resume", cmd_pause_or_resume},
-        {"defaults", cmd_defaults},
-        {"drain", cmd_drain},
-        {"undrain", cmd_drain},
+        {"defaults", cmd_set_or_list_defaults},
+        {"drain", cmd_set_drained},
+        {"undrain", cmd_set_drained},
         {"queues", cmd_question},
         {"workers", cmd_question},
         {"stats", cmd_question},
         {"snapshot", cmd_question},
-        {"kept", cmd_batch_results},
+        {"kept", cmd_get_batch_results},
         {"done_ack", cmd_done_ack},
-        {"log", cmd_log},
-        {"shows", cmd_show_log},
+        {"log", cmd_request_log},
+        {"shows", cmd_send_log_part},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
         if (strcmp(c->words[0], table[i].name) == 0) {

@@ -11,9 +11,9 @@
 #define PUT_MOST  512
 #define ITEM_MOST TRACE_FIRED
 
-static struct peer *command_peer(struct trace *t, const struct command *c)
+static struct peer *connect_command_peer(struct trace *t, const struct command *c)
 {
-    struct peer *p = trace_peer(t, command_word(t, c, 0));
+    struct peer *p = trace_find_or_add_peer(t, command_word(t, c, 0));
     if (!p->route)
         p->route = ++t->last_route;
     return p;
@@ -43,15 +43,15 @@ static uint64_t parse_wall_time(const struct trace *t, const char *text)
     return minus ? base - ms : base + ms;
 }
 
-static uint64_t wall_option(const struct trace *t, const struct command *c, const char *key,
-                            uint64_t otherwise)
+static uint64_t parse_time_option(const struct trace *t, const struct command *c, const char *key,
+                                  uint64_t otherwise)
 {
     const char *value = command_option(c, key);
     return value ? parse_wall_time(t, value) : otherwise;
 }
 
-static uint8_t overlap_option(const struct trace *t, const struct command *c,
-                              enum overlap otherwise)
+static uint8_t parse_overlap_option(const struct trace *t, const struct command *c,
+                                    enum overlap otherwise)
 {
     const char *value = command_option(c, "overlap");
     enum overlap overlap = otherwise;
@@ -87,9 +87,9 @@ static void parse_schedule_options(const struct trace *t, const struct command *
     to->window_ms = command_duration(t, c, "window", to->window_ms);
     to->jitter_ms = command_duration(t, c, "jitter", 0);
     to->priority = (uint8_t)command_number(t, c, "priority", 5);
-    to->overlap = overlap_option(t, c, OVERLAP_SKIP);
+    to->overlap = parse_overlap_option(t, c, OVERLAP_SKIP);
     to->catch_up = (uint8_t)parsed;
-    to->paused = command_has(c, "paused");
+    to->paused = command_has_word(c, "paused");
     to->salt = (uint32_t)command_number(t, c, "salt", 0);
 }
 
@@ -110,11 +110,11 @@ static uint32_t expand_names(const struct trace *t, const char *word, char names
     return (uint32_t)copies;
 }
 
-static void cmd_put(struct trace *t, const struct command *c)
+static void cmd_put_schedules(struct trace *t, const struct command *c)
 {
     static char names[PUT_MOST][NAME_BYTES];
     struct schedule_def defs[PUT_MOST];
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     const char *source = command_option(c, "source");
     uint64_t size = command_number(t, c, "size", sizeof(struct schedule_text));
     uint32_t count = expand_names(t, command_word(t, c, 1), names, PUT_MOST);
@@ -136,13 +136,13 @@ static void cmd_put(struct trace *t, const struct command *c)
     free(bytes);
 }
 
-static void cmd_act(struct trace *t, const struct command *c)
+static void cmd_pause_resume_or_delete(struct trace *t, const struct command *c)
 {
     static char texts[PUT_MOST][NAME_BYTES];
     static const char *const actions[] = {
         [SCHEDULE_PAUSE] = "pause", [SCHEDULE_RESUME] = "resume", [SCHEDULE_DELETE] = "delete"};
     struct slice names[PUT_MOST];
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     const char *action = command_word(t, c, 1), *source = command_option(c, "source");
     uint32_t count = expand_names(t, command_word(t, c, 2), texts, PUT_MOST);
     struct event e = {.type = EV_SCHEDULE_ACT, .route = p->route};
@@ -162,9 +162,9 @@ static void cmd_act(struct trace *t, const struct command *c)
 /* ---- SCHEDULES, LEDGER, NOTICE ---- */
 
 /* "schedules" lists all schedules; "poll" asks only for changes since the peer's last reply. */
-static void cmd_schedules_or_poll(struct trace *t, const struct command *c)
+static void cmd_list_or_poll(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     bool goes_on = c->words[0][0] == 'p';
     struct event e = {.type = EV_SCHEDULES, .route = p->route};
     e.schedules.name = slice_str(command_option(c, "name"));
@@ -175,20 +175,20 @@ static void cmd_schedules_or_poll(struct trace *t, const struct command *c)
     harness_step(&t->h, &e);
 }
 
-static void cmd_ledger(struct trace *t, const struct command *c)
+static void cmd_read_ledger(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     struct op read = {.type = OP_LEDGER};
     read.ledger.name = slice_str(command_word(t, c, 1));
-    read.ledger.before_ms = wall_option(t, c, "before", UINT64_MAX);
-    read.ledger.from_ms = wall_option(t, c, "from", 0);
+    read.ledger.before_ms = parse_time_option(t, c, "before", UINT64_MAX);
+    read.ledger.from_ms = parse_time_option(t, c, "from", 0);
     read.ledger.limit = (uint32_t)command_number(t, c, "limit", 100);
     harness_ask(&t->h, p->route, 0, &read);
 }
 
 static void cmd_notice(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_NOTICE, .route = p->route};
     e.notice.source = slice_str(command_word(t, c, 1));
     e.notice.code = slice_str(command_word(t, c, 2));
@@ -197,15 +197,15 @@ static void cmd_notice(struct trace *t, const struct command *c)
 }
 
 /* "file a 1f": the scheduler "a" announces that it runs with the file whose hash is 1f. */
-static void cmd_file(struct trace *t, const struct command *c)
+static void cmd_announce_file(struct trace *t, const struct command *c)
 {
-    const struct peer *p = command_peer(t, c);
+    const struct peer *p = connect_command_peer(t, c);
     const char *source = command_option(c, "source");
     const struct access *access = p->access.owner ? &p->access : NULL;
     struct event e = {.type = EV_SCHEDULE_FILE, .route = p->route, .access = access};
     e.schedule_file.source = slice_str(source ? source : "file");
     e.schedule_file.hash = strtoull(command_word(t, c, 1), NULL, 16);
-    e.schedule_file.changed = command_has(c, "changed");
+    e.schedule_file.changed = command_has_word(c, "changed");
     harness_step(&t->h, &e);
 }
 
@@ -224,7 +224,7 @@ static const struct schedule *find_schedule(const struct trace *t, const char *n
     return strmap_get(&t->h.core->schedules.by_name, slice_str(name));
 }
 
-static struct through *find_through(struct trace *t, const struct peer *p, const char *name)
+static struct through *find_through_time(struct trace *t, const struct peer *p, const char *name)
 {
     for (uint32_t i = 0; i < t->through_count; i++)
         if (t->throughs[i].peer == p && strcmp(t->throughs[i].name, name) == 0)
@@ -232,9 +232,10 @@ static struct through *find_through(struct trace *t, const struct peer *p, const
     return NULL;
 }
 
-static void remember_through(struct trace *t, const struct peer *p, const char *name, uint64_t ms)
+static void remember_through_time(struct trace *t, const struct peer *p, const char *name,
+                                  uint64_t ms)
 {
-    struct through *x = find_through(t, p, name);
+    struct through *x = find_through_time(t, p, name);
     if (!x && t->through_count == TRACE_THROUGHS)
         return; /* scripts with hundreds of schedules do not fire them */
     if (!x)
@@ -252,7 +253,7 @@ static uint64_t previous_nominal_ms(struct trace *t, const struct peer *p, const
     for (uint32_t i = f->count; i-- > 0;)
         if (strcmp(f->names[i], name) == 0)
             return items->nominals_ms[i];
-    const struct through *x = find_through(t, p, name);
+    const struct through *x = find_through_time(t, p, name);
     const struct schedule *s = find_schedule(t, name);
     return x ? x->ms : s ? s->through_ms : 0;
 }
@@ -308,7 +309,7 @@ static void parse_fire_item(struct trace *t, const struct peer *p, char *text, s
 static void cmd_fire(struct trace *t, const struct command *c)
 {
     static struct items items;
-    struct peer *p = command_peer(t, c);
+    struct peer *p = connect_command_peer(t, c);
     struct fired *f = &t->fires[++t->last_request % TRACE_FIRES];
     f->request = t->last_request;
     f->peer = p;
@@ -327,7 +328,7 @@ static void cmd_fire(struct trace *t, const struct command *c)
     e.fire.mode = first == 't' ? FIRE_TRIGGER : first == 'b' ? FIRE_BACKFILL : FIRE_DUE;
     e.fire.epoch = command_number(t, c, "epoch", t->h.core->epoch);
     e.fire.count = items.count;
-    e.fire.overlap = overlap_option(t, c, OVERLAP_ALLOW);
+    e.fire.overlap = parse_overlap_option(t, c, OVERLAP_ALLOW);
     e.fire.revisions = slice_of(items.revisions, wide);
     e.fire.previous_ms = slice_of(items.previous_ms, wide);
     e.fire.nominals_ms = slice_of(items.nominals_ms, wide);
@@ -344,7 +345,7 @@ static void on_fire_reply(struct trace *t, const struct action *a)
         trace_fail(t, "a FIRE is answered that nobody waits for");
     for (uint32_t i = 0; i < f->count; i++)
         if (a->fire.through_ms[i])
-            remember_through(t, f->peer, f->names[i], a->fire.through_ms[i]);
+            remember_through_time(t, f->peer, f->names[i], a->fire.through_ms[i]);
 }
 
 void trace_on_schedule_reply(struct trace *t, const struct action *a)
@@ -361,26 +362,26 @@ void trace_on_schedule_reply(struct trace *t, const struct action *a)
     for (uint32_t i = 0; i < a->schedules.count; i++) {
         char name[NAME_BYTES];
         snprintf(name, sizeof name, "%.*s", SLICE_FMT(a->schedules.views[i].name));
-        remember_through(t, p, name, a->schedules.views[i].through_ms);
+        remember_through_time(t, p, name, a->schedules.views[i].through_ms);
     }
 }
 
-bool trace_schedule_command(struct trace *t, const struct command *c)
+bool trace_run_schedule_command(struct trace *t, const struct command *c)
 {
     static const struct {
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"put", cmd_put},
-        {"act", cmd_act},
-        {"schedules", cmd_schedules_or_poll},
-        {"poll", cmd_schedules_or_poll},
+        {"put", cmd_put_schedules},
+        {"act", cmd_pause_resume_or_delete},
+        {"schedules", cmd_list_or_poll},
+        {"poll", cmd_list_or_poll},
         {"fire", cmd_fire},
         {"trigger", cmd_fire},
         {"backfill", cmd_fire},
-        {"ledger", cmd_ledger},
+        {"ledger", cmd_read_ledger},
         {"notice", cmd_notice},
-        {"file", cmd_file},
+        {"file", cmd_announce_file},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
         if (strcmp(c->words[0], table[i].name) == 0) {

@@ -46,7 +46,7 @@ const char *command_option(const struct command *c, const char *key)
     return NULL;
 }
 
-bool command_has(const struct command *c, const char *word)
+bool command_has_word(const struct command *c, const char *word)
 {
     for (uint32_t i = 1; i < c->count; i++)
         if (strcmp(c->words[i], word) == 0)

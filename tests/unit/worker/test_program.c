@@ -174,14 +174,14 @@ static void it_serves_and_drains(void **state)
     assert_true(slice_is(strs_at(&broker.msg.hello.kinds, 1), "*"));
     read_until(&p, "muster-worker: ready name=w-1 session=");
     read_until(&p, " slots=3\n");
-    fake_broker_jobs(&broker, "up", 1, 1, slice_of("\xa1x", 2), 60000);
+    fake_broker_send_jobs(&broker, "up", 1, 1, slice_of("\xa1x", 2), 60000);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_true(slice_eq(r->results, slice_of("\xa1X", 2)));
-    fake_broker_ack(&broker, 1);
-    fake_broker_jobs(&broker, "other", 2, 1, map0(), 60000);
+    fake_broker_ack_results(&broker, 1);
+    fake_broker_send_jobs(&broker, "other", 2, 1, map0(), 60000);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_true(slice_eq(r->results, slice_of("\xa5other", 6)));
-    fake_broker_ack(&broker, 2);
+    fake_broker_ack_results(&broker, 2);
     kill(p.pid, SIGTERM);
     fake_broker_expect(&broker, MSG_GOODBYE);
     assert_int_equal(finish(&p), 0);
@@ -192,10 +192,10 @@ static void a_missing_broker_is_waited_for(void **state)
     struct program p;
 
     (void)state;
-    fake_broker_down(&broker);
+    fake_broker_close_socket(&broker);
     start(&p, (const char *[]){"--broker", broker.endpoint, "--exec", "a=true", NULL});
     read_until(&p, "trying again");
-    fake_broker_up(&broker);
+    fake_broker_restart(&broker);
     fake_broker_welcome(&broker, 0);
     read_until(&p, "connected to ");
     read_until(&p, "muster-worker: ready");
@@ -211,7 +211,7 @@ static void too_few_descriptors_for_its_slots_are_said(void **state)
 
     (void)state;
     files = &few;
-    fake_broker_down(&broker);
+    fake_broker_close_socket(&broker);
     start(&p,
           (const char *[]){"--broker", broker.endpoint, "--slots", "16", "--exec", "a=true", NULL});
     files = NULL;
@@ -228,12 +228,12 @@ static void an_output_that_nobody_reads_stops_no_job(void **state)
     int fds[2];
 
     (void)state;
-    assert_true(full_pipe(fds));
+    assert_true(open_full_pipe(fds));
     start_with(&p, (const char *[]){"--broker", broker.endpoint, "--exec", "a=true", NULL}, fds[1]);
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "a", 1, 1, map0(), 60000);
+    fake_broker_send_jobs(&broker, "a", 1, 1, map0(), 60000);
     fake_broker_expect(&broker, MSG_RESULTS);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     kill(p.pid, SIGTERM);
     fake_broker_expect(&broker, MSG_GOODBYE);
     assert_int_equal(finish(&p), 0);
@@ -259,14 +259,14 @@ static void the_second_signal_stops_at_once(void **state)
                   "--broker", broker.endpoint, "--exec",
                   "a=trap 'echo no >&2' TERM; echo begun >&2; while :; do sleep 100; done", NULL});
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "a", 1, 1, map0(), 60000);
+    fake_broker_send_jobs(&broker, "a", 1, 1, map0(), 60000);
     fake_broker_send(&broker, &(struct msg){.type = MSG_HEARTBEAT});
     fake_broker_expect(&broker, MSG_HEARTBEAT);
     drain_begins(&p);
     kill(p.pid, SIGTERM);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(r->outcomes.data[0], OUTCOME_RELEASED);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     fake_broker_expect(&broker, MSG_GOODBYE);
     assert_int_equal(finish(&p), 0);
 }
@@ -278,7 +278,7 @@ static void unacknowledged_work_is_status_1(void **state)
     (void)state;
     start(&p, (const char *[]){"--broker", broker.endpoint, "--exec", "a=true", NULL});
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "a", 1, 1, map0(), 60000);
+    fake_broker_send_jobs(&broker, "a", 1, 1, map0(), 60000);
     fake_broker_expect(&broker, MSG_RESULTS);
     drain_begins(&p);
     kill(p.pid, SIGTERM);
@@ -296,7 +296,7 @@ static void kill_9_leaves_nothing(void **state)
                   "--broker", broker.endpoint, "--exec",
                   "a=setsid sh -c 'setsid sleep 1000 &' & sleep 1000 & exec sleep 1000", NULL});
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "a", 1, 2, map0(), 60000);
+    fake_broker_send_jobs(&broker, "a", 1, 2, map0(), 60000);
     fake_broker_send(&broker, &(struct msg){.type = MSG_HEARTBEAT});
     fake_broker_expect(&broker, MSG_HEARTBEAT);
     kill(p.pid, SIGKILL);

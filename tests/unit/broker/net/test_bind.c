@@ -38,7 +38,7 @@ static int tear_down(void **state)
     return zmq_ctx_term(context);
 }
 
-static int open_at(struct router **ret, const char *where)
+static int open_router_at(struct router **ret, const char *where)
 {
     const struct router_options options = {
         .endpoint = where, .max_frame = 1000, .max_unsent = 1000};
@@ -70,13 +70,13 @@ static bool has_ipv6_loopback(void)
     return yes;
 }
 
-static void all_addresses_have_one_port(void **state)
+static void a_wildcard_binds_ipv4_and_ipv6_on_one_port(void **state)
 {
     static const char *const all[] = {"tcp://*:*", "tcp://lo:*", "tcp://[::]:*"};
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         struct router *r = NULL;
-        if (open_at(&r, all[i]))
+        if (open_router_at(&r, all[i]))
             fail_msg("%s: %s", all[i], why);
         const char *port = strrchr(router_endpoint(r), ':') + 1;
         assert_true(strtoul(port, NULL, 10) > 0);
@@ -91,11 +91,11 @@ static void a_name_is_bound_where_it_points(void **state)
 {
     struct router *r = NULL, *other = NULL;
     (void)state;
-    assert_int_equal(open_at(&r, "tcp://localhost:*"), 0);
+    assert_int_equal(open_router_at(&r, "tcp://localhost:*"), 0);
     assert_true(can_connect("127.0.0.1", strrchr(router_endpoint(r), ':') + 1));
-    assert_int_equal(open_at(&other, router_endpoint(r)), MUSTER_EIO);
+    assert_int_equal(open_router_at(&other, router_endpoint(r)), MUSTER_EIO);
     assert_non_null(strstr(why, "in use"));
-    assert_int_equal(open_at(&other, "tcp://no such name:1"), MUSTER_EIO);
+    assert_int_equal(open_router_at(&other, "tcp://no such name:1"), MUSTER_EIO);
     assert_non_null(strstr(why, "no such name"));
     router_close(&r, 0);
 }
@@ -116,33 +116,33 @@ static void a_path_in_use_is_left_alone(void **state)
 {
     struct router *first = NULL, *second = NULL;
     (void)state;
-    assert_int_equal(open_at(&first, endpoint), 0);
+    assert_int_equal(open_router_at(&first, endpoint), 0);
     assert_string_equal(router_endpoint(first), endpoint);
-    assert_int_equal(open_at(&second, endpoint), MUSTER_EIO);
+    assert_int_equal(open_router_at(&second, endpoint), MUSTER_EIO);
     assert_non_null(strstr(why, "another process is listening there"));
     assert_non_null(strstr(why, endpoint));
     assert_true(path_is_listening());
     router_close(&first, 0);
     assert_int_not_equal(access(path, F_OK), 0);
-    assert_int_equal(open_at(&second, endpoint), 0);
+    assert_int_equal(open_router_at(&second, endpoint), 0);
     router_close(&second, 0);
 }
 
-static void what_is_no_socket_is_left_alone(void **state)
+static void a_file_that_is_no_socket_is_not_replaced(void **state)
 {
     char text[8] = "";
     struct router *r = NULL;
     (void)state;
     int fd = open(path, O_CREAT | O_EXCL | O_RDWR, 0600);
     assert_int_equal(write(fd, "mine", 4), 4);
-    assert_int_equal(open_at(&r, endpoint), MUSTER_EIO);
+    assert_int_equal(open_router_at(&r, endpoint), MUSTER_EIO);
     assert_non_null(strstr(why, "exists and is not a socket"));
     assert_int_equal(pread(fd, text, sizeof text, 0), 4);
     assert_int_equal(access(path, F_OK), 0);
     close(fd);
     assert_int_equal(unlink(path), 0);
     assert_int_equal(symlink("nowhere", path), 0);
-    assert_int_equal(open_at(&r, endpoint), MUSTER_EIO);
+    assert_int_equal(open_router_at(&r, endpoint), MUSTER_EIO);
     assert_int_equal(unlink(path), 0);
 }
 
@@ -166,7 +166,7 @@ static void *listen_on_path(void *ret)
                                                                      : (void *)(intptr_t)(fd + 1);
 }
 
-static void of_many_that_start_at_once_one_gets_it(void **state)
+static void only_one_of_many_racing_listeners_gets_the_path(void **state)
 {
     enum { MANY = 8 };
     (void)state;
@@ -195,24 +195,24 @@ static void the_socket_of_a_dead_broker_is_replaced(void **state)
     struct router *r = NULL;
     (void)state;
     leave_a_dead_socket();
-    assert_int_equal(open_at(&r, endpoint), 0);
+    assert_int_equal(open_router_at(&r, endpoint), 0);
     assert_true(path_is_listening());
     router_close(&r, 0);
 }
 
 /* Somebody has removed the first broker's socket file, and a second broker has bound the path
  * since. */
-static void closing_leaves_the_file_of_another(void **state)
+static void closing_keeps_the_socket_file_of_another_broker(void **state)
 {
     struct router *first = NULL, *second = NULL;
     (void)state;
     void *others = context;
     context = zmq_ctx_new();
-    assert_int_equal(open_at(&first, endpoint), 0);
+    assert_int_equal(open_router_at(&first, endpoint), 0);
     assert_int_equal(unlink(path), 0);
     void *own = context;
     context = others;
-    assert_int_equal(open_at(&second, endpoint), 0);
+    assert_int_equal(open_router_at(&second, endpoint), 0);
     router_close(&first, 0);
     assert_int_equal(zmq_ctx_term(own), 0); /* all of it is closed */
     assert_true(path_is_listening());
@@ -223,13 +223,13 @@ int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(all_addresses_have_one_port),
+        TEST(a_wildcard_binds_ipv4_and_ipv6_on_one_port),
         TEST(a_name_is_bound_where_it_points),
         TEST(a_path_in_use_is_left_alone),
-        TEST(what_is_no_socket_is_left_alone),
+        TEST(a_file_that_is_no_socket_is_not_replaced),
         TEST(the_socket_of_a_dead_broker_is_replaced),
-        TEST(of_many_that_start_at_once_one_gets_it),
-        TEST(closing_leaves_the_file_of_another),
+        TEST(only_one_of_many_racing_listeners_gets_the_path),
+        TEST(closing_keeps_the_socket_file_of_another_broker),
     };
     if (!mkdtemp(folder))
         return 1;

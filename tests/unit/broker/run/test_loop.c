@@ -17,7 +17,7 @@
 
 static const struct harness_hooks hooks = {0};
 
-static struct keyring *read_keys(const char *path)
+static struct keyring *write_and_load_keyring(const char *path)
 {
     char why[256];
     struct keyring *keys = NULL;
@@ -31,7 +31,7 @@ static struct keyring *read_keys(const char *path)
 
 /* A SIGHUP comes while the broker waits to send. The core's remaining actions must still be there
  * afterwards. */
-static void a_reload_waits_for_the_next_turn(void **state)
+static void a_reload_of_keys_waits_for_the_next_turn(void **state)
 {
     (void)state;
     static struct harness h;
@@ -46,7 +46,7 @@ static void a_reload_waits_for_the_next_turn(void **state)
     struct config config = {.keys = path, .data = ""};
     b = (struct broker){.config = &config,
                         .core = h.core,
-                        .keys = read_keys(path),
+                        .keys = write_and_load_keyring(path),
                         .signal_fd = fds[0],
                         .exit_code = EXIT_NOT_YET};
     pthread_mutex_init(&b.serving.lock, NULL);
@@ -78,7 +78,7 @@ static void a_reload_waits_for_the_next_turn(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_reload_waits_for_the_next_turn),
+        cmocka_unit_test(a_reload_of_keys_waits_for_the_next_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,14 +17,14 @@ enum { CLIENT = 1, WORKER = 2 }; /* routes */
 static struct harness h;
 static uint32_t given;
 
-static bool on_jobs(void *ctx, const struct action *a)
+static bool count_given_jobs(void *ctx, const struct action *a)
 {
     (void)ctx;
     given += a->jobs.count;
     return true;
 }
 
-static void step(struct event *e)
+static void step_and_settle(struct event *e)
 {
     harness_step(&h, e);
     event_release(e);
@@ -46,10 +46,10 @@ static void submit_delayed(void)
                                                                 .spec = job_spec_default,
                                                                 .jobs = jobs,
                                                                 .count = JOBS});
-    step(&e);
+    step_and_settle(&e);
 }
 
-static void greet_worker(void)
+static void connect_worker(void)
 {
     struct slice queue = slice_str("q"), kind = slice_str("*");
     struct event e =
@@ -72,12 +72,12 @@ static void greet_worker(void)
 
 static int set_up(void **unused)
 {
-    static const struct harness_hooks hooks = {.jobs = on_jobs};
+    static const struct harness_hooks hooks = {.jobs = count_given_jobs};
     (void)unused;
     given = 0;
     harness_start(&h, &CORE_OPTIONS_DEFAULT, &hooks, NULL);
     submit_delayed();
-    greet_worker();
+    connect_worker();
     return 0;
 }
 
@@ -107,7 +107,7 @@ static void delays_go_on_while_the_machine_sleeps(void **unused)
     assert_int_equal(given, JOBS);
 }
 
-static void a_clock_that_is_set_moves_no_delay(void **unused)
+static void setting_the_wall_clock_shortens_no_delay(void **unused)
 {
     (void)unused;
     h.wall_offset += 2 * (int64_t)HOUR_MS;
@@ -131,7 +131,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(delays_go_on_while_the_machine_sleeps, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_clock_that_is_set_moves_no_delay, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(setting_the_wall_clock_shortens_no_delay, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_suspend_ends_no_lease, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -42,7 +42,7 @@ static int run_with_descriptor_limit(const struct config *config, rlim_t descrip
     return WEXITSTATUS(status);
 }
 
-static void few_descriptors(void **state)
+static void too_few_descriptors_fail_the_start_without_a_crash(void **state)
 {
     char dir[] = "/tmp/muster-test-start-XXXXXX", sockets[3][64], command[64];
     (void)state;
@@ -64,7 +64,7 @@ static void few_descriptors(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(few_descriptors),
+        cmocka_unit_test(too_few_descriptors_fail_the_start_without_a_crash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,7 +89,7 @@ int fixture_lmdb(void **state)
 
 int fixture_pg(void **state)
 {
-    return up(state, true, pg_server());
+    return up(state, true, pg_server_address());
 }
 
 static void remove_directory(const char *path)
@@ -155,7 +155,7 @@ static void try_failures(struct fixture *fx, int (*work)(struct store *, void *)
 {
     bool small = fx->id - (START_MS << 14) < 256 * REHEARSED_JOBS;
     if (!fx->lmdb && !fx->store->dead && small && fx->rehearsals++ < REHEARSALS)
-        rehearse(fx->store, work, arg);
+        rehearse_with_faults(fx->store, work, arg);
 }
 
 int fx_try_commit(struct fixture *fx)

@@ -21,7 +21,7 @@ static uint64_t used_bytes(struct fixture *fx)
 }
 
 /* Commits, and checks that the file has not grown by more than room_needed() predicted. */
-static void commit(struct fixture *fx)
+static void commit_within_room(struct fixture *fx)
 {
     uint64_t before = used_bytes(fx), need = room_needed(fx->store, &fx->b, 1);
     fx_commit(fx);
@@ -32,7 +32,7 @@ static void commit(struct fixture *fx)
 
 /* Gives each job a random key, so that the keys' order differs from the jobs'. Another `salt` gives
  * keys that sort between these. */
-static void add_keys(struct fixture *fx, struct op *op, unsigned len, unsigned salt)
+static void add_random_keys(struct fixture *fx, struct op *op, unsigned len, unsigned salt)
 {
     uint32_t count = op->submit.count;
     uint8_t *lengths = batch_alloc(fx->b, (size_t)count * 4);
@@ -52,41 +52,41 @@ static void submit_keyed(struct fixture *fx, uint32_t count, unsigned len)
 {
     for (unsigned salt = 1; salt <= 2; salt++) {
         struct op *op = fx_submit(fx, 1, count, "a");
-        add_keys(fx, op, len, salt);
+        add_random_keys(fx, op, len, salt);
         for (uint32_t i = 0; i < count; i++)
             ids[i] = op->submit.first_id + i * 256;
-        commit(fx);
+        commit_within_room(fx);
     }
 }
 
-static void short_keys(struct fixture *fx)
+static void submit_short_keys(struct fixture *fx)
 {
     submit_keyed(fx, JOBS_MOST, 24);
 }
 
-static void long_keys(struct fixture *fx)
+static void submit_long_keys(struct fixture *fx)
 {
     submit_keyed(fx, 5000, KEY_MAX_BYTES);
 }
 
-static void delayed_jobs(struct fixture *fx)
+static void submit_delayed_jobs(struct fixture *fx)
 {
     struct op *op = fx_submit(fx, 1, JOBS_MOST, "a");
     op->submit.state = JOB_SCHEDULED;
     op->submit.due_ms = fx->wall_ms + 1000;
-    commit(fx);
+    commit_within_room(fx);
 }
 
-static void large_args(struct fixture *fx)
+static void submit_large_args(struct fixture *fx)
 {
     static char text[20000];
     memset(text, 'x', sizeof(text) - 1);
     struct op *op = fx_submit(fx, 1, 1000, text);
-    add_keys(fx, op, 24, 1);
-    commit(fx);
+    add_random_keys(fx, op, 24, 1);
+    commit_within_room(fx);
 }
 
-static void many_lanes(struct fixture *fx)
+static void submit_to_many_lanes(struct fixture *fx)
 {
     char kind[16];
     for (uint32_t lane = 2; lane < 3000; lane++) {
@@ -95,12 +95,12 @@ static void many_lanes(struct fixture *fx)
         op->lane.lane = lane;
         op->lane.queue = slice_str("default");
         op->lane.kind = batch_copy(fx->b, slice_str(kind));
-        add_keys(fx, fx_submit(fx, lane, 1, "a"), 24, lane);
+        add_random_keys(fx, fx_submit(fx, lane, 1, "a"), 24, lane);
     }
-    commit(fx);
+    commit_within_room(fx);
 }
 
-static void many_retries(struct fixture *fx)
+static void submit_and_retry_many(struct fixture *fx)
 {
     submit_keyed(fx, 5000, 24);
     for (uint32_t i = 0; i < 5000; i++) {
@@ -119,10 +119,10 @@ static void many_retries(struct fixture *fx)
         *a = (struct attempt){.number = 1, .run = 1, .message = slice_str("it failed")};
         fx_update(fx, &head)->update.attempt = a;
     }
-    commit(fx);
+    commit_within_room(fx);
 }
 
-static void bulk_cancel(struct fixture *fx)
+static void submit_and_cancel_many(struct fixture *fx)
 {
     submit_keyed(fx, JOBS_MOST, 24);
     for (uint32_t i = 0; i < JOBS_MOST; i++) {
@@ -130,11 +130,11 @@ static void bulk_cancel(struct fixture *fx)
         r->flags = JOB_KEYED | JOB_HAS_ROW;
         r->by_hand = true;
     }
-    commit(fx);
+    commit_within_room(fx);
 }
 
 /* The history keeps the jobs' args, and has to write them again together with the log. */
-static void late_logs(struct fixture *fx)
+static void add_logs_to_cancelled_jobs(struct fixture *fx)
 {
     static char text[MIB];
     struct attempt last = {.number = 1, .run = 1, .outcome = ATTEMPT_CANCELLED, .exit_status = -1};
@@ -155,10 +155,10 @@ static void late_logs(struct fixture *fx)
         op->stopped.run = 1;
         op->stopped.log = slice_str("stopping");
     }
-    commit(fx);
+    commit_within_room(fx);
 }
 
-static void many_steps(struct fixture *fx)
+static void write_many_steps(struct fixture *fx)
 {
     static char message[1024], name[STEP_NAME_MAX_BYTES + 1];
     memset(message, 'm', sizeof message);
@@ -171,15 +171,15 @@ static void many_steps(struct fixture *fx)
                                                .name = slice_str(name),
                                                .message = slice_of(message, sizeof message)});
         }
-        commit(fx);
+        commit_within_room(fx);
     }
 }
 
-static void small_commits(struct fixture *fx)
+static void make_small_commits(struct fixture *fx)
 {
     for (unsigned i = 1; i <= 200; i++) {
-        add_keys(fx, fx_submit(fx, 1, 1, "a"), 24, i);
-        commit(fx);
+        add_random_keys(fx, fx_submit(fx, 1, 1, "a"), 24, i);
+        commit_within_room(fx);
     }
 }
 
@@ -188,11 +188,11 @@ static void the_file_grows_as_the_jobs_do(void **state)
     static const struct {
         const char *name;
         void (*work)(struct fixture *);
-    } rows[] = {{"short keys", short_keys},       {"long keys", long_keys},
-                {"delayed", delayed_jobs},        {"large args", large_args},
-                {"many lanes", many_lanes},       {"retries", many_retries},
-                {"bulk cancel", bulk_cancel},     {"late logs", late_logs},
-                {"small commits", small_commits}, {"many steps", many_steps}};
+    } rows[] = {{"short keys", submit_short_keys},       {"long keys", submit_long_keys},
+                {"delayed", submit_delayed_jobs},        {"large args", submit_large_args},
+                {"many lanes", submit_to_many_lanes},    {"retries", submit_and_retry_many},
+                {"bulk cancel", submit_and_cancel_many}, {"late logs", add_logs_to_cancelled_jobs},
+                {"small commits", make_small_commits},   {"many steps", write_many_steps}};
     char path[96];
     (void)state;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

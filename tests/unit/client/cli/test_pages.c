@@ -16,7 +16,7 @@ static int advance_cursor(struct schedules_cursor *c, uint64_t revision, bool re
     return schedules_cursor_advance(c, &page, more);
 }
 
-static void schedules_continue(void **state)
+static void the_schedules_cursor_advances_with_each_page(void **state)
 {
     (void)state;
     struct schedules_cursor c = {0};
@@ -29,7 +29,7 @@ static void schedules_continue(void **state)
     assert_int_equal(c.at.after, 11);
 }
 
-static void schedules_that_would_never_end(void **state)
+static void a_page_of_schedules_that_does_not_advance_is_refused(void **state)
 {
     (void)state;
     struct schedules_cursor c = {0};
@@ -38,7 +38,7 @@ static void schedules_that_would_never_end(void **state)
 }
 
 /* After a restart of the broker, revisions begin again. */
-static void schedules_start_over(void **state)
+static void the_schedules_cursor_restarts_only_a_few_times(void **state)
 {
     (void)state;
     struct schedules_cursor c = {0};
@@ -89,9 +89,9 @@ static void ledger_pages_must_advance(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(schedules_continue),
-        cmocka_unit_test(schedules_that_would_never_end),
-        cmocka_unit_test(schedules_start_over),
+        cmocka_unit_test(the_schedules_cursor_advances_with_each_page),
+        cmocka_unit_test(a_page_of_schedules_that_does_not_advance_is_refused),
+        cmocka_unit_test(the_schedules_cursor_restarts_only_a_few_times),
         cmocka_unit_test(ledger_pages_must_advance),
     };
     return cmocka_run_group_tests_name("pages", tests, NULL, NULL);

@@ -43,7 +43,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void say(void *user, const char *text)
+static void append_remark(void *user, const char *text)
 {
     buf_printf(user, "%s\n", text);
 }
@@ -55,7 +55,7 @@ static const char *text_of(struct buf *b)
 }
 
 /* Writes "LINE JSON" for each row to `got`, "LINE? WHY" for a bad one, and "! WHY" if it stops. */
-static void read_all(struct slice bytes, struct rows_options options)
+static void read_and_record_rows(struct slice bytes, struct rows_options options)
 {
     struct row row;
     int fd = memfd_create("rows", 0);
@@ -64,7 +64,7 @@ static void read_all(struct slice bytes, struct rows_options options)
     buf_reset(&got);
     buf_reset(&said);
     options.max_bytes = ROW_BYTES;
-    options.say = say;
+    options.say = append_remark;
     options.user = &said;
     int error = rows_open(&reader, fd, &options);
     for (size_t count = 0; !error; count++) {
@@ -101,7 +101,7 @@ static bool one_in(uint64_t n)
     return rng_below(&rng, n) == 0;
 }
 
-static void end_line(const struct form *f)
+static void put_line_end(const struct form *f)
 {
     buf_printf(&file, "%s", f->line_end);
     line++;
@@ -180,12 +180,12 @@ static void put_header(const struct form *f, bool titled)
     char name[16];
     if (one_in(5)) {
         buf_printf(&file, "sep=%c", f->delimiter);
-        end_line(f);
+        put_line_end(f);
     }
     if (titled) {
         buf_printf(&file, "All users");
-        end_line(f);
-        end_line(f);
+        put_line_end(f);
+        put_line_end(f);
     }
     for (unsigned i = 0; i < f->columns; i++) {
         (void)snprintf(name, sizeof name, "c%u", i);
@@ -193,7 +193,7 @@ static void put_header(const struct form *f, bool titled)
     }
 }
 
-static void make_file(uint64_t rows)
+static void make_random_file(uint64_t rows)
 {
     static const char *const line_ends[] = {"\n", "\r\n", "\r"};
     struct form f = {one_in(2)   ? CSV
@@ -214,13 +214,13 @@ static void make_file(uint64_t rows)
     for (uint64_t i = 0; i < rows; i++) {
         buf_append(&file, ",", f.format == ARRAY && i);
         do
-            end_line(&f);
+            put_line_end(&f);
         while ((i || !titled) && one_in(8)); /* only the title is set apart */
         put_row(&f);
     }
     buf_append(&file, "]", f.format == ARRAY);
     if (one_in(2))
-        end_line(&f);
+        put_line_end(&f);
 }
 
 static void encode_with_bom(const char *encoding)
@@ -244,35 +244,35 @@ static void test_any_form_gives_the_same_rows(void **state)
     static const char *const encodings[] = {"UTF-8", "UTF-16LE", "UTF-16BE"};
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         rng.state = seed;
-        make_file(seed % 50 ? 1 + rng_below(&rng, 40) : 6000);
+        make_random_file(seed % 50 ? 1 + rng_below(&rng, 40) : 6000);
         if (one_in(2))
             encode_with_bom(PICK(encodings));
-        read_all(buf_slice(&file), (struct rows_options){0});
+        read_and_record_rows(buf_slice(&file), (struct rows_options){0});
         if (strstr(text_of(&got), "a quote joins lines") && strchr("\t|", reader.dialect.delimiter))
-            read_all(buf_slice(&file), (struct rows_options){.quoting = QUOTING_ON});
+            read_and_record_rows(buf_slice(&file), (struct rows_options){.quoting = QUOTING_ON});
         if (strcmp(text_of(&got), text_of(&wanted)) != 0)
             fail_msg("seed %" PRIu64 ":\n%.300s\ninstead of\n%.300s", seed, got.data, wanted.data);
     }
 }
 
-/* read_all() itself checks that reading ends, and that each row is a valid value. */
-static void test_damaged_files(void **state)
+/* read_and_record_rows() itself checks that reading ends, and that each row is a valid value. */
+static void test_damaged_files_give_only_valid_rows(void **state)
 {
     (void)state;
     static const uint8_t bytes[] = {'"', '\r', '\n', ',', 0, 0xff, '[', ']', '{', '}', '\\'};
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         rng.state = seed;
-        make_file(1 + rng_below(&rng, 8));
+        make_random_file(1 + rng_below(&rng, 8));
         if (one_in(4))
             encode_with_bom("UTF-16LE");
         for (uint64_t left = rng_below(&rng, 6); left; left--)
             file.data[rng_below(&rng, file.len)] = PICK(bytes);
-        read_all(slice_of(file.data, one_in(2) ? file.len : rng_below(&rng, file.len)),
-                 (struct rows_options){0});
+        read_and_record_rows(slice_of(file.data, one_in(2) ? file.len : rng_below(&rng, file.len)),
+                             (struct rows_options){0});
     }
 }
 
-static void test_each_byte_at_the_end_of_a_read(void **state)
+static void test_a_row_may_be_split_between_reads_at_any_byte(void **state)
 {
     (void)state;
     static const char row[] = "\"x\"\"\r\ny\",\"\"\r\n\xc3\xb6,z\r\n";
@@ -284,7 +284,7 @@ static void test_each_byte_at_the_end_of_a_read(void **state)
         buf_printf(&file, "%*s\n", (int)(READ_BYTES - file.len) - shift - 1, "");
         uint64_t first = 1 + csv_count_line_ends(buf_slice(&file));
         buf_printf(&file, "%s", row);
-        read_all(buf_slice(&file), (struct rows_options){0});
+        read_and_record_rows(buf_slice(&file), (struct rows_options){0});
         buf_reset(&wanted);
         buf_printf(&wanted,
                    "%" PRIu64 " {\"a\":\"x\\\"\\r\\ny\",\"b\":\"\"}\n"
@@ -445,12 +445,12 @@ static const struct {
     {"a\n\x82\xa9", "2 {\"a\":\"\xe3\x81\x8b\"}", "", {.encoding = "SHIFT_JISX0213"}},
 };
 
-static void test_cases(void **state)
+static void test_sample_files_give_the_expected_rows_and_remarks(void **state)
 {
     (void)state;
     size_t wrong = 0;
     for (size_t i = 0; i < COUNT(cases); i++) {
-        read_all(slice_str(cases[i].file), cases[i].options);
+        read_and_record_rows(slice_str(cases[i].file), cases[i].options);
         if (strstr(text_of(&got), cases[i].got) && strstr(text_of(&said), cases[i].said))
             continue;
         print_error("%s\ngives\n%s%s", cases[i].file, text_of(&got), text_of(&said));
@@ -462,11 +462,11 @@ static void test_cases(void **state)
 static void test_an_address_in_quotes_needs_no_remark(void **state)
 {
     (void)state;
-    read_all(slice_str("a,b\nAda,\"1 Main St\nLondon, UK\""), (struct rows_options){0});
+    read_and_record_rows(slice_str("a,b\nAda,\"1 Main St\nLondon, UK\""), (struct rows_options){0});
     assert_string_equal(text_of(&said), "2 columns, separated by commas: a, b\n");
 }
 
-static void test_late_values_in_unnamed_columns(void **state)
+static void test_late_values_in_unnamed_columns_are_reported(void **state)
 {
     (void)state;
     buf_reset(&file);
@@ -474,7 +474,7 @@ static void test_late_values_in_unnamed_columns(void **state)
     for (int i = 0; i < 200; i++)
         buf_printf(&file, "1,2,,\n");
     buf_printf(&file, "1,2,3,\n1,2,,4\n1,2,3,,\n1,2,,\n");
-    read_all(buf_slice(&file), (struct rows_options){0});
+    read_and_record_rows(buf_slice(&file), (struct rows_options){0});
     assert_string_equal(strstr(text_of(&got), "202"),
                         "202 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"3\"}\n"
                         "203 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"\",\"column_4\":\"4\"}\n"
@@ -483,7 +483,7 @@ static void test_late_values_in_unnamed_columns(void **state)
     assert_non_null(strstr(text_of(&said), "line 202 has a value in unnamed column 3"));
 }
 
-static void test_wrapped_array_of_any_size(void **state)
+static void test_a_large_array_inside_an_object_is_pointed_out(void **state)
 {
     (void)state;
     buf_reset(&file);
@@ -491,12 +491,12 @@ static void test_wrapped_array_of_any_size(void **state)
     while (file.len < 3 * READ_BYTES)
         buf_printf(&file, ", {}");
     buf_printf(&file, "]}");
-    read_all(buf_slice(&file), (struct rows_options){0});
+    read_and_record_rows(buf_slice(&file), (struct rows_options){0});
     assert_non_null(strstr(text_of(&got), "the array under \"data\""));
 }
 
-/* read_all() itself checks that the reader's memory stays bounded. */
-static void test_a_row_without_an_end(void **state)
+/* read_and_record_rows() itself checks that the reader's memory stays bounded. */
+static void test_an_endless_row_is_an_error(void **state)
 {
     (void)state;
     static const char *const rows[][2] = {{"a,b\n1,\"", "! line 2: the quote that opens field 2"},
@@ -508,7 +508,7 @@ static void test_a_row_without_an_end(void **state)
         buf_reset(&file);
         buf_printf(&file, "%s", rows[i][0]);
         memset(buf_reserve(&file, bytes), 'x', bytes);
-        read_all(slice_of(file.data, bytes), (struct rows_options){0});
+        read_and_record_rows(slice_of(file.data, bytes), (struct rows_options){0});
         assert_non_null(strstr(text_of(&got), rows[i][1]));
     }
 }
@@ -517,13 +517,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_any_form_gives_the_same_rows),
-        cmocka_unit_test(test_damaged_files),
-        cmocka_unit_test(test_each_byte_at_the_end_of_a_read),
-        cmocka_unit_test(test_cases),
+        cmocka_unit_test(test_damaged_files_give_only_valid_rows),
+        cmocka_unit_test(test_a_row_may_be_split_between_reads_at_any_byte),
+        cmocka_unit_test(test_sample_files_give_the_expected_rows_and_remarks),
         cmocka_unit_test(test_an_address_in_quotes_needs_no_remark),
-        cmocka_unit_test(test_late_values_in_unnamed_columns),
-        cmocka_unit_test(test_wrapped_array_of_any_size),
-        cmocka_unit_test(test_a_row_without_an_end),
+        cmocka_unit_test(test_late_values_in_unnamed_columns_are_reported),
+        cmocka_unit_test(test_a_large_array_inside_an_object_is_pointed_out),
+        cmocka_unit_test(test_an_endless_row_is_an_error),
     };
     return cmocka_run_group_tests_name("rows", tests, setup, teardown);
 }

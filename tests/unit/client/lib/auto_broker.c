@@ -8,9 +8,9 @@
 #include "proto/base/text/text.h"
 
 /* A failure to send is ignored, since a client that is gone needs no answer. */
-static void answer(struct auto_broker *b, const struct msg *m)
+static void send_answer(struct auto_broker *b, const struct msg *m)
 {
-    (void)fake_broker_answer(&b->by_hand, m);
+    (void)fake_broker_try_send(&b->by_hand, m);
 }
 
 static void on_hello(struct auto_broker *b, const struct msg *m)
@@ -30,7 +30,7 @@ static void on_hello(struct auto_broker *b, const struct msg *m)
                                      .capabilities = b->old ? 0 : CAN_FLOW,
                                      .window = 64,
                                      .window_bytes = 8 << 20};
-    answer(b, &w);
+    send_answer(b, &w);
 }
 
 static void send_done(struct auto_broker *b, uint64_t first, uint32_t count)
@@ -49,7 +49,7 @@ static void send_done(struct auto_broker *b, uint64_t first, uint32_t count)
                                .count = count,
                                .ids = buf_slice(&ids),
                                .states = buf_slice(&states)};
-    answer(b, &d);
+    send_answer(b, &d);
     buf_fini(&ids);
     buf_fini(&states);
 }
@@ -68,7 +68,7 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
     struct msg a = {.type = MSG_SUBMIT_ACK, .request = m->request};
     b->submits++;
     b->confirmed = s->confirmed;
-    fake_broker_must(s->number < sizeof b->taken / sizeof *b->taken, "too many SUBMITs");
+    fake_broker_assert(s->number < sizeof b->taken / sizeof *b->taken, "too many SUBMITs");
     bool refuses = decrement_if_positive(&b->refuse);
     if (refuses)
         b->refused = s->number;
@@ -76,7 +76,7 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
         struct msg y = {.type = MSG_BUSY};
         y.busy = (struct msg_busy){
             .number = s->number, .reason = slice_str("busy"), .retry_ms = !refuses};
-        answer(b, &y);
+        send_answer(b, &y);
         return;
     }
     bool again = b->taken[s->number] != 0;
@@ -102,7 +102,7 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
     }
     if (b->end_jobs && s->notify && !again)
         send_done(b, a.submit_ack.first_id, (uint32_t)s->count);
-    answer(b, &a);
+    send_answer(b, &a);
 }
 
 /* Writes a job as a map with only its ID, or nil if this broker never accepted that job. */
@@ -129,7 +129,7 @@ static void on_get(struct auto_broker *b, const struct msg *m)
     for (uint32_t i = 0; i < count; i++)
         put_job(b, &body, slice_u64_at(m->get.ids, i));
     r.reply.body = buf_slice(&body);
-    answer(b, &r);
+    send_answer(b, &r);
     buf_fini(&body);
 }
 
@@ -150,7 +150,7 @@ static void on_list(struct auto_broker *b, const struct msg *m)
     r.reply.body = buf_slice(&body);
     r.reply.more = count < left;
     r.reply.after = first + count * 256 - 256;
-    answer(b, &r);
+    send_answer(b, &r);
     buf_fini(&body);
 }
 
@@ -163,12 +163,12 @@ static void on_message(struct auto_broker *b, const struct msg *m)
     }
     if (decrement_if_positive(&b->unknown) || !b->known) {
         b->known = false;
-        answer(b, &plain);
+        send_answer(b, &plain);
     } else if (m->type == MSG_SUBMIT) {
         on_submit(b, m);
     } else if (m->type == MSG_HEARTBEAT) {
         plain.type = MSG_HEARTBEAT;
-        answer(b, &plain);
+        send_answer(b, &plain);
     } else if (m->type == MSG_GOODBYE) {
         b->goodbyes++;
     } else if (m->type == MSG_DONE_ACK) {
@@ -179,13 +179,13 @@ static void on_message(struct auto_broker *b, const struct msg *m)
         bool over = !decrement_if_positive(&b->waits);
         struct msg r = {.type = MSG_REPLY, .request = m->request};
         r.reply.body = over ? slice_of(done, sizeof done - 1) : slice_of(ready, sizeof ready - 1);
-        answer(b, &r);
+        send_answer(b, &r);
     } else if (m->type == MSG_GET) {
         on_get(b, m);
     } else if (m->type == MSG_LIST) {
         on_list(b, m);
     } else if (m->type == MSG_PAUSE || m->type == MSG_CANCEL) {
-        answer(b, &(struct msg){.type = MSG_REPLY, .request = m->request});
+        send_answer(b, &(struct msg){.type = MSG_REPLY, .request = m->request});
     }
 }
 
@@ -209,7 +209,7 @@ void auto_broker_start_shard(struct auto_broker *b, uint8_t shard)
     b->next_id = b->shard = shard;
     fake_broker_init(&b->by_hand);
     b->endpoint = b->by_hand.endpoint;
-    fake_broker_must(pthread_create(&b->thread, NULL, run_broker, b) == 0, "no thread");
+    fake_broker_assert(pthread_create(&b->thread, NULL, run_broker, b) == 0, "no thread");
 }
 
 void auto_broker_stop(struct auto_broker *b)
@@ -219,7 +219,7 @@ void auto_broker_stop(struct auto_broker *b)
     fake_broker_fini(&b->by_hand);
 }
 
-int auto_broker_client(const struct auto_broker *b, bool own_loop, muster_client_t **ret)
+int auto_broker_new_client(const struct auto_broker *b, bool own_loop, muster_client_t **ret)
 {
     struct muster_client_options options = {
         .brokers = &b->endpoint, .broker_count = 1, .own_loop = own_loop};
@@ -241,7 +241,7 @@ bool wait_for_blocked_calls(muster_client_t *client, uint32_t calls)
     struct timespec tick = {0, 1000000};
     struct client *c;
     for (int i = 0; i < PATIENCE_MS; i++) {
-        fake_broker_must(client_enter(client, &c) == 0, "no client");
+        fake_broker_assert(client_enter(client, &c) == 0, "no client");
         uint32_t inside = c->inside;
         client_unlock(c);
         if (inside == calls)

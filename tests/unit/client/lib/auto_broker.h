@@ -43,7 +43,7 @@ void auto_broker_start_shard(struct auto_broker *b, uint8_t shard);
 void auto_broker_stop(struct auto_broker *b);
 
 /* Creates a client of this broker, without a name. Returns what muster_client_new() returns. */
-int auto_broker_client(const struct auto_broker *b, bool own_loop, muster_client_t **ret);
+int auto_broker_new_client(const struct auto_broker *b, bool own_loop, muster_client_t **ret);
 /* Waits until the counter has that value; false when it takes too long. */
 bool wait_for_count(const atomic_int *counter, int value);
 /* Waits until `calls` calls of other threads are blocked in the client. Returns false if that takes

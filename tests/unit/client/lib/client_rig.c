@@ -64,7 +64,7 @@ static void trace_action(struct world *w, const struct client_action *a)
     }
 }
 
-void drain(struct world *w)
+void drain_actions(struct world *w)
 {
     struct client_action a;
     while (client_core_next(&w->core, w->now_ms, &a)) {
@@ -78,13 +78,13 @@ void advance_to(struct world *w, uint64_t now_ms)
 {
     w->now_ms = now_ms;
     client_core_tick(&w->core, now_ms);
-    drain(w);
+    drain_actions(w);
 }
 
-void receive(struct world *w, const struct msg *m)
+void receive_message(struct world *w, const struct msg *m)
 {
     client_core_receive(&w->core, m, w->now_ms);
-    drain(w);
+    drain_actions(w);
 }
 
 void receive_welcome(struct world *w, uint64_t hello, uint32_t window)
@@ -98,34 +98,34 @@ void receive_welcome(struct world *w, uint64_t hello, uint32_t window)
                                      .reconnect_spread_ms = 0,
                                      .window = window,
                                      .window_bytes = 1000};
-    receive(w, &m);
+    receive_message(w, &m);
 }
 
 void receive_ack(struct world *w, uint64_t number)
 {
     struct msg m = {.type = MSG_SUBMIT_ACK};
     m.submit_ack = (struct msg_submit_ack){.number = number, .count = 1, .first_id = number << 8};
-    receive(w, &m);
+    receive_message(w, &m);
 }
 
 void receive_busy(struct world *w, uint64_t number, uint32_t retry_ms, const char *reason)
 {
     struct msg m = {.type = MSG_BUSY};
     m.busy = (struct msg_busy){.number = number, .reason = slice_str(reason), .retry_ms = retry_ms};
-    receive(w, &m);
+    receive_message(w, &m);
 }
 
 void receive_plain(struct world *w, enum msg_type type)
 {
     struct msg m = {.type = type};
-    receive(w, &m);
+    receive_message(w, &m);
 }
 
 void receive_done(struct world *w, uint64_t last, uint32_t count)
 {
     struct msg m = {.type = MSG_DONE};
     m.done = (struct msg_done){.number = last, .count = count};
-    receive(w, &m);
+    receive_message(w, &m);
 }
 
 void submit(struct world *w, unsigned n)
@@ -133,14 +133,14 @@ void submit(struct world *w, unsigned n)
     w->submits[n] = (struct client_submit){.bytes = 10, .count = 1, .request = 100 + n};
     w->submits[n].order = w->core.next_number;
     client_core_submit(&w->core, &w->submits[n], w->now_ms);
-    drain(w);
+    drain_actions(w);
 }
 
-void ask(struct world *w, unsigned n)
+void send_request(struct world *w, unsigned n)
 {
     w->requests[n] = (struct client_request){.number = 500 + n};
     client_core_request(&w->core, &w->requests[n], w->now_ms);
-    drain(w);
+    drain_actions(w);
 }
 
 int client_rig_setup(void **state)

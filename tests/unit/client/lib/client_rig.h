@@ -21,16 +21,16 @@ struct world {
 };
 
 /* Takes all pending actions from the session machine, and appends them to the trace. */
-void drain(struct world *w);
+void drain_actions(struct world *w);
 void advance_to(struct world *w, uint64_t now_ms);
-void receive(struct world *w, const struct msg *m);
+void receive_message(struct world *w, const struct msg *m);
 void receive_welcome(struct world *w, uint64_t hello, uint32_t window);
 void receive_ack(struct world *w, uint64_t number);
 void receive_busy(struct world *w, uint64_t number, uint32_t retry_ms, const char *reason);
 void receive_plain(struct world *w, enum msg_type type);
 void receive_done(struct world *w, uint64_t last, uint32_t count);
 void submit(struct world *w, unsigned n);
-void ask(struct world *w, unsigned n);
+void send_request(struct world *w, unsigned n);
 int client_rig_setup(void **state);
 
 /* Returns the test's world after its client has connected and been welcomed with a window of 64. */

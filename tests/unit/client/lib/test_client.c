@@ -23,7 +23,7 @@ static int setup(void **state)
     acked = failed = ended = 0;
     first_id = last_id = 0;
     auto_broker_start(&broker);
-    return auto_broker_client(&broker, false, &client);
+    return auto_broker_new_client(&broker, false, &client);
 }
 
 static int teardown(void **state)
@@ -149,7 +149,7 @@ static void test_full_window_blocks_or_says_so(void **state)
     (void)state;
     broker.mute = true;
     muster_client_destroy(&client); /* it may have been answered already */
-    assert_int_equal(auto_broker_client(&broker, false, &client), 0);
+    assert_int_equal(auto_broker_new_client(&broker, false, &client), 0);
     struct muster_job job = MUSTER_JOB("k");
     job.nonblocking = true;
     assert_int_equal(muster_submit(client, &job), MUSTER_EFULL); /* no broker has spoken */

@@ -21,7 +21,7 @@ static void test_early_request(void **state)
     struct world *w = *state;
     w->requests[0] = (struct client_request){.number = 500, .early = true};
     client_core_request(&w->core, &w->requests[0], w->now_ms);
-    ask(w, 1);
+    send_request(w, 1);
     advance_to(w, 1000);
     assert_trace(w, "connect HELLO#1(0,0) REQUEST#500 ");
     advance_to(w, client_core_deadline(&w->core));
@@ -29,7 +29,7 @@ static void test_early_request(void **state)
     receive_welcome(w, 2, 64);
     assert_trace(w, "welcomed REQUEST#501 ");
     struct msg m = {.type = MSG_REPLY, .request = 500};
-    receive(w, &m);
+    receive_message(w, &m);
     assert_trace(w, "replied#500 ");
 }
 
@@ -40,7 +40,7 @@ static void test_early_request_is_answered_before_welcome(void **state)
     client_core_request(&w->core, &w->requests[0], w->now_ms);
     advance_to(w, 1000);
     struct msg m = {.type = MSG_REPLY, .request = 500};
-    receive(w, &m);
+    receive_message(w, &m);
     receive_welcome(w, 1, 64);
     assert_trace(w, "connect HELLO#1(0,0) REQUEST#500 replied#500 welcomed ");
 }
@@ -80,7 +80,7 @@ static void test_tries_to_connect_until_it_can(void **state)
     assert_true(longest >= CLIENT_RETRY_MAX_MS / 2);
     w->trace[0] = '\0';
     client_core_connected(&w->core, w->now_ms);
-    drain(w);
+    drain_actions(w);
     assert_trace(w, "HELLO#1(0,0) ");
 }
 
@@ -148,7 +148,7 @@ static void test_resends_all_in_order_after_unknown(void **state)
     struct world *w = connected_world(state);
     for (unsigned i = 1; i <= 4; i++)
         submit(w, i);
-    ask(w, 0);
+    send_request(w, 0);
     receive_ack(w, 1);
     receive_ack(w, 3);
     w->trace[0] = '\0';
@@ -187,7 +187,7 @@ static void test_silence_over_requests_that_were_given_up(void **state)
     struct world *w = connected_world(state);
     for (uint64_t t = 1000; t < 6000; t += 500) {
         advance_to(w, t);
-        ask(w, 0);
+        send_request(w, 0);
         client_core_cancel(&w->core, &w->requests[0]);
     }
     w->trace[0] = '\0';
@@ -206,7 +206,7 @@ static void test_a_rare_heartbeat_is_no_silence(void **state)
     advance_to(w, 1000);
     m.welcome = (struct msg_welcome){
         .hello = 1, .heartbeat_ms = 3600000, .max_payload = 1000, .window = 64};
-    receive(w, &m);
+    receive_message(w, &m);
     submit(w, 1);
     w->trace[0] = '\0';
     for (uint64_t t = 2000; t < 20000; t += 1000) {
@@ -302,14 +302,14 @@ static void test_who_waits_for_an_end_notices_a_new_broker(void **state)
 static void test_reply_and_error_answer_a_request(void **state)
 {
     struct world *w = connected_world(state);
-    ask(w, 0);
-    ask(w, 1);
+    send_request(w, 0);
+    send_request(w, 1);
     struct msg m = {.type = MSG_REPLY, .request = 501};
-    receive(w, &m);
-    receive(w, &m);
+    receive_message(w, &m);
+    receive_message(w, &m);
     struct msg e = {.type = MSG_ERROR, .request = 500};
     e.error.code = slice_str("invalid");
-    receive(w, &e);
+    receive_message(w, &e);
     assert_trace(w, "REQUEST#500 REQUEST#501 replied#501 replied#500 ");
 }
 
@@ -323,14 +323,14 @@ static void test_a_request_needs_a_capability(void **state)
     advance_to(w, 1000);
     client_core_request(&w->core, &w->requests[0], w->now_ms);
     m.welcome.capabilities = ~(uint64_t)CAN_DRAIN;
-    receive(w, &m);
+    receive_message(w, &m);
     assert_trace(w, "connect HELLO#1(0,0) welcomed dropped#500:unknown_type ");
     client_core_request(&w->core, &w->requests[1], w->now_ms);
     receive_plain(w, MSG_UNKNOWN);
     assert_trace(w, "HELLO#2(0,0) ");
     m.welcome.hello = 2;
     m.welcome.capabilities = UINT64_MAX;
-    receive(w, &m);
+    receive_message(w, &m);
     assert_trace(w, "welcomed REQUEST#501 ");
 }
 
@@ -340,14 +340,14 @@ static void test_error_refuses_a_submit(void **state)
     submit(w, 1);
     struct msg e = {.type = MSG_ERROR, .request = 101};
     e.error.code = slice_str("malformed");
-    receive(w, &e);
+    receive_message(w, &e);
     assert_trace(w, "SUBMIT#1(0) refused#1:malformed ");
 }
 
 static void test_cancelled_request_is_not_sent_again(void **state)
 {
     struct world *w = connected_world(state);
-    ask(w, 0);
+    send_request(w, 0);
     client_core_cancel(&w->core, &w->requests[0]);
     receive_plain(w, MSG_UNKNOWN);
     receive_welcome(w, 2, 64);
@@ -359,10 +359,10 @@ static void test_refused_at_hello_fails_everything(void **state)
 {
     struct world *w = *state;
     advance_to(w, 1000);
-    ask(w, 0);
+    send_request(w, 0);
     struct msg e = {.type = MSG_ERROR, .request = 1};
     e.error.code = slice_str("version");
-    receive(w, &e);
+    receive_message(w, &e);
     assert_trace(w, "connect HELLO#1(0,0) dropped#500:version ");
     assert_true(client_core_has_room(&w->core, 1));
     submit(w, 1);
@@ -375,7 +375,7 @@ static void test_stopping_broker_is_waited_for(void **state)
     advance_to(w, 1000);
     struct msg e = {.type = MSG_ERROR, .request = 1};
     e.error.code = slice_str("shutting_down");
-    receive(w, &e);
+    receive_message(w, &e);
     assert_trace(w, "connect HELLO#1(0,0) put-off:shutting_down ");
     advance_to(w, client_core_deadline(&w->core));
     assert_trace(w, "connect HELLO#2(0,0) ");
@@ -389,10 +389,10 @@ static void test_close_says_goodbye_and_gives_everything_back(void **state)
 {
     struct world *w = connected_world(state);
     submit(w, 1);
-    ask(w, 0);
+    send_request(w, 0);
     w->trace[0] = '\0';
     client_core_close(&w->core);
-    drain(w);
+    drain_actions(w);
     assert_trace(w, "GOODBYE refused#1:closed dropped#500:closed ");
     receive_ack(w, 1);
     assert_trace(w, "");
@@ -404,7 +404,7 @@ static void test_wrong_count_in_an_acknowledgement_is_an_error(void **state)
     submit(w, 1);
     struct msg m = {.type = MSG_SUBMIT_ACK};
     m.submit_ack = (struct msg_submit_ack){.number = 1, .count = 2};
-    receive(w, &m);
+    receive_message(w, &m);
     assert_trace(w, "SUBMIT#1(0) refused#1:malformed ");
 }
 

@@ -24,7 +24,7 @@ static int setup(void **state)
     acked = failed = ended = elsewhere = 0;
     here = pthread_self();
     auto_broker_start(&broker);
-    return auto_broker_client(&broker, true, &client);
+    return auto_broker_new_client(&broker, true, &client);
 }
 
 static int teardown(void **state)

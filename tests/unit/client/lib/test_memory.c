@@ -18,12 +18,12 @@ static struct auto_broker brokers[BROKERS];
 static struct sweep sweep;
 static atomic_int accepted, answered, acknowledged;
 
-static uint64_t timeout_ms(void)
+static uint64_t round_timeout_ms(void)
 {
     return sweep.round == 1 ? PATIENCE_MS : HURRY_MS;
 }
 
-static bool worked(int error)
+static bool is_ok_or_fail_test(int error)
 {
     bool expected = error == MUSTER_ENOMEM || error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
     if (error && (sweep.round == 1 || !expected))
@@ -56,18 +56,20 @@ static void submit_jobs(muster_client_t *client)
         int error = muster_submit(client, &job);
         accepted += !error;
         if (error != MUSTER_EFULL) /* its broker has not answered yet */
-            (void)worked(error);
+            (void)is_ok_or_fail_test(error);
     }
-    (void)worked(muster_client_flush(client, timeout_ms(), NULL));
+    (void)is_ok_or_fail_test(muster_client_flush(client, round_timeout_ms(), NULL));
 }
 
-static void submit_by_names(muster_client_t *client)
+static void submit_with_named_options(muster_client_t *client)
 {
     muster_job_t *job = NULL;
     struct muster_ack ack;
-    if (worked(muster_job_new("k", &job)) && worked(muster_job_set(job, "queue", "q", NULL, 0)) &&
-        worked(muster_job_set_args(job, "\x01", 1)))
-        acknowledged += worked(muster_job_submit_wait(client, job, timeout_ms(), &ack, NULL, 0));
+    if (is_ok_or_fail_test(muster_job_new("k", &job)) &&
+        is_ok_or_fail_test(muster_job_set(job, "queue", "q", NULL, 0)) &&
+        is_ok_or_fail_test(muster_job_set_args(job, "\x01", 1)))
+        acknowledged += is_ok_or_fail_test(
+            muster_job_submit_wait(client, job, round_timeout_ms(), &ack, NULL, 0));
     muster_job_destroy(&job);
 }
 
@@ -77,14 +79,15 @@ static void ask_questions(muster_client_t *client)
     static const uint64_t unknown[BROKERS] = {1u << 20, (1u << 20) + 1};
     muster_reply_t *reply = NULL;
     size_t bytes;
-    if (worked(muster_get(client, unknown, BROKERS, timeout_ms(), &reply))) {
+    if (is_ok_or_fail_test(muster_get(client, unknown, BROKERS, round_timeout_ms(), &reply))) {
         const void *body = muster_reply_body(reply, &bytes);
         assert_true(slice_is(slice_of(body, bytes), "\x92\xc0\xc0"));
     }
     muster_reply_destroy(&reply);
-    (void)worked(muster_list(client, &(struct muster_filter){0}, timeout_ms(), &reply));
+    (void)is_ok_or_fail_test(
+        muster_list(client, &(struct muster_filter){0}, round_timeout_ms(), &reply));
     muster_reply_destroy(&reply);
-    (void)worked(muster_pause(client, "q", true, timeout_ms(), &reply));
+    (void)is_ok_or_fail_test(muster_pause(client, "q", true, round_timeout_ms(), &reply));
     muster_reply_destroy(&reply);
 }
 
@@ -94,13 +97,13 @@ static void run_client(void (*work)(muster_client_t *))
     struct muster_client_options options = {
         .brokers = endpoints, .broker_count = BROKERS, .name = "short"};
     muster_client_t *client = NULL;
-    if (worked(muster_client_new(&options, &client, NULL, 0)) &&
-        worked(muster_client_ready(client, timeout_ms(), NULL)))
+    if (is_ok_or_fail_test(muster_client_new(&options, &client, NULL, 0)) &&
+        is_ok_or_fail_test(muster_client_ready(client, round_timeout_ms(), NULL)))
         work(client);
     assert_int_equal(muster_client_destroy(&client), 0);
 }
 
-static void test_each_allocation_fails(void **state)
+static void test_the_client_survives_each_failed_allocation(void **state)
 {
     void (*const *work)(muster_client_t *) = *state;
     for (sweep = (struct sweep){0}; sweep_next(&sweep);) {
@@ -123,11 +126,12 @@ static void test_each_allocation_fails(void **state)
 
 int main(void)
 {
-    static void (*works[])(muster_client_t *) = {submit_jobs, submit_by_names, ask_questions};
+    static void (*works[])(muster_client_t *) = {submit_jobs, submit_with_named_options,
+                                                 ask_questions};
     const struct CMUnitTest tests[] = {
-        {"submitting", test_each_allocation_fails, NULL, NULL, &works[0]},
-        {"options by name", test_each_allocation_fails, NULL, NULL, &works[1]},
-        {"asking", test_each_allocation_fails, NULL, NULL, &works[2]},
+        {"submitting", test_the_client_survives_each_failed_allocation, NULL, NULL, &works[0]},
+        {"options by name", test_the_client_survives_each_failed_allocation, NULL, NULL, &works[1]},
+        {"asking", test_the_client_survives_each_failed_allocation, NULL, NULL, &works[2]},
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,7 +27,7 @@ static int setup(void **state)
     (void)state;
     told = 0;
     auto_broker_start(&broker);
-    return auto_broker_client(&broker, false, &client);
+    return auto_broker_new_client(&broker, false, &client);
 }
 
 static int teardown(void **state)
@@ -95,7 +95,7 @@ static void test_a_destroyed_handle_stays_destroyed(void **state)
     assert_int_equal(muster_client_destroy(&again), MUSTER_ECLOSED);
     assert_null(again);
     for (int i = 0; i < 20; i++) { /* whoever gets the place after it */
-        assert_int_equal(auto_broker_client(&broker, false, &client), 0);
+        assert_int_equal(auto_broker_new_client(&broker, false, &client), 0);
         assert_ptr_not_equal(client, old);
         assert_int_equal(muster_client_flush(old, MUSTER_FOREVER, NULL), MUSTER_ECLOSED);
         assert_int_equal(muster_client_destroy(&client), 0);
@@ -141,7 +141,7 @@ static void test_destroy_ends_the_calls_of_others(void **state)
     muster_client_destroy(&client);
     broker.mute = true;
     for (int round = 0; round < 10; round++) {
-        assert_int_equal(auto_broker_client(&broker, false, &client), 0);
+        assert_int_equal(auto_broker_new_client(&broker, false, &client), 0);
         for (int i = 0; i < WAITERS; i++) {
             waiters[i] = (struct waiter){.client = client, .which = i, .error = 1};
             assert_int_equal(pthread_create(&waiters[i].thread, NULL, wait_for_ever, &waiters[i]),
@@ -331,7 +331,7 @@ static void test_a_child_has_no_handle_of_its_parents(void **state)
                     muster_client_flush(client, MUSTER_FOREVER, NULL) == MUSTER_ESTATE &&
                     muster_client_destroy(&copy) == MUSTER_ESTATE;
 #ifndef __SANITIZE_THREAD__ /* which has no threads in a child */
-        good = good && auto_broker_client(&broker, false, &own) == 0 &&
+        good = good && auto_broker_new_client(&broker, false, &own) == 0 &&
                muster_client_ready(own, PATIENCE_MS, NULL) == 0 && muster_client_destroy(&own) == 0;
 #else
         (void)own;

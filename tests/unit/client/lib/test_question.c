@@ -49,7 +49,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void on_answer(void *user, int error, muster_reply_t *reply)
+static void record_answer(void *user, int error, muster_reply_t *reply)
 {
     assert_ptr_equal(user, &answers);
     answers++;
@@ -68,14 +68,14 @@ static void process_until_answers(int until)
 }
 
 /* The answer has the entries of both brokers, in the order of the IDs. */
-static void test_one_answer_of_both(void **state)
+static void test_the_answers_of_two_brokers_are_merged(void **state)
 {
     const uint64_t ids[] = {256, 257, 512};
     struct ask a = ask_get(ids, 3);
     struct question *q;
     size_t bytes;
     (void)state;
-    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, record_answer, &answers, &q), 0);
     assert_int_equal(answers, 0); /* only when it is processed */
     process_until_answers(1);
     assert_int_equal(last_error, 0);
@@ -85,49 +85,49 @@ static void test_one_answer_of_both(void **state)
     assert_int_equal(muster_client_process(client), 0);
 }
 
-static void test_many_at_once(void **state)
+static void test_many_concurrent_questions_are_all_answered(void **state)
 {
     struct question *q;
     (void)state;
     for (uint64_t i = 0; i < 500; i++) {
         uint64_t id = 256 + i % BROKERS;
         struct ask a = ask_get(&id, 1);
-        assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
+        assert_int_equal(client_ask_async(client, &a, record_answer, &answers, &q), 0);
     }
     process_until_answers(500);
     assert_int_equal(answers, 500);
 }
 
 /* A caller that gives up on a question gets the reason, and its callback is never called. */
-static void test_given_up(void **state)
+static void test_an_abandoned_question_never_calls_back(void **state)
 {
     const uint64_t ids[] = {256, 257};
     struct ask a = ask_get(ids, 2);
     struct question *q;
     (void)state;
     brokers[1].mute = true;
-    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, record_answer, &answers, &q), 0);
     int error = client_stop_asking(client, q); /* it may not even have been sent */
     assert_true(error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER);
     brokers[1].mute = false;
-    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, record_answer, &answers, &q), 0);
     process_until_answers(1);
     assert_int_equal(answers, 1);
 }
 
 /* Destroying the client answers its open questions with MUSTER_ECLOSED. */
-static void test_closed(void **state)
+static void test_destroying_the_client_fails_its_open_questions(void **state)
 {
     const uint64_t ids[] = {256, 257};
     struct ask a = ask_get(ids, 2);
     struct question *q;
     (void)state;
     brokers[0].mute = brokers[1].mute = true;
-    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), 0);
+    assert_int_equal(client_ask_async(client, &a, record_answer, &answers, &q), 0);
     assert_int_equal(muster_client_destroy(&client), 0);
     assert_int_equal(answers, 1);
     assert_int_equal(last_error, MUSTER_ECLOSED);
-    assert_int_equal(client_ask_async(client, &a, on_answer, &answers, &q), MUSTER_EINVAL);
+    assert_int_equal(client_ask_async(client, &a, record_answer, &answers, &q), MUSTER_EINVAL);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -141,7 +141,7 @@ static void test_older_brokers_are_not_asked_about_limits_or_groups(void **state
     (void)state;
     muster_client_destroy(&client);
     brokers[0].old = true;
-    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    assert_int_equal(auto_broker_new_client(&brokers[0], false, &client), 0);
     assert_int_equal(muster_limit_set(client, &limit, PATIENCE_MS, &last), MUSTER_EINVAL);
     assert_non_null(strstr(muster_reply_text(last), "rate: \"5\" has no period"));
     muster_reply_destroy(&last);
@@ -170,7 +170,7 @@ static void test_older_brokers_are_not_asked_about_batches(void **state)
     ask_only_batch(&asks[4], "b");
     muster_client_destroy(&client);
     brokers[0].old = true;
-    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    assert_int_equal(auto_broker_new_client(&brokers[0], false, &client), 0);
     for (size_t i = 0; i < sizeof asks / sizeof asks[0]; i++) {
         muster_reply_destroy(&last);
         assert_int_equal(question_ask(client, &asks[i], PATIENCE_MS, &last), MUSTER_EUNKNOWN_TYPE);
@@ -182,7 +182,7 @@ static void test_older_brokers_are_not_asked_about_steps(void **state)
     (void)state;
     muster_client_destroy(&client);
     brokers[0].old = true;
-    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    assert_int_equal(auto_broker_new_client(&brokers[0], false, &client), 0);
     for (enum msg_type type = MSG_STEPS; type <= MSG_SIGNAL; type++) {
         struct ask a = ask_steps(&(struct msg){.type = type}, NULL);
         assert_int_equal(question_ask(client, &a, PATIENCE_MS, &last), MUSTER_EUNKNOWN_TYPE);
@@ -203,10 +203,10 @@ static void test_invalid_signals_are_not_sent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_one_answer_of_both),
-        TEST(test_many_at_once),
-        TEST(test_given_up),
-        TEST(test_closed),
+        TEST(test_the_answers_of_two_brokers_are_merged),
+        TEST(test_many_concurrent_questions_are_all_answered),
+        TEST(test_an_abandoned_question_never_calls_back),
+        TEST(test_destroying_the_client_fails_its_open_questions),
         TEST(test_older_brokers_are_not_asked_about_limits_or_groups),
         TEST(test_older_brokers_are_not_asked_about_batches),
         TEST(test_older_brokers_are_not_asked_about_steps),

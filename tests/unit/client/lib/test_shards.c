@@ -516,7 +516,7 @@ static void test_an_old_broker_gets_no_group(void **state)
     (void)state;
     muster_client_destroy(&client);
     brokers[0].old = true;
-    assert_int_equal(auto_broker_client(&brokers[0], false, &client), 0);
+    assert_int_equal(auto_broker_new_client(&brokers[0], false, &client), 0);
     assert_int_equal(muster_job_new("k", &job), 0);
     assert_int_equal(muster_job_set(job, "unique_key", "a", NULL, 0), 0);
     assert_int_equal(muster_job_submit_wait(client, job, PATIENCE_MS, NULL, text, sizeof text),

@@ -36,7 +36,7 @@ static int tear_down(void **state)
 }
 
 /* Discards the last entries, and reads the text as a file of schedules. */
-static int read_text(const char *text)
+static int load_schedules_text(const char *text)
 {
     char path[] = "/tmp/test_doubts.XXXXXX";
     struct yaml_faults faults;
@@ -69,18 +69,18 @@ static const char *warnings_text(void)
 }
 
 /* Doubtful values are accepted. Each gets one warning, even if other entries merge it. */
-static void what_may_not_be_meant_is_a_warning(void **state)
+static void each_doubtful_value_gets_one_warning(void **state)
 {
     (void)state;
-    assert_int_equal(read_text("schedules:\n"
-                               "  a: &a\n"
-                               "    cron: \"0 12 ? * 2-6\"\n"
-                               "    timezone: EST\n"
-                               "    kind: x\n"
-                               "    args: {zip: 08901}\n"
-                               "  b: {<<: *a, timezone: Etc/GMT+5}\n"
-                               "  c: {<<: *a, timezone: HST}\n"
-                               "  d: {every: 5m, timezone: EST, kind: x}\n"),
+    assert_int_equal(load_schedules_text("schedules:\n"
+                                         "  a: &a\n"
+                                         "    cron: \"0 12 ? * 2-6\"\n"
+                                         "    timezone: EST\n"
+                                         "    kind: x\n"
+                                         "    args: {zip: 08901}\n"
+                                         "  b: {<<: *a, timezone: Etc/GMT+5}\n"
+                                         "  c: {<<: *a, timezone: HST}\n"
+                                         "  d: {every: 5m, timezone: EST, kind: x}\n"),
                      0);
     assert_int_equal(entries.count, 4);
     assert_string_equal(
@@ -93,7 +93,7 @@ static void what_may_not_be_meant_is_a_warning(void **state)
         "is\n"
         "7:25: b: timezone: \"Etc/GMT+5\" is 5 hours behind UTC, because its sign is reversed; if "
         "5 hours ahead of UTC is meant, write \"Etc/GMT-5\", or name a place\n");
-    assert_int_equal(read_text("schedules:\n  a: {every: 5m, kind: x, args: no}\n  b:\n"),
+    assert_int_equal(load_schedules_text("schedules:\n  a: {every: 5m, kind: x, args: no}\n  b:\n"),
                      MUSTER_EINVAL);
     assert_int_equal(warnings.count, 1);
 }
@@ -101,7 +101,7 @@ static void what_may_not_be_meant_is_a_warning(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_may_not_be_meant_is_a_warning, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(each_doubtful_value_gets_one_warning, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,7 +22,7 @@ static int get_option(void *socket, int name)
 
 /* A connection whose other end is gone is over after 45 s, whether something is on its way or not.
  */
-static void a_dead_connection_ends(void **state)
+static void sockets_get_the_options_that_end_a_dead_connection(void **state)
 {
     static const struct transport_option own = {ZMQ_SNDHWM, 7};
     void *context = transport_context();
@@ -41,7 +41,7 @@ static void a_dead_connection_ends(void **state)
 }
 
 /* A socket's descriptor tells of a message only once, and not at all if a send came first. */
-static void a_message_is_reported_until_it_is_read(void **state)
+static void poll_reports_a_message_until_it_is_read(void **state)
 {
     void *context = transport_context();
     void *ours = zmq_socket(context, ZMQ_PAIR), *theirs = zmq_socket(context, ZMQ_PAIR);
@@ -68,7 +68,7 @@ static void a_message_is_reported_until_it_is_read(void **state)
 }
 
 /* Reading a socket's events also fails when a signal arrives, but a test cannot time that. */
-static void a_socket_that_cannot_be_asked_is_not_waited_for(void **state)
+static void poll_reports_a_socket_whose_events_cannot_be_read(void **state)
 {
     void *context = transport_context();
     zmq_pollitem_t item = {.socket = zmq_socket(context, ZMQ_PAIR), .events = ZMQ_POLLIN};
@@ -82,9 +82,9 @@ static void a_socket_that_cannot_be_asked_is_not_waited_for(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_dead_connection_ends),
-        cmocka_unit_test(a_message_is_reported_until_it_is_read),
-        cmocka_unit_test(a_socket_that_cannot_be_asked_is_not_waited_for),
+        cmocka_unit_test(sockets_get_the_options_that_end_a_dead_connection),
+        cmocka_unit_test(poll_reports_a_message_until_it_is_read),
+        cmocka_unit_test(poll_reports_a_socket_whose_events_cannot_be_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

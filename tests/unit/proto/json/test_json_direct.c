@@ -64,7 +64,7 @@ static void test_ordinary_text_is_converted_directly(void **state)
     }
 }
 
-static void test_heads_of_each_size(void **state)
+static void test_arrays_and_objects_get_the_right_header_at_each_size(void **state)
 {
     static const size_t counts[] = {15, 16, 255, 65535, 65536};
     (void)state;
@@ -84,7 +84,7 @@ static void test_heads_of_each_size(void **state)
     }
 }
 
-static void test_mutated_text(void **state)
+static void test_both_converters_agree_on_mutated_text(void **state)
 {
     static const char bytes[] = "\"\\{}[],:0123456789.eE+-u dDaAbf\n\x01\x80\xc3\xa9\xed\xf0ntl";
     struct rng rng = {1};
@@ -161,8 +161,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_ordinary_text_is_converted_directly),
-        cmocka_unit_test(test_heads_of_each_size),
-        cmocka_unit_test(test_mutated_text),
+        cmocka_unit_test(test_arrays_and_objects_get_the_right_header_at_each_size),
+        cmocka_unit_test(test_both_converters_agree_on_mutated_text),
         cmocka_unit_test(test_numbers_are_read_and_printed_as_libc_does),
         cmocka_unit_test(test_plain_text_ends_at_each_special_byte),
     };

@@ -127,7 +127,7 @@ static const char *const reports[][2] = {
     {"    at f (/a.js:1:15)\n", "at f (/a.js:1:15)"},
 };
 
-static void the_reason_stands_above_a_stack_trace(void **state)
+static void the_reason_is_found_above_a_stack_trace(void **state)
 {
     struct capture c;
     char line[200];
@@ -195,7 +195,7 @@ static void long_lines_are_bounded(void **state)
 }
 
 /* In a message that a handler sets itself, several lines become one, and colours are removed. */
-static void lines_are_cleaned(void **state)
+static void messages_lose_line_ends_and_escape_codes(void **state)
 {
     static const char *const rows[][2] = {
         {" two\r\nlines\t ", "two  lines"}, {"\x1b[31m red \x1b[0m", "red"}, {"\x1b", ""},
@@ -241,7 +241,7 @@ static void expect_result(struct capture *c, struct slice output, const char *js
 
 /* Results as they are written by shells, Windows programs, and languages whose JSON is not
  * standard. */
-static void results_as_programs_write_them(void **state)
+static void output_in_common_dialects_becomes_a_result(void **state)
 {
     static const char *const rows[][3] = {
         {"hello\n", "\"hello\"", ""},
@@ -313,11 +313,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_line_is_what_a_terminal_shows),
-        cmocka_unit_test(the_reason_stands_above_a_stack_trace),
+        cmocka_unit_test(the_reason_is_found_above_a_stack_trace),
         cmocka_unit_test(remarks_are_not_the_commands_last_line),
         cmocka_unit_test(long_lines_are_bounded),
-        cmocka_unit_test(lines_are_cleaned),
-        cmocka_unit_test(results_as_programs_write_them),
+        cmocka_unit_test(messages_lose_line_ends_and_escape_codes),
+        cmocka_unit_test(output_in_common_dialects_becomes_a_result),
         cmocka_unit_test(json_that_is_too_long_is_reported),
         cmocka_unit_test(a_text_that_grows_is_cut_with_a_mark),
     };

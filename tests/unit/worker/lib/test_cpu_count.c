@@ -113,7 +113,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
     return remove(path);
 }
 
-static void quotas_of_groups(void **state)
+static void cgroup_quotas_limit_the_cpu_count(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -132,7 +132,7 @@ static void quotas_of_groups(void **state)
     assert_int_equal(cpu_count_quota("/nonexistent"), UNLIMITED);
 }
 
-static void the_mask_counts(void **state)
+static void the_affinity_mask_limits_the_cpu_count(void **state)
 {
     cpu_set_t before, one;
 
@@ -151,8 +151,8 @@ static void the_mask_counts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(quotas_of_groups),
-        cmocka_unit_test(the_mask_counts),
+        cmocka_unit_test(cgroup_quotas_limit_the_cpu_count),
+        cmocka_unit_test(the_affinity_mask_limits_the_cpu_count),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -208,9 +208,9 @@ static void run_jobs(const char *kind, uint32_t count)
 {
     fake_broker_welcome(&broker, 0);
     for (uint32_t i = 0; i < count; i++) {
-        fake_broker_jobs(&broker, kind, 10 + i, 1, slice_of("\x80", 1), MINUTE);
+        fake_broker_send_jobs(&broker, kind, 10 + i, 1, slice_of("\x80", 1), MINUTE);
         fake_broker_expect(&broker, MSG_RESULTS);
-        fake_broker_ack(&broker, i + 1);
+        fake_broker_ack_results(&broker, i + 1);
     }
 }
 
@@ -225,10 +225,10 @@ static void the_first_outcome_stands(void **state)
 {
     (void)state;
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "two", 10, 1, slice_of("\x80", 1), MINUTE);
+    fake_broker_send_jobs(&broker, "two", 10, 1, slice_of("\x80", 1), MINUTE);
     const struct msg_results *r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(r->outcomes.data[0], OUTCOME_PARKED);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     assert_int_equal(calls, 1);
 }
 
@@ -247,7 +247,7 @@ static void another_thread_sees_the_stop(void **state)
 {
     (void)state;
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "watched", 10, 1, slice_of("\x80", 1), MINUTE);
+    fake_broker_send_jobs(&broker, "watched", 10, 1, slice_of("\x80", 1), MINUTE);
     struct timespec tick = {0, 1000000};
     for (int i = 0; i < PATIENCE_MS && !calls; i++)
         nanosleep(&tick, NULL);

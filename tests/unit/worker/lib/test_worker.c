@@ -187,7 +187,7 @@ static void drain(uint64_t acknowledge)
 {
     muster_worker_drain(worker);
     for (; acknowledge; acknowledge--)
-        fake_broker_ack(&broker, fake_broker_expect(&broker, MSG_RESULTS)->results.number);
+        fake_broker_ack_results(&broker, fake_broker_expect(&broker, MSG_RESULTS)->results.number);
     fake_broker_expect(&broker, MSG_GOODBYE);
     pthread_join(thread, NULL);
     assert_int_equal(run_result, 0);
@@ -248,21 +248,21 @@ static void it_runs_jobs_and_drains(void **state)
     fake_broker_welcome(&broker, 0);
     assert_int_equal(fake_broker_expect(&broker, MSG_CREDIT)->credit.credit, 2);
     assert_int_equal(atomic_load(&ready_count), 1);
-    fake_broker_jobs(&broker, "echo", 10, 1, slice_of("\xa2hi", 3), MINUTE);
+    fake_broker_send_jobs(&broker, "echo", 10, 1, slice_of("\xa2hi", 3), MINUTE);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(r->number, 1);
     assert_int_equal(r->hello, 1);
     assert_int_equal(r->first_id, 10 << 8);
     assert_true(slice_eq(r->results, slice_of("\xa2hi", 3)));
-    fake_broker_jobs(&broker, "fails", 11, 1, map0(), MINUTE);
-    fake_broker_ack(&broker, 1);
+    fake_broker_send_jobs(&broker, "fails", 11, 1, map0(), MINUTE);
+    fake_broker_ack_results(&broker, 1);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(r->outcomes.data[0], OUTCOME_FAILED);
     assert_int_equal(wire_decode_detail(r->details, &detail), 0);
     assert_true(slice_is(detail.code, "too late") && slice_is(detail.log, "words"));
     assert_true(slice_is(detail.message, "bad \xEF\xBF\xBD byte"));
     assert_int_equal(detail.delay_ms, 1500);
-    fake_broker_ack(&broker, 2);
+    fake_broker_ack_results(&broker, 2);
     drain(0);
 }
 
@@ -273,13 +273,13 @@ static void the_handler_sees_its_job(void **state)
 
     (void)state;
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "looks", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "looks", 10, 1, map0(), MINUTE);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(atomic_load(&checks), 1);
     assert_int_equal(r->outcomes.data[0], OUTCOME_SNOOZED);
     assert_int_equal(wire_decode_detail(r->details, &detail), 0);
     assert_int_equal(detail.delay_ms, 77);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(0);
 }
 
@@ -290,12 +290,12 @@ static void an_unknown_kind_fails(void **state)
 
     (void)state;
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "other", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "other", 10, 1, map0(), MINUTE);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(r->outcomes.data[0], OUTCOME_FAILED);
     assert_int_equal(wire_decode_detail(r->details, &detail), 0);
     assert_true(slice_is(detail.code, "no_handler"));
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(0);
 }
 
@@ -310,7 +310,7 @@ static void a_flood_is_reported_whole(void **state)
     memset(seen, 0, sizeof seen);
     fake_broker_welcome(&broker, 0);
     for (uint64_t i = 1; i <= JOBS; i += 512)
-        fake_broker_jobs(&broker, "nothing", i, 512, map0(), MINUTE);
+        fake_broker_send_jobs(&broker, "nothing", i, 512, map0(), MINUTE);
     while (came < JOBS) {
         const struct msg_results *r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
         assert_int_equal(r->number, ++number);
@@ -321,7 +321,7 @@ static void a_flood_is_reported_whole(void **state)
             assert_int_equal(seen[at]++, 0);
             came++;
         }
-        fake_broker_ack(&broker, number);
+        fake_broker_ack_results(&broker, number);
     }
     assert_true(number < JOBS / 64); /* coalesced */
     drain(0);
@@ -334,13 +334,13 @@ static void it_comes_back_to_a_restarted_broker(void **state)
 
     (void)state;
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "echo", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "echo", 10, 1, map0(), MINUTE);
     assert_int_equal(fake_broker_expect(&broker, MSG_RESULTS)->results.number, 1);
     sem_init(&waiting, 0, 0);
-    fake_broker_jobs(&broker, "waits", 20, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "waits", 20, 1, map0(), MINUTE);
     sem_wait(&waiting);
-    fake_broker_down(&broker);
-    fake_broker_up(&broker);
+    fake_broker_close_socket(&broker);
+    fake_broker_restart(&broker);
     h = &fake_broker_expect(&broker, MSG_HELLO)->hello;
     assert_int_equal(h->results_next, 1);
     assert_int_equal(h->held_ids.len, 16);
@@ -361,7 +361,7 @@ static void it_comes_back_to_a_restarted_broker(void **state)
     /* Told once, whatever the tries: that it broke, and that nobody listens if a try was as early.
      */
     assert_in_range(atomic_load(&trouble_count), 1, 2);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(1); /* `waits` is stopped after the drain time, and given back */
 }
 
@@ -373,9 +373,9 @@ static void unknown_brings_a_new_hello(void **state)
     fake_broker_send(&broker, &(struct msg){.type = MSG_UNKNOWN});
     fake_broker_welcome(&broker, 0);
     assert_int_equal(broker.hello, 2);
-    fake_broker_jobs(&broker, "nothing", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "nothing", 10, 1, map0(), MINUTE);
     assert_int_equal(fake_broker_expect(&broker, MSG_RESULTS)->results.hello, 2);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(0);
 }
 
@@ -388,13 +388,13 @@ static void cancel_reaches_the_handler(void **state)
 
     (void)state;
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "waits", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "waits", 10, 1, map0(), MINUTE);
     m.cancel.ids = slice_of(&id, sizeof id);
     m.cancel.runs = slice_of(&run, sizeof run);
     fake_broker_send(&broker, &m);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(r->outcomes.data[0], OUTCOME_CANCELLED);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(0);
 }
 
@@ -403,7 +403,7 @@ static void a_drain_may_last_for_ever(void **state)
     (void)state;
     atomic_store(&stubborn, 1);
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "stubborn", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "stubborn", 10, 1, map0(), MINUTE);
     while (atomic_load(&stubborn) != 2)
         poll(NULL, 0, 1);
     muster_worker_drain(worker);
@@ -414,7 +414,7 @@ static void a_drain_may_last_for_ever(void **state)
     atomic_store(&stubborn, 0);
     /* no outcomes: all completed */
     assert_int_equal(fake_broker_expect(&broker, MSG_RESULTS)->results.outcomes.len, 0);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(0);
 }
 
@@ -425,13 +425,13 @@ static void run_timeout_reaches_the_handler(void **state)
 
     (void)state;
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "waits", 10, 1, map0(), 30);
+    fake_broker_send_jobs(&broker, "waits", 10, 1, map0(), 30);
     r = &fake_broker_expect(&broker, MSG_RESULTS)->results;
     assert_int_equal(r->outcomes.data[0], OUTCOME_TIMEOUT);
     assert_int_equal(wire_decode_detail(r->details, &detail), 0);
     assert_true(slice_is(detail.code, "timeout"));
     assert_int_equal(atomic_load(&checks), 1);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(0);
 }
 
@@ -449,9 +449,9 @@ static void it_survives_garbage(void **state)
     fake_broker_welcome(&broker, 0);
     assert_int_equal(broker.hello, 3);
     fake_broker_send_raw(&broker, "\x94\x3f\x01\x00\x80", 5, false); /* a type from the future */
-    fake_broker_jobs(&broker, "nothing", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "nothing", 10, 1, map0(), MINUTE);
     fake_broker_expect(&broker, MSG_RESULTS);
-    fake_broker_ack(&broker, 1);
+    fake_broker_ack_results(&broker, 1);
     drain(0);
 }
 
@@ -460,7 +460,7 @@ static void a_handler_that_does_not_end_is_left(void **state)
     (void)state;
     atomic_store(&stubborn, 1);
     fake_broker_welcome(&broker, 0);
-    fake_broker_jobs(&broker, "stubborn", 10, 1, map0(), MINUTE);
+    fake_broker_send_jobs(&broker, "stubborn", 10, 1, map0(), MINUTE);
     fake_broker_send(&broker, &(struct msg){.type = MSG_HEARTBEAT});
     fake_broker_expect(&broker, MSG_HEARTBEAT);
     for (int i = 0; i < MINUTE && atomic_load(&stubborn) == 1; i++)
@@ -491,12 +491,12 @@ static void two_brokers_are_served(void **state)
     assert_int_equal(pthread_create(&thread, NULL, work, NULL), 0);
     fake_broker_welcome(&broker, 0);
     fake_broker_welcome(&other, 0);
-    fake_broker_jobs(&broker, "a", 1, 1, slice_of("\x01", 1), MINUTE);
-    fake_broker_jobs(&other, "b", 2, 1, slice_of("\x02", 1), MINUTE);
+    fake_broker_send_jobs(&broker, "a", 1, 1, slice_of("\x01", 1), MINUTE);
+    fake_broker_send_jobs(&other, "b", 2, 1, slice_of("\x02", 1), MINUTE);
     assert_int_equal(fake_broker_expect(&broker, MSG_RESULTS)->results.results.data[0], 1);
     assert_int_equal(fake_broker_expect(&other, MSG_RESULTS)->results.results.data[0], 2);
-    fake_broker_ack(&broker, 1);
-    fake_broker_ack(&other, 1);
+    fake_broker_ack_results(&broker, 1);
+    fake_broker_ack_results(&other, 1);
     muster_worker_drain(worker);
     fake_broker_expect(&broker, MSG_GOODBYE);
     fake_broker_expect(&other, MSG_GOODBYE);

@@ -23,7 +23,7 @@ static void expect_split(const char *command, const char *wanted)
     free(words);
 }
 
-static void only_a_path_and_plain_words(void **state)
+static void exec_with_a_path_and_plain_words_needs_no_shell(void **state)
 {
     (void)state;
     expect_split("exec /bin/true", "/bin/true");
@@ -31,7 +31,7 @@ static void only_a_path_and_plain_words(void **state)
     expect_split("exec  bin/run\t--to=a,b  -n 5% x@y:1+2 ", "bin/run|--to=a,b|-n|5%|x@y:1+2");
 }
 
-static void a_shell_for_all_else(void **state)
+static void all_other_commands_need_a_shell(void **state)
 {
     static const char *const commands[] = {
         "",
@@ -74,8 +74,8 @@ static void a_shell_for_all_else(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_path_and_plain_words),
-        cmocka_unit_test(a_shell_for_all_else),
+        cmocka_unit_test(exec_with_a_path_and_plain_words_needs_no_shell),
+        cmocka_unit_test(all_other_commands_need_a_shell),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

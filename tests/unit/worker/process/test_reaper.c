@@ -61,7 +61,7 @@ static void a_job_ends_though_its_command_became_another_user(void **state)
     kill_fails = false;
 }
 
-static void a_reaper_that_cannot_wait_ends(void **state)
+static void a_reaper_whose_poll_fails_fails_its_job(void **state)
 {
     struct exec_rig rig;
     const struct job *job;
@@ -80,7 +80,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_job_ends_though_its_command_became_another_user),
-        cmocka_unit_test(a_reaper_that_cannot_wait_ends),
+        cmocka_unit_test(a_reaper_whose_poll_fails_fails_its_job),
     };
 
     worker = getpid();

@@ -104,7 +104,7 @@ static const struct {
      "has 1 job ready"},
 };
 
-static void a_job_in_a_group(void **state)
+static void a_job_explains_why_it_waits_in_its_group(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {
@@ -118,7 +118,7 @@ static void a_job_in_a_group(void **state)
     }
 }
 
-static void a_job_that_waits_for_a_batch(void **state)
+static void a_waiter_explains_which_batch_it_waits_for(void **state)
 {
     static const struct {
         enum run_if run_if;
@@ -146,8 +146,8 @@ static void a_job_that_waits_for_a_batch(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_job_in_a_group),
-        cmocka_unit_test(a_job_that_waits_for_a_batch),
+        cmocka_unit_test(a_job_explains_why_it_waits_in_its_group),
+        cmocka_unit_test(a_waiter_explains_which_batch_it_waits_for),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

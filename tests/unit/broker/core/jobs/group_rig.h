@@ -20,7 +20,7 @@
 static struct crowd crowd;
 static uint32_t commits;
 
-static inline void on_committed(const struct batch *b)
+static inline void count_writing_commit(const struct batch *b)
 {
     bool writes = false;
     for (uint32_t i = 0; i < b->op_count; i++)
@@ -28,24 +28,24 @@ static inline void on_committed(const struct batch *b)
     commits += writes;
 }
 
-static inline int start(void **state)
+static inline int set_up(void **state)
 {
     (void)state;
     struct core_options options = CORE_OPTIONS_DEFAULT;
     options.lease_ms = options.heartbeat_ms = LEASE_MS;
     crowd_start(&crowd, &options);
-    crowd.on_committed = on_committed;
+    crowd.on_committed = count_writing_commit;
     return 0;
 }
 
-static inline int stop(void **state)
+static inline int tear_down(void **state)
 {
     (void)state;
     crowd_stop(&crowd);
     return 0;
 }
 
-static inline void step(struct event e)
+static inline void step_and_settle(struct event e)
 {
     harness_step(&crowd.h, &e);
     event_release(&e);
@@ -57,7 +57,7 @@ static inline void advance_ms(uint64_t ms)
     harness_advance(&crowd.h, ms, true);
 }
 
-static inline void crash(void)
+static inline void crash_and_restart(void)
 {
     harness_crash(&crowd.h);
     harness_settle(&crowd.h);
@@ -103,13 +103,13 @@ static inline uint64_t submit(struct jobs j)
 }
 
 /* Sets the group's own limit or, if `group` is NULL, the limit for each group of the queue. */
-static inline void set_limit(const char *group, struct limit limit)
+static inline void set_group_limit(const char *group, struct limit limit)
 {
     struct limit_row to = {.scope = group ? LIMIT_OF_GROUP : LIMIT_OF_EACH_GROUP,
                            .name = slice_str("q"),
                            .group = slice_str(group),
                            .limit = limit};
-    step((struct event){
+    step_and_settle((struct event){
         .type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_CONCURRENCY | LIMIT_RATE, to}});
 }
 
@@ -122,22 +122,22 @@ static inline void set_limit_and_hold(enum limit_scope scope, const char *name, 
                            .group = slice_str(scope == LIMIT_OF_GROUP ? name : NULL),
                            .limit = limit,
                            .hold.until_ms = hold_ms};
-    step((struct event){.type = EV_LIMIT_SET,
-                        .route = CLIENT,
-                        .limit_set = {LIMIT_CONCURRENCY | LIMIT_RATE | LIMIT_HOLD, to}});
+    step_and_settle((struct event){.type = EV_LIMIT_SET,
+                                   .route = CLIENT,
+                                   .limit_set = {LIMIT_CONCURRENCY | LIMIT_RATE | LIMIT_HOLD, to}});
 }
 
-static inline struct limit at_most(uint32_t concurrency)
+static inline struct limit concurrency_limit(uint32_t concurrency)
 {
     return (struct limit){.capped = true, .concurrency = concurrency};
 }
 
-static inline struct limit per_second(uint32_t count)
+static inline struct limit rate_per_second(uint32_t count)
 {
     return (struct limit){.rate_count = count, .rate_period_ms = 1000};
 }
 
-static inline uint64_t last_held(void)
+static inline uint64_t last_held_id(void)
 {
     assert_true(crowd.held_count > 0);
     return crowd.held[crowd.held_count - 1];
@@ -147,23 +147,23 @@ static inline uint64_t last_held(void)
 static inline void report_last_job(enum outcome outcome, uint64_t delay_ms, uint8_t hold)
 {
     struct result_text text = {
-        .id = last_held(), .run = crowd.runs[crowd.held_count - 1], .outcome = (uint8_t)outcome};
+        .id = last_held_id(), .run = crowd.runs[crowd.held_count - 1], .outcome = (uint8_t)outcome};
     struct detail detail = {
         .exit_status = -1, .delay_ms = delay_ms, .has_delay = true, .hold = hold};
     struct event e = event_results(WORKER, crowd.hello, ++crowd.results, &text, 1);
     e.results.details = &detail;
     crowd.held_count--;
-    step(e);
+    step_and_settle(e);
 }
 
-static inline void cancel(uint64_t id)
+static inline void cancel_job(uint64_t id)
 {
-    step(event_ids(EV_CANCEL, CLIENT, &id, 1));
+    step_and_settle(event_ids(EV_CANCEL, CLIENT, &id, 1));
 }
 
 static inline void send_order(enum parked_action action, uint64_t id)
 {
-    step(event_parked(CLIENT, action, &id, 1));
+    step_and_settle(event_parked(CLIENT, action, &id, 1));
 }
 
 static inline uint32_t count_held_from(uint64_t first_id)

@@ -8,7 +8,7 @@ static struct {
     unsigned handlers, parked, cancelled;
 } seen;
 
-static void count_failures(const struct batch *b)
+static void count_handlers_and_ends(const struct batch *b)
 {
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++) {
         seen.handlers += op->type == OP_SUBMIT && op->submit.failed.id;
@@ -20,7 +20,7 @@ static void count_failures(const struct batch *b)
 static void test_a_job_without_its_handler_is_not_discarded(void **state)
 {
     (void)state;
-    crowd.on_committed = count_failures;
+    crowd.on_committed = count_handlers_and_ends;
     crowd_hello(&crowd, 2, 2);
     submit((struct jobs){.count = 2, .on_failure = "broken", .discard_failed = true});
     uint32_t count = crowd.h.core->lane_count;
@@ -35,8 +35,8 @@ static void test_a_job_without_its_handler_is_not_discarded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_job_without_its_handler_is_not_discarded, start,
-                                        stop),
+        cmocka_unit_test_setup_teardown(test_a_job_without_its_handler_is_not_discarded, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ static struct queue_view queue;
 static struct limit_view last_limit;
 static uint32_t limit_count, commits;
 
-static void on_action(const struct action *a)
+static void record_reply(const struct action *a)
 {
     if (a->type == ACT_REPLY_QUEUES)
         queue = a->reply.queues[0];
@@ -29,31 +29,31 @@ static void on_action(const struct action *a)
         last_limit = a->limits.views[0];
 }
 
-static void on_committed(const struct batch *b)
+static void count_store_ops(const struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++)
         commits += b->ops[i].type != OP_IDLE && b->ops[i].type != OP_CLIENT;
 }
 
-static int start(void **state)
+static int set_up(void **state)
 {
     struct core_options options = CORE_OPTIONS_DEFAULT;
     options.lease_ms = options.heartbeat_ms = 100 * (uint64_t)HOLD_MAX_MS; /* no lease ends */
     scope = *(enum limit_scope *)*state;
     crowd_start(&crowd, &options);
-    crowd.on_action = on_action;
-    crowd.on_committed = on_committed;
+    crowd.on_action = record_reply;
+    crowd.on_committed = count_store_ops;
     return 0;
 }
 
-static int stop(void **state)
+static int tear_down(void **state)
 {
     (void)state;
     crowd_stop(&crowd);
     return 0;
 }
 
-static void step(struct event e)
+static void step_and_settle(struct event e)
 {
     harness_step(&crowd.h, &e);
     harness_settle(&crowd.h);
@@ -70,7 +70,8 @@ static void change_limit(uint8_t parts, struct limit limit, uint64_t hold_ms)
                            .name = slice_str(scope == LIMIT_OF_KIND ? "a" : "q"),
                            .limit = limit,
                            .hold.until_ms = hold_ms};
-    step((struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {parts, to}});
+    step_and_settle(
+        (struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {parts, to}});
 }
 
 static void set_concurrency(uint32_t most)
@@ -85,7 +86,7 @@ static void set_rate(uint32_t per_s)
 
 static void send_question(enum event_type type)
 {
-    step((struct event){.type = type, .route = CLIENT});
+    step_and_settle((struct event){.type = type, .route = CLIENT});
 }
 
 /* The worker snoozes its last job with a hold. */
@@ -97,7 +98,7 @@ static uint64_t snooze_with_hold(uint64_t ms, enum hold_scope what, uint32_t run
     struct detail detail = {.exit_status = -1, .delay_ms = ms, .has_delay = true, .hold = what};
     struct event e = event_results(WORKER, crowd.hello, ++crowd.results, &text, 1);
     e.results.details = &detail;
-    step(e);
+    step_and_settle(e);
     event_release(&e);
     return text.id;
 }
@@ -107,7 +108,7 @@ static enum hold_scope hold_scope_to_test(void)
     return scope == LIMIT_OF_KIND ? HOLD_GROUP : HOLD_QUEUE; /* these jobs have no group */
 }
 
-static void crash(void)
+static void crash_and_restart(void)
 {
     harness_crash(&crowd.h);
     harness_settle(&crowd.h);
@@ -122,7 +123,7 @@ static void test_concurrency_counts_prefetched_and_stopping_jobs(void **state)
     crowd_hello(&crowd, 2, 20);
     assert_int_equal(crowd.given, 5);
     struct event cancel = event_ids(EV_CANCEL, CLIENT, crowd.held, 1);
-    step(cancel);
+    step_and_settle(cancel);
     event_release(&cancel);
     assert_int_equal(crowd.given, 5);
     crowd_complete(&crowd, 2);
@@ -147,7 +148,7 @@ static void test_a_change_applies_to_jobs_that_run_and_wait(void **state)
     assert_int_equal(crowd.held_count, 0);
     change_limit(LIMIT_CONCURRENCY, (struct limit){0}, 0);
     assert_int_equal(crowd.held_count, 10);
-    crash();
+    crash_and_restart();
     send_question(EV_LIMITS);
     assert_int_equal(limit_count, 0);
 }
@@ -209,7 +210,7 @@ static void test_a_slow_disk_does_not_bunch_starts(void **state)
     text.spec.total_timeout_ms = 60000; /* its first start is committed */
     set_rate(10);
     struct event e = event_submit(CLIENT, &text);
-    step(e);
+    step_and_settle(e);
     event_release(&e);
     crowd_hello(&crowd, 5, 5);
     harness_advance(&crowd.h, 1000, false);
@@ -226,7 +227,7 @@ static void test_after_a_restart_concurrency_waits_for_all_workers(void **state)
     set_concurrency(2);
     crowd_submit(&crowd, "a", 50, 8, 0);
     crowd_hello(&crowd, 2, 2);
-    crash();
+    crash_and_restart();
     /* Another worker takes the place of the one that still runs two jobs. */
     struct slice q = slice_str("q"), any = slice_str("*");
     struct event hello =
@@ -240,7 +241,7 @@ static void test_after_a_restart_concurrency_waits_for_all_workers(void **state)
                                                  .kinds = &any,
                                                  .queue_count = 1,
                                                  .kind_count = 1});
-    step(hello);
+    step_and_settle(hello);
     event_release(&hello);
     crowd_credit(&crowd, 9);
     advance_ms(crowd.h.options.restart_grace_ms - 1);
@@ -256,12 +257,12 @@ static void test_jobs_that_are_held_back_are_not_in_doubt_after_a_crash(void **s
     set_concurrency(0);
     crowd_hello(&crowd, 100, 100);
     crowd_submit(&crowd, "a", 100, 8, 0);
-    crash();
+    crash_and_restart();
     assert_int_equal(crowd.h.core->doubt_count, 0);
     crowd_hello(&crowd, 100, 100);
     set_concurrency(2);
     assert_int_equal(crowd.given, 2);
-    crash();
+    crash_and_restart();
     assert_in_range(crowd.h.core->doubt_count, 2, 6);
 }
 
@@ -270,7 +271,7 @@ static void test_after_a_restart_a_rate_has_nothing_saved_up(void **state)
     (void)state;
     set_rate(100);
     crowd_submit(&crowd, "a", 50, 8, 0);
-    crash();
+    crash_and_restart();
     crowd_hello(&crowd, 50, 50);
     assert_int_equal(crowd.given, 0);
     advance_ms(30);
@@ -286,7 +287,7 @@ static void test_a_hold_outlasts_a_restart_and_costs_nothing(void **state)
     snooze_with_hold(20000, hold_scope_to_test(), 0); /* the later one wins */
     send_question(EV_QUEUES);
     assert_int_equal(queue.holds, 2);
-    crash();
+    crash_and_restart();
     crowd_return(&crowd, 2, 2);
     send_question(EV_LIMITS);
     assert_int_equal(last_limit.row.scope, scope);
@@ -300,7 +301,7 @@ static void test_a_hold_outlasts_a_restart_and_costs_nothing(void **state)
     assert_int_equal(crowd.given, 2);
     advance_ms(1);
     assert_int_equal(crowd.given, 4);
-    crash();
+    crash_and_restart();
     assert_int_equal(crowd.h.boot.limit_count, 0);
 }
 
@@ -323,7 +324,8 @@ static void test_holds_by_hand_are_limited_in_number_and_those_of_handlers_are_n
         char name[16];
         snprintf(name, sizeof name, "n%d", i);
         struct limit_row to = {(uint8_t)scope, slice_str(name), .hold.until_ms = HOLD_MAX_MS};
-        step((struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_HOLD, to}});
+        step_and_settle(
+            (struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_HOLD, to}});
     }
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 1, 1);
@@ -333,7 +335,7 @@ static void test_holds_by_hand_are_limited_in_number_and_those_of_handlers_are_n
     assert_int_equal(crowd.given, 1);
 }
 
-static void test_a_stale_result_holds_nothing(void **state)
+static void test_a_stale_result_sets_no_hold(void **state)
 {
     (void)state;
     crowd_submit(&crowd, "a", 9, 8, 0);
@@ -360,7 +362,8 @@ static void test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers(void **st
     advance_ms(1000);
     send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 21000);
-    step((struct event){.type = EV_PAUSE, .route = CLIENT, .pause = {slice_str("q"), true}});
+    step_and_settle(
+        (struct event){.type = EV_PAUSE, .route = CLIENT, .pause = {slice_str("q"), true}});
     send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 0);
 }
@@ -372,19 +375,19 @@ static void test_a_group_that_waits_for_its_turn_waits_for_a_worker(void **state
     struct submit_text text = {.number = 1, .queue = "q", .kind = "a", .jobs = jobs, .count = 3};
     text.spec = job_spec_default;
     struct event e = event_submit(CLIENT, &text);
-    step(e);
+    step_and_settle(e);
     event_release(&e);
     crowd_hello(&crowd, 1, 1);
     advance_ms(5000);
     send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 5000);
-    crash(); /* with no job in memory but the one that runs */
+    crash_and_restart(); /* with no job in memory but the one that runs */
     crowd_return(&crowd, 1, 0);
     send_question(EV_QUEUES);
     assert_int_equal(queue.oldest_waiting_ms, 5000);
 }
 
-static void test_a_count_below_zero_is_a_bug(void **state)
+static void test_a_count_below_zero_fails_the_core(void **state)
 {
     (void)state;
     struct core *core = crowd.h.core;
@@ -410,9 +413,9 @@ int main(void)
 {
     static enum limit_scope of_queue = LIMIT_OF_QUEUE, of_kind = LIMIT_OF_KIND;
 #define BOTH(test)                                                                                 \
-    {#test " (queue)", test, start, stop, &of_queue},                                              \
+    {#test " (queue)", test, set_up, tear_down, &of_queue},                                        \
     {                                                                                              \
-#test " (kind)", test, start, stop, &of_kind                                               \
+#test " (kind)", test, set_up, tear_down, &of_kind                                         \
     }
     const struct CMUnitTest tests[] = {
         BOTH(test_concurrency_counts_prefetched_and_stopping_jobs),
@@ -428,12 +431,12 @@ int main(void)
         BOTH(test_a_hold_outlasts_a_restart_and_costs_nothing),
         BOTH(test_a_hold_lasts_at_most_a_day_and_can_be_lifted),
         BOTH(test_holds_by_hand_are_limited_in_number_and_those_of_handlers_are_not),
-        BOTH(test_a_stale_result_holds_nothing),
+        BOTH(test_a_stale_result_sets_no_hold),
         BOTH(test_a_limit_that_binds_is_no_stall_and_no_lack_of_workers),
         cmocka_unit_test_prestate_setup_teardown(
-            test_a_group_that_waits_for_its_turn_waits_for_a_worker, start, stop, &of_queue),
-        cmocka_unit_test_prestate_setup_teardown(test_a_count_below_zero_is_a_bug, start, stop,
-                                                 &of_queue),
+            test_a_group_that_waits_for_its_turn_waits_for_a_worker, set_up, tear_down, &of_queue),
+        cmocka_unit_test_prestate_setup_teardown(test_a_count_below_zero_fails_the_core, set_up,
+                                                 tear_down, &of_queue),
         cmocka_unit_test(test_the_largest_rates_do_not_overflow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

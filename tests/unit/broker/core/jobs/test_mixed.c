@@ -23,7 +23,7 @@ static void connect_worker(const char *kind, uint32_t slots)
     crowd_return(&crowd, slots, slots);
 }
 
-static void assert_mails_run_at_once(void)
+static void assert_mails_overtake_calls(void)
 {
     submit_calls(50);
     uint32_t before = crowd.held_count;
@@ -32,23 +32,23 @@ static void assert_mails_run_at_once(void)
     assert_int_equal(crowd.held_count, before + 3);
 }
 
-static void test_beside_a_kind_without_a_worker(void **state)
+static void test_a_kind_without_a_worker_blocks_no_other_of_its_group(void **state)
 {
     (void)state;
     connect_worker("mail", 8);
-    assert_mails_run_at_once();
+    assert_mails_overtake_calls();
 }
 
-static void test_beside_a_kind_with_a_rate_a_concurrency_or_a_hold(void **state)
+static void test_a_limited_or_held_kind_blocks_no_other_of_its_group(void **state)
 {
-    const struct limit limits[] = {per_second(1), at_most(1), {0}};
+    const struct limit limits[] = {rate_per_second(1), concurrency_limit(1), {0}};
     for (size_t i = 0; i < 3; i++) {
         connect_worker(NULL, 8);
         set_limit_and_hold(LIMIT_OF_KIND, "call", limits[i],
                            limit_is_set(&limits[i]) ? 0 : HOUR_MS);
-        assert_mails_run_at_once();
-        stop(state);
-        start(state);
+        assert_mails_overtake_calls();
+        tear_down(state);
+        set_up(state);
     }
 }
 
@@ -72,19 +72,19 @@ static void test_ordered_jobs_keep_their_order(void **state)
     assert_int_equal(crowd.held_count, 0);
     connect_worker(NULL, 8);
     assert_int_equal(crowd.held_count, 1);
-    assert_int_equal(last_held(), call);
+    assert_int_equal(last_held_id(), call);
 }
 
 static void test_ready_calls_take_no_slot_of_the_group_and_then_do_not_exceed_it(void **state)
 {
     (void)state;
-    set_limit(NULL, at_most(1));
+    set_group_limit(NULL, concurrency_limit(1));
     connect_worker("mail", 8);
     uint64_t call = submit_calls(5), mail = submit_mails(5);
     advance_ms(SOON_MS);
     for (uint64_t i = 0; i < 3; i++, crowd_complete(&crowd, 1)) {
         assert_int_equal(crowd.held_count, 1);
-        assert_int_equal(last_held(), mail + i * ID_STEP);
+        assert_int_equal(last_held_id(), mail + i * ID_STEP);
     }
     connect_worker(NULL, 8);
     advance_ms(5000);
@@ -94,13 +94,13 @@ static void test_ready_calls_take_no_slot_of_the_group_and_then_do_not_exceed_it
     assert_int_equal(commits, before);
     crowd_complete(&crowd, 1);
     assert_int_equal(crowd.held_count, 1);
-    assert_int_equal(last_held(), call);
+    assert_int_equal(last_held_id(), call);
 }
 
 static void test_calls_whose_worker_has_left_give_their_slots_back(void **state)
 {
     (void)state;
-    set_limit("g", at_most(3));
+    set_group_limit("g", concurrency_limit(3));
     connect_worker("call", 8);
     submit_calls(5);
     uint64_t first = submit_mails(5);
@@ -115,7 +115,7 @@ static void test_calls_whose_worker_has_left_give_their_slots_back(void **state)
 static void test_a_ready_call_reserves_no_start_of_the_groups_rate(void **state)
 {
     (void)state;
-    set_limit("g", per_second(1));
+    set_group_limit("g", rate_per_second(1));
     connect_worker("mail", 8);
     submit_calls(5);
     submit_mails(5);
@@ -129,8 +129,8 @@ static void test_a_ready_call_reserves_no_start_of_the_groups_rate(void **state)
 static void test_ready_jobs_do_not_keep_each_other_from_starting(void **state)
 {
     (void)state;
-    set_limit("g", at_most(1));
-    set_limit_and_hold(LIMIT_OF_KIND, "mail", at_most(1), 0);
+    set_group_limit("g", concurrency_limit(1));
+    set_limit_and_hold(LIMIT_OF_KIND, "mail", concurrency_limit(1), 0);
     connect_worker("mail", 8);
     submit((struct jobs){.kind = "mail"});
     uint64_t call = submit_calls(1);
@@ -138,7 +138,7 @@ static void test_ready_jobs_do_not_keep_each_other_from_starting(void **state)
     submit_mails(1);
     advance_ms(1000);
     crowd.held_count = 0;
-    set_limit_and_hold(LIMIT_OF_KIND, "mail", at_most(0), 0);
+    set_limit_and_hold(LIMIT_OF_KIND, "mail", concurrency_limit(0), 0);
     connect_worker("call", 8);
     assert_int_equal(count_held_from(call), 1);
 }
@@ -148,8 +148,8 @@ static void test_kinds_that_can_start_share_a_slot_by_priority_and_age(void **st
 {
     (void)state;
     uint64_t ids[6];
-    set_limit("g", at_most(1));
-    set_limit_and_hold(LIMIT_OF_KIND, "call", at_most(0), 0);
+    set_group_limit("g", concurrency_limit(1));
+    set_limit_and_hold(LIMIT_OF_KIND, "call", concurrency_limit(0), 0);
     submit((struct jobs){.group = "g", .kind = "call", .count = 3, .urgent = true});
     for (size_t i = 1; i < 6; i++)
         ids[i] = submit((struct jobs){.group = "g", .kind = i % 2 ? "mail" : "text"});
@@ -158,7 +158,7 @@ static void test_kinds_that_can_start_share_a_slot_by_priority_and_age(void **st
     advance_ms(SOON_MS);
     for (size_t i = 0; i < 6; i++, crowd_complete(&crowd, 1)) {
         assert_int_equal(crowd.held_count, 1);
-        assert_int_equal(last_held(), ids[i]);
+        assert_int_equal(last_held_id(), ids[i]);
     }
 }
 
@@ -187,7 +187,7 @@ static void test_a_backlog_of_calls_is_not_read_for_each_mail(void **state)
         crowd_complete(&crowd, 1);
     assert_int_equal(crowd.given, 21);
     assert_in_range(commits - before, 20, 24);
-    crash();
+    crash_and_restart();
     connect_worker("mail", 5);
     advance_ms(SOON_MS);
     assert_int_equal(crowd.held_count, 5);
@@ -210,13 +210,13 @@ static void test_only_mixed_groups_take_memory_and_a_full_disk_loses_none(void *
     assert_int_equal(crowd.h.store->mixed.by_key.count, 1);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_beside_a_kind_without_a_worker),
-        TEST(test_beside_a_kind_with_a_rate_a_concurrency_or_a_hold),
+        TEST(test_a_kind_without_a_worker_blocks_no_other_of_its_group),
+        TEST(test_a_limited_or_held_kind_blocks_no_other_of_its_group),
         TEST(test_mails_that_waited_are_not_stopped_by_more_urgent_calls),
         TEST(test_ordered_jobs_keep_their_order),
         TEST(test_ready_calls_take_no_slot_of_the_group_and_then_do_not_exceed_it),

@@ -24,10 +24,10 @@ static void count_ends(const struct batch *b)
         seen.most_at_once = seen.expired - before;
 }
 
-static int start_counting(void **state)
+static int set_up_with_counters(void **state)
 {
     memset(&seen, 0, sizeof seen);
-    start(state);
+    set_up(state);
     crowd.on_committed = count_ends;
     return 0;
 }
@@ -41,12 +41,12 @@ static void assert_expiry_in(uint64_t ms, uint64_t count)
     assert_int_equal(seen.expired, before + count);
 }
 
-static void test_in_a_window_a_closed_lane_a_line_and_a_delay(void **state)
+static void test_jobs_expire_on_time_wherever_they_wait(void **state)
 {
     (void)state;
     crowd.kind = "a";
     crowd_hello(&crowd, 1, 1);
-    set_limit_and_hold(LIMIT_OF_KIND, "a", at_most(0), 0);
+    set_limit_and_hold(LIMIT_OF_KIND, "a", concurrency_limit(0), 0);
     submit((struct jobs){.expires_in_ms = 5000});
     submit((struct jobs){.expires_in_ms = 5000, .kind = "unserved"});
     submit((struct jobs){.expires_in_ms = 5000, .group = "g", .count = 3, .ordered = true});
@@ -54,7 +54,7 @@ static void test_in_a_window_a_closed_lane_a_line_and_a_delay(void **state)
     assert_expiry_in(5000, 6);
 }
 
-static void test_each_at_its_own_time_amid_a_backlog_and_after_a_restart(void **state)
+static void test_jobs_expire_on_time_amid_a_backlog_and_after_a_restart(void **state)
 {
     (void)state;
     for (uint64_t i = 0; i < 6; i++) {
@@ -64,7 +64,7 @@ static void test_each_at_its_own_time_amid_a_backlog_and_after_a_restart(void **
     assert_expiry_in(10000, 1);
     for (int i = 1; i < 6; i++) {
         if (i == 3)
-            crash();
+            crash_and_restart();
         assert_expiry_in(10000 - (SOON_MS - 1), 1);
     }
     uint64_t searches = seen.searches;
@@ -103,8 +103,8 @@ static void test_a_job_that_waits_beyond_its_total_timeout_is_parked(void **stat
     crowd_hello(&crowd, 2, 2);
     submit((struct jobs){.total_timeout_ms = 5000});
     submit((struct jobs){.total_timeout_ms = 5000, .group = "g"});
-    set_limit_and_hold(LIMIT_OF_KIND, "a", at_most(0), 0);
-    set_limit("g", at_most(0));
+    set_limit_and_hold(LIMIT_OF_KIND, "a", concurrency_limit(0), 0);
+    set_group_limit("g", concurrency_limit(0));
     report_last_job(OUTCOME_FAILED, 1, 0);
     report_last_job(OUTCOME_FAILED, 1, 0);
     advance_ms(4999);
@@ -124,13 +124,13 @@ static void test_a_search_that_a_full_disk_repeats_misses_nothing(void **state)
     assert_int_equal(seen.expired, 1);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, start_counting, stop)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up_with_counters, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_in_a_window_a_closed_lane_a_line_and_a_delay),
-        TEST(test_each_at_its_own_time_amid_a_backlog_and_after_a_restart),
+        TEST(test_jobs_expire_on_time_wherever_they_wait),
+        TEST(test_jobs_expire_on_time_amid_a_backlog_and_after_a_restart),
         TEST(test_many_expire_in_slices_and_leave_nothing_in_memory),
         TEST(test_a_run_goes_on_and_its_job_expires_when_it_comes_back),
         TEST(test_a_job_that_waits_beyond_its_total_timeout_is_parked),

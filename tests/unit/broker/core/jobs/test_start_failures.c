@@ -50,7 +50,7 @@ static void assert_healthy(void)
     assert_int_equal(health.count, 0);
 }
 
-static void pauses_grow_to_a_minute(void **unused)
+static void pauses_after_start_failures_double_up_to_a_minute(void **unused)
 {
     static const uint32_t seconds[] = {1, 2, 4, 8, 16, 32, 60, 60};
     (void)unused;
@@ -108,7 +108,7 @@ static void many_failing_kinds_do_not_block_another(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pauses_grow_to_a_minute),
+        cmocka_unit_test(pauses_after_start_failures_double_up_to_a_minute),
         cmocka_unit_test(successes_between_start_failures_prevent_a_pause),
         cmocka_unit_test(many_failing_kinds_do_not_block_another),
     };

@@ -31,8 +31,8 @@ static void test_a_newcomer_takes_the_second_free_slot_and_soon_half_of_them(voi
 static void test_a_limit_of_the_queue_does_not_make_a_newcomer_wait(void **state)
 {
     (void)state;
-    struct limit_row to = {LIMIT_OF_QUEUE, slice_str("q"), .limit = at_most(2)};
-    step((struct event){
+    struct limit_row to = {LIMIT_OF_QUEUE, slice_str("q"), .limit = concurrency_limit(2)};
+    step_and_settle((struct event){
         .type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_CONCURRENCY, to}});
     crowd_hello(&crowd, 100, 100);
     submit((struct jobs){.group = "big", .count = 200});
@@ -58,28 +58,28 @@ static void test_blocked_jobs_go_before_less_urgent_ones(void **state)
 static void test_limits_apply_to_jobs_that_wait_and_outlast_a_restart(void **state)
 {
     (void)state;
-    set_limit(NULL, at_most(0));
+    set_group_limit(NULL, concurrency_limit(0));
     crowd_hello(&crowd, 20, 40);
     submit((struct jobs){.group = "one", .count = 30});
     uint64_t two = submit((struct jobs){.group = "two", .kind = "b", .count = 30});
     assert_int_equal(crowd.given, 0);
-    set_limit(NULL, at_most(2));
+    set_group_limit(NULL, concurrency_limit(2));
     assert_int_equal(crowd.given, 4);
-    set_limit("two", at_most(5));
+    set_group_limit("two", concurrency_limit(5));
     assert_int_equal(count_held_from(two), 5);
-    crash();
+    crash_and_restart();
     crowd_return(&crowd, 20, 40);
     assert_int_equal(crowd.given, 7);
     crowd_complete(&crowd, 7);
     assert_int_equal(crowd.held_count, 7);
-    set_limit(NULL, (struct limit){0});
+    set_group_limit(NULL, (struct limit){0});
     assert_int_equal(crowd.held_count, 28 + 5);
 }
 
 static void test_a_rate_is_used_and_never_exceeded(void **state)
 {
     (void)state;
-    set_limit(NULL, per_second(10));
+    set_group_limit(NULL, rate_per_second(10));
     submit((struct jobs){.group = "g", .count = 100});
     advance_ms(5000); /* a job that is ready for long saves up nothing */
     crowd_hello(&crowd, 100, 100);
@@ -91,19 +91,19 @@ static void test_a_rate_is_used_and_never_exceeded(void **state)
     assert_int_equal(crowd.given, 21);
 }
 
-static void test_a_job_that_comes_back_needs_another_start(void **state)
+static void test_a_released_job_waits_for_the_rate_again(void **state)
 {
     (void)state;
-    set_limit("g", per_second(1));
+    set_group_limit("g", rate_per_second(1));
     crowd_hello(&crowd, 5, 5);
     uint64_t first = submit((struct jobs){.group = "g", .count = 2});
     report_last_job(OUTCOME_RELEASED, 0, HOLD_NONE);
-    crash();
+    crash_and_restart();
     crowd_return(&crowd, 5, 5);
     advance_ms(999);
     assert_int_equal(crowd.given, 1);
     advance_ms(1);
-    assert_int_equal(last_held(), first);
+    assert_int_equal(last_held_id(), first);
     assert_int_equal(crowd.runs[0], 2);
 }
 
@@ -116,7 +116,7 @@ static void test_a_hold_stops_one_group_and_costs_nothing(void **state)
     submit((struct jobs){.group = "held", .count = 3});
     uint64_t other = submit((struct jobs){.group = "other"});
     assert_int_equal(crowd.held_count, 1);
-    assert_int_equal(last_held(), other);
+    assert_int_equal(last_held_id(), other);
     commits = 0;
     advance_ms(29999);
     assert_int_equal(commits, 0);
@@ -129,20 +129,20 @@ static void test_a_cancelled_run_keeps_its_slot_until_it_stops(void **state)
     (void)state;
     crowd_hello(&crowd, 5, 5);
     uint64_t first = submit((struct jobs){.group = "g", .count = 4, .ordered = true});
-    cancel(first);
-    crash();
+    cancel_job(first);
+    crash_and_restart();
     crowd_return(&crowd, 5, 5); /* it is still running */
     advance_ms(1000);
     assert_int_equal(crowd.given, 1);
     report_last_job(OUTCOME_CANCELLED, 0, HOLD_NONE);
-    assert_int_equal(last_held(), first + 256);
+    assert_int_equal(last_held_id(), first + 256);
 
-    crash();
-    cancel(first + 256); /* in doubt */
+    crash_and_restart();
+    cancel_job(first + 256); /* in doubt */
     assert_int_equal(crowd.h.core->jobs.count, 0);
     crowd_hello(&crowd, 5, 5); /* it is not running */
     advance_ms(1);
-    assert_int_equal(last_held(), first + 2 * 256);
+    assert_int_equal(last_held_id(), first + 2 * 256);
 }
 
 /* ---- order ---- */
@@ -153,9 +153,9 @@ static void test_an_ordered_job_runs_alone_until_it_has_stopped(void **state)
     crowd_hello(&crowd, 5, 5);
     uint64_t ordered = submit((struct jobs){.group = "g", .ordered = true});
     uint64_t blocked = submit((struct jobs){.group = "g", .count = 3});
-    cancel(ordered);
+    cancel_job(ordered);
     assert_int_equal(crowd.given, 1);
-    step(event_ids(EV_GET, CLIENT, &blocked, 1)); /* its owner has no row any more */
+    step_and_settle(event_ids(EV_GET, CLIENT, &blocked, 1)); /* its owner has no row any more */
     report_last_job(OUTCOME_CANCELLED, 0, HOLD_NONE);
     assert_int_equal(crowd.held_count, 3);
 }
@@ -169,12 +169,12 @@ static void test_ordered_jobs_take_one_commit_each_whatever_their_priority(void 
     commits = 0;
     for (uint64_t i = 0; i < 9; i++) {
         assert_int_equal(crowd.held_count, 1);
-        assert_int_equal(last_held(), first + i * 256);
+        assert_int_equal(last_held_id(), first + i * 256);
         crowd_complete(&crowd, 1);
     }
     assert_int_equal(commits, 9);
     crowd_complete(&crowd, 1);
-    assert_int_equal(last_held(), urgent);
+    assert_int_equal(last_held_id(), urgent);
 }
 
 static void test_an_ordered_job_keeps_its_place_while_it_fails_and_is_parked(void **state)
@@ -185,14 +185,14 @@ static void test_an_ordered_job_keeps_its_place_while_it_fails_and_is_parked(voi
     report_last_job(OUTCOME_FAILED, 1000, HOLD_NONE);
     assert_int_equal(crowd.held_count, 0);
     advance_ms(1000);
-    assert_int_equal(last_held(), first);
+    assert_int_equal(last_held_id(), first);
     report_last_job(OUTCOME_PARKED, 0, HOLD_NONE);
     assert_int_equal(crowd.held_count, 0);
     send_order(PARKED_RETRY, first);
-    assert_int_equal(last_held(), first);
+    assert_int_equal(last_held_id(), first);
     report_last_job(OUTCOME_PARKED, 0, HOLD_NONE);
     send_order(PARKED_DELETE, first);
-    assert_int_equal(last_held(), first + 256);
+    assert_int_equal(last_held_id(), first + 256);
 }
 
 static void test_with_skip_parked_a_retried_job_waits_for_the_one_that_runs(void **state)
@@ -204,9 +204,9 @@ static void test_with_skip_parked_a_retried_job_waits_for_the_one_that_runs(void
     report_last_job(OUTCOME_PARKED, 0, HOLD_NONE);
     send_order(PARKED_RETRY, first);
     assert_int_equal(crowd.held_count, 1);
-    assert_int_equal(last_held(), first + 256);
+    assert_int_equal(last_held_id(), first + 256);
     crowd_complete(&crowd, 1);
-    assert_int_equal(last_held(), first);
+    assert_int_equal(last_held_id(), first);
 }
 
 static void test_a_job_that_losses_have_parked_is_not_adopted(void **state)
@@ -220,7 +220,7 @@ static void test_a_job_that_losses_have_parked_is_not_adopted(void **state)
         advance_ms(2000);
     }
     crowd_return(&crowd, 5, 5);
-    assert_int_equal(last_held(), first + 256);
+    assert_int_equal(last_held_id(), first + 256);
     assert_int_equal(crowd.h.core->out, 1);
 }
 
@@ -229,7 +229,7 @@ static void test_a_job_that_losses_have_parked_is_not_adopted(void **state)
 static void test_running_a_job_now_skips_no_limit(void **state)
 {
     (void)state;
-    set_limit("g", at_most(1));
+    set_group_limit("g", concurrency_limit(1));
     crowd_hello(&crowd, 5, 5);
     uint64_t first = submit((struct jobs){.group = "g", .count = 2});
     report_last_job(OUTCOME_FAILED, 60000, HOLD_NONE);
@@ -237,7 +237,7 @@ static void test_running_a_job_now_skips_no_limit(void **state)
         send_order(PARKED_RUN_NOW, first);
     assert_int_equal(crowd.held_count, 1);
     crowd_complete(&crowd, 1);
-    assert_int_equal(last_held(), first);
+    assert_int_equal(last_held_id(), first);
 }
 
 static void test_blocked_jobs_that_are_cancelled_or_expire_leave_the_line(void **state)
@@ -247,10 +247,10 @@ static void test_blocked_jobs_that_are_cancelled_or_expire_leave_the_line(void *
     uint64_t first = submit((struct jobs){.group = "g", .count = 2, .ordered = true});
     submit((struct jobs){.group = "g", .count = 3, .ordered = true, .expires_in_ms = 10});
     uint64_t last = submit((struct jobs){.group = "g", .ordered = true});
-    cancel(first + 256);
+    cancel_job(first + 256);
     advance_ms(10);
     crowd_complete(&crowd, 1);
-    assert_int_equal(last_held(), last);
+    assert_int_equal(last_held_id(), last);
     assert_int_equal(crowd.given, 2);
 }
 
@@ -258,7 +258,7 @@ static void test_blocked_jobs_that_are_cancelled_or_expire_leave_the_line(void *
 
 static char given_args;
 
-static void note_args(const struct action *a)
+static void record_given_args(const struct action *a)
 {
     if (a->type == ACT_JOBS)
         given_args = (char)a->jobs.jobs[0]->args.data[0];
@@ -267,7 +267,7 @@ static void note_args(const struct action *a)
 static void test_a_job_in_memory_starts_with_the_latest_args(void **state)
 {
     (void)state;
-    crowd.on_action = note_args;
+    crowd.on_action = record_given_args;
     crowd_hello(&crowd, 1, 1);
     crowd_submit(&crowd, "a", 1, 1, 0);
     submit((struct jobs){.unique = "u", .args = "1", .debounce_ms = 10});
@@ -281,7 +281,7 @@ static void test_a_job_in_memory_starts_with_the_latest_args(void **state)
 /* Submits an edit: a unique job with a debounce of 100 ms, and so a debounce_max of 1 s. */
 static uint64_t submit_debounced(const char *args, uint64_t expires_in_ms)
 {
-    crowd.on_action = note_args;
+    crowd.on_action = record_given_args;
     return submit((struct jobs){
         .unique = "u", .args = args, .debounce_ms = 100, .expires_in_ms = expires_in_ms});
 }
@@ -291,7 +291,7 @@ static void assert_starts_in(uint64_t ms, uint64_t id, char args)
     advance_ms(ms - 1);
     assert_int_equal(crowd.held_count, 0);
     advance_ms(1);
-    assert_int_equal(last_held(), id);
+    assert_int_equal(last_held_id(), id);
     assert_int_equal(given_args, args);
 }
 
@@ -305,7 +305,7 @@ static void test_an_edit_postpones_a_ready_job_and_frees_its_slot_and_group(void
     uint64_t other = submit((struct jobs){.group = "u", .ordered = true});
     submit_debounced("2", 0);
     crowd_complete(&crowd, 1);
-    assert_int_equal(last_held(), other);
+    assert_int_equal(last_held_id(), other);
     crowd_complete(&crowd, 1);
     assert_starts_in(100, id, '2');
     assert_int_equal(crowd.runs[0], 1);
@@ -334,20 +334,21 @@ static void test_a_postponed_start_outlasts_a_restart_but_not_an_order_to_run(vo
     uint64_t id = submit_debounced("1", 0);
     advance_ms(100);
     submit_debounced("2", 0);
-    crash();
+    crash_and_restart();
     crowd_hello(&crowd, 5, 5);
     advance_ms(10);
     assert_int_equal(crowd.held_count, 0);
     submit_debounced("3", 0);
     send_order(PARKED_RUN_DELAYED, id);
-    assert_int_equal(last_held(), id);
+    assert_int_equal(last_held_id(), id);
 }
 
 static void test_a_postponed_start_uses_up_no_rate(void **state)
 {
     (void)state;
-    struct limit_row to = {LIMIT_OF_KIND, slice_str("a"), .limit = per_second(1)};
-    step((struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_RATE, to}});
+    struct limit_row to = {LIMIT_OF_KIND, slice_str("a"), .limit = rate_per_second(1)};
+    step_and_settle(
+        (struct event){.type = EV_LIMIT_SET, .route = CLIENT, .limit_set = {LIMIT_RATE, to}});
     uint64_t id = submit_debounced("1", 0);
     advance_ms(100);
     submit_debounced("2", 0);
@@ -355,7 +356,7 @@ static void test_a_postponed_start_uses_up_no_rate(void **state)
     assert_starts_in(100, id, '2');
 }
 
-static void test_the_latest_expiry_of_its_edits_counts(void **state)
+static void test_a_debounced_job_expires_at_the_latest_of_its_expiries(void **state)
 {
     static const struct {
         uint64_t first_ms, second_ms, worker_ms; /* the second edit comes after 90 ms */
@@ -369,8 +370,8 @@ static void test_the_latest_expiry_of_its_edits_counts(void **state)
         advance_ms(cases[i].worker_ms);
         crowd_hello(&crowd, 5, 5);
         assert_int_equal(crowd.held_count, cases[i].runs);
-        stop(state);
-        start(state);
+        tear_down(state);
+        set_up(state);
     }
 }
 
@@ -411,7 +412,7 @@ static void test_prefetching_does_not_starve_a_unique_job(void **state)
 
 int main(void)
 {
-#define TEST(test) cmocka_unit_test_setup_teardown(test, start, stop)
+#define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(test_a_lone_group_gets_all_slots_and_its_backlog_no_memory),
         TEST(test_a_newcomer_takes_the_second_free_slot_and_soon_half_of_them),
@@ -419,7 +420,7 @@ int main(void)
         TEST(test_blocked_jobs_go_before_less_urgent_ones),
         TEST(test_limits_apply_to_jobs_that_wait_and_outlast_a_restart),
         TEST(test_a_rate_is_used_and_never_exceeded),
-        TEST(test_a_job_that_comes_back_needs_another_start),
+        TEST(test_a_released_job_waits_for_the_rate_again),
         TEST(test_a_hold_stops_one_group_and_costs_nothing),
         TEST(test_a_cancelled_run_keeps_its_slot_until_it_stops),
         TEST(test_an_ordered_job_runs_alone_until_it_has_stopped),
@@ -434,7 +435,7 @@ int main(void)
         TEST(test_edits_postpone_a_blocked_job_up_to_the_maximum),
         TEST(test_a_postponed_start_outlasts_a_restart_but_not_an_order_to_run),
         TEST(test_a_postponed_start_uses_up_no_rate),
-        TEST(test_the_latest_expiry_of_its_edits_counts),
+        TEST(test_a_debounced_job_expires_at_the_latest_of_its_expiries),
         TEST(test_a_job_does_not_expire_while_its_edit_is_being_stored),
         TEST(test_prefetching_does_not_starve_a_unique_job),
     };

@@ -18,7 +18,7 @@ static struct harness h;
 static struct translator translator = {.max_payload = 1000};
 static struct broker broker; /* broker.body has the last answer */
 
-static void on_action(void *ctx, const struct action *action)
+static void build_answer(void *ctx, const struct action *action)
 {
     struct action a = *action;
     (void)ctx;
@@ -27,9 +27,9 @@ static void on_action(void *ctx, const struct action *action)
         a.answer.by(&broker, &a);
 }
 
-static const struct harness_hooks hooks = {.action = on_action};
+static const struct harness_hooks hooks = {.action = build_answer};
 
-static void send_message(const struct msg *msg)
+static void send_client_message(const struct msg *msg)
 {
     const struct sender client = {.side = SIDE_CLIENT, .route = ROUTE, .key = &principal_anyone};
     struct event event;
@@ -46,7 +46,7 @@ static void send_message(const struct msg *msg)
 }
 
 /* Creates a schedule, and triggers it once. */
-static void put_and_trigger(void)
+static void put_and_trigger_schedule(void)
 {
     const struct msg_schedule daily = {.name = slice_str("daily"),
                                        .cron = slice_str("0 9 * * *"),
@@ -61,18 +61,18 @@ static void put_and_trigger(void)
     put.schedule_put.count = 1;
     put.schedule_put.lengths = slice_of(length, sizeof length);
     put.schedule_put.schedules = buf_slice(&map);
-    send_message(&put);
+    send_client_message(&put);
     struct msg fire = {.type = MSG_FIRE};
     fire.fire.epoch = h.boot.epoch;
     fire.fire.count = 1;
     fire.fire.mode = FIRE_TRIGGER;
     fire.fire.revisions = slice_of(first, sizeof first);
     fire.fire.nominals_ms = slice_of(now, sizeof now);
-    send_message(&fire);
+    send_client_message(&fire);
     buf_fini(&map);
 }
 
-static void a_ledger_is_asked_for(void **state)
+static void the_ledger_reply_shows_a_triggered_run(void **state)
 {
     struct core_options options = CORE_OPTIONS_DEFAULT;
     struct event hello = {.type = EV_CLIENT_HELLO, .route = ROUTE};
@@ -85,8 +85,8 @@ static void a_ledger_is_asked_for(void **state)
     hello.client_hello.session = (const uint8_t *)"0123456789abcdef";
     hello.client_hello.number = 1;
     harness_step(&h, &hello);
-    put_and_trigger();
-    send_message(&(struct msg){.type = MSG_LEDGER, .ledger = {.name = slice_str("daily")}});
+    put_and_trigger_schedule();
+    send_client_message(&(struct msg){.type = MSG_LEDGER, .ledger = {.name = slice_str("daily")}});
     assert_int_equal(msgpack_to_json(buf_slice(&broker.body), &json), 0);
     assert_int_equal(buf_append(&json, "", 1), 0);
     assert_non_null(
@@ -99,6 +99,6 @@ static void a_ledger_is_asked_for(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_ledger_is_asked_for)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_ledger_reply_shows_a_triggered_run)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

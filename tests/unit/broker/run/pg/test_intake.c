@@ -144,7 +144,7 @@ void *__wrap_malloc(size_t size)
 }
 
 /* A job is not refused because there was no memory for a moment. */
-static void memory_is_short_once(void **state)
+static void one_failed_allocation_refuses_no_row(void **state)
 {
     static struct serving serving;
     struct intake *intake = NULL;
@@ -185,7 +185,7 @@ static void a_hanging_statement_is_reported(void **state)
 }
 
 /* Without a descriptor, the intake's thread could not be woken or stopped. */
-static void no_descriptor_is_left(void **state)
+static void starting_fails_without_a_free_descriptor(void **state)
 {
     static struct serving serving;
     struct intake *intake = NULL;
@@ -210,7 +210,7 @@ static void no_descriptor_is_left(void **state)
 }
 
 /* Fills the inbox with chains of `steps` rows, in which each row waits for the one before it. */
-static void fill_chains(uint32_t count, uint32_t steps)
+static void fill_inbox_with_chains(uint32_t count, uint32_t steps)
 {
     memset(&table, 0, sizeof table);
     table.count = count;
@@ -220,7 +220,7 @@ static void fill_chains(uint32_t count, uint32_t steps)
 
 /* Acts as the broker's loop until all rows are stored, which must take one pass over the inbox.
  * Returns the number of commits. */
-static uint32_t store_all(void)
+static uint32_t store_all_and_count_commits(void)
 {
     static struct serving serving;
     struct intake *intake = NULL;
@@ -245,38 +245,38 @@ static uint32_t store_all(void)
 static void long_chains_are_read_in_small_pieces(void **state)
 {
     (void)state;
-    fill_chains(200, 200);
-    (void)store_all();
+    fill_inbox_with_chains(200, 200);
+    (void)store_all_and_count_commits();
     assert_in_range(table.read, 200, 4 * 200);
-    fill_chains(400, 200);
-    (void)store_all();
+    fill_inbox_with_chains(400, 200);
+    (void)store_all_and_count_commits();
     assert_in_range(table.read, 400, 10 * 400);
 }
 
 static void unrelated_rows_share_a_commit(void **state)
 {
     (void)state;
-    fill_chains(ROWS_MAX, 1);
-    assert_int_equal(store_all(), ROWS_MAX / INBOX_ROWS);
-    fill_chains(INBOX_ROWS, 10);
-    assert_int_equal(store_all(), 10);
-    fill_chains(10, 10);
+    fill_inbox_with_chains(ROWS_MAX, 1);
+    assert_int_equal(store_all_and_count_commits(), ROWS_MAX / INBOX_ROWS);
+    fill_inbox_with_chains(INBOX_ROWS, 10);
+    assert_int_equal(store_all_and_count_commits(), 10);
+    fill_inbox_with_chains(10, 10);
     table.count = ROWS_MAX; /* behind a chain */
-    assert_in_range(store_all(), 10, 25);
+    assert_in_range(store_all_and_count_commits(), 10, 25);
 }
 
 /* Rows are read by transaction, so a row may come long before the one that it follows. */
 static void a_small_read_skips_no_row(void **state)
 {
     (void)state;
-    fill_chains(600, 600);
+    fill_inbox_with_chains(600, 600);
     table.awaited[5] = 600;
     table.awaited[600] = 4;
-    (void)store_all();
+    (void)store_all_and_count_commits();
 }
 
-static void draft_row(const char *args, const char *options, struct buf *ret_args,
-                      struct msg_submit *ret)
+static void convert_row_to_submit(const char *args, const char *options, struct buf *ret_args,
+                                  struct msg_submit *ret)
 {
     const struct inbox_row row = {
         .kind = slice_str("k"), .args = slice_str(args), .options = slice_str(options)};
@@ -296,7 +296,7 @@ static void draft_row(const char *args, const char *options, struct buf *ret_arg
 }
 
 /* PostgreSQL's jsonb writes 6.02e23 with all its digits. */
-static void large_floats_are_floats(void **state)
+static void huge_integers_of_jsonb_become_floats(void **state)
 {
     static const char want[] = "{\"a 602000000000000000000000\":[6.02e+23,-1e+20,1.5],"
                                "\"n\":[18446744073709551615,-9223372036854775808]}";
@@ -304,7 +304,7 @@ static void large_floats_are_floats(void **state)
     struct buf args;
     (void)state;
     buf_init(&args, 1000);
-    draft_row(
+    convert_row_to_submit(
         "{\"a 602000000000000000000000\": [602000000000000000000000, -100000000000000000000, 1.5],"
         " \"n\": [18446744073709551615, -9223372036854775808]}",
         "{}", &args, &submit);
@@ -320,7 +320,8 @@ static void an_empty_meta_overrides_defaults(void **state)
     struct buf args;
     (void)state;
     buf_init(&args, 1000);
-    draft_row("1", "{\"meta\": \"\", \"priority\": 5, \"max_attempts\": 3}", &args, &submit);
+    convert_row_to_submit("1", "{\"meta\": \"\", \"priority\": 5, \"max_attempts\": 3}", &args,
+                          &submit);
     assert_int_equal(submit.no_default, MSG_BIT(submit, meta) | MSG_BIT(submit, priority));
     assert_int_equal(submit.max_attempts, 3);
     buf_fini(&args);
@@ -332,8 +333,8 @@ static void generated_keys_are_temporary(void **state)
     struct buf args;
     (void)state;
     buf_init(&args, 1000);
-    draft_row("1", "{\"temporary_keys\": 1}", &args, &generated);
-    draft_row("1", "{}", &args, &chosen);
+    convert_row_to_submit("1", "{\"temporary_keys\": 1}", &args, &generated);
+    convert_row_to_submit("1", "{}", &args, &chosen);
     assert_int_equal(generated.temporary_keys, 1);
     assert_int_equal(chosen.temporary_keys, 0);
     buf_fini(&args);
@@ -369,13 +370,13 @@ static void rows_share_a_submit_unless_their_times_differ(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(large_floats_are_floats),
+        cmocka_unit_test(huge_integers_of_jsonb_become_floats),
         cmocka_unit_test(an_empty_meta_overrides_defaults),
         cmocka_unit_test(generated_keys_are_temporary),
         cmocka_unit_test(rows_share_a_submit_unless_their_times_differ),
-        cmocka_unit_test(memory_is_short_once),
+        cmocka_unit_test(one_failed_allocation_refuses_no_row),
         cmocka_unit_test(a_hanging_statement_is_reported),
-        cmocka_unit_test(no_descriptor_is_left),
+        cmocka_unit_test(starting_fails_without_a_free_descriptor),
         cmocka_unit_test(long_chains_are_read_in_small_pieces),
         cmocka_unit_test(unrelated_rows_share_a_commit),
         cmocka_unit_test(a_small_read_skips_no_row),

@@ -35,7 +35,7 @@ static void expect_line(const char *words)
         fail_msg("\"%s\" is not among: %s", words, lines);
 }
 
-static uint64_t add_job(struct fixture *fx)
+static uint64_t add_job_with_steps(struct fixture *fx)
 {
     uint64_t id = fx_submit(fx, 1, 1, "job")->submit.first_id;
     fx_step_done(fx, id, 1, "a", "1");
@@ -50,13 +50,13 @@ static int set_up(void **state)
     (void)fixture_memory(state);
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    ids.asleep = add_job(fx);
+    ids.asleep = add_job_with_steps(fx);
     fx_snooze(fx, ids.asleep, 1, HOUR_MS);
-    ids.running = add_job(fx);
-    ids.parked = add_job(fx);
+    ids.running = add_job_with_steps(fx);
+    ids.parked = add_job_with_steps(fx);
     struct job_head parked = fx_failed_head(fx, ids.parked, JOB_PARKED);
     fx_update(fx, &parked);
-    fx_end(fx, add_job(fx), 1, JOB_COMPLETED);
+    fx_end(fx, add_job_with_steps(fx), 1, JOB_COMPLETED);
     fx_commit(fx);
     fx_verify(fx);
     return engine_begin(fx->engine);
@@ -68,7 +68,7 @@ static int tear_down(void **state)
     return fixture_down(state);
 }
 
-static void expect_problem(struct fixture *fx, const char *words)
+static void expect_verify_problem(struct fixture *fx, const char *words)
 {
     struct verify v = {.engine = fx->engine, .on_problem = add_line};
     lines[0] = '\0';
@@ -77,7 +77,7 @@ static void expect_problem(struct fixture *fx, const char *words)
 }
 
 /* Replaces the store by what is salvaged of it, in a transaction again. */
-static void salvage_remains(struct fixture *fx, struct remains *remains)
+static void salvage_store_with(struct fixture *fx, struct remains *remains)
 {
     struct engine *engine;
     struct store *to;
@@ -97,12 +97,12 @@ static void salvage_remains(struct fixture *fx, struct remains *remains)
     assert_int_equal(engine_begin(fx->engine), 0);
 }
 
-static void salvage(struct fixture *fx)
+static void salvage_store(struct fixture *fx)
 {
-    salvage_remains(fx, &(struct remains){0});
+    salvage_store_with(fx, &(struct remains){0});
 }
 
-static struct record job_of(struct fixture *fx, uint64_t id)
+static struct record read_job(struct fixture *fx, uint64_t id)
 {
     struct record job;
     assert_int_equal(job_get(fx->store, id, &job), 0);
@@ -110,12 +110,13 @@ static struct record job_of(struct fixture *fx, uint64_t id)
 }
 
 /* Checks the job's state and steps. `names` lists the steps by number, each followed by a space. */
-static void expect_job(struct fixture *fx, uint64_t id, uint8_t state, const char *names)
+static void expect_state_and_steps(struct fixture *fx, uint64_t id, uint8_t state,
+                                   const char *names)
 {
     char found[256] = "";
     struct step_list list;
     struct page *page = page_new();
-    struct job_head head = job_of(fx, id).head;
+    struct job_head head = read_job(fx, id).head;
     assert_int_equal(steps_read(fx->store, &head, 0, page, &list), 0);
     for (size_t i = 0, len = 0; i < list.count; i++, len = strlen(found))
         snprintf(found + len, sizeof found - len, "%.*s ", SLICE_FMT(list.steps[i].name));
@@ -145,48 +146,48 @@ static void put_totals(struct fixture *fx, uint64_t id, uint64_t value_bytes, co
 
 static void toggle_flag(struct fixture *fx, uint64_t id, uint32_t flag)
 {
-    struct record job = job_of(fx, id);
+    struct record job = read_job(fx, id);
     job.head.flags ^= flag;
     assert_int_equal(job_put(fx->store, &job.head, &job.spec, job.args), 0);
 }
 
-static void intact_steps_are_kept_without_a_word(void **state)
+static void salvage_keeps_intact_steps_silently(void **state)
 {
     struct fixture *fx = *state;
-    salvage(fx);
+    salvage_store(fx);
     assert_string_equal(lines, "");
-    expect_job(fx, ids.asleep, JOB_SCHEDULED, "a b c ");
-    expect_job(fx, ids.running, JOB_READY, "a b c ");
-    expect_job(fx, ids.parked, JOB_PARKED, "a b c ");
-    assert_true(job_of(fx, ids.asleep).head.flags & JOB_ASLEEP);
+    expect_state_and_steps(fx, ids.asleep, JOB_SCHEDULED, "a b c ");
+    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
+    expect_state_and_steps(fx, ids.parked, JOB_PARKED, "a b c ");
+    assert_true(read_job(fx, ids.asleep).head.flags & JOB_ASLEEP);
 }
 
 static void a_lost_step_parks_its_job_and_the_others_keep_their_numbers(void **state)
 {
     struct fixture *fx = *state;
     delete_step(fx, ids.asleep, "a");
-    expect_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "its steps do not match their totals");
     delete_step(fx, ids.parked, "c");
-    salvage(fx);
+    salvage_store(fx);
     expect_line("parked: job");
     expect_line("still parked: job");
     expect_line("steps or signals may be lost");
-    expect_job(fx, ids.asleep, JOB_PARKED, "(lost step 1) b c ");
-    expect_job(fx, ids.parked, JOB_PARKED, "a b (lost step 3) ");
-    expect_job(fx, ids.running, JOB_READY, "a b c ");
+    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "(lost step 1) b c ");
+    expect_state_and_steps(fx, ids.parked, JOB_PARKED, "a b (lost step 3) ");
+    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
 }
 
-static void without_totals_nothing_says_that_all_steps_are_there(void **state)
+static void missing_totals_are_reported_and_park_the_job(void **state)
 {
     struct fixture *fx = *state;
     delete_step(fx, ids.running, "");
-    expect_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "its steps do not match their totals");
     expect_line("the totals of its job do not count it");
     for (const char *const *name = (const char *[]){"", "a", "b", "c", NULL}; *name; name++)
         delete_step(fx, ids.asleep, *name);
-    salvage(fx);
-    expect_job(fx, ids.running, JOB_PARKED, "a b c ");
-    expect_job(fx, ids.asleep, JOB_PARKED, "");
+    salvage_store(fx);
+    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a b c ");
+    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "");
 }
 
 static void an_unreadable_step_is_reported_as_a_loss(void **state)
@@ -195,45 +196,45 @@ static void an_unreadable_step_is_reported_as_a_loss(void **state)
     struct key k;
     struct slice key = key_step(&k, ids.running, slice_str("b"));
     assert_int_equal(row_put_empty(fx->store, TABLE_STEP, key), 0);
-    expect_problem(fx, "the record is damaged");
-    salvage(fx);
+    expect_verify_problem(fx, "the record is damaged");
+    salvage_store(fx);
     expect_line("may be lost: steps and signals");
-    expect_job(fx, ids.running, JOB_PARKED, "a (lost step 2) c ");
+    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a (lost step 2) c ");
 }
 
-static void steps_that_the_totals_do_not_count(void **state)
+static void uncounted_steps_are_reported_and_park_the_job(void **state)
 {
     struct fixture *fx = *state;
     put_done_step(fx, ids.running, "d", 4);
-    expect_problem(fx, "the totals of its job do not count it");
+    expect_verify_problem(fx, "the totals of its job do not count it");
     put_done_step(fx, ids.asleep, "b", 1);
-    expect_problem(fx, "its steps do not match their totals");
-    salvage(fx);
-    expect_job(fx, ids.running, JOB_PARKED, "a b c d ");
-    expect_job(fx, ids.asleep, JOB_PARKED, "a (lost step 2) c ");
+    expect_verify_problem(fx, "its steps do not match their totals");
+    salvage_store(fx);
+    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a b c d ");
+    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a (lost step 2) c ");
 }
 
 static void wrong_totals_are_derived_again(void **state)
 {
     struct fixture *fx = *state;
     put_totals(fx, ids.running, 3, "c");
-    expect_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "its steps do not match their totals");
     put_totals(fx, ids.running, 2, "unknown");
-    expect_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "its steps do not match their totals");
     put_totals(fx, ids.running, 3, "unknown");
-    salvage(fx);
-    expect_job(fx, ids.running, JOB_READY, "a b c ");
+    salvage_store(fx);
+    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
 }
 
 static void a_job_must_not_sleep_without_an_open_step(void **state)
 {
     struct fixture *fx = *state;
     put_done_step(fx, ids.asleep, "c", 3);
-    expect_problem(fx, "it is asleep, but");
-    salvage(fx);
-    expect_job(fx, ids.asleep, JOB_PARKED, "a b c ");
+    expect_verify_problem(fx, "it is asleep, but");
+    salvage_store(fx);
+    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a b c ");
     toggle_flag(fx, ids.running, JOB_ASLEEP);
-    expect_problem(fx, "it is asleep, but");
+    expect_verify_problem(fx, "it is asleep, but");
 }
 
 static void a_job_whose_row_is_older_than_its_steps_keeps_them(void **state)
@@ -241,17 +242,17 @@ static void a_job_whose_row_is_older_than_its_steps_keeps_them(void **state)
     struct fixture *fx = *state;
     struct key k;
     toggle_flag(fx, ids.parked, JOB_STEPS);
-    expect_problem(fx, "no such job has steps");
-    struct record job = job_of(fx, ids.running);
+    expect_verify_problem(fx, "no such job has steps");
+    struct record job = read_job(fx, ids.running);
     assert_int_equal(job_hold(fx->store, &job), 0);
     struct slice place = key_ready(&k, 1, PRIORITY_DEFAULT, ids.running);
     assert_int_equal(row_del(fx->store, TABLE_READY, place), 0);
     assert_int_equal(ready_put_inline(fx->store, &job.head, &job.spec, job.args), 0);
     assert_int_equal(row_del(fx->store, TABLE_JOB, key_u64(&k, ids.running)), 0);
-    expect_problem(fx, "a job with steps that has no row by id");
-    salvage(fx);
-    expect_job(fx, ids.parked, JOB_PARKED, "a b c ");
-    expect_job(fx, ids.running, JOB_READY, "a b c ");
+    expect_verify_problem(fx, "a job with steps that has no row by id");
+    salvage_store(fx);
+    expect_state_and_steps(fx, ids.parked, JOB_PARKED, "a b c ");
+    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
 }
 
 static void the_steps_of_a_lost_job_are_dropped(void **state)
@@ -259,12 +260,12 @@ static void the_steps_of_a_lost_job_are_dropped(void **state)
     struct fixture *fx = *state;
     struct key k;
     assert_int_equal(row_del(fx->store, TABLE_JOB, key_u64(&k, ids.asleep)), 0);
-    expect_problem(fx, "no such job has steps");
-    salvage(fx);
+    expect_verify_problem(fx, "no such job has steps");
+    salvage_store(fx);
     expect_line("lost: job");
 }
 
-static void parked_bytes_cover_the_steps(void **state)
+static void parked_bytes_that_omit_steps_are_reported(void **state)
 {
     struct fixture *fx = *state;
     static const char value[1000];
@@ -275,8 +276,8 @@ static void parked_bytes_cover_the_steps(void **state)
                               .value_bytes = sizeof value};
     assert_int_equal(step_put(fx->store, ids.parked, &step), 0);
     put_totals(fx, ids.parked, 2 + sizeof value, "c");
-    expect_problem(fx, "its bytes do not cover the job's steps");
-    salvage(fx);
+    expect_verify_problem(fx, "its bytes do not cover the job's steps");
+    salvage_store(fx);
 }
 
 /* In the lost commits, the sleeping job could have got a signal, and the running one could have
@@ -293,10 +294,10 @@ static void lost_commits_park_all_jobs_with_steps_that_have_run(void **state)
     fx_signal(fx, delayed, "a", "1");
     fx_commit(fx);
     assert_int_equal(engine_begin(fx->engine), 0);
-    salvage_remains(fx, &(struct remains){.commits_lost = true});
-    expect_job(fx, ids.asleep, JOB_PARKED, "a b c ");
-    expect_job(fx, ids.running, JOB_PARKED, "a b c ");
-    expect_job(fx, delayed, JOB_SCHEDULED, "a ");
+    salvage_store_with(fx, &(struct remains){.commits_lost = true});
+    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a b c ");
+    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a b c ");
+    expect_state_and_steps(fx, delayed, JOB_SCHEDULED, "a ");
     expect_line("still scheduled: job");
     struct record job;
     assert_int_equal(job_get(fx->store, plain, &job), MUSTER_ENOTFOUND); /* it is in its lane */
@@ -315,8 +316,8 @@ static void steps_in_the_history_must_decode(void **state)
     uint8_t *step = memmem(e.at - row.len, row.len, "\1c\2", 3); /* length, name and type */
     step[2] = STEP_TYPE_COUNT;
     assert_int_equal(row_put(fx->store, &e, TABLE_HISTORY, key_slice(&k), PUT_SET), 0);
-    expect_problem(fx, "table history");
-    salvage(fx);
+    expect_verify_problem(fx, "table history");
+    salvage_store(fx);
     expect_line("may be lost: finished jobs");
 }
 
@@ -325,16 +326,16 @@ static void steps_in_the_history_must_decode(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        DAMAGE(intact_steps_are_kept_without_a_word),
+        DAMAGE(salvage_keeps_intact_steps_silently),
         DAMAGE(a_lost_step_parks_its_job_and_the_others_keep_their_numbers),
-        DAMAGE(without_totals_nothing_says_that_all_steps_are_there),
+        DAMAGE(missing_totals_are_reported_and_park_the_job),
         DAMAGE(an_unreadable_step_is_reported_as_a_loss),
-        DAMAGE(steps_that_the_totals_do_not_count),
+        DAMAGE(uncounted_steps_are_reported_and_park_the_job),
         DAMAGE(wrong_totals_are_derived_again),
         DAMAGE(a_job_must_not_sleep_without_an_open_step),
         DAMAGE(a_job_whose_row_is_older_than_its_steps_keeps_them),
         DAMAGE(the_steps_of_a_lost_job_are_dropped),
-        DAMAGE(parked_bytes_cover_the_steps),
+        DAMAGE(parked_bytes_that_omit_steps_are_reported),
         DAMAGE(lost_commits_park_all_jobs_with_steps_that_have_run),
         DAMAGE(steps_in_the_history_must_decode),
     };

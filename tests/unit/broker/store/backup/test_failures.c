@@ -60,7 +60,7 @@ LMDB(mdb_cursor_get, (MDB_cursor * c, MDB_val *k, MDB_val *v, MDB_cursor_op op),
 LMDB(mdb_cursor_put, (MDB_cursor * c, MDB_val *k, MDB_val *v, unsigned flags), (c, k, v, flags))
 SWEEP_WRAP(int, mdb_txn_commit, (MDB_txn * t), (t), true, (mdb_txn_abort(t), reason))
 
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *place)
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *place)
 {
     (void)st;
     (void)type;
@@ -68,9 +68,9 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
     return remove(path);
 }
 
-static void remove_all(const char *path)
+static void remove_tree(const char *path)
 {
-    (void)nftw(path, remove_one, 4, FTW_DEPTH | FTW_PHYS);
+    (void)nftw(path, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
 }
 
 static bool has_all_jobs(const char *directory)
@@ -92,13 +92,13 @@ static int back_up(struct fixture *fx)
     return back_up_to(fx, target);
 }
 
-static int restore(struct fixture *fx)
+static int restore_backup(struct fixture *fx)
 {
     struct restore r = {.backup = source, .data = target, .now_ms = fx->wall_ms};
     return restore_run(&r, why, sizeof why);
 }
 
-static int compact(struct fixture *fx)
+static int compact_store(struct fixture *fx)
 {
     (void)fx;
     return compact_run(&(struct compact){.data = target}, why, sizeof why);
@@ -115,7 +115,7 @@ static int open_and_close_store(struct fixture *fx)
     return error;
 }
 
-static void check_copy(struct fixture *fx, int error)
+static void check_and_remove_copy(struct fixture *fx, int error)
 {
     (void)fx;
     file_remove(target, LOCK_FILE); /* a leftover lock file is harmless */
@@ -123,7 +123,7 @@ static void check_copy(struct fixture *fx, int error)
         assert_true(rmdir(target) == 0 || errno == ENOENT);
     else
         assert_true(has_all_jobs(target));
-    remove_all(target);
+    remove_tree(target);
 }
 
 static void check_jobs_kept(struct fixture *fx, int error)
@@ -138,11 +138,11 @@ static void check_next_start(struct fixture *fx, int error)
     (void)error;
     if (open_and_close_store(fx) != 0)
         fail_msg("the next start: %s", why);
-    remove_all(target);
+    remove_tree(target);
 }
 
-static void run_round(struct fixture *fx, struct sweep *s, int (*work)(struct fixture *),
-                      void (*check)(struct fixture *, int error))
+static void run_sweep_round(struct fixture *fx, struct sweep *s, int (*work)(struct fixture *),
+                            void (*check)(struct fixture *, int error))
 {
     why[0] = '\0';
     sweep_arm(s);
@@ -153,14 +153,14 @@ static void run_round(struct fixture *fx, struct sweep *s, int (*work)(struct fi
     check(fx, error);
 }
 
-static void sweep_work(struct fixture *fx, int (*work)(struct fixture *),
-                       void (*check)(struct fixture *, int error))
+static void fail_each_call(struct fixture *fx, int (*work)(struct fixture *),
+                           void (*check)(struct fixture *, int error))
 {
     static const int reasons[] = {EIO, ENOSPC};
     for (unsigned i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         reason = reasons[i];
         for (struct sweep s = {.new_stacks_only = true, .kind = i}; sweep_next(&s);)
-            run_round(fx, &s, work, check);
+            run_sweep_round(fx, &s, work, check);
     }
 }
 
@@ -178,31 +178,31 @@ static int set_up(void **state)
 
 static int tear_down(void **state)
 {
-    remove_all(source);
-    remove_all(target);
+    remove_tree(source);
+    remove_tree(target);
     return fixture_down(state);
 }
 
 static void a_backup_is_whole_or_removed(void **state)
 {
-    sweep_work(*state, back_up, check_copy);
+    fail_each_call(*state, back_up, check_and_remove_copy);
 }
 
 static void a_restore_is_whole_or_removed(void **state)
 {
-    sweep_work(*state, restore, check_copy);
+    fail_each_call(*state, restore_backup, check_and_remove_copy);
 }
 
 static void compacting_and_starting_lose_no_job(void **state)
 {
-    assert_int_equal(restore(*state), 0);
-    sweep_work(*state, compact, check_jobs_kept);
-    sweep_work(*state, open_and_close_store, check_jobs_kept);
+    assert_int_equal(restore_backup(*state), 0);
+    fail_each_call(*state, compact_store, check_jobs_kept);
+    fail_each_call(*state, open_and_close_store, check_jobs_kept);
 }
 
 /* A file of a backup shows that no store may be created in this directory. A failing call must not
  * make the broker overlook it. */
-static void an_error_does_not_hide_a_file(void **state)
+static void a_partial_backup_is_not_opened_whichever_call_fails(void **state)
 {
     assert_int_equal(back_up(*state), 0);
     file_remove(target, BACKUP_FILE);
@@ -215,9 +215,9 @@ static void an_error_does_not_hide_a_file(void **state)
     }
 }
 
-static void a_first_start_can_be_repeated(void **state)
+static void a_failed_first_start_can_be_repeated(void **state)
 {
-    sweep_work(*state, open_and_close_store, check_next_start);
+    fail_each_call(*state, open_and_close_store, check_next_start);
 }
 
 #if MUSTER_STORE_PG
@@ -232,14 +232,14 @@ SWEEP_WRAP(int, PQsendQueryParams,
 static struct db db; /* the test's own connection */
 static uint32_t shard = 1000;
 
-static int move_in(struct fixture *fx)
+static int move_to_pg(struct fixture *fx)
 {
     (void)fx;
     struct pg_move m = {.address = db.address, .data = target, .shard = ++shard};
     return pg_move_in(&m, why, sizeof why);
 }
 
-static void check_move_in(struct fixture *fx, int error)
+static void check_move_to_pg(struct fixture *fx, int error)
 {
     (void)fx;
     uint64_t rows[2];
@@ -252,7 +252,7 @@ static void check_move_in(struct fixture *fx, int error)
     assert_int_equal(rows[1], !error);
 }
 
-static int move_out(struct fixture *fx)
+static int move_from_pg(struct fixture *fx)
 {
     (void)fx;
     struct inspection found = {0};
@@ -260,31 +260,31 @@ static int move_out(struct fixture *fx)
     return pg_move_out(&m, why, sizeof why);
 }
 
-static void check_move_out(struct fixture *fx, int error)
+static void check_move_from_pg(struct fixture *fx, int error)
 {
-    if (error && file_find(target, DATA_FILE, why, sizeof why) && move_out(fx) != 0)
+    if (error && file_find(target, DATA_FILE, why, sizeof why) && move_from_pg(fx) != 0)
         fail_msg("the next move: %s", why);
-    check_copy(fx, 0);
+    check_and_remove_copy(fx, 0);
 }
 
 /* These rounds are slow, so each call only fails alone, never together with all later ones. */
-static void sweep_briefly(struct fixture *fx, int (*work)(struct fixture *),
-                          void (*check)(struct fixture *, int error))
+static void fail_each_call_alone(struct fixture *fx, int (*work)(struct fixture *),
+                                 void (*check)(struct fixture *, int error))
 {
     reason = EIO;
     for (struct sweep s = {.new_stacks_only = true}; sweep_next(&s);)
         if (!s.lasting)
-            run_round(fx, &s, work, check);
+            run_sweep_round(fx, &s, work, check);
 }
 
-static void a_move_can_be_repeated(void **state)
+static void a_failed_move_to_or_from_pg_can_be_repeated(void **state)
 {
-    assert_int_equal(db_open(&db, pg_server(), "test"), 0);
-    assert_int_equal(restore(*state), 0);
-    sweep_briefly(*state, move_in, check_move_in);
-    assert_int_equal(move_in(*state), 0);
-    remove_all(target);
-    sweep_briefly(*state, move_out, check_move_out);
+    assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
+    assert_int_equal(restore_backup(*state), 0);
+    fail_each_call_alone(*state, move_to_pg, check_move_to_pg);
+    assert_int_equal(move_to_pg(*state), 0);
+    remove_tree(target);
+    fail_each_call_alone(*state, move_from_pg, check_move_from_pg);
     db_close(&db);
 }
 
@@ -323,23 +323,23 @@ static void check_copy_set_aside(struct fixture *fx, int error)
     snprintf(aside, sizeof aside, "%s/aside-%llu-2", target, (unsigned long long)epoch);
     snprintf(copy, sizeof copy, "%s/postgresql", target);
     assert_true(has_all_jobs(aside) || (error && has_all_jobs(copy)));
-    remove_all(target);
+    remove_tree(target);
     assert_int_equal(follow_shard(fx, shard), 0);
 }
 
 static void a_copy_that_is_ahead_is_never_lost(void **state)
 {
-    assert_int_equal(db_open(&db, pg_server(), "test"), 0);
-    assert_int_equal(restore(*state), 0);
-    assert_int_equal(move_in(*state), 0);
-    remove_all(target);
+    assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
+    assert_int_equal(restore_backup(*state), 0);
+    assert_int_equal(move_to_pg(*state), 0);
+    remove_tree(target);
     assert_int_equal(follow_shard(*state, shard), 0);
-    sweep_briefly(*state, follow_empty_shard, check_copy_set_aside);
-    sweep_briefly(*state, follow_after_reboot, check_copy_set_aside);
+    fail_each_call_alone(*state, follow_empty_shard, check_copy_set_aside);
+    fail_each_call_alone(*state, follow_after_reboot, check_copy_set_aside);
     db_close(&db);
 }
 
-static int migrate(struct fixture *fx)
+static int migrate_schema(struct fixture *fx)
 {
     (void)fx;
     struct buf output;
@@ -352,7 +352,7 @@ static int migrate(struct fixture *fx)
 }
 
 /* The views and the version come back together, or not at all. */
-static void check_migration(struct fixture *fx, int error)
+static void check_and_undo_migration(struct fixture *fx, int error)
 {
     (void)fx;
     uint64_t found[2];
@@ -368,10 +368,10 @@ static void check_migration(struct fixture *fx, int error)
 
 static void a_migration_is_whole_or_undone(void **state)
 {
-    assert_int_equal(db_open(&db, pg_server(), "test"), 0);
+    assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
     assert_int_equal(db_run(&db, UNDO_MIGRATION), 0);
-    sweep_briefly(*state, migrate, check_migration);
-    assert_int_equal(migrate(*state), 0);
+    fail_each_call_alone(*state, migrate_schema, check_and_undo_migration);
+    assert_int_equal(migrate_schema(*state), 0);
     db_close(&db);
 }
 #endif
@@ -382,10 +382,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_backup_is_whole_or_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_restore_is_whole_or_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(compacting_and_starting_lose_no_job, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_first_start_can_be_repeated, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(an_error_does_not_hide_a_file, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_failed_first_start_can_be_repeated, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_partial_backup_is_not_opened_whichever_call_fails, set_up,
+                                        tear_down),
 #if MUSTER_STORE_PG
-        cmocka_unit_test_setup_teardown(a_move_can_be_repeated, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_failed_move_to_or_from_pg_can_be_repeated, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_copy_that_is_ahead_is_never_lost, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_migration_is_whole_or_undone, set_up, tear_down),
 #endif

@@ -13,8 +13,8 @@ static struct {
 static char problems[4096];
 
 /* Submits `count` jobs with this one-letter key as their group, or as their unique key. */
-static uint64_t submit(struct fixture *fx, const char *key, uint32_t count, bool ordered,
-                       bool unique)
+static uint64_t submit_with_key(struct fixture *fx, const char *key, uint32_t count, bool ordered,
+                                bool unique)
 {
     static const uint8_t ones[] = {1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0};
     struct op *op = fx_submit(fx, 1, count, "job");
@@ -36,11 +36,12 @@ static void fill_store(struct fixture *fx)
     fx_op(fx, OP_LIMIT)->limit.row = each_group;
     fx_commit(fx);
     fx_op(fx, OP_UNBLOCK)->unblock.most = 1; /* ends the sweep after the limit */
-    ids.ordered = submit(fx, "o", 3, true, false);
-    ids.shared = submit(fx, "t", 3, false, false);
-    ids.unique = submit(fx, "u", 1, false, true);
-    fx_end(fx, submit(fx, "a", 2, false, false), 1, JOB_COMPLETED)->flags = JOB_HAS_ROW;
-    struct end_row *cancel = fx_end(fx, submit(fx, "s", 1, false, false), 1, JOB_CANCELLED);
+    ids.ordered = submit_with_key(fx, "o", 3, true, false);
+    ids.shared = submit_with_key(fx, "t", 3, false, false);
+    ids.unique = submit_with_key(fx, "u", 1, false, true);
+    fx_end(fx, submit_with_key(fx, "a", 2, false, false), 1, JOB_COMPLETED)->flags = JOB_HAS_ROW;
+    struct end_row *cancel =
+        fx_end(fx, submit_with_key(fx, "s", 1, false, false), 1, JOB_CANCELLED);
     cancel->flags = JOB_HAS_ROW;
     cancel->by_hand = cancel->ran = true;
     fx_commit(fx);
@@ -55,7 +56,7 @@ static void add_problem(void *user, const char *text)
 }
 
 /* Verifies what the open transaction has done, and undoes it. */
-static void expect_problem(struct fixture *fx, const char *words)
+static void expect_problem_and_abort(struct fixture *fx, const char *words)
 {
     struct verify v = {.engine = fx->engine, .on_problem = add_problem};
     problems[0] = '\0';
@@ -65,7 +66,8 @@ static void expect_problem(struct fixture *fx, const char *words)
         fail_msg("\"%s\" is not among: %s", words, problems);
 }
 
-static void begin_at_row(struct fixture *fx, enum table table, uint64_t n, struct key *ret)
+static void begin_and_find_nth_key(struct fixture *fx, enum table table, uint64_t n,
+                                   struct key *ret)
 {
     struct key from = {0};
     struct dec d;
@@ -76,7 +78,7 @@ static void begin_at_row(struct fixture *fx, enum table table, uint64_t n, struc
     }
 }
 
-static void rows_that_are_missing_or_unreadable(void **state)
+static void missing_or_unreadable_rows_are_reported(void **state)
 {
     static const struct {
         enum table table;
@@ -97,15 +99,15 @@ static void rows_that_are_missing_or_unreadable(void **state)
         enum table table = tables[t].table;
         assert_int_equal(fx_rows(fx, table), tables[t].rows);
         for (uint64_t n = 0; n < tables[t].rows; n++) {
-            begin_at_row(fx, table, n, &k);
+            begin_and_find_nth_key(fx, table, n, &k);
             assert_int_equal(
                 engine_put(fx->engine, table, key_slice(&k), slice_str("garbage"), PUT_SET), 0);
-            expect_problem(fx, "the record is damaged");
+            expect_problem_and_abort(fx, "the record is damaged");
             if (!tables[t].missing)
                 continue;
-            begin_at_row(fx, table, n, &k);
+            begin_and_find_nth_key(fx, table, n, &k);
             assert_int_equal(row_del(fx->store, table, key_slice(&k)), 0);
-            expect_problem(fx, tables[t].missing);
+            expect_problem_and_abort(fx, tables[t].missing);
         }
     }
 }
@@ -134,10 +136,10 @@ static void put_group(struct fixture *fx, const char *name, const struct group_r
         struct group_record g = get_group(fx, name);                                               \
         change;                                                                                    \
         put_group(fx, name, &g);                                                                   \
-        expect_problem(fx, words);                                                                 \
+        expect_problem_and_abort(fx, words);                                                       \
     } while (0)
 
-static void drop_turn(struct fixture *fx, struct group_record *g, const char *name)
+static void delete_turn_row(struct fixture *fx, struct group_record *g, const char *name)
 {
     struct key group, k;
     struct slice key = key_group_index(&k, g, key_group(&group, slice_str("q"), slice_str(name)));
@@ -155,7 +157,7 @@ static void move_active_count(struct fixture *fx, struct group_record *to, const
     put_group(fx, from, &g);
 }
 
-static void groups_that_are_wrong(void **state)
+static void inconsistent_groups_are_reported(void **state)
 {
     struct fixture *fx = *state;
     fill_store(fx);
@@ -170,8 +172,8 @@ static void groups_that_are_wrong(void **state)
     GROUP_WITH("t", g.index_key[KEY_BAND_INDEX_BYTES - 2]++, "not that of its first job");
     GROUP_WITH("t", g.index_key_len = 0, "no group has this turn");
     GROUP_WITH("a", g.index_key_len = 0, "no group has this turn");
-    GROUP_WITH("t", drop_turn(fx, &g, "t"), "its turn is not there");
-    GROUP_WITH("a", drop_turn(fx, &g, "a"), "its turn is not there");
+    GROUP_WITH("t", delete_turn_row(fx, &g, "t"), "its turn is not there");
+    GROUP_WITH("a", delete_turn_row(fx, &g, "a"), "its turn is not there");
 }
 
 #define JOB_WITH(id, change, words)                                                                \
@@ -181,10 +183,10 @@ static void groups_that_are_wrong(void **state)
         assert_int_equal(job_get(fx->store, id, &r), 0);                                           \
         change;                                                                                    \
         assert_int_equal(job_put(fx->store, &r.head, &r.spec, r.args), 0);                         \
-        expect_problem(fx, words);                                                                 \
+        expect_problem_and_abort(fx, words);                                                       \
     } while (0)
 
-static void jobs_that_are_wrong(void **state)
+static void inconsistent_jobs_are_reported(void **state)
 {
     struct fixture *fx = *state;
     struct key k;
@@ -204,16 +206,16 @@ static void jobs_that_are_wrong(void **state)
     struct record r;
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
     assert_int_equal(row_put_empty(fx->store, TABLE_DUE, key_pair(&k, r.head.due_ms, blocked)), 0);
-    expect_problem(fx, "no job is due then");
-    begin_at_row(fx, TABLE_STOPPING, 0, &k);
+    expect_problem_and_abort(fx, "no job is due then");
+    begin_and_find_nth_key(fx, TABLE_STOPPING, 0, &k);
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
     r.head.id = key_u64_at(key_slice(&k), 0);
     assert_int_equal(job_put(fx->store, &r.head, &r.spec, r.args), 0);
-    expect_problem(fx, "its job has not ended");
+    expect_problem_and_abort(fx, "its job has not ended");
 }
 
-static struct op *submit_to(struct fixture *fx, const char *batch, const char *after,
-                            uint32_t count)
+static struct op *submit_to_batch(struct fixture *fx, const char *batch, const char *after,
+                                  uint32_t count)
 {
     struct op *op = fx_submit(fx, 1, count, "job");
     op->submit.spec->batch = slice_str(batch);
@@ -223,29 +225,30 @@ static struct op *submit_to(struct fixture *fx, const char *batch, const char *a
 }
 
 /* Batch a has a member in each state, and b waits for it. Batch c is on the agenda. */
-static void each_row_of_batches_is_missed(void **state)
+static void each_missing_row_of_a_batch_is_reported(void **state)
 {
     static const enum table tables[] = {TABLE_BATCH, TABLE_UNFINISHED, TABLE_RESULT,
                                         TABLE_LINE,  TABLE_TURN,       TABLE_STOPPING};
     struct fixture *fx = *state;
     struct key k;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = submit_to(fx, "a", "", 4)->submit.first_id;
+    uint64_t id = submit_to_batch(fx, "a", "", 4)->submit.first_id;
     fx_end(fx, id, 1, JOB_COMPLETED);
     struct end_row *cancel = fx_end(fx, id + ID_STEP, 1, JOB_CANCELLED);
     cancel->by_hand = cancel->ran = true;
     struct job_head parked = fx_failed_head(fx, id + 2 * ID_STEP, JOB_PARKED);
     fx_update(fx, &parked);
-    fx_end(fx, submit_to(fx, "c", "", 1)->submit.first_id, 1, JOB_COMPLETED);
-    submit_to(fx, "b", "a", 2)->submit.spec->run_if = RUN_IF_ENDED;
+    fx_end(fx, submit_to_batch(fx, "c", "", 1)->submit.first_id, 1, JOB_COMPLETED);
+    submit_to_batch(fx, "b", "a", 2)->submit.spec->run_if = RUN_IF_ENDED;
     fx_commit(fx);
     fx_verify(fx);
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
         assert_true(fx_rows(fx, tables[t]) > 0);
         for (uint64_t n = 0; n < fx_rows(fx, tables[t]); n++) {
-            begin_at_row(fx, tables[t], n, &k);
+            begin_and_find_nth_key(fx, tables[t], n, &k);
             assert_int_equal(row_del(fx->store, tables[t], key_slice(&k)), 0);
-            expect_problem(fx, tables[t] == TABLE_UNFINISHED ? "does not agree" : "batch");
+            expect_problem_and_abort(fx,
+                                     tables[t] == TABLE_UNFINISHED ? "does not agree" : "batch");
         }
     }
 }
@@ -254,11 +257,11 @@ static void expect_problem_in_table(struct fixture *fx, enum table table)
 {
     char words[64];
     snprintf(words, sizeof words, "table %s,", table_name(table));
-    expect_problem(fx, words);
+    expect_problem_and_abort(fx, words);
 }
 
 /* The stray row has a valid checksum. */
-static void no_table_takes_a_stray_row(void **state)
+static void a_stray_row_is_reported_in_every_table(void **state)
 {
     struct fixture *fx = *state;
     for (enum table table = 0; table < TABLE_COUNT; table++) {
@@ -269,7 +272,8 @@ static void no_table_takes_a_stray_row(void **state)
 }
 
 /* Copies a row, with a right checksum, to a key that differs in one byte. */
-static void copy_row(struct fixture *fx, enum table table, struct key *k, size_t byte)
+static void copy_row_to_altered_key(struct fixture *fx, enum table table, struct key *k,
+                                    size_t byte)
 {
     struct slice value;
     struct dec d;
@@ -282,7 +286,7 @@ static void copy_row(struct fixture *fx, enum table table, struct key *k, size_t
     assert_int_equal(row_put(fx->store, &e, table, key_slice(k), PUT_NEW), 0);
 }
 
-static void rows_under_other_keys(void **state)
+static void rows_under_wrong_keys_are_reported(void **state)
 {
     static const enum table tables[] = {TABLE_LANE,      TABLE_CLIENT,  TABLE_CLIENT_USE,
                                         TABLE_READY,     TABLE_JOB,     TABLE_DUE,
@@ -304,8 +308,8 @@ static void rows_under_other_keys(void **state)
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
         size_t byte = 0;
         do {
-            begin_at_row(fx, tables[t], 0, &k);
-            copy_row(fx, tables[t], &k, byte);
+            begin_and_find_nth_key(fx, tables[t], 0, &k);
+            copy_row_to_altered_key(fx, tables[t], &k, byte);
             expect_problem_in_table(fx, tables[t]);
         } while (++byte < k.len);
     }
@@ -316,14 +320,18 @@ static void rows_under_other_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(rows_that_are_missing_or_unreadable, fixture_memory,
+        cmocka_unit_test_setup_teardown(missing_or_unreadable_rows_are_reported, fixture_memory,
                                         fixture_down),
-        cmocka_unit_test_setup_teardown(groups_that_are_wrong, fixture_memory, fixture_down),
-        cmocka_unit_test_setup_teardown(jobs_that_are_wrong, fixture_memory, fixture_down),
-        cmocka_unit_test_setup_teardown(each_row_of_batches_is_missed, fixture_memory,
+        cmocka_unit_test_setup_teardown(inconsistent_groups_are_reported, fixture_memory,
                                         fixture_down),
-        cmocka_unit_test_setup_teardown(no_table_takes_a_stray_row, fixture_memory, fixture_down),
-        cmocka_unit_test_setup_teardown(rows_under_other_keys, fixture_memory, fixture_down),
+        cmocka_unit_test_setup_teardown(inconsistent_jobs_are_reported, fixture_memory,
+                                        fixture_down),
+        cmocka_unit_test_setup_teardown(each_missing_row_of_a_batch_is_reported, fixture_memory,
+                                        fixture_down),
+        cmocka_unit_test_setup_teardown(a_stray_row_is_reported_in_every_table, fixture_memory,
+                                        fixture_down),
+        cmocka_unit_test_setup_teardown(rows_under_wrong_keys_are_reported, fixture_memory,
+                                        fixture_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,8 @@
 #define MANY   5000 /* more groups than are kept in memory, or swept at once */
 
 /* Job i belongs to group i % groups. */
-static struct op *submit(struct fixture *fx, uint32_t count, uint32_t groups, uint32_t name_bytes)
+static struct op *submit_to_groups(struct fixture *fx, uint32_t count, uint32_t groups,
+                                   uint32_t name_bytes)
 {
     struct op *op = fx_submit(fx, 1, count, "a");
     uint8_t *lengths = batch_alloc(fx->b, (size_t)count * 4);
@@ -26,7 +27,7 @@ static struct op *submit(struct fixture *fx, uint32_t count, uint32_t groups, ui
     return op;
 }
 
-static struct op *unblock(struct fixture *fx, uint32_t most, uint32_t want)
+static struct op *add_unblock_op(struct fixture *fx, uint32_t most, uint32_t want)
 {
     struct op *op = fx_op(fx, OP_UNBLOCK);
     struct hungry_band *band = batch_alloc(fx->b, sizeof(*band));
@@ -44,12 +45,12 @@ static void limit_each_group(struct fixture *fx, struct limit limit)
         (struct limit_row){LIMIT_OF_EACH_GROUP, slice_str("default"), .limit = limit};
 }
 
-static void complete(struct fixture *fx, uint64_t id)
+static void complete_job(struct fixture *fx, uint64_t id)
 {
     fx_end(fx, id, 1, JOB_COMPLETED)->flags = JOB_HAS_ROW | JOB_GROUPED;
 }
 
-static uint64_t flow_rows(struct fixture *fx)
+static uint64_t count_flow_rows(struct fixture *fx)
 {
     return fx_rows(fx, TABLE_GROUP) + fx_rows(fx, TABLE_LINE) + fx_rows(fx, TABLE_TURN) +
            fx_rows(fx, TABLE_STOPPING);
@@ -63,7 +64,7 @@ static void test_the_format_rises_with_the_first_group_and_no_row_is_left(void *
     fx_commit(fx);
     assert_int_equal(fx->store->format, STORE_FORMAT_FIRST);
     assert_null(fx->b->flow);
-    uint64_t first = submit(fx, 4, 2, 5)->submit.first_id;
+    uint64_t first = submit_to_groups(fx, 4, 2, 5)->submit.first_id;
     fx_commit(fx);
     fx_reopen(fx);
     assert_int_equal(fx->store->format, STORE_FORMAT_FLOW);
@@ -74,21 +75,21 @@ static void test_the_format_rises_with_the_first_group_and_no_row_is_left(void *
     boot_free(&boot);
     fx_verify(fx);
     for (uint64_t i = 0; i < 4; i++)
-        complete(fx, first + i * 256);
+        complete_job(fx, first + i * 256);
     fx_commit(fx);
     assert_false(fx->b->flow->bands[0].waiting);
-    assert_int_equal(flow_rows(fx), 0);
+    assert_int_equal(count_flow_rows(fx), 0);
 }
 
 static void test_a_full_disk_still_unblocks_each_job_once(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
-    uint64_t first = submit(fx, 10, 1, 5)->submit.first_id;
+    uint64_t first = submit_to_groups(fx, 10, 1, 5)->submit.first_id;
     fx_commit(fx);
-    submit(fx, 10, 1, 5);
-    complete(fx, first);
-    struct op *op = unblock(fx, 8, 3);
+    submit_to_groups(fx, 10, 1, 5);
+    complete_job(fx, first);
+    struct op *op = add_unblock_op(fx, 8, 3);
     engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
     fx_commit(fx);
     assert_int_equal(op->unblock.count, 3);
@@ -102,11 +103,11 @@ static void test_a_parked_owner_that_is_deleted_by_age_frees_its_group(void **st
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
-    struct op *op = submit(fx, 2, 1, 5);
+    struct op *op = submit_to_groups(fx, 2, 1, 5);
     op->submit.spec->ordered = 1;
     struct job_head head = fx_failed_head(fx, op->submit.first_id, JOB_PARKED);
     fx_update(fx, &head);
-    op = unblock(fx, 8, 8);
+    op = add_unblock_op(fx, 8, 8);
     fx_commit(fx);
     assert_int_equal(op->unblock.count, 0);
     for (int i = 0; i < 2; i++) { /* after a clock jump, nothing is trimmed for an hour */
@@ -115,7 +116,7 @@ static void test_a_parked_owner_that_is_deleted_by_age_frees_its_group(void **st
         fx_commit(fx);
     }
     assert_int_equal(fx->b->flow->agenda_ms, fx->wall_ms);
-    op = unblock(fx, 8, 0);
+    op = add_unblock_op(fx, 8, 0);
     fx_commit(fx);
     assert_int_equal(op->unblock.count, 1);
     fx_verify(fx);
@@ -137,12 +138,12 @@ static void test_a_new_limit_reaches_many_groups_in_slices(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
     limit_each_group(fx, (struct limit){.capped = true});
-    submit(fx, MANY, MANY, KEY_MAX_BYTES);
+    submit_to_groups(fx, MANY, MANY, KEY_MAX_BYTES);
     commit_within_room(fx);
     limit_each_group(fx, (struct limit){0});
     uint32_t ready = 0;
     for (bool more = true; more;) {
-        struct op *op = unblock(fx, 2000, 0);
+        struct op *op = add_unblock_op(fx, 2000, 0);
         commit_within_room(fx);
         ready += op->unblock.count;
         more = op->unblock.more;
@@ -152,21 +153,22 @@ static void test_a_new_limit_reaches_many_groups_in_slices(void **state)
     fx_verify(fx);
 }
 
-static void test_a_group_stays_until_its_rate_is_paid(void **state)
+static void test_an_empty_groups_row_stays_until_its_rate_period_ends(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
     limit_each_group(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
-    struct job_head head = fx_failed_head(fx, submit(fx, 1, 1, 5)->submit.first_id, JOB_READY);
+    struct job_head head =
+        fx_failed_head(fx, submit_to_groups(fx, 1, 1, 5)->submit.first_id, JOB_READY);
     fx_update(fx, &head)->update.starts = true;
-    complete(fx, head.id);
-    unblock(fx, 8, 0);
+    complete_job(fx, head.id);
+    add_unblock_op(fx, 8, 0);
     fx_commit(fx);
     assert_int_equal(fx->b->flow->agenda_ms, fx->wall_ms + 1000);
     fx->wall_ms += 1000;
-    unblock(fx, 8, 0);
+    add_unblock_op(fx, 8, 0);
     fx_commit(fx);
-    assert_int_equal(flow_rows(fx), 0);
+    assert_int_equal(count_flow_rows(fx), 0);
 }
 
 static void test_a_turn_of_no_group_is_damage(void **state)
@@ -177,12 +179,12 @@ static void test_a_turn_of_no_group_is_damage(void **state)
     assert_int_equal(engine_begin(fx->engine), 0);
     assert_int_equal(row_put_empty(fx->store, TABLE_TURN, key_slice(&k)), 0);
     assert_int_equal(engine_commit(fx->engine), 0);
-    unblock(fx, 8, 0);
+    add_unblock_op(fx, 8, 0);
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
 }
 
 /* Replaces the row of the group "00000" with one that has a good checksum. */
-static void put_group(struct fixture *fx, struct group_record r)
+static void overwrite_group_row(struct fixture *fx, struct group_record r)
 {
     struct key k;
     struct enc e;
@@ -195,10 +197,10 @@ static void put_group(struct fixture *fx, struct group_record r)
     assert_int_equal(engine_commit(fx->engine), 0);
 }
 
-static void assert_damage(struct fixture *fx, struct group_record r)
+static void assert_group_is_damage(struct fixture *fx, struct group_record r)
 {
-    put_group(fx, r);
-    submit(fx, 1, 1, 5);
+    overwrite_group_row(fx, r);
+    submit_to_groups(fx, 1, 1, 5);
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
 }
 
@@ -220,13 +222,13 @@ static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
         struct fixture *fx = *state;
         fx_lane(fx, 1, "default", "k");
         limit_each_group(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
-        uint64_t first = submit(fx, 2, 1, 5)->submit.first_id;
+        uint64_t first = submit_to_groups(fx, 2, 1, 5)->submit.first_id;
         fx_commit(fx);
-        put_group(fx, (struct group_record){.state = cases[i].stored});
-        complete(fx, first + cases[i].ends * 256);
+        overwrite_group_row(fx, (struct group_record){.state = cases[i].stored});
+        complete_job(fx, first + cases[i].ends * 256);
         assert_int_equal(fx_try_commit(fx), 0);
         assert_true(slice_is(fx->b->miscount, cases[i].report));
-        submit(fx, 1, 1, 6);
+        submit_to_groups(fx, 1, 1, 6);
         fx_commit(fx);
     }
 }
@@ -252,17 +254,17 @@ static void test_a_wrong_count_of_a_queue_is_reported(void **state)
         fx_update(fx, &head);
     }
     fx_commit(fx);
-    complete(fx, id);
+    complete_job(fx, id);
     assert_miscount(fx, &q->counters.failing, "failing jobs of queue default");
-    complete(fx, id + 256);
+    complete_job(fx, id + 256);
     assert_miscount(fx, &lane->rows, "jobs in a lane of queue default");
-    complete(fx, id + 2 * 256);
+    complete_job(fx, id + 2 * 256);
     assert_miscount(fx, &q->counters.parked, "parked jobs of queue default");
     fx_end(fx, id + 3 * 256, 1, JOB_COMPLETED);
     assert_miscount(fx, &q->counters.ready, "ready jobs of queue default");
 }
 
-static void test_a_group_that_cannot_be_is_damage(void **state)
+static void test_an_impossible_group_record_is_damage(void **state)
 {
     static const struct group_record wrong[] = {
         {.state.own.rate_count = 5}, /* without a period */
@@ -275,7 +277,7 @@ static void test_a_group_that_cannot_be_is_damage(void **state)
     fx_lane(fx, 1, "default", "k");
     fx_commit(fx);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
-        assert_damage(fx, wrong[i]);
+        assert_group_is_damage(fx, wrong[i]);
 }
 
 static void test_a_job_in_line_for_another_lane_is_damage(void **state)
@@ -285,7 +287,7 @@ static void test_a_job_in_line_for_another_lane_is_damage(void **state)
     struct enc e;
     fx_lane(fx, 1, "default", "k");
     fx_lane(fx, 2, "default", "other");
-    uint64_t first = submit(fx, 2, 1, 5)->submit.first_id;
+    uint64_t first = submit_to_groups(fx, 2, 1, 5)->submit.first_id;
     fx_commit(fx);
     struct line_record second = {.id = first + 256, .lane = 2, .priority = PRIORITY_DEFAULT};
     assert_int_equal(engine_begin(fx->engine), 0);
@@ -294,8 +296,8 @@ static void test_a_job_in_line_for_another_lane_is_damage(void **state)
     key_line(&k, second.id, &second);
     assert_int_equal(row_put(fx->store, &e, TABLE_LINE, key_slice(&k), PUT_SET), 0);
     assert_int_equal(engine_commit(fx->engine), 0);
-    complete(fx, first);
-    unblock(fx, 8, 0);
+    complete_job(fx, first);
+    add_unblock_op(fx, 8, 0);
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
 }
 
@@ -314,7 +316,7 @@ static void test_groups_are_listed_in_pages_and_shown_with_their_jobs(void **sta
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
     limit_each_group(fx, (struct limit){.capped = true, .concurrency = 1});
-    uint64_t last = submit(fx, 6, 3, 4)->submit.first_id + 5 * ID_STEP;
+    uint64_t last = submit_to_groups(fx, 6, 3, 4)->submit.first_id + 5 * ID_STEP;
     fx_commit(fx);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct op *op = fx_op(fx, OP_GROUPS);
@@ -343,11 +345,11 @@ int main(void)
         BOTH(test_a_full_disk_still_unblocks_each_job_once),
         ON(memory, test_a_parked_owner_that_is_deleted_by_age_frees_its_group),
         ON(lmdb, test_a_new_limit_reaches_many_groups_in_slices),
-        ON(memory, test_a_group_stays_until_its_rate_is_paid),
+        ON(memory, test_an_empty_groups_row_stays_until_its_rate_period_ends),
         ON(memory, test_a_turn_of_no_group_is_damage),
         ON(memory, test_a_wrong_count_is_reported_and_stops_nothing),
         ON(memory, test_a_wrong_count_of_a_queue_is_reported),
-        ON(memory, test_a_group_that_cannot_be_is_damage),
+        ON(memory, test_an_impossible_group_record_is_damage),
         ON(memory, test_a_job_in_line_for_another_lane_is_damage),
         ON(memory, test_groups_are_listed_in_pages_and_shown_with_their_jobs),
     };

@@ -30,7 +30,8 @@ static void expect_found(struct fixture *fx, const struct job_search *search, co
     }
 }
 
-static void expect_words(struct fixture *fx, const char *words, const uint64_t *ids, uint32_t count)
+static void expect_found_by_words(struct fixture *fx, const char *words, const uint64_t *ids,
+                                  uint32_t count)
 {
     expect_found(fx, &(struct job_search){.text = slice_str(words)}, ids, count);
 }
@@ -39,12 +40,12 @@ static void expect_words(struct fixture *fx, const char *words, const uint64_t *
  * appends. */
 #define ARGS(length, text) length text
 
-static uint64_t submit(struct fixture *fx, uint32_t lane, const char *args)
+static uint64_t submit_job(struct fixture *fx, uint32_t lane, const char *args)
 {
     return fx_submit(fx, lane, 1, args)->submit.first_id;
 }
 
-static void park(struct fixture *fx, uint64_t id, uint64_t at_ms, const char *message)
+static void park_job(struct fixture *fx, uint64_t id, uint64_t at_ms, const char *message)
 {
     struct job_head head = fx_failed_head(fx, id, JOB_PARKED);
     struct attempt *a = batch_alloc(fx->b, sizeof *a);
@@ -61,7 +62,7 @@ static void park(struct fixture *fx, uint64_t id, uint64_t at_ms, const char *me
     fx_update(fx, &head)->update.attempt = a;
 }
 
-static void words_are_found(void **state)
+static void jobs_are_found_by_words(void **state)
 {
     struct fixture *fx = *state;
     struct store_options options = fx->options;
@@ -69,43 +70,43 @@ static void words_are_found(void **state)
     fx_reopen_with(fx, &options);
     fx_lane(fx, 1, "default", "mail.send");
     fx_lane(fx, 2, "ada", "report");
-    uint64_t waits = submit(fx, 1, ARGS("\xa5", "Ada-"));
-    uint64_t parked = submit(fx, 1, ARGS("\xa5", "bob-"));
-    uint64_t plain = submit(fx, 2, ARGS("\xa5", "bob-"));
-    uint64_t kept = submit(fx, 1, ARGS("\xa5", "ada-"));
-    uint64_t failed = submit(fx, 1, ARGS("\xa5", "eve-"));
-    park(fx, parked, fx->wall_ms, "Connection refused by ada");
+    uint64_t waits = submit_job(fx, 1, ARGS("\xa5", "Ada-"));
+    uint64_t parked = submit_job(fx, 1, ARGS("\xa5", "bob-"));
+    uint64_t plain = submit_job(fx, 2, ARGS("\xa5", "bob-"));
+    uint64_t kept = submit_job(fx, 1, ARGS("\xa5", "ada-"));
+    uint64_t failed = submit_job(fx, 1, ARGS("\xa5", "eve-"));
+    park_job(fx, parked, fx->wall_ms, "Connection refused by ada");
     fx_end(fx, kept, 1, JOB_COMPLETED)->result = slice_str("\xa4sent");
     struct end_row *end = fx_end(fx, failed, 1, JOB_CANCELLED);
     end->code = slice_str("timeout");
     end->message = slice_str("Ada does not answer");
     fx_commit(fx);
     fx_reopen(fx);
-    expect_words(fx, "ada", (uint64_t[]){waits, parked, kept, failed}, 4);
-    expect_words(fx, "ADA refused", &parked, 1);
-    expect_words(fx, "exit_1", &parked, 1);
-    expect_words(fx, "timeout answer eve", &failed, 1);
-    expect_words(fx, "sent ada-0", &kept, 1);
-    expect_words(fx, "port", &plain, 1);
-    expect_words(fx, "bob-1", NULL, 0);
+    expect_found_by_words(fx, "ada", (uint64_t[]){waits, parked, kept, failed}, 4);
+    expect_found_by_words(fx, "ADA refused", &parked, 1);
+    expect_found_by_words(fx, "exit_1", &parked, 1);
+    expect_found_by_words(fx, "timeout answer eve", &failed, 1);
+    expect_found_by_words(fx, "sent ada-0", &kept, 1);
+    expect_found_by_words(fx, "port", &plain, 1);
+    expect_found_by_words(fx, "bob-1", NULL, 0);
     expect_found(fx, &(struct job_search){.text = slice_str("ada"), .no_values = true},
                  (uint64_t[]){parked, failed}, 2);
     expect_found(fx, &(struct job_search){.text = slice_str("sent"), .no_values = true}, NULL, 0);
-    expect_words(fx, " ", (uint64_t[]){waits, parked, plain, kept, failed}, 5);
+    expect_found_by_words(fx, " ", (uint64_t[]){waits, parked, plain, kept, failed}, 5);
 }
 
-static void ends_are_found(void **state)
+static void jobs_are_found_by_when_they_ended(void **state)
 {
     struct fixture *fx = *state;
     uint64_t ids[6], from = fx->wall_ms;
     fx_lane(fx, 1, "default", "mail");
     for (int i = 0; i < 6; i++)
-        ids[i] = submit(fx, 1, "");
+        ids[i] = submit_job(fx, 1, "");
     fx_commit(fx);
     for (int i = 0; i < 5; i++) { /* one a minute, the last submitted first; ids[0] waits */
         fx->wall_ms = from + (uint64_t)i * 60000;
         if (i == 2)
-            park(fx, ids[5 - i], fx->wall_ms, "");
+            park_job(fx, ids[5 - i], fx->wall_ms, "");
         else
             (void)fx_end(fx, ids[5 - i], 1, JOB_COMPLETED);
         fx_commit(fx);
@@ -123,7 +124,7 @@ static void ends_are_found(void **state)
 
 /* The search finds nothing. Each call examines a bounded part, limited by the number of small jobs
  * or the size of large ones, and returns where the next call goes on. */
-static void work_is_bounded(void **state)
+static void each_call_of_a_search_examines_a_bounded_part(void **state)
 {
     struct fixture *fx = *state;
     char large[40000];
@@ -168,13 +169,13 @@ static void fail_once(struct fixture *fx, uint64_t id, uint8_t state, uint32_t f
     op->update.cause = CAUSE_FAILED;
 }
 
-static void failing_jobs_by_failures_and_time(void **state)
+static void failing_jobs_are_found_by_failures_and_time(void **state)
 {
     struct fixture *fx = *state;
     uint64_t ids[4];
     fx_lane(fx, 1, "default", "mail");
     for (int i = 0; i < 4; i++)
-        ids[i] = submit(fx, 1, ARGS("\xa1", "a"));
+        ids[i] = submit_job(fx, 1, ARGS("\xa1", "a"));
     expect_found(fx, &(struct job_search){.failing = 1}, NULL, 0);
     fail_once(fx, ids[0], JOB_SCHEDULED, 1, 1000);
     fail_once(fx, ids[1], JOB_READY, 3, 2000);
@@ -202,7 +203,8 @@ static int counted_get(struct engine *e, enum table table, struct slice key, str
 
 /* Checks that the first page, newest first, is complete, and that the store has read only a small
  * part of the MANY jobs for it. */
-static void expect_cheap(struct fixture *fx, int state, struct job_search search, uint32_t count)
+static void expect_search_reads_few_jobs(struct fixture *fx, int state, struct job_search search,
+                                         uint32_t count)
 {
     struct engine_type counting = *(uncounted = fx->engine->type);
     counting.get = counted_get;
@@ -229,54 +231,55 @@ static uint64_t submit_scheduled(struct fixture *fx, uint32_t lane, uint32_t cou
 }
 
 /* Returns the first ID. */
-static uint64_t park_new(struct fixture *fx, uint32_t count)
+static uint64_t submit_and_park(struct fixture *fx, uint32_t count)
 {
     uint64_t first = fx_submit(fx, 1, count, "")->submit.first_id;
     for (uint64_t n = 0; n < count; n++)
-        park(fx, first + n * 256, fx->wall_ms, "");
+        park_job(fx, first + n * 256, fx->wall_ms, "");
     fx_commit(fx);
     return first;
 }
 
-static void failing_among_scheduled(void **state)
+static void failing_jobs_are_found_cheaply_among_scheduled_ones(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    fail_once(fx, submit(fx, 1, ""), JOB_SCHEDULED, 1, fx->wall_ms);
-    (void)park_new(fx, 1);
+    fail_once(fx, submit_job(fx, 1, ""), JOB_SCHEDULED, 1, fx->wall_ms);
+    (void)submit_and_park(fx, 1);
     (void)submit_scheduled(fx, 1, MANY);
-    fail_once(fx, submit(fx, 1, ""), JOB_READY, 2, fx->wall_ms);
+    fail_once(fx, submit_job(fx, 1, ""), JOB_READY, 2, fx->wall_ms);
     fx_commit(fx);
-    expect_cheap(fx, LIST_ANY, (struct job_search){.failing = 1}, 2);
-    expect_cheap(fx, LIST_ANY, (struct job_search){.failing = 2, .since_ms = fx->wall_ms}, 1);
-    expect_cheap(fx, LIST_WITH_FAILURES, (struct job_search){0}, 3);
+    expect_search_reads_few_jobs(fx, LIST_ANY, (struct job_search){.failing = 1}, 2);
+    expect_search_reads_few_jobs(fx, LIST_ANY,
+                                 (struct job_search){.failing = 2, .since_ms = fx->wall_ms}, 1);
+    expect_search_reads_few_jobs(fx, LIST_WITH_FAILURES, (struct job_search){0}, 3);
 }
 
-static void recent_among_parked(void **state)
+static void recently_parked_jobs_are_found_cheaply_among_old_ones(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t oldest = submit(fx, 1, "");
-    (void)park_new(fx, MANY);
+    uint64_t oldest = submit_job(fx, 1, "");
+    (void)submit_and_park(fx, MANY);
     const struct job_search recent = {.ended = true, .since_ms = ++fx->wall_ms};
-    expect_cheap(fx, JOB_PARKED, recent, 0);
-    park(fx, oldest, fx->wall_ms, "");
-    (void)park_new(fx, 1);
-    expect_cheap(fx, JOB_PARKED, recent, 2);
+    expect_search_reads_few_jobs(fx, JOB_PARKED, recent, 0);
+    park_job(fx, oldest, fx->wall_ms, "");
+    (void)submit_and_park(fx, 1);
+    expect_search_reads_few_jobs(fx, JOB_PARKED, recent, 2);
 }
 
 /* One call cannot sort so many recently parked jobs. The job that was parked last has the lowest
  * ID, and must still come first. */
-static void very_many_recent(void **state)
+static void the_last_parked_job_comes_first_among_very_many(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    (void)park_new(fx, MANY / 10);
-    uint64_t first = submit(fx, 1, ""), since_ms = fx->wall_ms + 1;
+    (void)submit_and_park(fx, MANY / 10);
+    uint64_t first = submit_job(fx, 1, ""), since_ms = fx->wall_ms + 1;
     fx_commit(fx);
     fx->wall_ms = since_ms;
-    (void)park_new(fx, LOOK_MAX);
-    park(fx, first, ++fx->wall_ms, "");
+    (void)submit_and_park(fx, LOOK_MAX);
+    park_job(fx, first, ++fx->wall_ms, "");
     struct op op =
         commit_search(fx, &(struct job_search){.ended = true, .since_ms = since_ms}, 0, false);
     assert_int_equal(op.list.count, 100);
@@ -291,7 +294,7 @@ static void very_many_recent(void **state)
 #define PAGE_JOBS   400
 
 /* In each millisecond, some jobs fail, are parked, are parked again, or end. */
-static void seed_store(struct fixture *fx, struct rng *rng)
+static void fill_store_randomly(struct fixture *fx, struct rng *rng)
 {
     static const uint8_t states[] = {JOB_PARKED, JOB_PARKED,    JOB_PARKED,   JOB_PARKED,
                                      JOB_READY,  JOB_SCHEDULED, JOB_COMPLETED};
@@ -350,7 +353,8 @@ static bool search_matches(const struct op *op, const struct job_view *job)
 }
 
 /* Reads all pages of the search, which have to be the part of `all` that it selects. */
-static void expect_selected(struct fixture *fx, struct op search, const struct job_view *all)
+static void expect_search_equals_filter(struct fixture *fx, struct op search,
+                                        const struct job_view *all)
 {
     uint64_t wanted[SEEDED_JOBS];
     uint32_t count = 0, found = 0;
@@ -372,7 +376,7 @@ static void expect_selected(struct fixture *fx, struct op search, const struct j
     assert_int_equal(found, count);
 }
 
-static void searches_select_from_all_jobs(void **state)
+static void random_searches_agree_with_filtering_all_jobs(void **state)
 {
     static struct job_view all[SEEDED_JOBS];
     for (uint64_t seed = 1; seed <= 3; seed++) {
@@ -380,14 +384,14 @@ static void searches_select_from_all_jobs(void **state)
         struct op pages[SEEDED_JOBS / PAGE_JOBS];
         fixture_again(state);
         struct fixture *fx = *state;
-        seed_store(fx, &rng);
+        fill_store_randomly(fx, &rng);
         for (size_t i = 0; i < SEEDED_JOBS / PAGE_JOBS; i++) {
             pages[i] = fx_list(fx, LIST_ANY, NULL, NULL, i ? pages[i - 1].list.last : 0, PAGE_JOBS);
             assert_int_equal(pages[i].list.count, PAGE_JOBS);
             memcpy(&all[i * PAGE_JOBS], pages[i].list.views, PAGE_JOBS * sizeof *all);
         }
         for (int i = 0; i < 40; i++)
-            expect_selected(fx, random_search(fx, &rng), all);
+            expect_search_equals_filter(fx, random_search(fx, &rng), all);
         for (size_t i = 0; i < SEEDED_JOBS / PAGE_JOBS; i++)
             blob_unref(pages[i].memory);
     }
@@ -396,15 +400,18 @@ static void searches_select_from_all_jobs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        BOTH(words_are_found),
-        BOTH(ends_are_found),
-        BOTH(work_is_bounded),
-        BOTH(failing_jobs_by_failures_and_time),
-        cmocka_unit_test_setup_teardown(failing_among_scheduled, fixture_lmdb, fixture_down),
-        cmocka_unit_test_setup_teardown(recent_among_parked, fixture_lmdb, fixture_down),
-        cmocka_unit_test_setup_teardown(very_many_recent, fixture_lmdb, fixture_down),
-        cmocka_unit_test_setup_teardown(searches_select_from_all_jobs, fixture_memory,
-                                        fixture_down),
+        BOTH(jobs_are_found_by_words),
+        BOTH(jobs_are_found_by_when_they_ended),
+        BOTH(each_call_of_a_search_examines_a_bounded_part),
+        BOTH(failing_jobs_are_found_by_failures_and_time),
+        cmocka_unit_test_setup_teardown(failing_jobs_are_found_cheaply_among_scheduled_ones,
+                                        fixture_lmdb, fixture_down),
+        cmocka_unit_test_setup_teardown(recently_parked_jobs_are_found_cheaply_among_old_ones,
+                                        fixture_lmdb, fixture_down),
+        cmocka_unit_test_setup_teardown(the_last_parked_job_comes_first_among_very_many,
+                                        fixture_lmdb, fixture_down),
+        cmocka_unit_test_setup_teardown(random_searches_agree_with_filtering_all_jobs,
+                                        fixture_memory, fixture_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

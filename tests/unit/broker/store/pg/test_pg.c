@@ -20,7 +20,7 @@ static struct db db;
 static int set_up(void **state)
 {
     int error = fixture_pg(state);
-    return error ? error : db_open(&db, pg_server(), "test");
+    return error ? error : db_open(&db, pg_server_address(), "test");
 }
 
 static int tear_down(void **state)
@@ -59,7 +59,7 @@ static uint32_t checksum_of_rows(struct fixture *fx)
 }
 
 /* Submits, ends and updates: rows come, change and go. */
-static void commit_rounds(struct fixture *fx, int rounds)
+static void submit_and_complete_rounds(struct fixture *fx, int rounds)
 {
     for (int i = 0; i < rounds; i++) {
         struct op *op = fx_submit(fx, 1, 20, "some args ");
@@ -71,11 +71,11 @@ static void commit_rounds(struct fixture *fx, int rounds)
     }
 }
 
-static void the_log_makes_the_same_copy(void **state)
+static void the_log_rebuilds_an_identical_local_copy(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    commit_rounds(fx, 10);
+    submit_and_complete_rounds(fx, 10);
     uint32_t sum = checksum_of_rows(fx);
     local_copy_invalidate(fx->dir);
     fx_reopen(fx);
@@ -93,12 +93,12 @@ static void work_until_snapshot(struct fixture *fx)
     for (int i = 0; i < 100 && query_number("SELECT min(number) FROM muster.log WHERE shard = ",
                                             fx->pg.shard) == 1;
          i++)
-        commit_rounds(fx, 60);
+        submit_and_complete_rounds(fx, 60);
     assert_true(query_number("SELECT min(number) FROM muster.log WHERE shard = ", fx->pg.shard) >
                 1);
 }
 
-static void a_snapshot_makes_the_same_copy(void **state)
+static void a_snapshot_rebuilds_an_identical_local_copy(void **state)
 {
     struct fixture *fx = *state;
     work_until_snapshot(fx);
@@ -110,7 +110,7 @@ static void a_snapshot_makes_the_same_copy(void **state)
 }
 
 /* A standby whose connection ends meanwhile tries again with the same copy. */
-static void half_a_snapshot_is_no_copy(void **state)
+static void an_interrupted_load_of_a_snapshot_can_be_repeated(void **state)
 {
     struct fixture *fx = *state;
     struct local_copy copy;
@@ -143,7 +143,7 @@ static void a_copy_of_lost_commits_is_made_anew(void **state)
     fx_lane(fx, 1, "default", "mail");
     uint32_t sum = checksum_of_rows(fx);
     uint64_t last = query_number("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
-    commit_rounds(fx, 3);
+    submit_and_complete_rounds(fx, 3);
     engine_destroy(store_detach(&fx->store));
     assert_int_equal(db_run(&db, "DELETE FROM muster.log WHERE shard = %u AND number > %llu",
                             fx->pg.shard, (unsigned long long)last),
@@ -221,7 +221,7 @@ static void a_replaced_broker_writes_nothing(void **state)
 /* Ends the broker's connections again and again. */
 static atomic_bool cutting;
 
-static void *cut_connections(void *arg)
+static void *keep_cutting_connections(void *arg)
 {
     const struct fixture *fx = arg;
     int error = 0;
@@ -235,14 +235,14 @@ static void *cut_connections(void *arg)
     return error ? arg : NULL;
 }
 
-static void each_commit_happens_once(void **state)
+static void each_commit_happens_once_despite_cut_connections(void **state)
 {
     struct fixture *fx = *state;
     pthread_t thread;
     fx_lane(fx, 1, "default", "mail");
     cutting = true;
-    assert_int_equal(pthread_create(&thread, NULL, cut_connections, fx), 0);
-    commit_rounds(fx, 100);
+    assert_int_equal(pthread_create(&thread, NULL, keep_cutting_connections, fx), 0);
+    submit_and_complete_rounds(fx, 100);
     cutting = false;
     void *failed;
     pthread_join(thread, &failed);
@@ -301,11 +301,11 @@ static void rows_leave_the_inbox_with_their_jobs(void **state)
     assert_int_equal(db_run(&db, "DELETE FROM muster.inbox"), 0);
 }
 
-static int migrate(void)
+static int migrate_schema(void)
 {
     struct buf output;
     buf_init(&output, 4096);
-    int error = pg_migrate(pg_server(), &output);
+    int error = pg_migrate(pg_server_address(), &output);
     buf_fini(&output);
     return error;
 }
@@ -317,12 +317,12 @@ static void a_newer_schema_is_refused(void **state)
     char why[256];
     assert_int_equal(db_run(&db, "INSERT INTO muster.version VALUES (999)"), 0);
     int error = engine_pg(&engine, &fx->options, &fx->pg, why, sizeof why);
-    int migrated = migrate();
+    int migrated = migrate_schema();
     assert_int_equal(db_run(&db, "DELETE FROM muster.version WHERE version = 999"), 0);
     assert_int_equal(error, MUSTER_ENEWER);
     assert_int_equal(migrated, MUSTER_ENEWER);
     assert_non_null(strstr(why, "a newer musterd has changed the database"));
-    assert_int_equal(migrate(), 0);
+    assert_int_equal(migrate_schema(), 0);
 }
 
 /* A write set that is cut short gives an error, and nothing is read beyond its end. */
@@ -348,7 +348,7 @@ static void an_invalid_write_set_is_refused(void **state)
     buf_fini(&b);
 }
 
-static void passwords_are_seen(void **state)
+static void passwords_in_addresses_are_detected(void **state)
 {
     (void)state;
     assert_true(pg_has_password("postgresql://me:secret@host/db"));
@@ -362,12 +362,18 @@ static void passwords_are_seen(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(the_log_makes_the_same_copy),          TEST(a_snapshot_makes_the_same_copy),
-        TEST(half_a_snapshot_is_no_copy),           TEST(a_copy_of_lost_commits_is_made_anew),
-        TEST(a_damaged_copy_is_made_anew),          TEST(a_snapshot_has_no_damaged_record),
-        TEST(a_replaced_broker_writes_nothing),     TEST(each_commit_happens_once),
-        TEST(rows_leave_the_inbox_with_their_jobs), TEST(a_newer_schema_is_refused),
-        TEST(an_invalid_write_set_is_refused),      cmocka_unit_test(passwords_are_seen),
+        TEST(the_log_rebuilds_an_identical_local_copy),
+        TEST(a_snapshot_rebuilds_an_identical_local_copy),
+        TEST(an_interrupted_load_of_a_snapshot_can_be_repeated),
+        TEST(a_copy_of_lost_commits_is_made_anew),
+        TEST(a_damaged_copy_is_made_anew),
+        TEST(a_snapshot_has_no_damaged_record),
+        TEST(a_replaced_broker_writes_nothing),
+        TEST(each_commit_happens_once_despite_cut_connections),
+        TEST(rows_leave_the_inbox_with_their_jobs),
+        TEST(a_newer_schema_is_refused),
+        TEST(an_invalid_write_set_is_refused),
+        cmocka_unit_test(passwords_in_addresses_are_detected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

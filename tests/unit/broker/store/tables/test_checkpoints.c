@@ -3,7 +3,7 @@
 
 #include "broker/store/backup/verify.h"
 
-static uint64_t submit(struct fixture *fx)
+static uint64_t submit_and_commit(struct fixture *fx)
 {
     fx_lane(fx, 1, "default", "mail");
     uint64_t id = fx_submit(fx, 1, 1, "a")->submit.first_id;
@@ -36,10 +36,10 @@ static void set_job_state(struct fixture *fx, uint64_t id, uint8_t state)
     fx_commit(fx);
 }
 
-static void the_newest_counts(void **state)
+static void only_the_newest_checkpoint_is_kept(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     expect_checkpoint(fx, id, "");
     write_checkpoint(fx, id, 1, 1, "page1");
     write_checkpoint(fx, id, 1, 3, "page3");
@@ -59,7 +59,7 @@ static void the_newest_counts(void **state)
 static void a_retry_gets_a_checkpoint_of_the_same_commit(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_checkpoint(fx, id, 1, 1, "page1");
     fx_checkpoint(fx, id, 1, 2, "page2");
     struct job_head head = fx_failed_head(fx, id, JOB_READY);
@@ -76,7 +76,7 @@ static void a_retry_gets_a_checkpoint_of_the_same_commit(void **state)
 static void a_checkpoint_survives_a_restart(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     write_checkpoint(fx, id, 1, 2, "page2");
     fx_reopen(fx);
     expect_checkpoint(fx, id, "page2");
@@ -92,7 +92,7 @@ static void a_checkpoint_is_deleted_with_its_job(void **state)
     struct fixture *fx = *state;
     static const uint8_t ends[] = {JOB_COMPLETED, JOB_CANCELLED, JOB_EXPIRED, JOB_STATE_COUNT};
     for (size_t i = 0; i < 2 * sizeof ends; i++) {
-        uint64_t id = submit(fx);
+        uint64_t id = submit_and_commit(fx);
         write_checkpoint(fx, id, 1, 1, "here");
         bool has_row = i % 2;
         if (has_row)
@@ -109,7 +109,7 @@ static void a_checkpoint_is_deleted_with_its_job(void **state)
 static void a_parked_job_keeps_its_checkpoint(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     write_checkpoint(fx, id, 1, 1, "here");
     set_job_state(fx, id, JOB_PARKED);
     expect_checkpoint(fx, id, "here");
@@ -130,7 +130,7 @@ static void a_parked_job_keeps_its_checkpoint(void **state)
 static void a_retry_from_the_start_drops_the_checkpoint(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     write_checkpoint(fx, id, 1, 1, "here");
     set_job_state(fx, id, JOB_PARKED);
     struct job_head head = fx_failed_head(fx, id, JOB_READY);
@@ -147,7 +147,7 @@ static void a_checkpoint_counts_in_the_space_of_parked_jobs(void **state)
     struct fixture *fx = *state;
     static char large[CHECKPOINT_MAX_BYTES];
     memset(large, 'c', sizeof large - 1);
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     write_checkpoint(fx, id, 1, 1, large);
     set_job_state(fx, id, JOB_PARKED);
     assert_true(fx->store->parked_bytes >= sizeof large - 1);
@@ -157,10 +157,10 @@ static void a_checkpoint_counts_in_the_space_of_parked_jobs(void **state)
 }
 
 /* The core does not know a parked job: the store judges who may write. */
-static void a_run_that_was_given_up_may_go_on(void **state)
+static void a_lost_run_may_still_checkpoint_its_parked_job(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     struct job_head head = fx_failed_head(fx, id, JOB_PARKED);
     head.flags = JOB_SPENT | JOB_LOSS_PARKED;
     fx_update(fx, &head);
@@ -192,7 +192,7 @@ static void a_run_that_was_given_up_may_go_on(void **state)
 static void the_first_checkpoint_raises_the_format(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_end(fx, fx_submit(fx, 1, 1, "b")->submit.first_id, 1, JOB_COMPLETED);
     fx_commit(fx);
     assert_true(fx->store->format < 4);
@@ -205,7 +205,7 @@ static void the_first_checkpoint_raises_the_format(void **state)
 static void verify_finds_a_damaged_checkpoint(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     write_checkpoint(fx, id, 1, 1, "here");
     fx_verify(fx);
     struct key k;
@@ -229,14 +229,14 @@ static void verify_finds_a_damaged_checkpoint(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        BOTH(the_newest_counts),
+        BOTH(only_the_newest_checkpoint_is_kept),
         BOTH(a_retry_gets_a_checkpoint_of_the_same_commit),
         BOTH(a_checkpoint_survives_a_restart),
         BOTH(a_checkpoint_is_deleted_with_its_job),
         BOTH(a_parked_job_keeps_its_checkpoint),
         BOTH(a_retry_from_the_start_drops_the_checkpoint),
         BOTH(a_checkpoint_counts_in_the_space_of_parked_jobs),
-        BOTH(a_run_that_was_given_up_may_go_on),
+        BOTH(a_lost_run_may_still_checkpoint_its_parked_job),
         BOTH(the_first_checkpoint_raises_the_format),
         BOTH(verify_finds_a_damaged_checkpoint),
     };

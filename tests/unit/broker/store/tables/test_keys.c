@@ -7,7 +7,7 @@
 #define MINUTE_MS 60000ull
 #define DAY_MS    86400000ull
 
-static struct op *submit(struct fixture *fx, const char *key, const char *args)
+static struct op *submit_with_key(struct fixture *fx, const char *key, const char *args)
 {
     struct op *op = fx_submit(fx, 1, 1, args);
     fx_keys(fx, op, (const char *const[]){key});
@@ -15,23 +15,23 @@ static struct op *submit(struct fixture *fx, const char *key, const char *args)
     return op;
 }
 
-static int outcome(const struct op *op)
+static int outcome_of(const struct op *op)
 {
     return op->submit.outcomes ? op->submit.outcomes[0] : SUBMIT_NEW;
 }
 
-static int try_key(struct fixture *fx, const char *key)
+static int submit_and_get_outcome(struct fixture *fx, const char *key)
 {
-    struct op *op = submit(fx, key, "a");
+    struct op *op = submit_with_key(fx, key, "a");
     fx_commit(fx);
-    return outcome(op);
+    return outcome_of(op);
 }
 
-static uint64_t submit_new(struct fixture *fx, const char *key)
+static uint64_t submit_expecting_new(struct fixture *fx, const char *key)
 {
-    struct op *op = submit(fx, key, "a");
+    struct op *op = submit_with_key(fx, key, "a");
     fx_commit(fx);
-    assert_int_equal(outcome(op), SUBMIT_NEW);
+    assert_int_equal(outcome_of(op), SUBMIT_NEW);
     return op->submit.first_id;
 }
 
@@ -43,7 +43,7 @@ static struct end_row *end_job(struct fixture *fx, uint64_t id, uint8_t state, b
     return r;
 }
 
-static void park(struct fixture *fx, uint64_t id)
+static void park_job(struct fixture *fx, uint64_t id)
 {
     fx_update(fx, &(struct job_head){.id = id,
                                      .seq = id,
@@ -74,15 +74,15 @@ static void an_end_by_hand_frees_the_key(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        uint64_t id = submit_new(fx, rows[i].key);
-        assert_int_equal(try_key(fx, rows[i].key), SUBMIT_DUPLICATE);
+        uint64_t id = submit_expecting_new(fx, rows[i].key);
+        assert_int_equal(submit_and_get_outcome(fx, rows[i].key), SUBMIT_DUPLICATE);
         if (rows[i].parked)
-            park(fx, id);
+            park_job(fx, id);
         end_job(fx, id, rows[i].state, rows[i].by_hand);
         fx_commit(fx);
         fx_reopen(fx);
-        assert_int_equal(try_key(fx, rows[i].key), rows[i].then);
-        assert_int_equal(try_key(fx, rows[i].key), SUBMIT_DUPLICATE);
+        assert_int_equal(submit_and_get_outcome(fx, rows[i].key), rows[i].then);
+        assert_int_equal(submit_and_get_outcome(fx, rows[i].key), SUBMIT_DUPLICATE);
     }
     fx_verify(fx);
 }
@@ -92,37 +92,37 @@ static void another_body_may_take_a_freed_key(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = submit_new(fx, "k");
-    struct op *op = submit(fx, "k", "other");
+    uint64_t id = submit_expecting_new(fx, "k");
+    struct op *op = submit_with_key(fx, "k", "other");
     fx_commit(fx);
-    assert_int_equal(outcome(op), SUBMIT_CONFLICT);
+    assert_int_equal(outcome_of(op), SUBMIT_CONFLICT);
     end_job(fx, id, JOB_CANCELLED, true);
-    op = submit(fx, "k", "other"); /* in the same commit */
+    op = submit_with_key(fx, "k", "other"); /* in the same commit */
     fx_commit(fx);
-    assert_int_equal(outcome(op), SUBMIT_NEW);
+    assert_int_equal(outcome_of(op), SUBMIT_NEW);
     uint64_t holder = op->submit.first_id;
-    op = submit(fx, "k", "a");
+    op = submit_with_key(fx, "k", "a");
     fx_commit(fx);
-    assert_int_equal(outcome(op), SUBMIT_CONFLICT);
+    assert_int_equal(outcome_of(op), SUBMIT_CONFLICT);
     assert_true(op->submit.ids[0] == holder);
 }
 
-static void a_run_that_goes_on_keeps_the_key(void **state)
+static void a_cancelled_job_keeps_its_key_while_it_runs(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = submit_new(fx, "k");
+    uint64_t id = submit_expecting_new(fx, "k");
     end_job(fx, id, JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
-    assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
+    assert_int_equal(submit_and_get_outcome(fx, "k"), SUBMIT_DUPLICATE);
     fx_op(fx, OP_STOPPED)->stopped.id = id;
-    struct op *op = submit(fx, "k", "a");
+    struct op *op = submit_with_key(fx, "k", "a");
     fx_commit(fx);
-    assert_int_equal(outcome(op), SUBMIT_NEW);
+    assert_int_equal(outcome_of(op), SUBMIT_NEW);
     /* An OP_STOPPED for a job that was not cancelled frees no key. */
     fx_op(fx, OP_STOPPED)->stopped.id = op->submit.first_id;
     fx_commit(fx);
-    assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
+    assert_int_equal(submit_and_get_outcome(fx, "k"), SUBMIT_DUPLICATE);
 }
 
 /* After a restart, the broker cannot know whether the run goes on until its workers have
@@ -131,7 +131,8 @@ static void a_restart_keeps_the_key_until_all_is_settled(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t stopping = submit_new(fx, "stopping"), doubt = submit_new(fx, "doubt");
+    uint64_t stopping = submit_expecting_new(fx, "stopping"),
+             doubt = submit_expecting_new(fx, "doubt");
     end_job(fx, stopping, JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
     struct boot boot = fx_boot(fx);
@@ -140,11 +141,11 @@ static void a_restart_keeps_the_key_until_all_is_settled(void **state)
     fx_commit(fx);
     static const char *const keys[] = {"stopping", "doubt"};
     for (int i = 0; i < 2; i++) {
-        struct op *op = submit(fx, keys[i], "a");
+        struct op *op = submit_with_key(fx, keys[i], "a");
         op->submit.settled = false;
         fx_commit(fx);
-        assert_int_equal(outcome(op), SUBMIT_DUPLICATE);
-        assert_int_equal(try_key(fx, keys[i]), SUBMIT_NEW);
+        assert_int_equal(outcome_of(op), SUBMIT_DUPLICATE);
+        assert_int_equal(submit_and_get_outcome(fx, keys[i]), SUBMIT_NEW);
     }
 }
 
@@ -154,16 +155,16 @@ static void a_freed_key_stays_free(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = submit_new(fx, "k");
+    uint64_t id = submit_expecting_new(fx, "k");
     fx->wall_ms += DAY_MS / 2;
     end_job(fx, id, JOB_CANCELLED, true);
     fx_commit(fx);
     assert_int_equal(fx_rows(fx, TABLE_KEY), 2);
     fx->wall_ms += DAY_MS + 1;
-    assert_int_equal(try_key(fx, "k"), SUBMIT_NEW);
+    assert_int_equal(submit_and_get_outcome(fx, "k"), SUBMIT_NEW);
     for (int i = 0; i < 3; i++)
-        assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
-    (void)submit_new(fx, "other");
+        assert_int_equal(submit_and_get_outcome(fx, "k"), SUBMIT_DUPLICATE);
+    (void)submit_expecting_new(fx, "other");
     assert_int_equal(fx_rows(fx, TABLE_KEY), 2);
 }
 
@@ -172,21 +173,21 @@ static void a_key_is_held_for_exactly_a_day(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t id = submit_new(fx, "k");
+    uint64_t id = submit_expecting_new(fx, "k");
     end_job(fx, id, JOB_COMPLETED, false);
     fx_commit(fx);
     fx->wall_ms += DAY_MS;
-    assert_int_equal(try_key(fx, "k"), SUBMIT_DUPLICATE);
+    assert_int_equal(submit_and_get_outcome(fx, "k"), SUBMIT_DUPLICATE);
     fx->wall_ms += 1;
-    assert_int_equal(try_key(fx, "k"), SUBMIT_NEW);
+    assert_int_equal(submit_and_get_outcome(fx, "k"), SUBMIT_NEW);
 }
 
-static uint64_t submit_temporary(struct fixture *fx, const char *key)
+static uint64_t submit_with_temporary_key(struct fixture *fx, const char *key)
 {
-    struct op *op = submit(fx, key, "a");
+    struct op *op = submit_with_key(fx, key, "a");
     op->submit.temporary_keys = true;
     fx_commit(fx);
-    assert_int_equal(outcome(op), SUBMIT_NEW);
+    assert_int_equal(outcome_of(op), SUBMIT_NEW);
     return op->submit.first_id;
 }
 
@@ -201,49 +202,52 @@ static void a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job(void **stat
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t ended = submit_temporary(fx, "ended"), slow = submit_temporary(fx, "slow");
-    uint64_t chosen = submit_new(fx, "chosen");
+    uint64_t ended = submit_with_temporary_key(fx, "ended"),
+             slow = submit_with_temporary_key(fx, "slow");
+    uint64_t chosen = submit_expecting_new(fx, "chosen");
     end_job(fx, ended, JOB_COMPLETED, false);
     end_job(fx, chosen, JOB_COMPLETED, false);
-    submit(fx, "chosen", "a")->submit.temporary_keys = true; /* a duplicate changes nothing */
+    submit_with_key(fx, "chosen", "a")->submit.temporary_keys =
+        true; /* a duplicate changes nothing */
     fx_commit(fx);
     fx_reopen(fx);
     fx_verify(fx);
     fx->wall_ms += 10 * MINUTE_MS;
     trigger_sweep(fx);
-    assert_int_equal(try_key(fx, "ended"), SUBMIT_DUPLICATE);
+    assert_int_equal(submit_and_get_outcome(fx, "ended"), SUBMIT_DUPLICATE);
     fx->wall_ms += 1;
-    assert_int_equal(try_key(fx, "ended"), SUBMIT_NEW);
-    assert_int_equal(try_key(fx, "chosen"), SUBMIT_DUPLICATE);
+    assert_int_equal(submit_and_get_outcome(fx, "ended"), SUBMIT_NEW);
+    assert_int_equal(submit_and_get_outcome(fx, "chosen"), SUBMIT_DUPLICATE);
     fx->wall_ms += 2 * DAY_MS;
     trigger_sweep(fx);
-    assert_int_equal(try_key(fx, "slow"), SUBMIT_DUPLICATE);
+    assert_int_equal(submit_and_get_outcome(fx, "slow"), SUBMIT_DUPLICATE);
     end_job(fx, slow, JOB_COMPLETED, false);
-    assert_int_equal(try_key(fx, "slow"), SUBMIT_NEW);
+    assert_int_equal(submit_and_get_outcome(fx, "slow"), SUBMIT_NEW);
 }
 
 static void a_temporary_key_is_freed_like_any_other(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t waiting = submit_temporary(fx, "waiting"), running = submit_temporary(fx, "running");
+    uint64_t waiting = submit_with_temporary_key(fx, "waiting"),
+             running = submit_with_temporary_key(fx, "running");
     end_job(fx, waiting, JOB_CANCELLED, true);
-    assert_int_equal(try_key(fx, "waiting"), SUBMIT_NEW);
+    assert_int_equal(submit_and_get_outcome(fx, "waiting"), SUBMIT_NEW);
     fx->wall_ms += 60 * MINUTE_MS;
     end_job(fx, running, JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
     trigger_sweep(fx);
-    assert_int_equal(try_key(fx, "running"), SUBMIT_DUPLICATE);
+    assert_int_equal(submit_and_get_outcome(fx, "running"), SUBMIT_DUPLICATE);
     fx_op(fx, OP_STOPPED)->stopped.id = running;
-    assert_int_equal(try_key(fx, "running"), SUBMIT_NEW);
+    assert_int_equal(submit_and_get_outcome(fx, "running"), SUBMIT_NEW);
 }
 
 /* The cancelled run is never reported as stopped. */
-static void a_blocked_key_goes_after_a_day(void **state)
+static void the_key_of_a_run_that_never_stops_expires_in_a_day(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    end_job(fx, submit_temporary(fx, "k"), JOB_CANCELLED, true)->ran = true;
+    end_job(fx, submit_with_temporary_key(fx, "k"), JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
     fx->wall_ms += DAY_MS + 1;
     trigger_sweep(fx);
@@ -253,7 +257,7 @@ static void a_blocked_key_goes_after_a_day(void **state)
 enum { PER_MINUTE = 100 };
 
 /* Submits a minute's jobs with keys in no order, or in rising order, and completes them. */
-static void run_busy_minute(struct fixture *fx, uint32_t minute, bool rising)
+static void run_minute_of_keyed_jobs(struct fixture *fx, uint32_t minute, bool rising)
 {
     char texts[PER_MINUTE][16];
     const char *keys[PER_MINUTE];
@@ -272,12 +276,12 @@ static void run_busy_minute(struct fixture *fx, uint32_t minute, bool rising)
     fx->wall_ms += MINUTE_MS;
 }
 
-static void temporary_keys_go_as_fast_as_they_come(void **state)
+static void temporary_keys_do_not_pile_up(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     for (uint32_t minute = 0; minute < 120; minute++) {
-        run_busy_minute(fx, minute, minute >= 60);
+        run_minute_of_keyed_jobs(fx, minute, minute >= 60);
         assert_in_range(fx_rows(fx, TABLE_KEY), (minute < 10 ? minute : 10) * PER_MINUTE,
                         23 * PER_MINUTE);
     }
@@ -325,14 +329,14 @@ static uint64_t hash_of_map(unsigned keys, unsigned first)
     return hash_of(slice_of(map, sizeof map));
 }
 
-static void large_maps_have_no_order_unless_a_key_repeats(void **state)
+static void the_hash_of_a_large_map_ignores_order_unless_a_key_repeats(void **state)
 {
     (void)state;
     assert_int_equal(hash_of_map(40, 0), hash_of_map(40, 7));
     assert_int_not_equal(hash_of_map(30, 0), hash_of_map(30, 7));
 }
 
-static void what_is_no_value_is_hashed_as_bytes(void **state)
+static void invalid_msgpack_is_hashed_as_bytes(void **state)
 {
     (void)state;
     static uint8_t deep[1 << 20];
@@ -349,18 +353,18 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BOTH(an_end_by_hand_frees_the_key),
         BOTH(another_body_may_take_a_freed_key),
-        BOTH(a_run_that_goes_on_keeps_the_key),
+        BOTH(a_cancelled_job_keeps_its_key_while_it_runs),
         BOTH(a_restart_keeps_the_key_until_all_is_settled),
         BOTH(a_freed_key_stays_free),
         BOTH(a_key_is_held_for_exactly_a_day),
         BOTH(a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job),
         BOTH(a_temporary_key_is_freed_like_any_other),
-        BOTH(a_blocked_key_goes_after_a_day),
-        BOTH(temporary_keys_go_as_fast_as_they_come),
+        BOTH(the_key_of_a_run_that_never_stops_expires_in_a_day),
+        BOTH(temporary_keys_do_not_pile_up),
         cmocka_unit_test(value_hashes_never_change),
         cmocka_unit_test(equal_values_have_one_hash),
-        cmocka_unit_test(large_maps_have_no_order_unless_a_key_repeats),
-        cmocka_unit_test(what_is_no_value_is_hashed_as_bytes),
+        cmocka_unit_test(the_hash_of_a_large_map_ignores_order_unless_a_key_repeats),
+        cmocka_unit_test(invalid_msgpack_is_hashed_as_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@
 
 #define HOUR_MS 3600000
 
-static uint64_t submit(struct fixture *fx)
+static uint64_t submit_and_commit(struct fixture *fx)
 {
     if (!lane_row_find(fx->store, 1))
         fx_lane(fx, 1, "default", "mail");
@@ -51,7 +51,7 @@ static void set_job_state(struct fixture *fx, uint64_t id, uint8_t state, bool f
     fx_verify(fx);
 }
 
-static void end_job(struct fixture *fx, uint64_t id, uint8_t state)
+static void end_job_and_verify(struct fixture *fx, uint64_t id, uint8_t state)
 {
     fx_end(fx, id, 1, state); /* without JOB_HAS_ROW: the core does not know of that row */
     fx_commit(fx);
@@ -62,7 +62,7 @@ static void end_job(struct fixture *fx, uint64_t id, uint8_t state)
 static void a_closed_step_stays_as_it_is(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_step_done(fx, id, 1, "second by name", "1");
     fx_step_done(fx, id, 1, "first by name", "2");
     fx_commit(fx);
@@ -86,7 +86,7 @@ static void a_closed_step_stays_as_it_is(void **state)
 static void only_the_last_run_writes_and_each_counts_as_one_try(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     struct step_request failure = {
         .id = id, .run = 1, .name = slice_str("a"), .code = slice_str("E")};
     fx_step(fx, &failure);
@@ -102,7 +102,7 @@ static void a_signal_ends_the_snooze_whichever_comes_first(void **state)
 {
     struct fixture *fx = *state;
     for (int signal_first = 0; signal_first < 2; signal_first++) {
-        uint64_t id = submit(fx);
+        uint64_t id = submit_and_commit(fx);
         fx_step_wait(fx, id, 1, "approved", STEP_NO_TIMEOUT);
         if (!signal_first) {
             fx_snooze(fx, id, 1, HOUR_MS);
@@ -124,7 +124,7 @@ static void a_signal_ends_the_snooze_whichever_comes_first(void **state)
 static void a_signal_ends_no_other_delay(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_step_wait(fx, id, 1, "approved", STEP_NO_TIMEOUT);
     set_job_state(fx, id, JOB_READY, false);
     fx_snooze(fx, id, 2, HOUR_MS); /* this run has not come as far as the wait */
@@ -135,7 +135,7 @@ static void a_signal_ends_no_other_delay(void **state)
 static void a_signal_at_the_deadline_is_too_late(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_step_wait(fx, id, 1, "a", HOUR_MS);
     fx_step_wait(fx, id, 1, "b", HOUR_MS + 1);
     fx_commit(fx);
@@ -150,7 +150,7 @@ static void a_signal_at_the_deadline_is_too_late(void **state)
 static void a_signal_finds_a_job_that_the_core_does_not_have(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     struct op *op = fx_signal(fx, id, "approved", "1");
     op->step.known = false;
     op->step.lane = 0;
@@ -169,7 +169,7 @@ static void the_number_of_steps_is_limited(void **state)
     struct fixture *fx = *state;
     char name[32];
     fx->rehearsals = INT32_MAX / 2; /* rehearsals would take too long here */
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_step_wait(fx, id, 1, "open", STEP_NO_TIMEOUT);
     for (int i = 1; i < STEPS_MAX; i++) {
         snprintf(name, sizeof name, "step-%d", i);
@@ -181,7 +181,7 @@ static void the_number_of_steps_is_limited(void **state)
     assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "more", "1")), MUSTER_ETOOBIG);
     assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "open", "1")), 0);
     fx_verify(fx);
-    end_job(fx, id, JOB_COMPLETED);
+    end_job_and_verify(fx, id, JOB_COMPLETED);
     assert_int_equal(read_job_view(fx, id)->steps.count, STEPS_MAX);
 }
 
@@ -189,7 +189,7 @@ static void the_bytes_of_steps_are_limited(void **state)
 {
     struct fixture *fx = *state;
     fx->rehearsals = INT32_MAX / 2;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     assert_int_equal(
         commit_and_get_result(fx, fx_step_done(fx, id, 1, "a", value_of_size(STEPS_MAX_BYTES + 1))),
         MUSTER_ETOOBIG);
@@ -216,10 +216,10 @@ static void the_history_keeps_values_as_far_as_it_keeps_args(void **state)
     for (size_t row = 0; row < sizeof rows / sizeof *rows; row++) {
         fx->options.retain_args = rows[row].retain_args;
         fx_reopen(fx);
-        uint64_t id = submit(fx);
+        uint64_t id = submit_and_commit(fx);
         for (size_t i = 0; i < 3; i++)
             fx_step_done(fx, id, 1, names[i], value_of_size(rows[0].kept[i]));
-        end_job(fx, id, row ? JOB_CANCELLED : JOB_COMPLETED);
+        end_job_and_verify(fx, id, row ? JOB_CANCELLED : JOB_COMPLETED);
         fx_reopen(fx);
         const struct job_view *view = read_job_view(fx, id);
         assert_true(text_is(view->args, rows[row].retain_args ? "a0" : ""));
@@ -238,7 +238,7 @@ static void a_repeated_signal_is_recognized_after_the_end(void **state)
     struct fixture *fx = *state;
     fx->options.retain_args = 0;
     fx_reopen(fx);
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_signal(fx, id, "approved", "1");
     fx_end(fx, id, 1, JOB_COMPLETED);
     const struct op *again = fx_signal(fx, id, "approved", "1");
@@ -256,11 +256,11 @@ static void steps_are_erased_with_their_job(void **state)
     fx->options.retain_args = 100;
     fx_reopen(fx);
     for (int i = 0; i < 2; i++) {
-        ids[i] = submit(fx);
+        ids[i] = submit_and_commit(fx);
         fx_signal(fx, ids[i], "approved", i ? "2" : "1");
     }
     fx_end(fx, ids[0], 1, JOB_COMPLETED); /* both in one row of the history */
-    end_job(fx, ids[1], JOB_COMPLETED);
+    end_job_and_verify(fx, ids[1], JOB_COMPLETED);
     uint8_t column[sizeof *ids];
     column_put_u64(column, 0, ids[0]);
     fx_op(fx, OP_DELETE)->jobs.column = slice_of(column, sizeof column);
@@ -269,10 +269,10 @@ static void steps_are_erased_with_their_job(void **state)
                      MUSTER_EGONE);
     assert_true(text_is(read_job_view(fx, ids[1])->steps.steps->value, "2"));
 
-    uint64_t parked = submit(fx);
+    uint64_t parked = submit_and_commit(fx);
     fx_step_done(fx, parked, 1, "a", "1");
     set_job_state(fx, parked, JOB_PARKED, false);
-    end_job(fx, parked, JOB_STATE_COUNT); /* deleted */
+    end_job_and_verify(fx, parked, JOB_STATE_COUNT); /* deleted */
     assert_int_equal(read_job_view(fx, parked)->steps.count, 0);
     assert_int_equal(fx->store->parked_bytes, 0);
 }
@@ -280,7 +280,7 @@ static void steps_are_erased_with_their_job(void **state)
 static void a_parked_job_keeps_its_steps_until_it_is_trimmed(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_step_done(fx, id, 1, "a", value_of_size(10000));
     set_job_state(fx, id, JOB_PARKED, false);
     assert_in_range(fx->store->parked_bytes, 10000, 11000);
@@ -303,7 +303,7 @@ static void a_parked_job_keeps_its_steps_until_it_is_trimmed(void **state)
 static void a_retry_from_the_start_drops_the_steps_of_one_job(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx), neighbor = submit(fx);
+    uint64_t id = submit_and_commit(fx), neighbor = submit_and_commit(fx);
     fx_step_done(fx, id, 1, "a", "1");
     fx_signal(fx, id, "b", "1");
     fx_step_done(fx, neighbor, 1, "a", "1");
@@ -321,7 +321,7 @@ static void a_full_disk_refuses_signals_but_not_steps(void **state)
 {
     struct fixture *fx = *state;
     for (uint32_t puts = 0; puts < 8; puts++) {
-        uint64_t id = submit(fx);
+        uint64_t id = submit_and_commit(fx);
         fx_step_done(fx, id, 1, "a", "1");
         fx_step_wait(fx, id, 1, "b", STEP_NO_TIMEOUT);
         fx_snooze(fx, id, 1, HOUR_MS);
@@ -342,7 +342,7 @@ static void a_full_disk_refuses_signals_but_not_steps(void **state)
 static void a_full_disk_still_recognizes_a_repeated_signal(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_signal(fx, id, "a", "1");
     fx_commit(fx);
     fx_step_done(fx, id, 1, "b", "1");
@@ -354,7 +354,7 @@ static void a_full_disk_still_recognizes_a_repeated_signal(void **state)
 static void the_first_step_raises_the_format(void **state)
 {
     struct fixture *fx = *state;
-    uint64_t id = submit(fx), before = fx->store->format;
+    uint64_t id = submit_and_commit(fx), before = fx->store->format;
     fx_step(fx, &(struct step_request){.id = id, .run = 1})->type = OP_STEPS;
     assert_int_equal(commit_and_get_result(fx, fx_step_done(fx, id, 2, "a", "1")), MUSTER_ESTATE);
     assert_int_equal(fx->store->format, before);
@@ -368,7 +368,7 @@ static void a_missing_row_stops_the_store(void **state)
 {
     struct fixture *fx = *state;
     struct key k;
-    uint64_t id = submit(fx);
+    uint64_t id = submit_and_commit(fx);
     fx_step_done(fx, id, 1, "a", "1");
     fx_step_done(fx, id, 1, "b", "1");
     fx_commit(fx);

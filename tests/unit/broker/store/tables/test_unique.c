@@ -4,7 +4,7 @@
 
 #define PERIOD_MS 1000
 
-static struct slice length_of(struct fixture *fx, const char *text)
+static struct slice make_length_column(struct fixture *fx, const char *text)
 {
     uint8_t *column = batch_alloc(fx->b, 4);
     column_put_u32(column, 0, (uint32_t)strlen(text));
@@ -15,7 +15,7 @@ static struct slice length_of(struct fixture *fx, const char *text)
 static struct op *submit_unique(struct fixture *fx, uint32_t lane, const char *prefix)
 {
     struct op *op = fx_submit(fx, lane, 1, prefix);
-    op->submit.job_keys.unique_lengths = length_of(fx, "u");
+    op->submit.job_keys.unique_lengths = make_length_column(fx, "u");
     op->submit.job_keys.unique_keys = slice_str("u");
     return op;
 }
@@ -41,7 +41,7 @@ static uint64_t commit_and_get_id(struct fixture *fx, const struct op *op)
     return op->submit.ids[0];
 }
 
-static struct job_head head_of(struct fixture *fx, uint64_t id, const char *args)
+static struct job_head check_args_and_get_head(struct fixture *fx, uint64_t id, const char *args)
 {
     struct op read = fx_jobs(fx, id);
     struct job_head head = read.jobs.views[0].head;
@@ -59,7 +59,7 @@ static struct job_head make_ready(struct fixture *fx, struct job_head head, cons
     head.seq = fx_draw(fx, 1);
     fx_update(fx, &head);
     fx_commit(fx);
-    return head_of(fx, head.id, args);
+    return check_args_and_get_head(fx, head.id, args);
 }
 
 static void a_waiting_job_absorbs_submits_of_its_lane(void **state)
@@ -70,13 +70,13 @@ static void a_waiting_job_absorbs_submits_of_its_lane(void **state)
     uint64_t id = commit_and_get_id(fx, submit_unique(fx, 1, "first"));
     fx_reopen(fx);
     assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "second")), id);
-    (void)head_of(fx, id, "first0");
+    (void)check_args_and_get_head(fx, id, "first0");
     assert_int_not_equal(commit_and_get_id(fx, submit_unique(fx, 2, "third")), id);
     assert_int_equal(fx_counters(fx, "q").submitted, 2);
     fx_verify(fx);
 }
 
-static void an_expired_job_absorbs_none(void **state)
+static void an_expired_job_absorbs_no_submit(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
@@ -91,7 +91,7 @@ static void an_expired_job_absorbs_none(void **state)
     assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "a")), next);
 }
 
-static void the_row_goes_with_its_job(void **state)
+static void a_unique_key_lasts_exactly_as_long_as_its_job(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
@@ -110,7 +110,7 @@ static void debounce_postpones_up_to_the_first_maximum(void **state)
     uint64_t began_ms = fx->wall_ms;
     fx_lane(fx, 1, "q", "k");
     uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 2000));
-    struct job_head head = head_of(fx, id, "a0");
+    struct job_head head = check_args_and_get_head(fx, id, "a0");
     fx->wall_ms += 600;
     assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "longer", 9000)), id);
     fx_reopen(fx);
@@ -127,16 +127,16 @@ static void debounce_postpones_up_to_the_first_maximum(void **state)
     assert_int_equal(make_ready(fx, head, "c0").state, JOB_READY);
     assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "d", 9000)),
                      id); /* it is due: only the args change */
-    assert_int_equal(head_of(fx, id, "d0").state, JOB_READY);
+    assert_int_equal(check_args_and_get_head(fx, id, "d0").state, JOB_READY);
     fx_verify(fx);
 }
 
-static void an_earlier_time_of_the_core_wins(void **state)
+static void a_debounced_job_gets_ready_after_the_clock_is_set_back(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
     uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 9000));
-    struct job_head head = head_of(fx, id, "a0");
+    struct job_head head = check_args_and_get_head(fx, id, "a0");
     fx->wall_ms += 600;
     assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "b", 9000)), id);
     head.due_ms = fx->wall_ms -= 3600000; /* the clock was corrected */
@@ -152,10 +152,10 @@ static void nothing_is_merged_within_the_disk_reserve(void **state)
     struct op *op = submit_debounced(fx, "b", 9000);
     fx_commit(fx);
     assert_int_equal(op->result, MUSTER_EDISK_RESERVE);
-    (void)head_of(fx, id, "a0");
+    (void)check_args_and_get_head(fx, id, "a0");
 }
 
-static void in_order_waits_for_all_lower_numbers(void **state)
+static void an_in_order_submit_is_busy_until_all_earlier_ones_are_stored(void **state)
 {
     static const struct {
         uint64_t number, confirmed;
@@ -194,12 +194,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH(a_waiting_job_absorbs_submits_of_its_lane),
-        BOTH(an_expired_job_absorbs_none),
-        BOTH(the_row_goes_with_its_job),
+        BOTH(an_expired_job_absorbs_no_submit),
+        BOTH(a_unique_key_lasts_exactly_as_long_as_its_job),
         BOTH(debounce_postpones_up_to_the_first_maximum),
-        BOTH(an_earlier_time_of_the_core_wins),
+        BOTH(a_debounced_job_gets_ready_after_the_clock_is_set_back),
         BOTH(nothing_is_merged_within_the_disk_reserve),
-        BOTH(in_order_waits_for_all_lower_numbers),
+        BOTH(an_in_order_submit_is_busy_until_all_earlier_ones_are_stored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

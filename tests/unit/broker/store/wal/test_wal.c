@@ -62,14 +62,14 @@ static int open_store(struct fixture *fx)
 }
 
 /* Closing the store writes nothing to the data file, so it is as good as a crash. */
-static void crash(struct fixture *fx)
+static void crash_and_reopen(struct fixture *fx)
 {
     store_close(&fx->store);
     assert_int_equal(open_store(fx), 0);
     begin_log(fx);
 }
 
-static void submit(struct fixture *fx, int commits, uint32_t jobs)
+static void commit_submits(struct fixture *fx, int commits, uint32_t jobs)
 {
     while (commits--) {
         struct op *op = fx_submit(fx, 1, jobs, "job");
@@ -78,9 +78,9 @@ static void submit(struct fixture *fx, int commits, uint32_t jobs)
     }
 }
 
-static void expect_after_crash(struct fixture *fx, uint64_t ready)
+static void crash_and_expect_ready(struct fixture *fx, uint64_t ready)
 {
-    crash(fx);
+    crash_and_reopen(fx);
     assert_int_equal(fx_counters(fx, "queue").ready, ready);
     fx_verify(fx);
 }
@@ -88,41 +88,41 @@ static void expect_after_crash(struct fixture *fx, uint64_t ready)
 static void only_small_commits_are_logged(void **state)
 {
     struct fixture *fx = *state;
-    submit(fx, 10, 1);
+    commit_submits(fx, 10, 1);
     assert_int_equal(fx_counters(fx, "queue").ready, 10);
     assert_int_equal(syncs, 10);
-    submit(fx, 1, 3000);
+    commit_submits(fx, 1, 3000);
     assert_int_equal(syncs, 10);
-    submit(fx, 1100, 1); /* more than the file holds */
+    commit_submits(fx, 1100, 1); /* more than the file holds */
     assert_int_equal(syncs, 10 + 1100 - 1);
     syncs = 0;
-    submit(fx, 40, 300); /* more changes than a write-back may have */
+    commit_submits(fx, 40, 300); /* more changes than a write-back may have */
     assert_int_equal(syncs, 40 - 1);
-    expect_after_crash(fx, 10 + 3000 + 1100 + 40 * 300);
+    crash_and_expect_ready(fx, 10 + 3000 + 1100 + 40 * 300);
 }
 
 static void a_failed_sync_is_final(void **state)
 {
     struct fixture *fx = *state;
-    submit(fx, 2, 1);
+    commit_submits(fx, 2, 1);
     sync_error = ENOSPC;
     fx_submit(fx, 1, 1, "job");
     assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
     assert_non_null(strstr(fx->why, WAL_FILE));
     assert_int_equal(store_log_flush(fx->store, fx->why, sizeof fx->why), MUSTER_EIO);
-    expect_after_crash(fx, 3); /* the last one was not acknowledged, but written */
+    crash_and_expect_ready(fx, 3); /* the last one was not acknowledged, but written */
 }
 
 static void a_refused_write_is_not_final(void **state)
 {
     struct fixture *fx = *state;
     write_error = EINVAL; /* O_DIRECT */
-    submit(fx, 1, 1);
+    commit_submits(fx, 1, 1);
     assert_int_equal(syncs, 1);
     write_error = ENOSPC; /* copy-on-write */
-    submit(fx, 2, 1);
+    commit_submits(fx, 2, 1);
     assert_int_equal(syncs, 2);
-    expect_after_crash(fx, 3);
+    crash_and_expect_ready(fx, 3);
 }
 
 /* While the log is unused, the data file alone has every commit. */
@@ -131,7 +131,7 @@ static void the_log_is_unused_when_space_is_short(void **state)
     struct fixture *fx = *state;
     uint64_t stored = 0;
     fx->options.map_bytes = 4u << 20;
-    crash(fx);
+    crash_and_reopen(fx);
     for (;; stored += 200) {
         syncs = 0;
         struct op *op = fx_submit(fx, 1, 200, "job");
@@ -150,35 +150,35 @@ static void the_log_is_unused_when_space_is_short(void **state)
 
 /* ---- damage ---- */
 
-static void expect_refusal(struct fixture *fx, const char *problem)
+static void expect_open_fails(struct fixture *fx, const char *problem)
 {
     assert_int_equal(open_store(fx), MUSTER_EDAMAGED);
     assert_non_null(strstr(fx->why, problem));
 }
 
-static void damage_is_not_taken_for_the_end(void **state)
+static void a_damaged_record_is_not_taken_for_the_end_of_the_log(void **state)
 {
     struct fixture *fx = *state;
     char wal[128], data[128];
     size_t size, data_size;
     snprintf(wal, sizeof wal, "%s/" WAL_FILE, fx->dir);
     snprintf(data, sizeof data, "%s/" DATA_FILE, fx->dir);
-    submit(fx, 3, 1);
+    commit_submits(fx, 3, 1);
     uint8_t *log = fx_read_file(wal, &size), *older = fx_read_file(data, &data_size);
-    submit(fx, 1, 3000);
-    submit(fx, 1, 1);
+    commit_submits(fx, 1, 3000);
+    commit_submits(fx, 1, 1);
     store_close(&fx->store);
     fx_write_file(data, older, data_size);
-    expect_refusal(fx, "is newer than");
+    expect_open_fails(fx, "is newer than");
     assert_int_equal(unlink(wal), 0);
-    expect_refusal(fx, "is missing");
+    expect_open_fails(fx, "is missing");
     fx_write_file(wal, log, size - 1);
-    expect_refusal(fx, "is cut short");
+    expect_open_fails(fx, "is cut short");
     for (size_t block = 0; block < 3; block++) {
         for (size_t at = 0; at < WAL_HEAD_BYTES + block; at += 4) { /* each field */
             log[block * WAL_BLOCK_BYTES + at] ^= 2;
             fx_write_file(wal, log, size);
-            expect_refusal(fx, block ? "has a damaged record" : "belongs to another");
+            expect_open_fails(fx, block ? "has a damaged record" : "belongs to another");
             log[block * WAL_BLOCK_BYTES + at] ^= 2;
         }
     }
@@ -186,18 +186,18 @@ static void damage_is_not_taken_for_the_end(void **state)
     free(older);
 }
 
-static void a_log_needs_a_store(void **state)
+static void a_log_without_its_store_is_refused(void **state)
 {
     struct fixture *fx = *state;
     struct engine *fresh;
     char data[128];
     snprintf(data, sizeof data, "%s/" DATA_FILE, fx->dir);
-    submit(fx, 1, 1);
+    commit_submits(fx, 1, 1);
     store_close(&fx->store);
     assert_int_equal(unlink(data), 0);
     assert_int_equal(engine_lmdb_file(&fresh, data, FILE_WRITE, fx->why, sizeof fx->why), 0);
     engine_destroy(fresh);
-    expect_refusal(fx, "has no store");
+    expect_open_fails(fx, "has no store");
 }
 
 /* ---- the last record ---- */
@@ -240,7 +240,8 @@ static struct write write_last_record(struct fixture *fx, uint64_t round, size_t
 }
 
 /* Reads the log with these bytes in place of those at `at`. */
-static enum verdict read_with(const struct write *w, size_t at, const uint8_t *bytes, size_t len)
+static enum verdict read_patched_log(const struct write *w, size_t at, const uint8_t *bytes,
+                                     size_t len)
 {
     struct buf changes;
     bool torn = false;
@@ -270,7 +271,7 @@ static void a_torn_write_is_never_damage(void **state)
         for (unsigned written = 0; written < 15; written++) { /* a bit for each sector */
             for (size_t at = 0; at < sizeof left; at++)
                 left[at] = (written >> at / SECTOR & 1 ? w.after : w.before)[LAST + at];
-            enum verdict verdict = read_with(&w, LAST, left, sizeof left);
+            enum verdict verdict = read_patched_log(&w, LAST, left, sizeof left);
             assert_int_not_equal(verdict, DAMAGED);
             if (written & 1 || (written && i % 2 == 0))
                 assert_int_equal(verdict, TORN);
@@ -281,10 +282,10 @@ static void a_torn_write_is_never_damage(void **state)
     }
 }
 
-static enum verdict read_flipped(const struct write *w, size_t at)
+static enum verdict read_with_flipped_bit(const struct write *w, size_t at)
 {
     uint8_t byte = w->after[LAST + at] ^ 2;
-    return read_with(w, LAST + at, &byte, 1);
+    return read_patched_log(w, LAST + at, &byte, 1);
 }
 
 static void a_flipped_bit_is_never_ignored(void **state)
@@ -293,22 +294,22 @@ static void a_flipped_bit_is_never_ignored(void **state)
         struct write w = write_last_record(*state, round, 10, 50);
         for (size_t at = 0; at <= WAL_HEAD_BYTES; at++)
             if (at != 5) /* a length of two sectors */
-                assert_int_equal(read_flipped(&w, at), DAMAGED);
+                assert_int_equal(read_with_flipped_bit(&w, at), DAMAGED);
         write_free(&w);
         w = write_last_record(*state, round, 10, 3 * SECTOR);
-        assert_int_equal(read_flipped(&w, 2 * SECTOR), round == 1 ? DAMAGED : TORN);
+        assert_int_equal(read_with_flipped_bit(&w, 2 * SECTOR), round == 1 ? DAMAGED : TORN);
         write_free(&w);
     }
 }
 
-static void zeros_are_never_ignored(void **state)
+static void zeroed_sectors_are_reported_as_torn_or_damaged(void **state)
 {
     uint8_t *zeros = calloc(1, WAL_BYTES);
     for (uint64_t round = 1; round <= 2; round++) {
         struct write w = write_last_record(*state, round, 10, 50);
-        assert_int_equal(read_with(&w, LAST, zeros, SECTOR), round == 1 ? DAMAGED : TORN);
-        assert_int_equal(read_with(&w, LAST, zeros, 128u << 10), DAMAGED);
-        assert_int_equal(read_with(&w, LAST, zeros, WAL_BYTES - LAST), DAMAGED);
+        assert_int_equal(read_patched_log(&w, LAST, zeros, SECTOR), round == 1 ? DAMAGED : TORN);
+        assert_int_equal(read_patched_log(&w, LAST, zeros, 128u << 10), DAMAGED);
+        assert_int_equal(read_patched_log(&w, LAST, zeros, WAL_BYTES - LAST), DAMAGED);
         write_free(&w);
     }
     free(zeros);
@@ -318,7 +319,7 @@ static void zeros_are_never_ignored(void **state)
 
 #define KEYS 200
 
-static void change_both(struct engine *e, struct engine *model, unsigned *seed)
+static void change_both_randomly(struct engine *e, struct engine *model, unsigned *seed)
 {
     static uint8_t bytes[40000];
     uint8_t number = (uint8_t)(rand_r(seed) % KEYS);
@@ -334,7 +335,7 @@ static void change_both(struct engine *e, struct engine *model, unsigned *seed)
         assert_int_equal(engine_del(e, table, key), engine_del(model, table, key));
 }
 
-static void compare(struct engine *e, struct engine *model)
+static void assert_same_rows(struct engine *e, struct engine *model)
 {
     for (uint8_t number = 0; number < KEYS; number++) {
         enum table table = number % 2 ? TABLE_JOB : TABLE_DONE;
@@ -350,9 +351,9 @@ static void run_random_transaction(struct engine *e, struct engine *model, unsig
     struct room room;
     assert_int_equal(engine_room(e, 0, &room), 0);
     assert_int_equal(engine_begin(e) | engine_begin(model), 0);
-    compare(e, model);
+    assert_same_rows(e, model);
     for (int n = rand_r(seed) % 4 * (rand_r(seed) % 12); n > 0; n--)
-        change_both(e, model, seed);
+        change_both_randomly(e, model, seed);
     if (rand_r(seed) % 8 == 0) /* in case it is a write-back */
         engine_fault(e->copy, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
     write_error = rand_r(seed) % 20 ? 0 : ENOSPC;
@@ -366,7 +367,7 @@ static void run_random_transaction(struct engine *e, struct engine *model, unsig
     engine_fault(e->copy, FAULT_COMMIT, 0, 0, 0);
 }
 
-static void only_commits_remain(void **state)
+static void random_transactions_match_a_model_across_crashes(void **state)
 {
     struct fixture *fx = *state;
     struct engine *model, *lmdb;
@@ -397,12 +398,12 @@ int main(void)
         TEST(a_failed_sync_is_final),
         TEST(a_refused_write_is_not_final),
         TEST(the_log_is_unused_when_space_is_short),
-        TEST(damage_is_not_taken_for_the_end),
-        TEST(only_commits_remain),
-        TEST(a_log_needs_a_store),
+        TEST(a_damaged_record_is_not_taken_for_the_end_of_the_log),
+        TEST(random_transactions_match_a_model_across_crashes),
+        TEST(a_log_without_its_store_is_refused),
         TEST(a_torn_write_is_never_damage),
         TEST(a_flipped_bit_is_never_ignored),
-        TEST(zeros_are_never_ignored),
+        TEST(zeroed_sectors_are_reported_as_torn_or_damaged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@
 static char name[] = "failed";
 
 /* The example with which the libraries of Standard Webhooks test themselves. */
-static void signs_as_specified(void **state)
+static void the_signature_matches_the_standard_webhooks_example(void **state)
 {
     (void)state;
     struct rule rule = {0};
@@ -33,7 +33,7 @@ static void signs_as_specified(void **state)
     yaml_faults_fini(&faults);
 }
 
-static json_t *json_of(struct message *m)
+static json_t *render_as_json(struct message *m)
 {
     struct buf out;
     buf_init(&out, MESSAGE_MAX);
@@ -45,10 +45,10 @@ static json_t *json_of(struct message *m)
     return json;
 }
 
-static json_t *message_json(const struct rule *rule, const struct message_group *groups,
-                            size_t count)
+static json_t *render_groups_as_json(const struct rule *rule, const struct message_group *groups,
+                                     size_t count)
 {
-    return json_of(&(struct message){
+    return render_as_json(&(struct message){
         .rule = rule, .id = "x", .count = count, .groups = groups, .group_count = count});
 }
 
@@ -62,7 +62,7 @@ static const json_t *groups_of(const json_t *message)
     return json_object_get(json_object_get(message, "data"), "groups");
 }
 
-static void text_stays_text_in_slack(void **state)
+static void markup_is_escaped_for_slack(void **state)
 {
     (void)state;
     const struct rule rule = {.name = name, .action = ACTION_SLACK};
@@ -71,7 +71,7 @@ static void text_stays_text_in_slack(void **state)
                                         .kind = slice_str("send"),
                                         .error = slice_str("<!channel> *a* & \x1b[31mb\xff"),
                                         .job = 1};
-    json_t *slack = message_json(&rule, &group, 1);
+    json_t *slack = render_groups_as_json(&rule, &group, 1);
     assert_string_equal(json_text(slack, "text"), "A job failed for good");
     assert_string_equal(
         json_text(slack_block_text(slack, 0), "text"),
@@ -82,13 +82,13 @@ static void text_stays_text_in_slack(void **state)
     json_decref(slack);
 }
 
-static void an_error_that_is_over_is_told_as_past(void **state)
+static void a_resolved_error_is_worded_in_the_past_tense(void **state)
 {
     (void)state;
     const struct rule rule = {.name = name, .on = ON_BROKER_DOWN, .action = ACTION_SLACK};
     const struct message_group group = {
         .count = 1, .name = slice_str("tcp://a:1"), .error = slice_str("connection refused")};
-    json_t *slack = json_of(&(struct message){
+    json_t *slack = render_as_json(&(struct message){
         .rule = &rule, .id = "x", .count = 1, .over = true, .groups = &group, .group_count = 1});
     assert_string_equal(json_text(slack_block_text(slack, 1), "text"),
                         "tcp://a:1\nThe problem was: connection refused");
@@ -104,12 +104,12 @@ static void the_largest_message_is_within_limits(void **state)
     const struct rule rule = {.name = name, .action = ACTION_SLACK};
     for (size_t i = 0; i < 60; i++)
         groups[i] = (struct message_group){1, huge, huge, huge, huge, huge, 1, SLICE_EMPTY};
-    json_t *slack = message_json(&rule, groups, 60);
+    json_t *slack = render_groups_as_json(&rule, groups, 60);
     assert_int_equal(json_array_size(json_object_get(slack, "blocks")), 21);
     assert_in_range(strlen(json_text(slack_block_text(slack, 20), "text")), 2000, 3000);
     json_decref(slack);
     memset(text, 1, sizeof text); /* six bytes each as JSON */
-    json_t *message = message_json(&(struct rule){.name = name}, groups, 60);
+    json_t *message = render_groups_as_json(&(struct rule){.name = name}, groups, 60);
     assert_int_equal(json_array_size(groups_of(message)), 20);
     json_decref(message);
 }
@@ -127,7 +127,7 @@ static void a_shortened_message_loses_text_before_groups(void **state)
         const struct rule rule = {.name = name, .action = action, .args = true};
         for (size_t i = 0; i < 3; i++) {
             struct message m = {&rule, "x", 0, 30, false, false, groups, 30, sizes[i][0]};
-            json_t *json = json_of(&m);
+            json_t *json = render_as_json(&m);
             char *all = json_dumps(json, 0);
             assert_in_range(m.group_count, sizes[i][1], sizes[i][2]);
             assert_non_null(strstr(all, "30 jobs failed for good"));
@@ -139,33 +139,33 @@ static void a_shortened_message_loses_text_before_groups(void **state)
     }
 }
 
-static bool has_args(bool wanted, struct slice args)
+static bool message_includes_args(bool wanted, struct slice args)
 {
     const struct rule rule = {.name = name, .args = wanted};
-    json_t *message = message_json(&rule, &(struct message_group){.args = args}, 1);
+    json_t *message = render_groups_as_json(&rule, &(struct message_group){.args = args}, 1);
     bool has = json_object_get(json_array_get(groups_of(message), 0), "args") != NULL;
     json_decref(message);
     return has;
 }
 
 /* Args that made the message invalid would block their rule for ever. */
-static void args_only_if_wanted_and_harmless(void **state)
+static void args_are_included_only_if_wanted_and_valid(void **state)
 {
     (void)state;
     static const uint8_t zeros[5000];
     struct buf args;
     buf_init(&args, 10000);
-    assert_true(has_args(true, slice_str("\x80")));
-    assert_false(has_args(false, slice_str("\x80")));
-    assert_false(has_args(true, slice_str("\x92\x01")));
+    assert_true(message_includes_args(true, slice_str("\x80")));
+    assert_false(message_includes_args(false, slice_str("\x80")));
+    assert_false(message_includes_args(true, slice_str("\x92\x01")));
     wire_bin(&args, slice_of(zeros, sizeof zeros));
-    assert_false(has_args(true, buf_slice(&args)));
+    assert_false(message_includes_args(true, buf_slice(&args)));
     for (size_t depth = 1; depth < 70; depth++) {
         buf_reset(&args);
         for (size_t i = 0; i < depth; i++)
             wire_array(&args, 1);
         wire_nil(&args);
-        assert_true(has_args(true, buf_slice(&args)) || depth > 28);
+        assert_true(message_includes_args(true, buf_slice(&args)) || depth > 28);
     }
     buf_fini(&args);
 }
@@ -173,12 +173,12 @@ static void args_only_if_wanted_and_harmless(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(signs_as_specified),
-        cmocka_unit_test(text_stays_text_in_slack),
-        cmocka_unit_test(an_error_that_is_over_is_told_as_past),
+        cmocka_unit_test(the_signature_matches_the_standard_webhooks_example),
+        cmocka_unit_test(markup_is_escaped_for_slack),
+        cmocka_unit_test(a_resolved_error_is_worded_in_the_past_tense),
         cmocka_unit_test(the_largest_message_is_within_limits),
         cmocka_unit_test(a_shortened_message_loses_text_before_groups),
-        cmocka_unit_test(args_only_if_wanted_and_harmless),
+        cmocka_unit_test(args_are_included_only_if_wanted_and_valid),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,17 +44,17 @@ struct world {
     } things[BROKERS * THINGS];
 };
 
-static bool chance(struct world *x, uint64_t one_in)
+static bool one_in_chance(struct world *x, uint64_t one_in)
 {
     return rng_below(&x->rng, one_in) == 0;
 }
 
 static bool draw_fault(struct world *x, uint64_t one_in)
 {
-    return x->faults && !x->calm && chance(x, one_in);
+    return x->faults && !x->calm && one_in_chance(x, one_in);
 }
 
-static void save(struct world *x)
+static void save_watch(struct world *x)
 {
     buf_reset(&x->saved);
     saved_write(&x->saved, (const struct watch *[]){&x->watch}, 1, endpoints);
@@ -66,7 +66,7 @@ static void restart_watch(struct world *x)
     watch_fini(&x->watch);
     assert_int_equal(watch_init(&x->watch, &x->rule, BROKERS, x->now_ms), 0);
     assert_true(!x->saved.len || saved_read(buf_slice(&x->saved), &x->watch, endpoints, x->now_ms));
-    save(x);
+    save_watch(x);
     x->sending = NULL;
     x->failed_ms = 0;
     for (size_t i = 0; i < sizeof x->things / sizeof x->things[0]; i++)
@@ -116,7 +116,7 @@ static void scan_broker(struct world *x, size_t broker)
     watch_end_scan(&x->watch, broker, x->now_ms);
 }
 
-static void receive(struct world *x, const struct message *m)
+static void check_and_record_message(struct world *x, const struct message *m)
 {
     assert_int_equal(m->count, m->group_count);
     for (size_t i = 0; i < m->group_count; i++) {
@@ -136,7 +136,7 @@ static void finish_delivery(struct world *x)
 {
     bool arrives = !draw_fault(x, 4), over = x->sending->over;
     if (arrives)
-        receive(x, x->sending);
+        check_and_record_message(x, x->sending);
     if (draw_fault(x, 10)) {
         restart_watch(x);
         return;
@@ -156,7 +156,7 @@ static void finish_delivery(struct world *x)
  * millisecond. */
 static void make_random_change(struct world *x)
 {
-    if (x->calm || !chance(x, 16))
+    if (x->calm || !one_in_chance(x, 16))
         return;
     if (triggers[x->rule.on].condition) {
         x->things[rng_below(&x->rng, sizeof x->things / sizeof x->things[0])].holds ^= true;
@@ -166,7 +166,7 @@ static void make_random_change(struct world *x)
     }
 }
 
-static void step(struct world *x)
+static void simulate_step(struct world *x)
 {
     x->now_ms += 1 + rng_below(&x->rng, 1000);
     if (draw_fault(x, 100))
@@ -181,16 +181,16 @@ static void step(struct world *x)
     assert_true(m || !at_once);
     assert_true(!m || (!x->sending && x->now_ms >= x->failed_ms + WATCH_RETRY_MS));
     x->sending = m ? m : x->sending;
-    if (x->watch.unsaved || chance(x, 4)) /* another rule may cause a save */
-        save(x);
-    if (x->sending && chance(x, 2))
+    if (x->watch.unsaved || one_in_chance(x, 4)) /* another rule may cause a save */
+        save_watch(x);
+    if (x->sending && one_in_chance(x, 2))
         finish_delivery(x);
     if (x->watch.unsaved)
-        save(x);
+        save_watch(x);
     make_random_change(x);
 }
 
-static void simulate(enum trigger on, uint64_t seed)
+static void simulate_seed(enum trigger on, uint64_t seed)
 {
     static struct world x;
     static char name[] = "rule";
@@ -202,7 +202,7 @@ static void simulate(enum trigger on, uint64_t seed)
     restart_watch(&x);
     for (int i = 0; i < STEPS + CALM; i++) {
         x.calm = i >= STEPS;
-        step(&x);
+        simulate_step(&x);
     }
     for (size_t i = 0; i < x.event_count; i++)
         if (x.faults ? x.events[i].deliveries == 0 : x.events[i].deliveries != 1)
@@ -218,17 +218,17 @@ static void every_event_is_delivered(void **state)
 {
     (void)state;
     for (uint64_t seed = 0; seed < SEEDS; seed++)
-        simulate(ON_JOB_PARKED, seed);
+        simulate_seed(ON_JOB_PARKED, seed);
 }
 
-static void the_receiver_learns_what_holds(void **state)
+static void the_receiver_ends_up_knowing_each_condition(void **state)
 {
     (void)state;
     for (uint64_t seed = 0; seed < SEEDS; seed++)
-        simulate(ON_QUEUE_NO_WORKER, seed);
+        simulate_seed(ON_QUEUE_NO_WORKER, seed);
 }
 
-static void a_digest_is_bounded_and_knows_its_events(void **state)
+static void a_digest_is_bounded_and_identified_by_its_events(void **state)
 {
     (void)state;
     static struct digest forward, backward;
@@ -316,8 +316,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_event_is_delivered),
-        cmocka_unit_test(the_receiver_learns_what_holds),
-        cmocka_unit_test(a_digest_is_bounded_and_knows_its_events),
+        cmocka_unit_test(the_receiver_ends_up_knowing_each_condition),
+        cmocka_unit_test(a_digest_is_bounded_and_identified_by_its_events),
         cmocka_unit_test(frequent_errors_come_first_in_any_order),
         cmocka_unit_test(a_refused_message_is_shortened_and_whole_again_after_an_outage),
     };

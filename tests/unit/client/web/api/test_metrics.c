@@ -36,7 +36,7 @@ static void assert_line(const char *page, const char *line)
         fail_msg("no line %s in\n%s", line, page);
 }
 
-static void put(struct buf *out, const char *key, uint64_t value)
+static void put_uint_field(struct buf *out, const char *key, uint64_t value)
 {
     wire_cstr(out, key);
     wire_uint(out, value);
@@ -48,8 +48,8 @@ static void put_worker(struct buf *out, const char *name, uint64_t slots, uint64
     wire_map(out, 5);
     wire_cstr(out, "name");
     wire_cstr(out, name);
-    put(out, "slots", slots);
-    put(out, "running", running);
+    put_uint_field(out, "slots", slots);
+    put_uint_field(out, "running", running);
     wire_cstr(out, "state");
     wire_cstr(out, "alive");
     wire_cstr(out, "failing");
@@ -72,7 +72,7 @@ static void test_names_are_escaped(void **state)
     struct fixture *f = *state;
     wire_array(&f->bodies[METRICS_QUEUES], 1);
     wire_map(&f->bodies[METRICS_QUEUES], 2);
-    put(&f->bodies[METRICS_QUEUES], "ready", 3);
+    put_uint_field(&f->bodies[METRICS_QUEUES], "ready", 3);
     wire_cstr(&f->bodies[METRICS_QUEUES], "queue");
     wire_cstr(&f->bodies[METRICS_QUEUES], "a\"b\\c\nd");
     struct metrics_broker b = make_broker(f, "ipc://\"x\"");
@@ -94,8 +94,8 @@ static void test_oldest_waiting_falls_back_to_oldest_ready(void **state)
         wire_cstr(queues, names[i]);
         wire_cstr(queues, "paused");
         wire_bool(queues, i == 1);
-        put(queues, "oldest_ready_s", 600);
-        put(queues, i == 2 ? "oldest_waiting_s" : "ready", 2);
+        put_uint_field(queues, "oldest_ready_s", 600);
+        put_uint_field(queues, i == 2 ? "oldest_waiting_s" : "ready", 2);
     }
     struct metrics_broker b = make_broker(f, "b");
     const char *page = render_metrics(f, &b, 1);
@@ -113,13 +113,13 @@ static void put_histogram(struct buf *out, const char *key, uint64_t count)
     wire_array(out, 2);
     wire_float(out, 0.005);
     wire_uint(out, count / 2);
-    put(out, "count", count);
+    put_uint_field(out, "count", count);
     wire_cstr(out, "sum");
     wire_float(out, 7.5);
 }
 
 /* A histogram without measurements has no lines. */
-static void test_histograms(void **state)
+static void test_only_histograms_with_measurements_are_rendered(void **state)
 {
     struct fixture *f = *state;
     struct buf *queues = &f->bodies[METRICS_QUEUES];
@@ -139,7 +139,7 @@ static void test_histograms(void **state)
 }
 
 /* Prometheus would refuse two lines with the same labels. */
-static void test_workers_of_one_name_are_one(void **state)
+static void test_workers_with_the_same_name_are_summed(void **state)
 {
     struct fixture *f = *state;
     struct buf *workers = &f->bodies[METRICS_WORKERS];
@@ -157,14 +157,14 @@ static void test_workers_of_one_name_are_one(void **state)
     assert_line(page, "muster_workers{broker=\"b\",state=\"suspect\"} 0");
 }
 
-static void test_what_is_not_known_has_no_line(void **state)
+static void test_unknown_values_have_no_line(void **state)
 {
     struct fixture *f = *state;
     struct buf *stats = &f->bodies[METRICS_STATS];
     wire_map(stats, 3);
     wire_cstr(stats, "lapses");
     wire_nil(stats);
-    put(stats, "clients", 2);
+    put_uint_field(stats, "clients", 2);
     wire_cstr(stats, "uptime_s");
     wire_float(stats, 1.25);
     struct metrics_broker both[] = {make_broker(f, "here"), {.name = "away"}};
@@ -177,7 +177,7 @@ static void test_what_is_not_known_has_no_line(void **state)
 }
 
 /* Answers of an unexpected shape, as from a newer or broken broker, are ignored. */
-static void test_other_answers(void **state)
+static void test_malformed_answers_are_ignored(void **state)
 {
     struct fixture *f = *state;
     const struct slice bodies[] = {slice_str("\xdd\xff\xff\xff\xff"), slice_str("\x91\x01"),
@@ -213,10 +213,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(names_are_escaped),
         TEST(oldest_waiting_falls_back_to_oldest_ready),
-        TEST(histograms),
-        TEST(workers_of_one_name_are_one),
-        TEST(what_is_not_known_has_no_line),
-        TEST(other_answers),
+        TEST(only_histograms_with_measurements_are_rendered),
+        TEST(workers_with_the_same_name_are_summed),
+        TEST(unknown_values_have_no_line),
+        TEST(malformed_answers_are_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,7 +34,7 @@ static struct {
 
 static struct tokens *tokens, *anyone;
 
-static char *text_of(const char *name, size_t len)
+static char *secret_named(const char *name, size_t len)
 {
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         if (strlen(known[i].name) == len && memcmp(known[i].name, name, len) == 0)
@@ -43,7 +43,7 @@ static char *text_of(const char *name, size_t len)
     return NULL;
 }
 
-static struct token *token_of(const char *name)
+static struct token *token_named(const char *name)
 {
     return strmap_get(&tokens->by_name, slice_str(name));
 }
@@ -71,16 +71,16 @@ static int set_up(void **state)
     (void)unlink(path);
     if (error)
         return -1;
-    signed_token_write(token_of("shop"), SIGNED_TOKEN_WATCH, &(struct signed_token){7, NOW + 1},
-                       text_of("watch", 5));
-    signed_token_write(token_of("shop"), SIGNED_TOKEN_WATCH, &(struct signed_token){7, NOW},
-                       text_of("ended", 5));
-    signed_token_write(token_of("root"), SIGNED_TOKEN_SESSION, &(struct signed_token){0, NOW + 1},
-                       text_of("visit", 5));
-    signed_token_write(token_of("looker"), SIGNED_TOKEN_SESSION, &(struct signed_token){0, NOW + 1},
-                       text_of("glance", 6));
-    signed_token_write(token_of("root"), SIGNED_TOKEN_SESSION, &(struct signed_token){0, NOW},
-                       text_of("past", 4));
+    signed_token_write(token_named("shop"), SIGNED_TOKEN_WATCH, &(struct signed_token){7, NOW + 1},
+                       secret_named("watch", 5));
+    signed_token_write(token_named("shop"), SIGNED_TOKEN_WATCH, &(struct signed_token){7, NOW},
+                       secret_named("ended", 5));
+    signed_token_write(token_named("root"), SIGNED_TOKEN_SESSION,
+                       &(struct signed_token){0, NOW + 1}, secret_named("visit", 5));
+    signed_token_write(token_named("looker"), SIGNED_TOKEN_SESSION,
+                       &(struct signed_token){0, NOW + 1}, secret_named("glance", 6));
+    signed_token_write(token_named("root"), SIGNED_TOKEN_SESSION, &(struct signed_token){0, NOW},
+                       secret_named("past", 4));
     return 0;
 }
 
@@ -104,7 +104,7 @@ struct row {
 };
 
 /* Replaces each <name> in `form` with that secret text. */
-static struct slice expand_names(const char *form, char out[300])
+static struct slice expand_secrets(const char *form, char out[300])
 {
     size_t len = 0;
     if (!form)
@@ -113,7 +113,7 @@ static struct slice expand_names(const char *form, char out[300])
         const char *end = *at == '<' ? strchr(at, '>') : NULL;
         if (end)
             len += (size_t)snprintf(out + len, 300 - len, "%s",
-                                    text_of(at + 1, (size_t)(end - at - 1)));
+                                    secret_named(at + 1, (size_t)(end - at - 1)));
         else
             out[len++] = *at;
         at = end ? end : at;
@@ -121,20 +121,20 @@ static struct slice expand_names(const char *form, char out[300])
     return slice_of(out, len);
 }
 
-static void check_rows(const struct row *rows, size_t count, bool open)
+static void check_access_verdicts(const struct row *rows, size_t count, bool open)
 {
     for (size_t i = 0; i < count; i++) {
         const struct row *row = &rows[i];
         char authorization[300], cookie[300], token[300];
         const struct access_rules rules = {open ? anyone : tokens, open, row->url, NULL};
-        access_cookie_name(&rules, slice_str(row->host), text_of("cookie", 6));
+        access_cookie_name(&rules, slice_str(row->host), secret_named("cookie", 6));
         const struct access_request request = {
             .host = slice_str(row->host),
             .origin = slice_str(row->origin),
             .fetch_site = slice_str(row->site),
-            .authorization = expand_names(row->authorization, authorization),
-            .cookie = expand_names(row->cookie, cookie),
-            .token = expand_names(row->token, token),
+            .authorization = expand_secrets(row->authorization, authorization),
+            .cookie = expand_secrets(row->cookie, cookie),
+            .token = expand_secrets(row->token, token),
             .changes = row->changes,
             .right = row->right,
             .about = row->about,
@@ -154,9 +154,9 @@ static void check_rows(const struct row *rows, size_t count, bool open)
     }
 }
 
-#define CHECK(rows, open) check_rows(rows, sizeof(rows) / sizeof(rows)[0], open)
+#define CHECK(rows, open) check_access_verdicts(rows, sizeof(rows) / sizeof(rows)[0], open)
 
-static void without_tokens(void **state)
+static void an_open_server_admits_only_local_host_names(void **state)
 {
     (void)state;
 #define HERE "localhost:7680"
@@ -199,7 +199,7 @@ static void without_tokens(void **state)
     CHECK(rows, true);
 }
 
-static void pages_without_tokens(void **state)
+static void an_open_server_refuses_changes_from_other_sites(void **state)
 {
     (void)state;
     static const struct row rows[] = {
@@ -263,7 +263,7 @@ static void pages_without_tokens(void **state)
     CHECK(rows, true);
 }
 
-static void which_token_identifies_a_request(void **state)
+static void a_request_is_identified_by_its_token_or_cookie(void **state)
 {
     (void)state;
     static const struct row rows[] = {
@@ -327,7 +327,7 @@ static void which_token_identifies_a_request(void **state)
     CHECK(rows, false);
 }
 
-static void the_rights_of_each_role(void **state)
+static void each_role_has_exactly_its_rights(void **state)
 {
     (void)state;
     static const char *const names[] = {"looker", "shop", "root"};
@@ -348,12 +348,12 @@ static void the_rights_of_each_role(void **state)
                                     .authorization = header,
                                     .status = may[right][who] ? 0 : 403,
                                     .expected_text = may[right][who] ? names[who] : needs};
-            check_rows(&row, 1, false);
+            check_access_verdicts(&row, 1, false);
         }
     }
 }
 
-static void what_a_token_reaches(void **state)
+static void a_token_reaches_only_its_queues_and_schedules(void **state)
 {
     (void)state;
 #define SHOP .authorization = "Bearer <shop>", .right = RIGHT_SUBMIT
@@ -375,7 +375,7 @@ static void what_a_token_reaches(void **state)
     CHECK(rows, false);
 }
 
-static void a_watch_token(void **state)
+static void a_watch_token_may_only_watch_its_job(void **state)
 {
     (void)state;
     static const struct row rows[] = {
@@ -418,7 +418,7 @@ static void a_watch_token(void **state)
 }
 
 /* A browser sends its cookie with every request, whichever page has caused the request. */
-static void what_browsers_send_by_themselves(void **state)
+static void a_cookie_allows_changes_only_from_the_own_origin(void **state)
 {
     (void)state;
 #define VISIT .cookie = "<cookie>=<visit>", .right = RIGHT_OPERATE, .host = "10.0.0.5:7680"
@@ -458,12 +458,12 @@ static void what_browsers_send_by_themselves(void **state)
     CHECK(rows, false);
 }
 
-static void sessions(void **state)
+static void session_cookies_have_the_right_attributes(void **state)
 {
     (void)state;
     struct access_rules rules = {tokens, false, NULL, NULL};
     const struct slice host = slice_str("10.0.0.5:7680");
-    struct grant root = {.token = token_of("root")};
+    struct grant root = {.token = token_named("root")};
     char cookie[ACCESS_COOKIE_BYTES];
     access_format_cookie(&rules, host, &root, NOW, cookie);
     assert_non_null(strstr(cookie, "; Path=/; Max-Age=2592000; HttpOnly; SameSite=Strict"));
@@ -471,7 +471,7 @@ static void sessions(void **state)
     *strchr(cookie, ';') = '\0';
     struct row row = {
         .right = RIGHT_OPERATE, .host = "10.0.0.5:7680", .cookie = cookie, .expected_text = "root"};
-    check_rows(&row, 1, false);
+    check_access_verdicts(&row, 1, false);
     root.until_unix = NOW + 60; /* a session cannot make itself longer */
     access_format_cookie(&rules, host, &root, NOW, cookie);
     assert_non_null(strstr(cookie, "; Max-Age=60;"));
@@ -486,7 +486,7 @@ static void sessions(void **state)
 
 /* A browser shares a cookie between all servers on one host, so each server needs a cookie name of
  * its own. */
-static void names_of_cookies(void **state)
+static void each_server_has_its_own_cookie_name(void **state)
 {
     (void)state;
     static const struct {
@@ -507,14 +507,14 @@ static void names_of_cookies(void **state)
     }
 }
 
-static void what_a_grant_reaches(void **state)
+static void a_grant_is_limited_by_its_token_and_its_time(void **state)
 {
     (void)state;
     const struct slice mail = slice_str("mail"), other = slice_str("other"),
                        nightly = slice_str("nightly");
-    struct grant nobody = {0}, root = {.token = token_of("root")},
-                 shop = {.token = token_of("shop")}, cron = {.token = token_of("cron")},
-                 watch = {token_of("root"), 7, NOW};
+    struct grant nobody = {0}, root = {.token = token_named("root")},
+                 shop = {.token = token_named("shop")}, cron = {.token = token_named("cron")},
+                 watch = {token_named("root"), 7, NOW};
     assert_true(grant_is_unrestricted(&root) && grant_reaches(&root, other));
     assert_true(!grant_is_unrestricted(&shop) && grant_reaches(&shop, mail));
     assert_false(grant_reaches(&shop, other));
@@ -532,7 +532,7 @@ static void what_a_grant_reaches(void **state)
     root.token->revoked = false;
 }
 
-static void where_the_server_may_listen(void **state)
+static void unsafe_listen_addresses_are_refused(void **state)
 {
     (void)state;
     static const struct {
@@ -574,17 +574,17 @@ static void where_the_server_may_listen(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_tokens),
-        cmocka_unit_test(pages_without_tokens),
-        cmocka_unit_test(which_token_identifies_a_request),
-        cmocka_unit_test(the_rights_of_each_role),
-        cmocka_unit_test(what_a_token_reaches),
-        cmocka_unit_test(a_watch_token),
-        cmocka_unit_test(what_browsers_send_by_themselves),
-        cmocka_unit_test(sessions),
-        cmocka_unit_test(names_of_cookies),
-        cmocka_unit_test(what_a_grant_reaches),
-        cmocka_unit_test(where_the_server_may_listen),
+        cmocka_unit_test(an_open_server_admits_only_local_host_names),
+        cmocka_unit_test(an_open_server_refuses_changes_from_other_sites),
+        cmocka_unit_test(a_request_is_identified_by_its_token_or_cookie),
+        cmocka_unit_test(each_role_has_exactly_its_rights),
+        cmocka_unit_test(a_token_reaches_only_its_queues_and_schedules),
+        cmocka_unit_test(a_watch_token_may_only_watch_its_job),
+        cmocka_unit_test(a_cookie_allows_changes_only_from_the_own_origin),
+        cmocka_unit_test(session_cookies_have_the_right_attributes),
+        cmocka_unit_test(each_server_has_its_own_cookie_name),
+        cmocka_unit_test(a_grant_is_limited_by_its_token_and_its_time),
+        cmocka_unit_test(unsafe_listen_addresses_are_refused),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -39,7 +39,7 @@ static int tear_down(void **state)
     return rmdir(folder);
 }
 
-static struct tokens *read_bytes(const void *bytes, size_t len)
+static struct tokens *load_tokens_from_bytes(const void *bytes, size_t len)
 {
     struct tokens *tokens = NULL;
     FILE *out = fopen(path, "we");
@@ -53,9 +53,9 @@ static struct tokens *read_bytes(const void *bytes, size_t len)
     return tokens;
 }
 
-static struct tokens *read_text(const char *text)
+static struct tokens *load_tokens_from_text(const char *text)
 {
-    return read_bytes(text, strlen(text));
+    return load_tokens_from_bytes(text, strlen(text));
 }
 
 static struct token *token_named(const struct tokens *tokens, const char *name)
@@ -63,10 +63,10 @@ static struct token *token_named(const struct tokens *tokens, const char *name)
     return strmap_get(&tokens->by_name, slice_str(name));
 }
 
-static void a_line_a_token(void **state)
+static void each_line_is_parsed_into_a_token(void **state)
 {
     (void)state;
-    struct tokens *tokens = read_text("# people\n\nshop submit " HASH(
+    struct tokens *tokens = load_tokens_from_text("# people\n\nshop submit " HASH(
         "a") " shop.* mail # two\n"
              "cron submit " HASH("b") " schedule=nightly\r\n"
                                       "root operate " HASH("C") "\n");
@@ -85,11 +85,11 @@ static void a_line_a_token(void **state)
 }
 
 /* The hash in the file is what sha256sum prints for the token's text. */
-static void a_text_and_its_hash(void **state)
+static void a_token_is_found_by_the_sha256_of_its_text(void **state)
 {
     (void)state;
     const char *known = "muster_" HASH("0");
-    struct tokens *tokens = read_text(
+    struct tokens *tokens = load_tokens_from_text(
         "x read 0168e2c278fdcf7bf65ead632b39f600a557cc44f95394d5a1653f2f4dfdc3ff\n"
         "weak operate 5e884898da28047151d0e56f8dc6292773603d0d6aabbdd62a11ef721d1542d8\n");
     assert_non_null(tokens);
@@ -104,14 +104,14 @@ static void a_text_and_its_hash(void **state)
     assert_int_equal(strlen(text), TOKEN_TEXT_BYTES - 1);
     curve_format(hash, digits);
     (void)snprintf(line, sizeof line, "other read %s\nx read %s\n", HASH("1"), digits);
-    tokens = read_text(line);
+    tokens = load_tokens_from_text(line);
     assert_ptr_equal(tokens_find(tokens, slice_str(text)), token_named(tokens, "x"));
     text[20] = text[20] == '0' ? '1' : '0';
     assert_null(tokens_find(tokens, slice_str(text)));
     tokens_free(&tokens);
 }
 
-static void faults_have_their_line(void **state)
+static void errors_in_the_file_name_their_line(void **state)
 {
     (void)state;
     static const struct {
@@ -135,7 +135,7 @@ static void faults_have_their_line(void **state)
         {"a\u00a0read " HASH("a") "\n", ":1: U+00A0 (no-break space)"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_null(read_text(cases[i].text));
+        assert_null(load_tokens_from_text(cases[i].text));
         if (!strstr(why, cases[i].said))
             fail_msg("not \"%s\": %s", cases[i].said, why);
     }
@@ -145,36 +145,36 @@ static void faults_have_their_line(void **state)
     assert_non_null(strstr(why, "is not a regular file"));
 }
 
-static void a_file_that_was_saved_anew(void **state)
+static void a_bom_is_accepted_but_not_utf16_or_open_permissions(void **state)
 {
     (void)state;
-    struct tokens *tokens = read_text("\xef\xbb\xbf"
-                                      "a read " HASH("a") "\r\n\r\n# b\r\n");
+    struct tokens *tokens = load_tokens_from_text("\xef\xbb\xbf"
+                                                  "a read " HASH("a") "\r\n\r\n# b\r\n");
     assert_non_null(tokens);
     assert_int_equal(tokens->by_name.count, 1);
     tokens_free(&tokens);
     static const char wide[] = "\xff\xfe"
                                "a\0 \0r\0";
-    assert_null(read_bytes(wide, sizeof wide - 1));
+    assert_null(load_tokens_from_bytes(wide, sizeof wide - 1));
     assert_non_null(strstr(why, "UTF-16"));
-    tokens = read_text("a read " HASH("a") "\n");
+    tokens = load_tokens_from_text("a read " HASH("a") "\n");
     tokens_free(&tokens);
     assert_int_equal(chmod(path, 0644), 0);
     assert_int_equal(tokens_read(path, &tokens, why, sizeof why), MUSTER_EINVAL);
     assert_non_null(strstr(why, "chmod 600"));
 }
 
-static void reading_again(void **state)
+static void a_reload_revokes_changed_and_removed_tokens(void **state)
 {
     (void)state;
-    struct tokens *tokens = read_text("same read " HASH("a") " q\nrole read " HASH(
+    struct tokens *tokens = load_tokens_from_text("same read " HASH("a") " q\nrole read " HASH(
         "b") "\n"
              "queues read " HASH("c") " q\ngone read " HASH("d") "\n");
     struct token *same = token_named(tokens, "same"),
                  *role = token_hold(token_named(tokens, "role")),
                  *queues = token_hold(token_named(tokens, "queues")),
                  *gone = token_hold(token_named(tokens, "gone"));
-    struct tokens *newer = read_text("new read " HASH("e") "\nqueues read " HASH(
+    struct tokens *newer = load_tokens_from_text("new read " HASH("e") "\nqueues read " HASH(
         "c") " r\n"
              "role submit " HASH("b") "\nsame read " HASH("a") " q\n");
     tokens_replace(tokens, &newer);
@@ -222,7 +222,7 @@ static void tokens_are_added(void **state)
     assert_false(access_covers(&token_named(tokens, "b")->schedules, slice_str("x")));
     tokens_free(&tokens);
     /* A file with errors is left unchanged. */
-    tokens = read_text("nonsense\n");
+    tokens = load_tokens_from_text("nonsense\n");
     assert_int_equal(add_token("c", NULL), MUSTER_EINVAL);
     assert_int_equal(stat(path, &about), 0);
     assert_int_equal(about.st_size, 9);
@@ -253,11 +253,11 @@ static void concurrent_additions_are_all_kept(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_line_a_token),
-        cmocka_unit_test(a_text_and_its_hash),
-        cmocka_unit_test(faults_have_their_line),
-        cmocka_unit_test(a_file_that_was_saved_anew),
-        cmocka_unit_test(reading_again),
+        cmocka_unit_test(each_line_is_parsed_into_a_token),
+        cmocka_unit_test(a_token_is_found_by_the_sha256_of_its_text),
+        cmocka_unit_test(errors_in_the_file_name_their_line),
+        cmocka_unit_test(a_bom_is_accepted_but_not_utf16_or_open_permissions),
+        cmocka_unit_test(a_reload_revokes_changed_and_removed_tokens),
         cmocka_unit_test(tokens_are_added),
         cmocka_unit_test(concurrent_additions_are_all_kept),
     };

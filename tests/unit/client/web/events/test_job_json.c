@@ -10,7 +10,7 @@
 
 /* The job's last event gives its state only if that event was an end. After any other event, the
  * state is null. */
-static void test_absent(void **state)
+static void test_an_absent_job_has_a_state_only_after_an_end_event(void **state)
 {
     static const char *const rows[][2] = {
         {"completed", "\"completed\""},
@@ -38,6 +38,7 @@ static void test_absent(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_absent)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_absent_job_has_a_state_only_after_an_end_event)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,7 +41,7 @@ static uint64_t add_record(size_t len)
     return record.number;
 }
 
-static void assert_number(const struct ring_record *record, uint64_t number)
+static void assert_record_is(const struct ring_record *record, uint64_t number)
 {
     char text[32];
     int len = snprintf(text, sizeof text, "%llu:", (unsigned long long)number);
@@ -51,7 +51,7 @@ static void assert_number(const struct ring_record *record, uint64_t number)
     assert_true(slice_is(record->queue, "mail"));
 }
 
-static void test_in_order(void **state)
+static void test_records_are_read_in_order(void **state)
 {
     uint64_t place = ring.end;
     struct ring_record record;
@@ -62,16 +62,16 @@ static void test_in_order(void **state)
     for (uint64_t i = 1; i <= 5; i++) {
         assert_int_equal(ring_read(&ring, &place, &record), RING_RECORD);
         assert_int_equal(record.text.len, 20 + i);
-        assert_number(&record, i);
+        assert_record_is(&record, i);
     }
     assert_int_equal(ring_read(&ring, &place, &record), RING_END);
     add_record(10);
     assert_int_equal(ring_read(&ring, &place, &record), RING_RECORD);
-    assert_number(&record, 6);
+    assert_record_is(&record, 6);
 }
 
 /* A reader gets either the next record or RING_BEHIND; it never skips a record unknowingly. */
-static void test_random(void **state)
+static void test_random_readers_never_skip_a_record_unknowingly(void **state)
 {
     struct rng rng = {7};
     struct reader {
@@ -88,7 +88,7 @@ static void test_random(void **state)
         }
         enum ring_found found = ring_read(&ring, &r->place, &record);
         if (found == RING_RECORD) {
-            assert_number(&record, ++r->number);
+            assert_record_is(&record, ++r->number);
             read++;
         } else if (found == RING_END) {
             assert_int_equal(r->number, ring.last);
@@ -103,7 +103,7 @@ static void test_random(void **state)
     assert_true(behind > 100 && read > 10000);
 }
 
-static void test_find(void **state)
+static void test_a_place_is_found_by_record_number(void **state)
 {
     uint64_t place;
     struct ring_record record;
@@ -121,14 +121,14 @@ static void test_find(void **state)
         enum ring_found found = ring_read(&ring, &place, &record);
         assert_int_equal(found, number == ring.last ? RING_END : RING_RECORD);
         if (found == RING_RECORD)
-            assert_number(&record, number + 1);
+            assert_record_is(&record, number + 1);
     }
     assert_false(ring_find(&ring, UINT64_MAX, &place));
 }
 
 /* A record that is too large is lost, so even a reader that had read everything is behind
  * afterwards. */
-static void test_too_large(void **state)
+static void test_an_oversized_record_is_lost_and_leaves_readers_behind(void **state)
 {
     static char text[SIZE];
     struct ring_record record = {.text = slice_of(text, sizeof text)};
@@ -141,16 +141,18 @@ static void test_too_large(void **state)
     assert_true(ring_find(&ring, 2, &place));
     assert_int_equal(add_record(30), 3);
     assert_int_equal(ring_read(&ring, &place, &record), RING_RECORD);
-    assert_number(&record, 3);
+    assert_record_is(&record, 3);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_in_order, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_random, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_find, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_too_large, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_records_are_read_in_order, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_random_readers_never_skip_a_record_unknowingly, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_place_is_found_by_record_number, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_oversized_record_is_lost_and_leaves_readers_behind,
+                                        setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

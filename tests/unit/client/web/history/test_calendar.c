@@ -75,7 +75,7 @@ static json_int_t assert_days(const char *days, const char *due)
     return completed;
 }
 
-static void test_a_row_for_many(void **state)
+static void test_a_row_for_many_times_is_spread_over_their_days(void **state)
 {
     (void)state;
     add_ledger_row("missed", "superseded", 36 * HOUR, 0, 4);
@@ -89,7 +89,7 @@ static void test_a_row_for_many(void **state)
                 "2026-03-28");
 }
 
-static void test_counted_anew(void **state)
+static void test_cleared_days_are_recounted_and_old_ones_trimmed(void **state)
 {
     (void)state;
     add_ledger_row("fired", "due", 12 * HOUR, 0, 0);
@@ -126,7 +126,7 @@ static void test_completed_runs_outlast_their_jobs(void **state)
     }
 }
 
-static void test_over_a_restart(void **state)
+static void test_the_calendar_is_saved_and_loaded(void **state)
 {
     char path[] = "/tmp/muster-calendar-XXXXXX";
     int fd = mkstemp(path);
@@ -159,10 +159,12 @@ static void test_over_a_restart(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_row_for_many, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_counted_anew, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_row_for_many_times_is_spread_over_their_days, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_cleared_days_are_recounted_and_old_ones_trimmed, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_completed_runs_outlast_their_jobs, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_over_a_restart, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_calendar_is_saved_and_loaded, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,8 +48,8 @@ static int teardown(void **state)
     return 0;
 }
 
-static void add_queue(struct queue_history *h, const char *queue, float ready, float completed,
-                      float wait)
+static void add_queue_figures(struct queue_history *h, const char *queue, float ready,
+                              float completed, float wait)
 {
     struct queue_history_cell cell;
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
@@ -64,7 +64,7 @@ static void record_sample(struct queue_history *h, uint64_t unix_s, const char *
                           float completed, float wait)
 {
     queue_history_begin_sample(h, unix_s);
-    add_queue(h, queue, ready, completed, wait);
+    add_queue_figures(h, queue, ready, completed, wait);
     queue_history_end_sample(h);
 }
 
@@ -85,7 +85,7 @@ static float value_at(const struct queue_history *h, const struct queue_history_
 
 /* ---- in memory ---- */
 
-static void test_spans(void **state)
+static void test_samples_are_aggregated_for_each_span(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
     uint64_t end = BEGIN + 4 * HOUR;
@@ -118,7 +118,7 @@ static void test_spans(void **state)
 }
 
 /* If no samples were taken, or the clock was set, the history has gaps and invents no values. */
-static void test_gaps(void **state)
+static void test_missing_samples_leave_gaps(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
     record_sample(h, BEGIN, "mail", 1, 0, 0);
@@ -139,12 +139,12 @@ static void test_gaps(void **state)
 }
 
 /* The figures of two brokers for the same queue are combined. */
-static void test_brokers(void **state)
+static void test_the_figures_of_two_brokers_are_combined(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
     queue_history_begin_sample(h, BEGIN);
-    add_queue(h, "mail", 10, 3, 100);
-    add_queue(h, "mail", 5, 1, 500);
+    add_queue_figures(h, "mail", 10, 3, 100);
+    add_queue_figures(h, "mail", 5, 1, 500);
     queue_history_end_sample(h);
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN, UINT32_MAX);
     assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
@@ -155,7 +155,7 @@ static void test_brokers(void **state)
 
 /* Queues beyond the limit are summed in one column, until a queue that was unused for three days
  * makes room. */
-static void test_many(void **state)
+static void test_queues_beyond_the_limit_share_one_column(void **state)
 {
     struct queue_history *h = &((struct fixture *)*state)->history;
     char name[16];
@@ -164,9 +164,9 @@ static void test_many(void **state)
         for (int i = 0; i < QUEUE_HISTORY_QUEUES + 100; i++) {
             bool old = i == 7 && t > BEGIN;
             (void)snprintf(name, sizeof name, "q%d", i);
-            add_queue(h, name, old ? 0 : 2, 0, 0);
+            add_queue_figures(h, name, old ? 0 : 2, 0, 0);
         }
-        add_queue(h, "idle", 0, 0, 0); /* needs no room */
+        add_queue_figures(h, "idle", 0, 0, 0); /* needs no room */
         queue_history_end_sample(h);
         struct queue_history_view view = queue_history_view_of(h, fine, t, UINT32_MAX);
         bool room = t > BEGIN + 3 * DAY;
@@ -187,7 +187,7 @@ static void test_many(void **state)
 /* ---- in the file ---- */
 
 /* Loads the history from its file, as a new process would. */
-static void reload(struct fixture *f, struct queue_history_file *file)
+static void reload_history(struct fixture *f, struct queue_history_file *file)
 {
     queue_history_fini(&f->history);
     assert_int_equal(queue_history_init(&f->history), 0);
@@ -196,9 +196,9 @@ static void reload(struct fixture *f, struct queue_history_file *file)
     assert_int_equal(queue_history_rebuild_index(&f->history), 0);
 }
 
-static void write_some(struct fixture *f, struct queue_history_file *file)
+static void write_sample_history(struct fixture *f, struct queue_history_file *file)
 {
-    reload(f, file);
+    reload_history(f, file);
     for (uint64_t t = BEGIN; t < BEGIN + 600; t += 10) {
         record_sample(&f->history, t, t < BEGIN + 300 ? "mail" : "web", 3, 1, 20);
         queue_history_file_write(file, &f->history);
@@ -216,12 +216,12 @@ static size_t count_known_points(struct queue_history *h, const char *queue)
     return count;
 }
 
-static void test_file(void **state)
+static void test_the_file_restores_the_history_and_is_locked(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file, other;
-    write_some(f, &file);
-    reload(f, &file);
+    write_sample_history(f, &file);
+    reload_history(f, &file);
     assert_int_equal(count_known_points(&f->history, "mail"), 30);
     assert_int_equal(count_known_points(&f->history, "web"), 30);
     struct queue_history_view days =
@@ -241,7 +241,7 @@ static void test_file(void **state)
     queue_history_fini(&second);
 }
 
-static void overwrite_file(const struct fixture *f, const char *text, off_t at)
+static void write_into_file(const struct fixture *f, const char *text, off_t at)
 {
     int fd = open(f->file, O_RDWR | O_CREAT, 0600);
     assert_true(fd >= 0);
@@ -250,24 +250,24 @@ static void overwrite_file(const struct fixture *f, const char *text, off_t at)
 }
 
 /* A file that is not a history is moved aside, and a new history begins. */
-static void test_foreign(void **state)
+static void test_a_foreign_file_is_moved_aside(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
-    overwrite_file(f, "#!/bin/sh\necho somebody's script", 0);
-    write_some(f, &file);
+    write_into_file(f, "#!/bin/sh\necho somebody's script", 0);
+    write_sample_history(f, &file);
     assert_int_equal(access(f->aside, F_OK), 0);
-    reload(f, &file);
+    reload_history(f, &file);
     assert_int_equal(count_known_points(&f->history, "mail"), 30);
     queue_history_file_fini(&file);
-    overwrite_file(f, "9", 16); /* the version */
-    reload(f, &file);
+    write_into_file(f, "9", 16); /* the version */
+    reload_history(f, &file);
     assert_int_equal(count_known_points(&f->history, "mail"), 0);
     queue_history_file_fini(&file);
 }
 
 /* Returns the offset in the file of this step's row. */
-static off_t find_row(const struct fixture *f, uint64_t step)
+static off_t find_row_offset(const struct fixture *f, uint64_t step)
 {
     uint64_t found = 0;
     int fd = open(f->file, O_RDONLY);
@@ -281,34 +281,34 @@ static off_t find_row(const struct fixture *f, uint64_t step)
 }
 
 /* Damaged bytes lose only the row that they are in. */
-static void test_damage(void **state)
+static void test_damage_loses_only_its_row(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
-    write_some(f, &file);
-    overwrite_file(f, "damaged", find_row(f, (BEGIN + 20) / 10) + 20);
-    reload(f, &file);
+    write_sample_history(f, &file);
+    write_into_file(f, "damaged", find_row_offset(f, (BEGIN + 20) / 10) + 20);
+    reload_history(f, &file);
     assert_int_equal(count_known_points(&f->history, "mail"), 29);
     assert_int_equal(count_known_points(&f->history, "web"), 30);
     queue_history_file_fini(&file);
 }
 
 /* A file that is cut anywhere, with garbage at its end, is read without a crash. */
-static void test_torn(void **state)
+static void test_a_truncated_file_is_read_without_a_crash(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
-    write_some(f, &file);
+    write_sample_history(f, &file);
     for (off_t size = 1 << 20; size > 0; size = size * 2 / 3) {
-        overwrite_file(f, "\xff\xff\xff\xff\xff", size);
+        write_into_file(f, "\xff\xff\xff\xff\xff", size);
         assert_int_equal(truncate(f->file, size + 3), 0);
-        reload(f, &file);
+        reload_history(f, &file);
         assert_true(count_known_points(&f->history, "mail") <= 30);
         queue_history_file_fini(&file);
     }
 }
 
-static void test_no_folder(void **state)
+static void test_an_unusable_path_does_not_stop_the_history(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
@@ -328,9 +328,15 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(test_spans),  TEST(test_gaps), TEST(test_brokers),
-        TEST(test_many),   TEST(test_file), TEST(test_foreign),
-        TEST(test_damage), TEST(test_torn), TEST(test_no_folder),
+        TEST(test_samples_are_aggregated_for_each_span),
+        TEST(test_missing_samples_leave_gaps),
+        TEST(test_the_figures_of_two_brokers_are_combined),
+        TEST(test_queues_beyond_the_limit_share_one_column),
+        TEST(test_the_file_restores_the_history_and_is_locked),
+        TEST(test_a_foreign_file_is_moved_aside),
+        TEST(test_damage_loses_only_its_row),
+        TEST(test_a_truncated_file_is_read_without_a_crash),
+        TEST(test_an_unusable_path_does_not_stop_the_history),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

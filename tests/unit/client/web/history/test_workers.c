@@ -37,7 +37,7 @@ static uint32_t running_at(const char *session, uint64_t step)
     return w ? worker_history_running(&history, w, step) : WORKER_HISTORY_ABSENT;
 }
 
-static void test_steps(void **state)
+static void test_running_jobs_are_kept_per_step_until_they_age_out(void **state)
 {
     (void)state;
     worker_history_begin_sample(&history, 100);
@@ -59,7 +59,7 @@ static void test_steps(void **state)
     assert_int_equal(worker_history_oldest_step(&history), 104);
 }
 
-static void test_a_clock_set_back(void **state)
+static void test_a_clock_set_back_drops_later_samples(void **state)
 {
     (void)state;
     worker_history_begin_sample(&history, 500);
@@ -74,7 +74,7 @@ static void test_a_clock_set_back(void **state)
 }
 
 /* The worker that has been gone longest is evicted. Workers that are present never are. */
-static void test_too_many(void **state)
+static void test_the_worker_gone_longest_is_evicted_at_the_limit(void **state)
 {
     char session[SESSION_ID_BYTES + 1];
     (void)state;
@@ -96,7 +96,7 @@ static void test_too_many(void **state)
 }
 
 /* A job counts as long in every sample that has it, provided that at least two samples do. */
-static void test_long_jobs(void **state)
+static void test_a_job_in_two_samples_counts_as_long(void **state)
 {
     (void)state;
     const struct worker_history_jobs samples[] = {{2, 2, {1, 2}}, {2, 2, {3, 1}}, {2, 2, {1, 3}},
@@ -112,7 +112,7 @@ static void test_long_jobs(void **state)
 }
 
 /* Each broker lists the worker with its own jobs. */
-static void test_several_brokers(void **state)
+static void test_a_workers_jobs_are_summed_over_brokers(void **state)
 {
     (void)state;
     const struct worker_history_jobs parts[] = {{2, 2, {1, 2}}, {1, 1, {3}},    {0, 0, {0}},
@@ -132,11 +132,14 @@ static void test_several_brokers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_steps, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_clock_set_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_long_jobs, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_several_brokers, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_too_many, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_running_jobs_are_kept_per_step_until_they_age_out,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_clock_set_back_drops_later_samples, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_job_in_two_samples_counts_as_long, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_workers_jobs_are_summed_over_brokers, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_the_worker_gone_longest_is_evicted_at_the_limit, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@
 
 #include "client/web/http/problem.h"
 
-static void test_each_error_has_a_row(void **state)
+static void test_each_error_has_an_http_status(void **state)
 {
     static const struct {
         int error;
@@ -28,6 +28,6 @@ static void test_each_error_has_a_row(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_each_error_has_a_row)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_each_error_has_an_http_status)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

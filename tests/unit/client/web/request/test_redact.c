@@ -23,7 +23,7 @@ static void check_redacted(const char *keys, const char *given, const char *want
     buf_fini(&text);
 }
 
-static void test_nothing_is_hidden(void **state)
+static void test_nothing_is_hidden_without_a_matching_key(void **state)
 {
     static const char job[] = "{\"args\":{\"token\":\"abc\"}}";
     (void)state;
@@ -32,7 +32,7 @@ static void test_nothing_is_hidden(void **state)
     check_redacted("toke,tokens,ken", job, job);
 }
 
-static void test_keys_of_users(void **state)
+static void test_listed_keys_are_hidden_at_any_depth(void **state)
 {
     (void)state;
     check_redacted(
@@ -45,7 +45,7 @@ static void test_keys_of_users(void **state)
 }
 
 /* Only keys within the user's values are hidden, so hiding "id" leaves the job's own ID visible. */
-static void test_keys_of_muster(void **state)
+static void test_the_jobs_own_fields_are_never_hidden(void **state)
 {
     (void)state;
     check_redacted(
@@ -53,7 +53,7 @@ static void test_keys_of_muster(void **state)
         "{\"id\":\"x\",\"args\":{\"id\":\"[hidden]\",\"args\":\"[hidden]\"},\"error\":{\"id\":7}}");
 }
 
-static void test_one_byte_each(void **state)
+static void test_values_shorter_than_the_placeholder_are_hidden(void **state)
 {
     (void)state;
     check_redacted(
@@ -65,10 +65,10 @@ static void test_one_byte_each(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing_is_hidden),
-        cmocka_unit_test(test_keys_of_users),
-        cmocka_unit_test(test_keys_of_muster),
-        cmocka_unit_test(test_one_byte_each),
+        cmocka_unit_test(test_nothing_is_hidden_without_a_matching_key),
+        cmocka_unit_test(test_listed_keys_are_hidden_at_any_depth),
+        cmocka_unit_test(test_the_jobs_own_fields_are_never_hidden),
+        cmocka_unit_test(test_values_shorter_than_the_placeholder_are_hidden),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ struct job {
     unsigned tries;
 };
 
-static bool try_again(struct queued_submit *r)
+static bool fake_retry(struct queued_submit *r)
 {
     struct job *j = CONTAINER_OF(r, struct job, queued);
     j->tries++;
@@ -45,7 +45,7 @@ static void set_up_queue(struct web *w, size_t brokers, struct job jobs[COUNT])
     assert_int_equal(rmdir(folder), 0);
     list_init(&w->queued);
     for (int i = 0; i < COUNT; i++) {
-        jobs[i] = (struct job){.queued.again = try_again, .fits = i > 0};
+        jobs[i] = (struct job){.queued.again = fake_retry, .fits = i > 0};
         list_init(&jobs[i].queued.link);
         submit_queue_wait(w, &jobs[i].queued);
     }
@@ -53,7 +53,7 @@ static void set_up_queue(struct web *w, size_t brokers, struct job jobs[COUNT])
 
 /* With several brokers, later submits are tried even if the first does not fit, since only its
  * broker may be away. */
-static void test_several_brokers(void **state)
+static void test_with_several_brokers_submits_pass_a_stuck_one(void **state)
 {
     struct web w;
     struct job jobs[COUNT];
@@ -68,7 +68,7 @@ static void test_several_brokers(void **state)
     muster_client_destroy(&w.client);
 }
 
-static void test_one_broker(void **state)
+static void test_with_one_broker_submits_wait_behind_a_stuck_one(void **state)
 {
     struct web w;
     struct job jobs[COUNT];
@@ -87,8 +87,8 @@ static void test_one_broker(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_several_brokers),
-        cmocka_unit_test(test_one_broker),
+        cmocka_unit_test(test_with_several_brokers_submits_pass_a_stuck_one),
+        cmocka_unit_test(test_with_one_broker_submits_wait_behind_a_stuck_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,11 +22,11 @@ static void log_to(int fd, const char *text)
     assert_int_equal(close(before), 0);
 }
 
-static void test_without_a_reader_it_does_not_wait(void **state)
+static void test_logging_to_a_full_pipe_does_not_block(void **state)
 {
     (void)state;
     int fds[2];
-    assert_true(full_pipe(fds));
+    assert_true(open_full_pipe(fds));
     alarm(TIMEOUT_S); /* ends the test if it waits */
     log_to(fds[1], "lost");
     alarm(0);
@@ -49,7 +49,7 @@ static void test_control_characters_are_masked(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_without_a_reader_it_does_not_wait),
+        cmocka_unit_test(test_logging_to_a_full_pipe_does_not_block),
         cmocka_unit_test(test_control_characters_are_masked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

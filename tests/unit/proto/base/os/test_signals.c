@@ -8,7 +8,7 @@
 
 #include "proto/base/os/signals.h"
 
-static void test_one_echo_within_five_seconds(void **state)
+static void test_one_forwarded_sigterm_within_five_seconds_is_an_echo(void **state)
 {
     static const struct {
         bool from_parent;
@@ -32,6 +32,7 @@ static void test_one_echo_within_five_seconds(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_one_echo_within_five_seconds)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_one_forwarded_sigterm_within_five_seconds_is_an_echo)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

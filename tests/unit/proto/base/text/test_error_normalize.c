@@ -17,7 +17,7 @@ static void check_normalized(const char *message, const char *folded)
         fail_msg("\"%s\" became \"%.*s\", not \"%s\"", message, (int)len, out, folded);
 }
 
-static void test_numbers(void **state)
+static void test_numbers_become_placeholders(void **state)
 {
     (void)state;
     check_normalized("", "");
@@ -30,7 +30,7 @@ static void test_numbers(void **state)
     check_normalized("-5", "-#");
 }
 
-static void test_ids(void **state)
+static void test_ids_become_placeholders(void **state)
 {
     (void)state;
     check_normalized("job 6h8jeybb000r0 is gone", "job # is gone");
@@ -42,7 +42,7 @@ static void test_ids(void **state)
     check_normalized("1-", "#-");
 }
 
-static void test_words(void **state)
+static void test_words_stay_except_for_their_digits(void **state)
 {
     (void)state;
     check_normalized("connection refused: mail.example.org:25",
@@ -53,7 +53,7 @@ static void test_words(void **state)
     check_normalized("größe 3 überschritten", "größe # überschritten");
 }
 
-static void test_quoted(void **state)
+static void test_quoted_values_become_placeholders(void **state)
 {
     (void)state;
     check_normalized("no user 'joe' in \"mail\"", "no user # in #");
@@ -68,7 +68,7 @@ static void test_quoted(void **state)
     check_normalized("[\"a\"]", "[\"a\"]");
 }
 
-static void test_codes(void **state)
+static void test_status_codes_are_kept(void **state)
 {
     (void)state;
     check_normalized("CRM answered 401 for user 503", "CRM answered 401 for user #");
@@ -89,8 +89,11 @@ static void test_codes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers), cmocka_unit_test(test_ids),   cmocka_unit_test(test_words),
-        cmocka_unit_test(test_quoted),  cmocka_unit_test(test_codes),
+        cmocka_unit_test(test_numbers_become_placeholders),
+        cmocka_unit_test(test_ids_become_placeholders),
+        cmocka_unit_test(test_words_stay_except_for_their_digits),
+        cmocka_unit_test(test_quoted_values_become_placeholders),
+        cmocka_unit_test(test_status_codes_are_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

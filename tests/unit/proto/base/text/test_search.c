@@ -25,7 +25,7 @@ static bool is_found_in_value(const char *words, struct slice value)
     return text_search_in_value(&s, value);
 }
 
-static void test_texts(void **state)
+static void test_all_words_must_occur_in_any_case(void **state)
 {
     (void)state;
     assert_true(is_found_in_text("refused", "Connection REFUSED by peer"));
@@ -42,7 +42,7 @@ static void test_texts(void **state)
 
 /* A word that was found in one text stays found for the next text, until the search is reset for
  * another job. */
-static void test_several_texts(void **state)
+static void test_found_words_accumulate_over_texts_until_a_reset(void **state)
 {
     (void)state;
     struct text_search s;
@@ -53,7 +53,7 @@ static void test_several_texts(void **state)
     assert_false(text_search_in_text(&s, slice_str("refused")));
 }
 
-static void test_values(void **state)
+static void test_words_are_found_in_msgpack_values(void **state)
 {
     (void)state;
     /* {"to": "Ada", "n": [70000, -5, 12.5, -70000], "ok": true} */
@@ -78,7 +78,7 @@ static void test_values(void **state)
         is_found_in_value("x", BYTES("\xdb\xff\xff\xff\xff"))); /* cut off: nothing is read */
 }
 
-static void test_limits(void **state)
+static void test_too_long_a_search_or_too_many_words_are_refused(void **state)
 {
     (void)state;
     struct text_search s;
@@ -93,7 +93,7 @@ static void test_limits(void **state)
 }
 
 /* The search agrees with strstr(), and does not crash on bytes that are not valid msgpack. */
-static void test_at_random(void **state)
+static void test_random_searches_agree_with_strstr(void **state)
 {
     (void)state;
     struct rng rng = {.state = 5};
@@ -111,7 +111,7 @@ static void test_at_random(void **state)
     }
 }
 
-static void test_fields(void **state)
+static void test_a_field_is_matched_by_key_and_value(void **state)
 {
     (void)state;
     /* {"userId": 170, "to": {"a:b": "Ada", "none": []}, "tags": ["red", {"n": -5}, 7], "ok": true,
@@ -136,9 +136,12 @@ static void test_fields(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_texts),     cmocka_unit_test(test_several_texts),
-        cmocka_unit_test(test_values),    cmocka_unit_test(test_limits),
-        cmocka_unit_test(test_at_random), cmocka_unit_test(test_fields),
+        cmocka_unit_test(test_all_words_must_occur_in_any_case),
+        cmocka_unit_test(test_found_words_accumulate_over_texts_until_a_reset),
+        cmocka_unit_test(test_words_are_found_in_msgpack_values),
+        cmocka_unit_test(test_too_long_a_search_or_too_many_words_are_refused),
+        cmocka_unit_test(test_random_searches_agree_with_strstr),
+        cmocka_unit_test(test_a_field_is_matched_by_key_and_value),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

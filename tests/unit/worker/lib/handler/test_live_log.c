@@ -18,7 +18,7 @@
 static struct job job;
 static atomic_uint news;
 
-static void on_news(void *ctx)
+static void count_news(void *ctx)
 {
     (void)ctx;
     atomic_fetch_add(&news, 1);
@@ -43,7 +43,7 @@ static void parts_are_read_by_their_offsets(void **state)
 
     (void)state;
     atomic_store(&news, 0);
-    live_log_init(&l, on_news, NULL);
+    live_log_init(&l, count_news, NULL);
     assert_int_equal(capture_init(&log, 6, true), 0);
     expect_read(&l, 0, 0, ""); /* it has not begun */
     live_log_begin(&l, &job, &log);
@@ -64,14 +64,14 @@ static void parts_are_read_by_their_offsets(void **state)
     live_log_fini(&l);
 }
 
-static void one_reader_waits_and_another_does_not(void **state)
+static void a_waiting_reader_is_woken_even_after_another_has_read(void **state)
 {
     struct live_log l;
     struct capture log;
 
     (void)state;
     atomic_store(&news, 0);
-    live_log_init(&l, on_news, NULL);
+    live_log_init(&l, count_news, NULL);
     assert_int_equal(capture_init(&log, 6, true), 0);
     live_log_begin(&l, &job, &log);
     capture_add(&log, "abc", 3);
@@ -97,7 +97,7 @@ static void *write_lines(void *arg)
 }
 
 /* Each byte that the reader gets must match its offset, however much the reader has missed. */
-static void a_reader_beside_the_writer(void **state)
+static void a_concurrent_reader_gets_the_bytes_of_its_offset(void **state)
 {
     struct live_log l;
     struct capture log;
@@ -107,7 +107,7 @@ static void a_reader_beside_the_writer(void **state)
     char line[LINE_BYTES + 1];
 
     (void)state;
-    live_log_init(&l, on_news, NULL);
+    live_log_init(&l, count_news, NULL);
     assert_int_equal(capture_init(&log, 4096, true), 0);
     live_log_begin(&l, &job, &log);
     buf_init(&out, 4096);
@@ -133,8 +133,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(parts_are_read_by_their_offsets),
-        cmocka_unit_test(one_reader_waits_and_another_does_not),
-        cmocka_unit_test(a_reader_beside_the_writer),
+        cmocka_unit_test(a_waiting_reader_is_woken_even_after_another_has_read),
+        cmocka_unit_test(a_concurrent_reader_gets_the_bytes_of_its_offset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

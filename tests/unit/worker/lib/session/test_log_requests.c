@@ -56,7 +56,7 @@ static void a_request_waits_for_new_output(void **state)
     rig_expect(&rig, "LOG_PART 7: 6=again\n\n");
 }
 
-static void the_end_of_a_run_brings_the_rest(void **state)
+static void the_end_of_a_run_answers_waiting_requests(void **state)
 {
     struct job_note *note;
 
@@ -98,8 +98,10 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(existing_output_is_sent_at_once),     TEST(a_request_waits_for_new_output),
-        TEST(the_end_of_a_run_brings_the_rest),    TEST(a_job_that_is_not_here_is_answered_at_once),
+        TEST(existing_output_is_sent_at_once),
+        TEST(a_request_waits_for_new_output),
+        TEST(the_end_of_a_run_answers_waiting_requests),
+        TEST(a_job_that_is_not_here_is_answered_at_once),
         TEST(a_new_connection_drops_old_requests),
     };
 

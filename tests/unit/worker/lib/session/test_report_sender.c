@@ -46,7 +46,7 @@ static void set_checkpoint(uint64_t number, uint8_t value)
     assert_int_equal(report_checkpoint(find_job(number), slice_of(&value, 1)), 0);
 }
 
-static void acknowledge(uint64_t id_number, uint32_t run, uint32_t number)
+static void acknowledge_checkpoint(uint64_t id_number, uint32_t run, uint32_t number)
 {
     uint64_t id = ID(id_number);
     struct msg m = {.type = MSG_CHECKPOINT_ACK};
@@ -98,7 +98,7 @@ static void progress_is_sent_at_once_and_then_once_a_second(void **state)
 
 /* A handler that reports constantly has news right after each message, which must still wait for
  * its second. */
-static void not_every_report_gets_a_message(void **state)
+static void constant_progress_is_sent_only_once_a_second(void **state)
 {
     struct msg m;
 
@@ -115,7 +115,7 @@ static void not_every_report_gets_a_message(void **state)
 
 /* The broker answers heartbeats but not progress, so without heartbeats it would seem dead to the
  * worker. */
-static void progress_is_no_heartbeat(void **state)
+static void progress_does_not_replace_heartbeats(void **state)
 {
     (void)state;
     start_with_running_jobs();
@@ -138,7 +138,7 @@ static void a_newer_checkpoint_waits_for_the_acknowledgement(void **state)
     set_checkpoint(1, 12);
     advance_one_second();
     rig_expect(&rig, "HEARTBEAT\n");
-    acknowledge(1, 1, 1);
+    acknowledge_checkpoint(1, 1, 1);
     advance_one_second();
     rig_expect(&rig, "CHECKPOINT 1:1:3=12\nHEARTBEAT\n");
 }
@@ -151,13 +151,13 @@ static void a_checkpoint_after_a_pause_does_not_wait(void **state)
     start_with_running_jobs();
     set_checkpoint(1, 10);
     rig_tick(&rig);
-    acknowledge(1, 1, 1);
+    acknowledge_checkpoint(1, 1, 1);
     advance_one_second();
     rig_forget_trace(&rig);
     set_checkpoint(1, 11);
     rig_wait(&rig, 100);
     rig_expect(&rig, "CHECKPOINT 1:1:2=11\n");
-    acknowledge(1, 1, 2);
+    acknowledge_checkpoint(1, 1, 2);
     set_checkpoint(1, 12);
     rig_wait(&rig, 700);
     rig_expect(&rig, "");
@@ -165,7 +165,7 @@ static void a_checkpoint_after_a_pause_does_not_wait(void **state)
     rig_expect(&rig, "CHECKPOINT 1:1:3=12\nHEARTBEAT\n");
 }
 
-static void a_run_ends_after_its_newest_checkpoint(void **state)
+static void the_newest_checkpoint_is_sent_before_the_result(void **state)
 {
     (void)state;
     start_with_running_jobs();
@@ -214,7 +214,7 @@ static void what_is_not_acknowledged_comes_again_before_the_results(void **state
     rig_expect(&rig, "CHECKPOINT 1:1:1=10\nPROGRESS 2:1:5/100\n"
                      "RESULTS 1 hello=2 1:released\nCREDIT 10\n");
     rig_ack(&rig, 1);
-    acknowledge(1, 1, 1);
+    acknowledge_checkpoint(1, 1, 1);
     rig_end(&rig, 2, OUTCOME_COMPLETED, 1);
     assert_int_equal(rig.core.reports.over, 0);
 }
@@ -237,10 +237,10 @@ static void a_drain_ends_when_checkpoints_are_acknowledged(void **state)
     rig_tick(&rig);
     rig_forget_trace(&rig);
     rig_ack(&rig, 1);
-    acknowledge(1, 1, 1);
+    acknowledge_checkpoint(1, 1, 1);
     rig_tick(&rig);
     rig_expect(&rig, "");
-    acknowledge(2, 1, 1);
+    acknowledge_checkpoint(2, 1, 1);
     rig_tick(&rig);
     rig_expect(&rig, "GOODBYE\nclose, linger\n");
 }
@@ -275,7 +275,7 @@ static void a_broker_that_takes_no_counts_gets_none(void **state)
     rig_expect(&rig, "PROGRESS 2:1:5/100\n");
 }
 
-static void an_abandoned_run_says_nothing_more(void **state)
+static void an_abandoned_run_sends_no_more_reports(void **state)
 {
     (void)state;
     start_with_running_jobs();
@@ -306,14 +306,14 @@ static void large_checkpoints_go_one_by_one(void **state)
     rig_expect(&rig, "CHECKPOINT 1:1:1\nCHECKPOINT 2:1:1\n");
 }
 
-static void acknowledgements_of_nothing_change_nothing(void **state)
+static void acknowledgements_of_unsent_checkpoints_are_ignored(void **state)
 {
     (void)state;
     start_with_running_jobs();
-    acknowledge(1, 1, 1);
+    acknowledge_checkpoint(1, 1, 1);
     set_checkpoint(1, 10);
-    acknowledge(1, 1, 1); /* it has not been sent */
-    acknowledge(1, 2, 1);
+    acknowledge_checkpoint(1, 1, 1); /* it has not been sent */
+    acknowledge_checkpoint(1, 2, 1);
     rig_tick(&rig);
     rig_expect(&rig, "CHECKPOINT 1:1:1=10\n");
 }
@@ -323,19 +323,19 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
     const struct CMUnitTest tests[] = {
         TEST(progress_is_sent_at_once_and_then_once_a_second),
-        TEST(not_every_report_gets_a_message),
-        TEST(progress_is_no_heartbeat),
+        TEST(constant_progress_is_sent_only_once_a_second),
+        TEST(progress_does_not_replace_heartbeats),
         TEST(a_newer_checkpoint_waits_for_the_acknowledgement),
         TEST(a_checkpoint_after_a_pause_does_not_wait),
-        TEST(a_run_ends_after_its_newest_checkpoint),
+        TEST(the_newest_checkpoint_is_sent_before_the_result),
         TEST(the_last_progress_comes_before_the_result),
         TEST(what_is_not_acknowledged_comes_again_before_the_results),
         TEST(a_drain_ends_when_checkpoints_are_acknowledged),
         TEST(a_broker_that_takes_no_reports_gets_none),
         TEST(a_broker_that_takes_no_counts_gets_none),
-        TEST(an_abandoned_run_says_nothing_more),
+        TEST(an_abandoned_run_sends_no_more_reports),
         TEST(large_checkpoints_go_one_by_one),
-        TEST(acknowledgements_of_nothing_change_nothing),
+        TEST(acknowledgements_of_unsent_checkpoints_are_ignored),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

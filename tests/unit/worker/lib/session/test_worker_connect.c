@@ -40,7 +40,7 @@ static void welcome_of_another_hello_is_dropped(void **state)
 
 /* Three heartbeats of silence end the connection; with a job held, attempts are at most 2 s
  * apart. */
-static void silence_reconnects_soon_while_holding(void **state)
+static void a_worker_with_jobs_reconnects_soon_after_silence(void **state)
 {
     uint64_t last;
 
@@ -94,7 +94,7 @@ static void each_trouble_is_logged_once_until_a_session_begins(void **state)
 
 /* There is no backoff after a failed lookup, however long that lasts, since the next attempt only
  * asks a name server. */
-static void a_name_that_is_not_known_is_asked_for_soon(void **state)
+static void a_failed_host_lookup_is_retried_without_backoff(void **state)
 {
     (void)state;
     rig_tick(&rig);
@@ -107,7 +107,7 @@ static void a_name_that_is_not_known_is_asked_for_soon(void **state)
 }
 
 /* While the worker holds no job, its attempts to connect are up to 8 s apart. */
-static void idle_backs_off(void **state)
+static void an_idle_worker_backs_off_between_connects(void **state)
 {
     uint64_t longest = 0, last;
 
@@ -126,7 +126,7 @@ static void idle_backs_off(void **state)
 
 /* After SIGSTOP or a pause of the machine the broker's messages are still unread: the worker must
  * not count that time as silence. */
-static void a_suspended_process_is_no_silence(void **state)
+static void time_suspended_does_not_count_as_the_brokers_silence(void **state)
 {
     (void)state;
     rig_serve(&rig);
@@ -140,7 +140,7 @@ static void a_suspended_process_is_no_silence(void **state)
                      "close\n");
 }
 
-static void silence_is_at_most_half_the_lease(void **state)
+static void silence_for_half_the_lease_closes_the_connection(void **state)
 {
     (void)state;
     rig_serve(&rig);
@@ -152,7 +152,7 @@ static void silence_is_at_most_half_the_lease(void **state)
                      "close\n");
 }
 
-static void no_answer_to_hello_is_a_loss(void **state)
+static void no_answer_to_hello_closes_the_connection(void **state)
 {
     (void)state;
     rig_tick(&rig);
@@ -164,7 +164,7 @@ static void no_answer_to_hello_is_a_loss(void **state)
     rig_expect(&rig, "trouble: no answer to HELLO\nclose\n");
 }
 
-static void goodbye_of_the_broker_is_a_loss(void **state)
+static void the_worker_reconnects_after_the_brokers_goodbye(void **state)
 {
     (void)state;
     rig_serve(&rig);
@@ -177,7 +177,7 @@ static void goodbye_of_the_broker_is_a_loss(void **state)
     rig_expect(&rig, "open\nHELLO 2 next=1\nfine: connected\nready\n");
 }
 
-static void the_lease_counts_from_what_was_answered(void **state)
+static void the_lease_counts_from_the_last_answered_heartbeat(void **state)
 {
     uint64_t greeted = rig.now;
 
@@ -227,15 +227,15 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(greets_and_sends_its_credit),
         TEST(welcome_of_another_hello_is_dropped),
-        TEST(silence_reconnects_soon_while_holding),
+        TEST(a_worker_with_jobs_reconnects_soon_after_silence),
         TEST(each_trouble_is_logged_once_until_a_session_begins),
-        TEST(a_name_that_is_not_known_is_asked_for_soon),
-        TEST(idle_backs_off),
-        TEST(a_suspended_process_is_no_silence),
-        TEST(silence_is_at_most_half_the_lease),
-        TEST(no_answer_to_hello_is_a_loss),
-        TEST(goodbye_of_the_broker_is_a_loss),
-        TEST(the_lease_counts_from_what_was_answered),
+        TEST(a_failed_host_lookup_is_retried_without_backoff),
+        TEST(an_idle_worker_backs_off_between_connects),
+        TEST(time_suspended_does_not_count_as_the_brokers_silence),
+        TEST(silence_for_half_the_lease_closes_the_connection),
+        TEST(no_answer_to_hello_closes_the_connection),
+        TEST(the_worker_reconnects_after_the_brokers_goodbye),
+        TEST(the_lease_counts_from_the_last_answered_heartbeat),
         TEST(a_new_hello_does_not_confirm_earlier_jobs),
         TEST(jobs_without_a_lease_are_released_with_a_heartbeat),
     };
