@@ -72,14 +72,14 @@ void loop_step(struct broker *b, struct event *event)
     event->waited_ms = b->waited_ms;
     b->waited_ms = 0;
     if (model)
-        model_before_event(model, b->core, event, network_peer(event->route));
+        model_before_event(model, b->core, event, network_peer_number(event->route));
     core_step(b->core, event);
     for (uint32_t i = 0; core_actions(b->core, &count), i < count; i++) {
         const struct action a = core_actions(b->core, &count)[i];
         if (a.type == ACT_FATAL)
             fail_seed("broker", "%s", a.failure.text ? a.failure.text : err_text(a.failure.error));
         if (model)
-            model_before_action(model, &a, network_peer(a.route));
+            model_before_action(model, &a, network_peer_number(a.route));
         apply[a.type](b, &a);
     }
     if (model)
@@ -90,11 +90,11 @@ void REAL(core_sent)(struct core *core, const struct action *a, bool sent);
 void INSTEAD_OF(core_sent)(struct core *core, const struct action *a, bool sent)
 {
     if (sent)
-        MODEL(on_jobs_sent, a, network_peer(a->route));
+        MODEL(on_jobs_sent, a, network_peer_number(a->route));
     REAL(core_sent)(core, a, sent);
 }
 
-static void step_plain(struct broker *b, enum event_type type)
+static void step_plain_event(struct broker *b, enum event_type type)
 {
     loop_step(b, &(struct event){.type = type});
 }
@@ -120,9 +120,9 @@ static void renew_lease(struct host *h)
 static void wait_in_fence(uint64_t ms)
 {
     struct process *p = world.running;
-    world_run(world.now_ms + ms);
+    world_run_until(world.now_ms + ms);
     while (process_is_paused(p))
-        world_run(p->paused_until_ms);
+        world_run_until(p->paused_until_ms);
     system_wait = wait_in_fence;
     renew_lease(host_of(p));
 }
@@ -140,7 +140,7 @@ static struct host *stop_renewing_lease(void)
 
 /* ---- turns ---- */
 
-static void read_store(struct broker *b)
+static void handle_stored_batches(struct broker *b)
 {
     for (struct batch *batch = store_thread_take(NULL), *next; batch; batch = next) {
         next = batch->next;
@@ -162,7 +162,7 @@ static void handle_frame(struct broker *b, struct blob *frame)
     loop_step(b, &event);
 }
 
-static void read_side(struct broker *b, enum side side)
+static void handle_frames_of_side(struct broker *b, enum side side)
 {
     struct blob *frame;
     b->from.side = side;
@@ -185,15 +185,15 @@ static void handle_events(struct host *h)
 {
     struct broker *b = h->broker;
     report_suspend(h);
-    read_store(b);
-    read_side(b, SIDE_WORKER);
-    read_side(b, SIDE_CLIENT);
+    handle_stored_batches(b);
+    handle_frames_of_side(b, SIDE_WORKER);
+    handle_frames_of_side(b, SIDE_CLIENT);
     if (b->now_ms >= core_next_deadline(b->core))
-        step_plain(b, EV_TICK);
+        step_plain_event(b, EV_TICK);
     if (world.plan.standby)
         outage_check(b);
     if (core_wants_turn(b->core))
-        step_plain(b, EV_TURN);
+        step_plain_event(b, EV_TURN);
 }
 
 /* If clients' frames were left unread because the core had no room, the next turn comes as soon as
@@ -224,7 +224,7 @@ static uint64_t run_turn(struct process *p)
     TRACE(p, "ends");
     process_stop(p);
     if (p == world.broker && (other_broker()->number || other_broker()->wake_ms == NEVER))
-        process_start(p, world.calm ? 0 : random_ms(min_u64(2 * world.plan.lease_ms, 60000)));
+        process_start_after(p, world.calm ? 0 : random_ms(min_u64(2 * world.plan.lease_ms, 60000)));
     return NEVER;
 }
 
@@ -272,7 +272,7 @@ static void boot_core(struct broker *b)
 static void start_broker(struct process *p)
 {
     struct host *h = host_of(p);
-    struct broker *b = h->broker = allocate(sizeof *b);
+    struct broker *b = h->broker = calloc_or_fail(sizeof *b);
     p->clocks = world.broker->clocks; /* the judges assume that all brokers share one clock */
     world.broker = p;
     h->slept_ms = p->clocks.slept_ms;
@@ -317,10 +317,10 @@ void brokers_init(void)
 {
     static const struct program program = {start_broker, run_turn, stop_broker};
     for (unsigned i = 0; i < BROKERS; i++)
-        world.brokers[i] = world_add(&hosts[i].process, &program, "broker", i + 1);
+        world.brokers[i] = world_add_process(&hosts[i].process, &program, "broker", i + 1);
     world.broker = world.brokers[0];
     world.broker->clocks = (struct clocks){.monotonic_ms = 1000, .wall_ms = START_WALL_MS};
-    process_start(world.broker, 0);
+    process_start_after(world.broker, 0);
 }
 
 /* ---- faults ---- */
@@ -337,14 +337,14 @@ void broker_pause(uint64_t ms)
 {
     struct process *p = &stop_renewing_lease()->process;
     if (p->paused_until_ms < world.now_ms + ms)
-        p->paused_until_ms = world_note_fault(ms);
+        p->paused_until_ms = world_extend_fault_time(ms);
 }
 
 void broker_cut_off(uint64_t ms)
 {
     struct host *h = stop_renewing_lease();
     if (h->cut_until_ms < world.now_ms + ms)
-        h->cut_until_ms = world_note_fault(ms);
+        h->cut_until_ms = world_extend_fault_time(ms);
 }
 
 uint64_t broker_unavailable_until_ms(void)
@@ -354,7 +354,7 @@ uint64_t broker_unavailable_until_ms(void)
     return cut_ms > paused_ms ? cut_ms : paused_ms;
 }
 
-struct process *broker_free_standby(void)
+struct process *broker_unused_standby(void)
 {
     struct process *p = other_broker();
     return p->number || p->wake_ms != NEVER ? NULL : p;

@@ -27,6 +27,6 @@ void broker_cut_off(uint64_t ms);
 /* Returns the time until which the broker is paused or cut off from its database. */
 uint64_t broker_unavailable_until_ms(void);
 /* Returns the slot of the second broker, or NULL if a broker runs there or is about to start. */
-struct process *broker_free_standby(void);
+struct process *broker_unused_standby(void);
 
 #endif

@@ -19,7 +19,8 @@ static bool has_snooze(const struct batch *b, uint64_t id)
     return false;
 }
 
-static void count_signal(const struct batch *b, const struct op *op, const struct job_head *job)
+static void count_signal_cases(const struct batch *b, const struct op *op,
+                               const struct job_head *job)
 {
     bool blocked = job->flags & JOB_BLOCKED, waits = job->state == JOB_SCHEDULED && !blocked;
     bool woken = op->step.woken;
@@ -32,7 +33,7 @@ static void count_signal(const struct batch *b, const struct op *op, const struc
     COUNT_CASE(to_parked, job->state == JOB_PARKED);
 }
 
-static void count_step_write(const struct batch *b, const struct op *op, bool crashes)
+static void count_step_cases(const struct batch *b, const struct op *op, bool crashes)
 {
     struct job_head job;
     COUNT_CASE(disk_full, op->result == MUSTER_EDISK_RESERVE || op->result == MUSTER_ENOSPACE);
@@ -43,14 +44,14 @@ static void count_step_write(const struct batch *b, const struct op *op, bool cr
     if (op->step.request->run)
         COUNT_CASE(lost_run, job.flags & JOB_SPENT);
     else
-        count_signal(b, op, &job);
+        count_signal_cases(b, op, &job);
 }
 
-void cases_count(const struct batch *b, bool crashes)
+void cases_count_batch(const struct batch *b, bool crashes)
 {
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++) {
         if (op->type == OP_STEP)
-            count_step_write(b, op, crashes);
+            count_step_cases(b, op, crashes);
         if (op->type != OP_UPDATE)
             continue;
         const struct job_head *asked = &op->update.head, *stored = &op->update.stored;

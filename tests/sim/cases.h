@@ -6,6 +6,6 @@
 
 /* Counts the cases in a batch that has just become durable. `crashes` says that the broker crashes
  * before it learns of the commit. */
-void cases_count(const struct batch *b, bool crashes);
+void cases_count_batch(const struct batch *b, bool crashes);
 
 #endif

@@ -75,13 +75,13 @@ static void on_ack(void *user, const struct muster_ack *ack)
         submits_on_ack(ack->id, s->batch);
 }
 
-static void on_end(void *user, const struct muster_end *end)
+static void report_job_end(void *user, const struct muster_end *end)
 {
     enum job_state state;
     (void)user;
     if (job_state_parse(slice_str(end->state), &state) != 0)
         fail_seed("simulator", "a job ends as \"%s\"", end->state);
-    TRACE(world.running, "is told: %s is %s", trace_job(end->id), end->state);
+    TRACE(world.running, "is told: %s is %s", trace_job_name(end->id), end->state);
     world.tally.features[FEATURE_notify]++;
     ORACLE(on_end_reported, world.running->number, end->id, (uint8_t)state,
            slice_of(end->result, end->result_bytes));
@@ -92,7 +92,7 @@ static void on_end(void *user, const struct muster_end *end)
 static struct submission *submission_new(struct host *h)
 {
     static char text[NAME_BYTES + PADDING_BYTES];
-    struct submission *s = allocate(sizeof *s);
+    struct submission *s = calloc_or_fail(sizeof *s);
     int length =
         snprintf(s->label, sizeof s->label, "j%" PRIu64 ".%u", h->process.number, ++h->submitted);
     memcpy(text, s->label, (size_t)length);
@@ -113,7 +113,7 @@ bool client_submit_job(struct process *p, struct new_job *job, uint32_t features
     job->nonblocking = true;
     job->user = s;
     job->on_ack = on_ack;
-    job->on_end = features & FEATURE_BIT(notify) ? on_end : NULL;
+    job->on_end = features & FEATURE_BIT(notify) ? report_job_end : NULL;
     s->features &= ~FEATURE_BIT(notify);
     int error = client_submit(h->library.handle, job);
     if (error && error != MUSTER_EFULL)
@@ -140,17 +140,17 @@ static void send_request(struct process *p, struct msg *request, struct request 
     process_wake(p, world.now_ms);
 }
 
-void client_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then)
+void client_send_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then)
 {
     send_request(p, request, (struct request){.features = features, .then = then});
 }
 
-void client_forward(struct process *p, struct msg *request, uint64_t number)
+void client_forward_http(struct process *p, struct msg *request, uint64_t number)
 {
     send_request(p, request, (struct request){.http_number = number});
 }
 
-static void collect_replies(struct host *h, bool gives_up)
+static void handle_finished_requests(struct host *h, bool gives_up)
 {
     unsigned kept = 0;
     for (unsigned i = 0; i < h->request_count; i++) {
@@ -178,7 +178,7 @@ static void collect_replies(struct host *h, bool gives_up)
 static uint64_t run_turn(struct process *p)
 {
     uint64_t deadline_ms = library_turn(&host_of(p)->library);
-    collect_replies(host_of(p), false);
+    handle_finished_requests(host_of(p), false);
     return deadline_ms;
 }
 
@@ -194,7 +194,7 @@ static void start_client(struct process *p)
 static void stop_client(struct process *p)
 {
     struct host *h = host_of(p);
-    collect_replies(h, true);
+    handle_finished_requests(h, true);
     (void)muster_client_destroy(&h->library.handle);
     ORACLE(process_ended, p->number);
     LIST_FOREACH_SAFE (it, &h->submissions) {
@@ -208,8 +208,8 @@ void clients_init(void)
 {
     static const struct program program = {start_client, run_turn, stop_client};
     for (unsigned i = 0; i < world.plan.clients; i++) {
-        world.clients[i] = world_add(&hosts[i].process, &program, "client", i + 1);
-        process_start(world.clients[i], 0);
+        world.clients[i] = world_add_process(&hosts[i].process, &program, "client", i + 1);
+        process_start_after(world.clients[i], 0);
     }
 }
 

@@ -15,10 +15,10 @@ void clients_init(void);
 bool client_submit_job(struct process *p, struct new_job *job, uint32_t features, int batch);
 /* Sends the request, or drops it if the client already waits for too many replies. `then` may be
  * NULL. */
-void client_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then);
-/* Like client_request(), for http.c. The reply goes to http_on_answer() with `number`, even if it
- * is an error. */
-void client_forward(struct process *p, struct msg *request, uint64_t number);
+void client_send_request(struct process *p, struct msg *request, uint32_t features, reply_fn *then);
+/* Like client_send_request(), for http.c. The reply goes to http_on_answer() with `number`, even if
+ * it is an error. */
+void client_forward_http(struct process *p, struct msg *request, uint64_t number);
 bool client_has_requests(const struct process *p);
 /* Whether the client is running and waits for no reply, acknowledgement or end of a job. */
 bool client_is_idle(const struct process *p);

@@ -18,7 +18,7 @@ struct disk disk;
 static struct engine *engine;
 static const struct engine_type *memory_type;
 
-static int report_room(struct engine *e, uint64_t need, struct room *ret)
+static int get_simulated_room(struct engine *e, uint64_t need, struct room *ret)
 {
     int error = memory_type->room(e, need, ret);
     ret->free = world.now_ms < disk.full_until_ms ? 0 : ret->free;
@@ -40,7 +40,7 @@ static void arm_engine_fault(enum mishap mishap)
 
 /* Decides whether the broker crashes right after a commit in which a signal woke a job. Random
  * crashes would seldom hit the moment before the core learns of the wake-up. */
-static bool crashes_in_wake_up(struct batch *const *batches, uint32_t count)
+static bool should_crash_after_signal(struct batch *const *batches, uint32_t count)
 {
     bool wakes = false;
     for (uint32_t i = 0; i < count; i++)
@@ -50,7 +50,7 @@ static bool crashes_in_wake_up(struct batch *const *batches, uint32_t count)
     return wakes && !world.calm && world.plan.faults >> FAULT_broker_crash & 1 && chance(20);
 }
 
-static void commit(void)
+static void commit_with_mishap(void)
 {
     struct batch **batches = disk.batches + disk.durable;
     enum mishap mishap = world.calm ? MISHAP_NONE : disk.mishap;
@@ -61,7 +61,7 @@ static void commit(void)
     if (disk.error && mishap != MISHAP_IO_ERROR && mishap != MISHAP_NO_SPACE)
         fail_seed("broker", "%s", disk.why);
     if (!disk.error) {
-        if (crashes_in_wake_up(batches, disk.committing))
+        if (should_crash_after_signal(batches, disk.committing))
             mishap = MISHAP_CRASH;
         for (uint32_t i = 0; i < disk.committing; i++)
             batches[i]->commit_us = (world.now_ms - disk.begun_ms) * 1000;
@@ -69,7 +69,7 @@ static void commit(void)
         for (uint32_t i = 0; i < disk.committing; i++) {
             trace_batch(&disk.process, batches[i]);
             broker_count_expired(batches[i]);
-            cases_count(batches[i], mishap == MISHAP_CRASH);
+            cases_count_batch(batches[i], mishap == MISHAP_CRASH);
         }
         disk.durable += disk.committing;
         world.tally.commits++;
@@ -95,7 +95,7 @@ static uint64_t run_turn(struct process *p)
     if (world.now_ms < broker_unavailable_until_ms())
         return broker_unavailable_until_ms();
     if (disk.committing && world.now_ms >= disk.done_ms)
-        commit();
+        commit_with_mishap();
     if (!disk.committing && disk.count > disk.durable) {
         disk.committing = disk.count - disk.durable;
         disk.begun_ms = world.now_ms;
@@ -111,12 +111,12 @@ void disk_init(void)
     static const struct program program = {process_noop, run_turn, process_noop};
     static struct engine_type fillable;
     disk = (struct disk){0};
-    process_start(world_add(&disk.process, &program, "store", 0), 0);
+    process_start_after(world_add_process(&disk.process, &program, "store", 0), 0);
     if (engine_mem(&engine, 0) != 0)
         fail_seed("simulator", "out of memory");
     memory_type = engine->type;
     fillable = *memory_type;
-    fillable.room = report_room;
+    fillable.room = get_simulated_room;
     engine->type = &fillable;
 }
 

@@ -14,7 +14,7 @@
 static void extend_fault(uint64_t *until_ms, uint64_t ms)
 {
     if (*until_ms < world.now_ms + ms)
-        *until_ms = world_note_fault(ms);
+        *until_ms = world_extend_fault_time(ms);
 }
 
 /* ---- the network ---- */
@@ -78,7 +78,7 @@ static bool crash_peer(struct process *p, uint64_t ms)
 {
     network_disconnect(p);
     process_stop(p);
-    process_start(p, ms);
+    process_start_after(p, ms);
     return true;
 }
 
@@ -97,7 +97,7 @@ static void suspend_clock(struct process *p, uint64_t ms)
 
 /* Peers read only their monotonic clock. That clock either leaps ahead, as when a virtual machine
  * is moved, or stands still during a suspend. */
-static bool jump_clock(struct process *p, uint64_t ms)
+static bool jump_peer_clock(struct process *p, uint64_t ms)
 {
     if (process_is_paused(p))
         return false;
@@ -148,7 +148,7 @@ static bool pause_broker(struct process *p, uint64_t ms)
     return true;
 }
 
-void set_wall_clock(int64_t by_ms)
+void shift_wall_clock(int64_t by_ms)
 {
     world.broker->clocks.wall_ms += by_ms;
     world.wall_ms = process_wall_ms(world.broker);
@@ -160,19 +160,19 @@ void set_wall_clock(int64_t by_ms)
 
 static bool jump_broker_clock(struct process *p, uint64_t ms)
 {
-    if (chance(70) || process_is_paused(p) || !broker_free_standby()) {
-        set_wall_clock((int64_t)random_ms(HOUR_MS) * (chance(50) ? 1 : -1));
+    if (chance(70) || process_is_paused(p) || !broker_unused_standby()) {
+        shift_wall_clock((int64_t)random_ms(HOUR_MS) * (chance(50) ? 1 : -1));
         return true;
     }
     broker_pause(ms);
     suspend_clock(p, ms);
-    set_wall_clock(0); /* tells the judges that the two clocks have moved apart */
+    shift_wall_clock(0); /* tells the judges that the two clocks have moved apart */
     return true;
 }
 
 /* ---- the store ---- */
 
-static bool slow_commits(struct process *p, uint64_t ms)
+static bool slow_down_commits(struct process *p, uint64_t ms)
 {
     (void)p;
     extend_fault(&disk.slow_until_ms, ms);
@@ -189,9 +189,9 @@ static bool fail_commit(struct process *p, uint64_t ms)
 
 /* A commit is slow and then fails. Nothing that the broker has sent meanwhile may depend on that
  * commit. */
-static bool hang_commit(struct process *p, uint64_t ms)
+static bool delay_and_fail_commit(struct process *p, uint64_t ms)
 {
-    return slow_commits(p, ms) && fail_commit(p, ms);
+    return slow_down_commits(p, ms) && fail_commit(p, ms);
 }
 
 /* Either the store sees beforehand that the disk is full, or a write fails in the middle of a
@@ -206,7 +206,7 @@ static bool fill_disk(struct process *p, uint64_t ms)
     return true;
 }
 
-static bool lose_database(struct process *p, uint64_t ms)
+static bool cut_off_database(struct process *p, uint64_t ms)
 {
     (void)p;
     broker_cut_off(ms % OUTAGE_MOST_MS);
@@ -215,27 +215,27 @@ static bool lose_database(struct process *p, uint64_t ms)
 
 /* Keeps the active broker from renewing its lease, by calling `silence`, and starts the standby
  * when the lease has run out. The old broker stays alive. */
-static bool take_over(void (*silence)(uint64_t ms), uint64_t ms)
+static bool force_takeover(void (*silence)(uint64_t ms), uint64_t ms)
 {
-    struct process *standby = broker_free_standby();
+    struct process *standby = broker_unused_standby();
     if (!standby || process_is_paused(world.broker)) /* the standby would inherit a stopped clock */
         return false;
     uint64_t after_ms = SILENCE_MS + random_below(500);
     silence(after_ms + 1 + ms);
-    process_start(standby, after_ms);
+    process_start_after(standby, after_ms);
     return true;
 }
 
-static bool take_over_paused(struct process *p, uint64_t ms)
+static bool pause_and_fail_over(struct process *p, uint64_t ms)
 {
     (void)p;
-    return take_over(broker_pause, ms);
+    return force_takeover(broker_pause, ms);
 }
 
-static bool take_over_cut_off(struct process *p, uint64_t ms)
+static bool cut_off_and_fail_over(struct process *p, uint64_t ms)
 {
     (void)p;
-    return take_over(broker_cut_off, ms % OUTAGE_MOST_MS);
+    return force_takeover(broker_cut_off, ms % OUTAGE_MOST_MS);
 }
 
 /* ---- choosing a fault and its victim ---- */

@@ -44,9 +44,9 @@ static void forward_to_client(struct pending *r)
     r->due_ms = world.now_ms + (chance(10) ? random_round_trip_ms() : 3 * world.plan.pace_ms);
     if (!process_is_awake(client))
         return;
-    struct process *before = process_enter(client);
-    client_forward(client, &m, r->number);
-    process_enter(before);
+    struct process *before = process_switch_to(client);
+    client_forward_http(client, &m, r->number);
+    process_switch_to(before);
 }
 
 static uint64_t run_turn(struct process *p)
@@ -66,13 +66,13 @@ void http_init(void)
     static const struct program program = {process_noop, run_turn, process_noop};
     list_init(&http.pending);
     http.sent = 0;
-    process_start(world_add(&http.process, &program, "http", 0), 0);
+    process_start_after(world_add_process(&http.process, &program, "http", 0), 0);
 }
 
 void http_send(const struct msg *request, uint64_t delay_ms, http_answer_fn *on_answer,
                void *sender)
 {
-    struct pending *r = allocate(sizeof *r);
+    struct pending *r = calloc_or_fail(sizeof *r);
     *r = (struct pending){.number = ++http.sent,
                           .due_ms = world.now_ms + delay_ms,
                           .on_answer = on_answer,

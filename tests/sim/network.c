@@ -51,7 +51,7 @@ static uint64_t arrival_ms(const struct process *peer, uint64_t cut_until_ms)
     bool slow = world.now_ms < peer->slow_until_ms;
     uint64_t ms = slow ? random_ms(world.plan.pace_ms) : random_below(world.plan.network_ms + 1);
     if (slow)
-        (void)world_note_fault(ms);
+        (void)world_extend_fault_time(ms);
     return later_of(world.now_ms, cut_until_ms) + ms;
 }
 
@@ -59,7 +59,7 @@ static void enqueue_frame(struct connection *c, struct process *to, struct slice
                           uint64_t at_ms)
 {
     struct list *inbox = &to->inboxes[to == c->broker ? c->side : 0], *before = inbox->prev;
-    struct frame *f = allocate(sizeof *f);
+    struct frame *f = calloc_or_fail(sizeof *f);
     *f = (struct frame){.connection = c, .arrival_ms = at_ms, .blob = blob_copy(bytes)};
     f->type = bytes.data[1]; /* a frame is an array that begins with its type */
     while (before != inbox && frame_of(before)->arrival_ms > at_ms)
@@ -85,7 +85,7 @@ static void drop_frames(struct list *inbox, const struct connection *c, uint64_t
     }
 }
 
-uint64_t network_next_ms(const struct process *p)
+uint64_t network_next_event_ms(const struct process *p)
 {
     const struct connection *c = p->connection;
     uint64_t next_ms = c ? min_u64(c->made_ms, c->broken_ms) : NEVER;
@@ -101,7 +101,7 @@ uint64_t network_next_ms(const struct process *p)
 
 /* ---- connections ---- */
 
-uint64_t network_peer(route_t route)
+uint64_t network_peer_number(route_t route)
 {
     const struct connection *c = route ? idmap_get(&connections, route) : NULL;
     return c ? c->peer_number : 0;
@@ -152,7 +152,7 @@ void network_disconnect(struct process *p)
     for (unsigned i = 0; i < world.process_count; i++) {
         struct connection *c = world.processes[i]->connection;
         if (c && c->broker == p)
-            close_broker_end(c, silently ? world_note_fault(KEEPALIVE_MS)
+            close_broker_end(c, silently ? world_extend_fault_time(KEEPALIVE_MS)
                                          : arrival_ms(c->peer, c->peer->cut_down_until_ms));
     }
 }
@@ -191,7 +191,7 @@ void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
 void conn_open(struct conn *conn, uint64_t now)
 {
     struct process *peer = world.running;
-    struct connection *c = allocate(sizeof *c);
+    struct connection *c = calloc_or_fail(sizeof *c);
     (void)now;
     close_peer_end(peer, false);
     *c = (struct connection){.route = connections.count + 1,
@@ -231,7 +231,7 @@ enum conn_event conn_step(struct conn *conn, uint64_t now)
 uint64_t conn_due(const struct conn *c)
 {
     (void)c;
-    return NEVER; /* network_next_ms() wakes the process instead */
+    return NEVER; /* network_next_event_ms() wakes the process instead */
 }
 
 int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)

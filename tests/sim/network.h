@@ -33,9 +33,9 @@ struct router {
 };
 
 /* Returns when the next frame, or a change of its connection, reaches the process. */
-uint64_t network_next_ms(const struct process *p);
+uint64_t network_next_event_ms(const struct process *p);
 /* The number of the process that has made the connection; 0 for the route 0. */
-uint64_t network_peer(uint64_t route);
+uint64_t network_peer_number(uint64_t route);
 /* Both ends lose the connection, and some of what is on its way. */
 void network_reset(struct connection *c);
 /* Closes the connections of a process that has ended. The other ends may learn of that late, as

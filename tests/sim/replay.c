@@ -14,24 +14,24 @@
 
 /* ---- the code of handlers: it follows from the seed and the job's ID ---- */
 
-static struct rng dice_of(uint64_t id, unsigned index)
+static struct rng rng_for_step(uint64_t id, unsigned index)
 {
     return (struct rng){world.seed * 7919 + id * 31 + index};
 }
 
 static unsigned step_count(uint64_t id)
 {
-    struct rng dice = dice_of(id, JOB_STEPS_MOST);
+    struct rng dice = rng_for_step(id, JOB_STEPS_MOST);
     bool has_steps = USES(steps) && rng_below(&dice, 100) < 40;
     return has_steps ? 1 + (unsigned)rng_below(&dice, JOB_STEPS_MOST) : 0;
 }
 
-struct coded_step replay_coded_step(uint64_t id, unsigned index)
+struct coded_step replay_step_definition(uint64_t id, unsigned index)
 {
     static const char *const names[JOB_STEPS_MOST] = {"s0", "s1", "s2", "s3"};
     static const enum step_type types[] = {STEP_RUN,  STEP_RUN,  STEP_SLEEP,
                                            STEP_WAIT, STEP_WAIT, STEP_CALL};
-    struct rng dice = dice_of(id, index);
+    struct rng dice = rng_for_step(id, index);
     struct coded_step step = {.name = slice_str(names[index]),
                               .type = types[rng_below(&dice, COUNT_OF(types))]};
     uint64_t most_ms = 5 * world.plan.pace_ms >> rng_below(&dice, 8);
@@ -42,12 +42,12 @@ struct coded_step replay_coded_step(uint64_t id, unsigned index)
 
 /* ---- a run ---- */
 
-static bool mishap(unsigned percent)
+static bool roll_mishap(unsigned percent)
 {
     return !world.calm && chance(percent);
 }
 
-static void end(struct replay *r, enum outcome outcome, uint64_t delay_ms)
+static void end_replay(struct replay *r, enum outcome outcome, uint64_t delay_ms)
 {
     if (!r->worker) {
         free(r);
@@ -59,12 +59,12 @@ static void end(struct replay *r, enum outcome outcome, uint64_t delay_ms)
     process_wake(r->worker, world.now_ms + random_round_trip_ms());
 }
 
-static void end_refused(struct replay *r, int error)
+static void end_after_refusal(struct replay *r, int error)
 {
     if (error != MUSTER_ESTATE && error != MUSTER_EINVAL)
         fail_seed("simulator", "a handler's request is refused with %s", err_code(error));
     COUNT_CASE(outdated, error == MUSTER_ESTATE);
-    end(r, error == MUSTER_EINVAL ? OUTCOME_PARKED : OUTCOME_FAILED, 0);
+    end_replay(r, error == MUSTER_EINVAL ? OUTCOME_PARKED : OUTCOME_FAILED, 0);
 }
 
 static bool is_open(struct slice row)
@@ -72,7 +72,7 @@ static bool is_open(struct slice row)
     return slice_is(field_text(row, "state"), "open");
 }
 
-static void count_closed(struct slice row)
+static void count_closed_step_cases(struct slice row)
 {
     struct slice state = field_text(row, "state"), type = field_text(row, "type");
     uint64_t ended_ms = field_time_ms(row, "ended_at");
@@ -87,34 +87,34 @@ static void count_closed(struct slice row)
     COUNT_CASE(signalled_first, signalled && first);
 }
 
-static void go_on(struct replay *r);
+static void continue_replay(struct replay *r);
 
-static bool on_row(void *replay, int error, struct slice row)
+static bool on_step_answer(void *replay, int error, struct slice row)
 {
     struct replay *r = replay;
     if (error) {
-        end_refused(r, error);
+        end_after_refusal(r, error);
     } else if (!is_open(row)) {
-        count_closed(row);
+        count_closed_step_cases(row);
         r->closed[r->at] = true;
-        go_on(r);
-    } else if (replay_coded_step(r->id, r->at).type == STEP_RUN) {
+        continue_replay(r);
+    } else if (replay_step_definition(r->id, r->at).type == STEP_RUN) {
         COUNT_CASE(failed_try, true);
-        end(r, OUTCOME_FAILED, 0);
-    } else if (mishap(10)) { /* its backoff is no snooze for the step */
-        end(r, OUTCOME_FAILED, 0);
+        end_replay(r, OUTCOME_FAILED, 0);
+    } else if (roll_mishap(10)) { /* its backoff is no snooze for the step */
+        end_replay(r, OUTCOME_FAILED, 0);
     } else {
-        end(r, OUTCOME_SNOOZED, field_number(row, "left_ms"));
+        end_replay(r, OUTCOME_SNOOZED, field_number(row, "left_ms"));
     }
     return true;
 }
 
 /* Its value or error names the run. `text` has NAME_BYTES. */
-static void try_step(const struct replay *r, struct msg_step *m, char *text)
+static void choose_step_outcome(const struct replay *r, struct msg_step *m, char *text)
 {
     int length = snprintf(text + 1, NAME_BYTES - 1, "run%" PRIu32, r->run);
-    m->took_ms = random_ms(mishap(5) ? 2 * world.plan.lease_ms : world.plan.job_ms);
-    if (mishap(20)) {
+    m->took_ms = random_ms(roll_mishap(5) ? 2 * world.plan.lease_ms : world.plan.job_ms);
+    if (roll_mishap(20)) {
         m->state = r->tries[r->at] + 1 >= ATTEMPTS ? STEP_FAILED : STEP_OPEN;
         m->code = m->message = slice_str(text + 1);
         return;
@@ -126,40 +126,41 @@ static void try_step(const struct replay *r, struct msg_step *m, char *text)
 
 static void write_step(struct replay *r)
 {
-    struct coded_step step = replay_coded_step(r->id, r->at);
+    struct coded_step step = replay_step_definition(r->id, r->at);
     struct msg m = {.type = MSG_STEP, .step = {.id = r->id, .run = r->run, .name = step.name}};
     char text[NAME_BYTES];
     m.step.type = step.type;
     m.step.timeout_ms = step.timeout_ms;
     if (step.type == STEP_RUN)
-        try_step(r, &m.step, text);
+        choose_step_outcome(r, &m.step, text);
     else
-        signals_expect(r->id, step);
-    http_send(&m, m.step.took_ms, on_row, r);
-    if (mishap(10)) /* a copy that was held up */
+        signals_schedule_for_step(r->id, step);
+    http_send(&m, m.step.took_ms, on_step_answer, r);
+    if (roll_mishap(10)) /* a copy that was held up */
         http_send(&m, m.step.took_ms + random_ms(3 * world.plan.pace_ms), NULL, NULL);
 }
 
 /* Now and then it leaves out a step, as new code might. */
-static void go_on(struct replay *r)
+static void continue_replay(struct replay *r)
 {
     unsigned count = step_count(r->id);
-    while (r->at < count && (r->closed[r->at] || mishap(4)))
+    while (r->at < count && (r->closed[r->at] || roll_mishap(4)))
         r->at++;
     if (r->at == count)
-        end(r, OUTCOME_COMPLETED, 0);
-    else if (mishap(12)) /* code between the steps */
-        end(r, chance(60) ? OUTCOME_SNOOZED : OUTCOME_FAILED, random_ms(3 * world.plan.pace_ms));
+        end_replay(r, OUTCOME_COMPLETED, 0);
+    else if (roll_mishap(12)) /* code between the steps */
+        end_replay(r, chance(60) ? OUTCOME_SNOOZED : OUTCOME_FAILED,
+                   random_ms(3 * world.plan.pace_ms));
     else
         write_step(r);
 }
 
-static bool on_rows(void *replay, int error, struct slice body)
+static bool on_steps_answer(void *replay, int error, struct slice body)
 {
     struct replay *r = replay;
     struct field_list rows = field_entries_of(body);
     if (error) {
-        end_refused(r, error);
+        end_after_refusal(r, error);
         return true;
     }
     for (struct slice row; field_list_next(&rows, &row);) {
@@ -168,26 +169,26 @@ static bool on_rows(void *replay, int error, struct slice body)
         r->closed[index] = !is_open(row);
         COUNT_CASE(replayed, r->closed[index]);
         if (r->closed[index])
-            count_closed(row);
+            count_closed_step_cases(row);
     }
-    go_on(r);
+    continue_replay(r);
     return true;
 }
 
-static void read_rows(struct replay *r, uint64_t delay_ms)
+static void request_steps(struct replay *r, uint64_t delay_ms)
 {
     struct msg m = {.type = MSG_STEPS, .steps = {.id = r->id, .run = r->run}};
-    http_send(&m, delay_ms, on_rows, r);
+    http_send(&m, delay_ms, on_steps_answer, r);
 }
 
 struct replay *replay_begin(struct process *worker, uint64_t id, uint32_t run)
 {
     if (!step_count(id))
         return NULL;
-    struct replay *r = allocate(sizeof *r);
+    struct replay *r = calloc_or_fail(sizeof *r);
     *r = (struct replay){.worker = worker, .id = id, .run = run};
     world.tally.features[FEATURE_steps]++;
-    read_rows(r, 0);
+    request_steps(r, 0);
     return r;
 }
 
@@ -197,10 +198,10 @@ void replay_release(struct replay *r)
         return;
     r->worker = NULL;
     if (!r->ended && chance(40))
-        return; /* it goes on, and end() frees it */
+        return; /* it goes on, and end_replay() frees it */
     http_cancel(r);
     if (!r->ended && chance(70)) /* it goes on when its lease may be over */
-        read_rows(r, random_below(2 * world.plan.lease_ms));
+        request_steps(r, random_below(2 * world.plan.lease_ms));
     else
         free(r);
 }

@@ -17,7 +17,7 @@ struct coded_step {
 
 /* Step `index` of the job's handler, for any index below JOB_STEPS_MOST. The handler may have fewer
  * steps, or none. */
-struct coded_step replay_coded_step(uint64_t id, unsigned index);
+struct coded_step replay_step_definition(uint64_t id, unsigned index);
 
 /* One run of a handler. */
 struct replay {

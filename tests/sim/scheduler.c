@@ -17,7 +17,7 @@ struct host {
 static struct host hosts[SCHEDULERS];
 static uint64_t wanted_ms; /* how long the session would have waited */
 
-static void note_wait(uint64_t ms)
+static void record_wanted_wait(uint64_t ms)
 {
     wanted_ms = ms;
 }
@@ -27,7 +27,7 @@ static void note_wait(uint64_t ms)
 static uint64_t run_turn(struct process *p)
 {
     struct host *h = CONTAINER_OF(p, struct host, process);
-    system_wait = note_wait;
+    system_wait = record_wanted_wait;
     uint64_t deadline_ms = library_turn(&h->library);
     session_turn(&h->session, NEVER);
     session_turn(&h->session, NEVER);
@@ -62,7 +62,7 @@ void schedulers_init(void)
     static const struct program program = {start_scheduler, run_turn, stop_scheduler};
     for (unsigned i = 0, count = USES(schedules) ? 1 + random_index(SCHEDULERS) : 0; i < count;
          i++) {
-        world.schedulers[i] = world_add(&hosts[i].process, &program, "scheduler", i + 1);
-        process_start(world.schedulers[i], random_ms(world.plan.pace_ms));
+        world.schedulers[i] = world_add_process(&hosts[i].process, &program, "scheduler", i + 1);
+        process_start_after(world.schedulers[i], random_ms(world.plan.pace_ms));
     }
 }

@@ -44,7 +44,7 @@ static uint32_t random_bits(unsigned count)
 
 /* A scheduler, and a client that awaits a job's end, send a frame every second whatever the
  * heartbeat is. Seeds with a long heartbeat leave them out, or they would take too long. */
-static void choose_pace(struct seed_plan *p)
+static void choose_timing(struct seed_plan *p)
 {
     static const uint64_t paces_ms[] = {200, 1000, 1000, 1000, 5000, 20000, 60000, 240000};
     p->pace_ms = paces_ms[random_index(COUNT_OF(paces_ms))];
@@ -93,17 +93,17 @@ static void choose_plan(struct seed_plan *p)
     p->faults = p->standby ? p->faults | of_standby : p->faults & ~of_standby;
     if (chance(60)) /* mostly no clock jumps: they turn off the checks of times */
         p->faults &= ~FAULT_BIT(broker_clock);
-    choose_pace(p);
+    choose_timing(p);
     choose_sizes(p);
 }
 
 /* ---- the storm ---- */
 
-static void replace_client(struct process *p)
+static void restart_client(struct process *p)
 {
     TRACE(p, "leaves");
     process_stop(p);
-    process_start(p, random_ms(world.plan.pace_ms));
+    process_start_after(p, random_ms(world.plan.pace_ms));
 }
 
 static const struct happening {
@@ -114,8 +114,8 @@ static const struct happening {
 } happenings[] = {
     {36, 0, false, submit_random_jobs},
     {8, 0, false, send_random_question},
-    {1, 0, false, replace_client},
-    {2, 0, true, worker_resize},
+    {1, 0, false, restart_client},
+    {2, 0, true, worker_resize_randomly},
     {16, FEATURE_BIT(orders), false, send_random_order},
     {5, FEATURE_BIT(drains), false, send_random_pause},
     {3, FEATURE_BIT(drains), true, worker_drain},
@@ -145,9 +145,9 @@ static void run_random_happening(void)
                                      : world.clients[random_index(world.plan.clients)];
     if (!process_is_awake(p))
         return;
-    struct process *before = process_enter(p);
+    struct process *before = process_switch_to(p);
     h->happen(p);
-    process_enter(before);
+    process_switch_to(before);
 }
 
 static void check_broker_memory(void)
@@ -163,7 +163,7 @@ static void check_broker_memory(void)
 
 /* Injects one fault or starts one piece of work. The next one often follows at once, so that
  * several meet in one turn or commit of the broker. */
-static uint64_t run_driver_turn(struct process *driver)
+static uint64_t inject_fault_or_work(struct process *driver)
 {
     if (world.plan.happenings-- == 0) {
         world.calm = true;
@@ -181,14 +181,14 @@ static uint64_t run_driver_turn(struct process *driver)
 }
 
 /* Returns the latest time that the broker's wall clock has shown. */
-static uint64_t run_storm(void)
+static uint64_t run_fault_phase(void)
 {
-    static const struct program program = {process_noop, run_driver_turn, process_noop};
+    static const struct program program = {process_noop, inject_fault_or_work, process_noop};
     static struct process driver;
     uint64_t latest_ms = 0;
-    process_start(world_add(&driver, &program, "fate", 0), 100);
+    process_start_after(world_add_process(&driver, &program, "fate", 0), 100);
     while (!world.calm) {
-        world_run(driver.wake_ms);
+        world_run_until(driver.wake_ms);
         latest_ms = world.wall_ms > latest_ms ? world.wall_ms : latest_ms;
     }
     return latest_ms;
@@ -218,7 +218,7 @@ static bool is_cluster_idle(void)
 
 /* Stops the schedulers once every schedule has its verdicts up to `through_ms`. Returns true if
  * they were stopped already. */
-static bool stop_schedulers(uint64_t through_ms)
+static bool stop_schedulers_if_done(uint64_t through_ms)
 {
     if (!world.schedulers[0] || !world.schedulers[0]->number)
         return true;
@@ -239,15 +239,15 @@ static bool run_until_idle(void)
     for (unsigned quiet_rounds = 0; quiet_rounds < 2;) {
         if (world.now_ms > limit_ms)
             return false;
-        bool fired = stop_schedulers(through_ms);
+        bool fired = stop_schedulers_if_done(through_ms);
         if (!client_has_requests(client)) {
-            struct process *before = process_enter(client);
+            struct process *before = process_switch_to(client);
             if (!fired)
                 schedules_resume_all(client);
             requests_unblock_jobs(client);
-            process_enter(before);
+            process_switch_to(before);
         }
-        world_run(world.now_ms + round_ms);
+        world_run_until(world.now_ms + round_ms);
         quiet_rounds = fired && is_cluster_idle() && requests_no_jobs_left() ? quiet_rounds + 1 : 0;
     }
     return true;
@@ -256,7 +256,8 @@ static bool run_until_idle(void)
 static void run_until_faults_end(void)
 {
     while (world.now_ms <= world.faults_until_ms || !broker_core())
-        world_run(world.faults_until_ms > world.now_ms ? world.faults_until_ms : world.now_ms + 1);
+        world_run_until(world.faults_until_ms > world.now_ms ? world.faults_until_ms
+                                                             : world.now_ms + 1);
 }
 
 /* Waits for the faults to end. If the wall clock has jumped, sets it past the latest time it has
@@ -267,17 +268,17 @@ static void end_faults(uint64_t latest_wall_ms)
     TRACE(world.broker, "--- the faults are over ---");
     if (!world.tally.faults[FAULT_broker_clock])
         return;
-    set_wall_clock((int64_t)(latest_wall_ms - min_u64(world.wall_ms, latest_wall_ms) + HOUR_MS));
+    shift_wall_clock((int64_t)(latest_wall_ms - min_u64(world.wall_ms, latest_wall_ms) + HOUR_MS));
     broker_crash();
-    world_run(world.now_ms + 1);
+    world_run_until(world.now_ms + 1);
     run_until_faults_end();
 }
 
 static void run_until_committed(uint64_t ms)
 {
-    world_run(world.now_ms + ms);
+    world_run_until(world.now_ms + ms);
     for (unsigned i = 0; i < ALL_TIMES_MS && disk.count > 0; i++)
-        world_run(world.now_ms + 1);
+        world_run_until(world.now_ms + 1);
 }
 
 static void check_final_state(bool is_idle)
@@ -299,7 +300,7 @@ static void check_batches_expire(void)
     if (world.model)
         world.model->batches_may_go = true;
     world.broker->clocks.monotonic_ms += (int64_t)(25 * HOUR_MS);
-    set_wall_clock((int64_t)(25 * HOUR_MS));
+    shift_wall_clock((int64_t)(25 * HOUR_MS));
     process_wake(world.broker, world.now_ms);
     run_until_committed(ALL_TIMES_MS);
     if (world.model)
@@ -329,7 +330,7 @@ static void create_judges(void)
                                                 .on_violation = on_oracle_violation});
     if (!world.checks.model)
         return;
-    world.model = allocate(sizeof *world.model);
+    world.model = calloc_or_fail(sizeof *world.model);
     model_init(world.model, on_model_violation, worker_each_run);
     world.model->workers = world.known_workers;
 }
@@ -357,7 +358,7 @@ void seed_run(uint64_t seed, struct checks checks)
     brokers_init();
     /* Code that runs between turns, as when the oracle reads the store, sees the broker's
      * clocks. */
-    process_enter(world.broker);
+    process_switch_to(world.broker);
     disk_init();
     workers_init();
     clients_init();
@@ -366,7 +367,7 @@ void seed_run(uint64_t seed, struct checks checks)
     submits_init();
     requests_init();
     schedules_work_init();
-    end_faults(run_storm());
+    end_faults(run_fault_phase());
     check_final_state(run_until_idle());
     check_batches_expire();
     world.tally.seeds = 1;

@@ -72,7 +72,7 @@ static char *next_name_buffer(void)
     return names[next++ % NAMES_KEPT];
 }
 
-const char *trace_job(uint64_t id)
+const char *trace_job_name(uint64_t id)
 {
     const struct known_job *j = world.model ? model_find_job(world.model, id) : NULL;
     char *name = next_name_buffer();
@@ -80,7 +80,7 @@ const char *trace_job(uint64_t id)
     return j ? j->args : name;
 }
 
-const char *trace_outcome(uint8_t outcome)
+const char *trace_outcome_name(uint8_t outcome)
 {
     static const char *const names[OUTCOME_COUNT] = {"completed", "failed",  "parked",
                                                      "discarded", "snoozed", "released",
@@ -91,7 +91,7 @@ const char *trace_outcome(uint8_t outcome)
 static const char *name_job(void *ctx, uint64_t id)
 {
     (void)ctx;
-    return trace_job(id);
+    return trace_job_name(id);
 }
 
 static const char *name_route(void *ctx, route_t route)
@@ -100,7 +100,7 @@ static const char *name_route(void *ctx, route_t route)
     char *name = next_name_buffer();
     (void)ctx;
     for (unsigned i = 0; i < world.process_count; i++)
-        if (route && world.processes[i]->number == network_peer(route))
+        if (route && world.processes[i]->number == network_peer_number(route))
             peer = world.processes[i]->name;
     snprintf(name, 2 * (size_t)NAME_BYTES, "%s/%" PRIu64, peer, route);
     return name;
@@ -119,9 +119,9 @@ static const char *name_session(void *ctx, const uint8_t *id)
 static void print_number(const struct wire_desc *message, const char *field, uint64_t value)
 {
     if (strstr(field, "ids") || strcmp(field, "id") == 0 || strcmp(field, "first_id") == 0)
-        printf("%s", trace_job(value));
+        printf("%s", trace_job_name(value));
     else if (message == &wire_descs[MSG_RESULTS] && strcmp(field, "outcomes") == 0)
-        printf("%s", trace_outcome((uint8_t)value));
+        printf("%s", trace_outcome_name((uint8_t)value));
     else if (strcmp(field, "states") == 0)
         printf("%s", job_state_name((enum job_state)value));
     else
@@ -143,7 +143,7 @@ static void print_column(const struct wire_desc *message, const struct wire_fiel
 
 /* Prints only the runs of printable characters in args, keys or results, with commas between
  * them. */
-static void print_words(struct slice bytes)
+static void print_legible_bytes(struct slice bytes)
 {
     bool apart = false, any = false;
     for (size_t i = 0; i < bytes.len; i++) {
@@ -166,11 +166,11 @@ static void print_field(const struct wire_desc *message, const struct wire_field
     else if (f->kind == FIELD_STR)
         printf("%.*s", SLICE_FMT(*bytes));
     else if (f->kind == FIELD_STRS)
-        print_words(((const struct strs *)at)->raw);
+        print_legible_bytes(((const struct strs *)at)->raw);
     else if (strcmp(f->name, "session") == 0)
         printf("%s", name_session(NULL, bytes->data));
     else if (f->kind == FIELD_BIN)
-        print_words(*bytes);
+        print_legible_bytes(*bytes);
     else
         print_column(message, f, *bytes);
 }

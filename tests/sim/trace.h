@@ -17,8 +17,8 @@ void trace_line(const struct process *who, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Returns a job's name in the trace: the start of its args, or its ID. The buffer is reused after
  * 16 calls. */
-const char *trace_job(uint64_t id);
-const char *trace_outcome(uint8_t outcome);
+const char *trace_job_name(uint64_t id);
+const char *trace_outcome_name(uint8_t outcome);
 
 /* These do nothing unless the seed is traced. */
 void trace_plan(void);

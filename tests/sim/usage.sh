@@ -7,8 +7,8 @@ core_trace=$2
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
 
-# refused TEXT COMMAND...
-refused() {
+# expect_refusal TEXT COMMAND...
+expect_refusal() {
     text=$1
     shift
     status=0
@@ -25,15 +25,15 @@ cmp "$folder/first" "$folder/second"
 grep -q 'broker1 *sends JOBS' "$folder/first"
 
 for seed in '' x -1 1.5 ' 1' 99999999999999999999; do
-    refused 'expected a whole number from 0' "$simulate" --seed "$seed"
+    expect_refusal 'expected a whole number from 0' "$simulate" --seed "$seed"
 done
-refused 'expected a whole number from 1' "$simulate" --seeds 0
-refused 'expected oracle, model or both' "$simulate" --judge nobody
-refused 'expected an option' "$simulate" 17
+expect_refusal 'expected a whole number from 1' "$simulate" --seeds 0
+expect_refusal 'expected oracle, model or both' "$simulate" --judge nobody
+expect_refusal 'expected an option' "$simulate" 17
 
-refused 'expected a trace' "$core_trace" "$folder/missing"
-refused 'expected a text with commands' "$core_trace" "$folder"
+expect_refusal 'expected a trace' "$core_trace" "$folder/missing"
+expect_refusal 'expected a text with commands' "$core_trace" "$folder"
 for case in 'a command of:dance' 'a command before:> JOBS' 'a duration:advance soon' 'a text:#'; do
     echo "${case#*:}" >"$folder/trace"
-    refused "trace:1: expected ${case%%:*}" "$core_trace" "$folder/trace"
+    expect_refusal "trace:1: expected ${case%%:*}" "$core_trace" "$folder/trace"
 done

@@ -16,7 +16,7 @@ void submit_random_jobs(struct process *client);
 /* Notes that a new job is stored. `batch` is the number of the job's batch, or NO_NAME. */
 void submits_on_ack(uint64_t id, int batch);
 /* Returns the ID of a recently stored job, or 0 if there is none. */
-uint64_t submits_random_job(void);
+uint64_t submits_random_job_id(void);
 /* Returns the name of a recent batch, a pattern for several, or an empty slice. It is valid until
  * the next call. */
 struct slice submits_random_batch(void);
@@ -37,7 +37,7 @@ bool requests_no_jobs_left(void);
 /* work_signals.c */
 void send_random_signal(struct process *client);
 /* A handler is about to wait for this step. A wait without a timeout is certain to get a signal. */
-void signals_expect(uint64_t id, struct coded_step step);
+void signals_schedule_for_step(uint64_t id, struct coded_step step);
 
 /* work_schedules.c */
 void schedules_work_init(void);

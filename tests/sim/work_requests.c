@@ -34,7 +34,7 @@ static struct slice random_ids(uint8_t column[8 * IDS_MOST])
     struct slice batch;
     for (unsigned i = 0; i < count; i++) {
         uint64_t running = chance(30) ? workers_random_running_job(&batch) : 0;
-        column_put_u64(column, i, running ? running : submits_random_job());
+        column_put_u64(column, i, running ? running : submits_random_job_id());
     }
     return slice_of(column, 8 * (size_t)count);
 }
@@ -62,7 +62,7 @@ void send_random_question(struct process *client)
         m.list.queue = chance(30) ? random_name(queue_names) : SLICE_EMPTY;
         m.list.state = slice_str(chance(70) ? job_state_name(random_index(JOB_STATE_COUNT)) : NULL);
     }
-    client_request(client, &m, 0, NULL);
+    client_send_request(client, &m, 0, NULL);
 }
 
 /* ---- orders ---- */
@@ -75,7 +75,7 @@ static void keep_cursor(const muster_reply_t *reply)
 
 /* Chooses a filter for a cancel. The cursor is that of the last unfinished cancel, if any, even if
  * that had another filter. */
-static void choose_filter(struct msg_cancel *m)
+static void choose_cancel_filter(struct msg_cancel *m)
 {
     m->all = 1;
     m->cursor = slice_of(known.cursor, known.cursor_bytes);
@@ -98,7 +98,7 @@ void send_random_order(struct process *client)
     bool by_filter = chance(USES(batches) ? 25 : 10);
     uint8_t ids[8 * IDS_MOST];
     if (m.type == MSG_CANCEL && by_filter)
-        choose_filter(&m.cancel);
+        choose_cancel_filter(&m.cancel);
     else if (m.type == MSG_CANCEL)
         m.cancel.ids = random_ids(ids);
     else if (by_filter)
@@ -111,8 +111,8 @@ void send_random_order(struct process *client)
                                        .ids = random_ids(ids)};
     if (m.type == MSG_PARKED && USES(steps) && chance(25))
         m.parked.action = chance(50) ? PARKED_FROM_START : PARKED_RETRY_FROM_START;
-    client_request(client, &m, FEATURE_BIT(orders),
-                   m.type == MSG_CANCEL && by_filter ? keep_cursor : NULL);
+    client_send_request(client, &m, FEATURE_BIT(orders),
+                        m.type == MSG_CANCEL && by_filter ? keep_cursor : NULL);
 }
 
 /* ---- pauses ---- */
@@ -121,14 +121,14 @@ static void pause_queue(struct process *client, unsigned queue, bool paused)
 {
     struct msg m = {.type = MSG_PAUSE, .pause = {.queue = slice_str(queue_names[queue])}};
     m.pause.paused = paused;
-    client_request(client, &m, paused ? FEATURE_BIT(drains) : 0, NULL);
+    client_send_request(client, &m, paused ? FEATURE_BIT(drains) : 0, NULL);
 }
 
 static void drain_worker(struct process *client, unsigned worker, bool drained)
 {
     struct msg m = {.type = MSG_DRAIN, .drain = {.worker = slice_str(world.workers[worker]->name)}};
     m.drain.drained = drained;
-    client_request(client, &m, drained ? FEATURE_BIT(drains) : 0, NULL);
+    client_send_request(client, &m, drained ? FEATURE_BIT(drains) : 0, NULL);
 }
 
 void send_random_pause(struct process *client)
@@ -197,7 +197,7 @@ void send_random_limit(struct process *client)
     }
     if (set->has & MSG_BIT(limit_set, concurrency) && !set->concurrency)
         known.closed[scope][name][scope == LIMIT_OF_GROUP ? group : 0] = true;
-    client_request(client, &m, features, NULL);
+    client_send_request(client, &m, features, NULL);
 }
 
 /* ---- the calm ---- */
@@ -211,7 +211,7 @@ static void unset_zero_limits(struct process *client)
             continue;
         struct msg m = make_limit_request(scope, name, group);
         m.limit_set.unset = MSG_BIT(limit_set, concurrency);
-        client_request(client, &m, 0, NULL);
+        client_send_request(client, &m, 0, NULL);
     }
 }
 
@@ -242,9 +242,9 @@ void requests_unblock_jobs(struct process *client)
     unset_zero_limits(client);
     parked.parked.action = chance(50) ? PARKED_RETRY : PARKED_DELETE;
     if (parked_jobs_can_block())
-        client_request(client, &parked, 0, NULL);
+        client_send_request(client, &parked, 0, NULL);
     known.no_jobs_left = false;
-    client_request(client, &(struct msg){.type = MSG_QUEUES}, 0, count_jobs_left);
+    client_send_request(client, &(struct msg){.type = MSG_QUEUES}, 0, count_jobs_left);
 }
 
 bool requests_no_jobs_left(void)

@@ -61,7 +61,7 @@ static void put_random_schedule(struct process *client)
                                                .count = 1,
                                                .lengths = slice_of(length, sizeof length),
                                                .schedules = buf_slice(&bytes)};
-    client_request(client, &m, 0, NULL);
+    client_send_request(client, &m, 0, NULL);
     buf_fini(&bytes);
 }
 
@@ -71,7 +71,7 @@ static void send_schedule_action(struct process *client, enum schedule_action ac
     struct slice name = slice_str(names[schedule]);
     struct msg m = {.type = MSG_SCHEDULE_ACT};
     m.schedule_act = (struct msg_schedule_act){.action = action, .names = {&name, .count = 1}};
-    client_request(client, &m, 0, NULL);
+    client_send_request(client, &m, 0, NULL);
 }
 
 /* Sends a backfill, a trigger, or runs that a scheduler in another time zone would consider due. */
@@ -98,7 +98,7 @@ static void send_fire(struct process *client, enum fire_mode mode)
     m.fire.asks = slice_of(asks, mode == FIRE_DUE ? m.fire.count : 0);
     m.fire.has = mode == FIRE_BACKFILL ? MSG_BIT(fire, overlap) : 0;
     m.fire.overlap = mode == FIRE_BACKFILL ? random_below(OVERLAP_ALLOW + 1) : 0;
-    client_request(client, &m, 0, NULL);
+    client_send_request(client, &m, 0, NULL);
 }
 
 static void ask_ledger(struct process *client)
@@ -106,7 +106,7 @@ static void ask_ledger(struct process *client)
     struct msg m = {.type = MSG_LEDGER};
     m.ledger = (struct msg_ledger){.name = slice_str(names[random_index(SCHEDULES)]),
                                    .limit = LEDGER_LIMIT};
-    client_request(client, &m, 0, NULL);
+    client_send_request(client, &m, 0, NULL);
 }
 
 /* Announces the hash of a schedule file. There are only four hashes, so that earlier versions of
@@ -116,7 +116,7 @@ static void send_schedule_file(struct process *client)
     struct msg m = {.type = MSG_SCHEDULE_FILE, .schedule_file = {.source = slice_str("file")}};
     m.schedule_file.hash = random_below(4);
     m.schedule_file.changed = chance(20);
-    client_request(client, &m, 0, NULL);
+    client_send_request(client, &m, 0, NULL);
 }
 
 void send_random_schedule_request(struct process *client)
@@ -132,7 +132,7 @@ void send_random_schedule_request(struct process *client)
         ask_ledger(client);
     else
         send_schedule_file(client);
-    client_request(client, &(struct msg){.type = MSG_SCHEDULES}, 0, on_schedules_reply);
+    client_send_request(client, &(struct msg){.type = MSG_SCHEDULES}, 0, on_schedules_reply);
 }
 
 void schedules_resume_all(struct process *client)

@@ -4,7 +4,7 @@
 #include "tests/sim/work.h"
 #include "tests/sim/worker.h"
 
-static bool on_answer(void *sender, int error, struct slice body)
+static bool on_signal_answer(void *sender, int error, struct slice body)
 {
     (void)sender;
     COUNT_CASE(duplicate, !error && field_bool(body, "duplicate", false));
@@ -24,14 +24,14 @@ static void send_signal(uint64_t id, struct coded_step step, uint64_t delay_ms)
         m.signal.code = m.signal.message = slice_str("denied");
     else if (step.type == STEP_CALL || chance(80)) /* a call takes only a list */
         m.signal.value = slice_str(values[random_index(COUNT_OF(values))]);
-    http_send(&m, delay_ms, on_answer, NULL);
+    http_send(&m, delay_ms, on_signal_answer, NULL);
     column_put_u64(ids, 0, id);
     if (chance(40))
         http_send(&(struct msg){.type = MSG_GET, .get = {.ids = slice_of(ids, sizeof ids)}},
                   delay_ms + 2 * random_round_trip_ms(), NULL, NULL);
 }
 
-void signals_expect(uint64_t id, struct coded_step step)
+void signals_schedule_for_step(uint64_t id, struct coded_step step)
 {
     bool must_come = !step.timeout_ms; /* or the job would wait for ever */
     if (!must_come && !chance(step.type == STEP_SLEEP ? 30 : 70))
@@ -47,8 +47,8 @@ void send_random_signal(struct process *client)
 {
     struct slice batch;
     uint64_t running = chance(30) ? workers_random_running_job(&batch) : 0;
-    uint64_t id = running ? running : submits_random_job();
-    struct coded_step step = replay_coded_step(id, random_index(JOB_STEPS_MOST));
+    uint64_t id = running ? running : submits_random_job_id();
+    struct coded_step step = replay_step_definition(id, random_index(JOB_STEPS_MOST));
     (void)client;
     if (id && (step.type == STEP_WAIT || step.type == STEP_CALL || chance(20)))
         send_signal(id, step, 0);

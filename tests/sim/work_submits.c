@@ -44,7 +44,7 @@ void submits_on_ack(uint64_t id, int batch)
         known.members[batch]++;
 }
 
-uint64_t submits_random_job(void)
+uint64_t submits_random_job_id(void)
 {
     return known.ids[random_below(min_u64(known.id_count, IDS_KEPT))];
 }
@@ -105,7 +105,7 @@ static void choose_unique(struct draft *d)
     }
 }
 
-static void choose_order(struct draft *d)
+static void choose_ordered_options(struct draft *d)
 {
     if (!USES(ordered) || !chance(USES(groups) ? 30 : 80))
         return;
@@ -177,7 +177,7 @@ static void join_batch(struct draft *d, int batch)
 
 /* Makes the job wait for `batch`, unless that is its own batch or it waits for it already; the
  * library refuses both. */
-static void wait_for_batch(struct draft *d, int batch)
+static void add_awaited_batch(struct draft *d, int batch)
 {
     static const char *const conditions[] = {"completed", "ended", "failed"};
     char *names = d->texts[JOB_OPTION_after], name[BATCH_NAME_BYTES];
@@ -206,7 +206,7 @@ static void choose_import(struct draft *d)
         join_batch(d, batch);
         return;
     }
-    wait_for_batch(d, batch);
+    add_awaited_batch(d, batch);
     SET(d, expect, "%" PRIu64, slices);
 }
 
@@ -222,19 +222,19 @@ static void choose_batches(struct draft *d)
         join_batch(d, pick_running_batch());
     } else if (dice < 55) { /* the added jobs wait for another batch */
         join_batch(d, pick_running_batch());
-        wait_for_batch(d, pick_batch_with_members());
+        add_awaited_batch(d, pick_batch_with_members());
     } else { /* a callback, or a node of a graph */
         if (chance(50))
             join_batch(d, chance(70) ? pick_new_batch() : pick_recent_batch());
         for (unsigned n = chance(60) ? 1 : 1 + random_index(AFTER_MOST); n > 0; n--)
-            wait_for_batch(d, pick_batch_with_members());
+            add_awaited_batch(d, pick_batch_with_members());
     }
 }
 
 /* ---- submitting ---- */
 
 /* A unique job gets an unused idempotency key, so that any duplicate is a merge. */
-static uint32_t choose_key(struct draft *d)
+static uint32_t choose_idempotency_key(struct draft *d)
 {
     job_option_unset(&d->job.options, JOB_OPTION_idempotency_key);
     if (!USES(keys) || d->job.source.hash || !chance(25))
@@ -256,7 +256,7 @@ static void choose_options(struct draft *d)
     if (USES(unique) && chance(50)) {
         choose_unique(d);
     } else {
-        choose_order(d);
+        choose_ordered_options(d);
         if (USES(batches) && chance(90))
             choose_batches(d);
     }
@@ -277,7 +277,7 @@ void submit_random_jobs(struct process *client)
         if (!HAS(&d, unique_key))
             choose_group(&d);
         source->seal = source->hash && source->position + 1 == d.slices;
-        if (!client_submit_job(client, &d.job, d.features | choose_key(&d), d.batch))
+        if (!client_submit_job(client, &d.job, d.features | choose_idempotency_key(&d), d.batch))
             return;
         source->position += source->hash != 0;
     }

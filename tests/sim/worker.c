@@ -56,7 +56,7 @@ static struct oracle_run run_for_oracle(const struct host *h, const struct job *
 
 /* Puts a msgpack header before the string of under 32 bytes at `room + 1`, and returns the whole
  * value. */
-static struct slice text_value(uint8_t *room, int length)
+static struct slice add_msgpack_header(uint8_t *room, int length)
 {
     room[0] = (uint8_t)(0xa0 | length);
     return slice_of(room, 1 + (size_t)length);
@@ -65,14 +65,14 @@ static struct slice text_value(uint8_t *room, int length)
 static void set_completed(struct job *job)
 {
     enum { RESULT_BYTES = 32 };
-    job->result = allocate(RESULT_BYTES);
+    job->result = calloc_or_fail(RESULT_BYTES);
     int length = snprintf((char *)job->result + 1, RESULT_BYTES - 1, "%" PRIx64 ".%" PRIu32,
                           job->id, job->run);
-    job->result_len = (uint32_t)text_value(job->result, length).len;
+    job->result_len = (uint32_t)add_msgpack_header(job->result, length).len;
     job->outcome = OUTCOME_COMPLETED;
 }
 
-static void set_failure(struct job *job, enum outcome outcome, const char *code)
+static void set_failed_outcome(struct job *job, enum outcome outcome, const char *code)
 {
     struct job_note *note = job_note(job);
     job->outcome = (uint8_t)outcome;
@@ -91,11 +91,11 @@ static void choose_outcome(const struct host *h, struct job *job)
     if (!job->decided)
         return;
     if (world.now_ms < h->broken_until_ms)
-        set_failure(job, OUTCOME_FAILED, "not_executable");
+        set_failed_outcome(job, OUTCOME_FAILED, "not_executable");
     else if (!world.calm && USES(holds) && chance(10))
-        set_failure(job, OUTCOME_SNOOZED, "later");
+        set_failed_outcome(job, OUTCOME_SNOOZED, "later");
     else if (!world.calm && USES(retries) && chance(30))
-        set_failure(job, mishaps[random_index(COUNT_OF(mishaps))], "mishap");
+        set_failed_outcome(job, mishaps[random_index(COUNT_OF(mishaps))], "mishap");
     else
         set_completed(job);
 }
@@ -117,7 +117,7 @@ static void write_checkpoint(struct job *job)
     uint32_t number = job->report ? job->report->checkpoint_number + 1 : 1;
     int length = snprintf((char *)room + 1, sizeof room - 1, "%" PRIu32,
                           model_checkpoint_value(job->run, number));
-    if (report_checkpoint(job, text_value(room, length)) != 0 ||
+    if (report_checkpoint(job, add_msgpack_header(room, length)) != 0 ||
         report_progress(job, &(struct progress){.done = number}) != 0)
         fail_seed("simulator", "out of memory");
 }
@@ -146,7 +146,7 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
     job->started_us = job->alive_us = now_ms * 1000;
     job->place = &h->place;
     count_run(h, job);
-    TRACE(&h->process, "begins %s run %" PRIu32, trace_job(job->id), job->run);
+    TRACE(&h->process, "begins %s run %" PRIu32, trace_job_name(job->id), job->run);
     ORACLE(handler_began, run_for_oracle(h, job), job->args);
 }
 
@@ -161,8 +161,8 @@ static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
     job->run_us = (uint32_t)min_u64(now_ms * 1000 - job->started_us, UINT32_MAX);
     job->place = NULL;
     world.tally.features[FEATURE_timeouts] += job->outcome == OUTCOME_TIMEOUT;
-    TRACE(&h->process, "ends %s run %" PRIu32 ": %s", trace_job(job->id), job->run,
-          trace_outcome(job->outcome));
+    TRACE(&h->process, "ends %s run %" PRIu32 ": %s", trace_job_name(job->id), job->run,
+          trace_outcome_name(job->outcome));
     ORACLE(handler_ended, run_for_oracle(h, job), job->outcome,
            slice_of(job->result, job->result_len));
     worker_core_finished(&h->link.core, job);
@@ -180,7 +180,7 @@ static void queue_bundle(struct pool *pool, struct job_bundle *bundle)
 }
 
 /* A handler needs some time to stop. */
-static void ask_to_stop(struct pool *pool, struct job *job)
+static void hasten_handler_end(struct pool *pool, struct job *job)
 {
     struct host *h = CONTAINER_OF(pool, struct host, pool);
     uint64_t end_ms = process_now_ms(&h->process) + random_ms(world.plan.pace_ms);
@@ -196,7 +196,7 @@ static void on_report(struct pool *pool, struct report *r)
 static void advance_run(struct host *h, struct slot *s, uint64_t now_ms)
 {
     if (now_ms * 1000 >= job_deadline_us(s->job) && job_expire(s->job, now_ms * 1000))
-        ask_to_stop(&h->pool, s->job);
+        hasten_handler_end(&h->pool, s->job);
     if (now_ms >= s->checkpoint_ms) {
         write_checkpoint(s->job);
         s->checkpoint_ms = chance(60) ? now_ms + 1 + random_ms(world.plan.job_ms) : NEVER;
@@ -207,7 +207,7 @@ static void advance_run(struct host *h, struct slot *s, uint64_t now_ms)
 
 /* Starts waiting jobs in free slots. Jobs that the session has taken back are reported as finished
  * without running. */
-static void start_waiting(struct host *h, uint64_t now_ms)
+static void start_waiting_jobs(struct host *h, uint64_t now_ms)
 {
     struct slot *slot = h->slots, *end = h->slots + h->link.who.slots;
     for (struct job **at = &h->waiting, *job; (job = *at);) {
@@ -250,7 +250,7 @@ static bool runs_job_after_loss(const struct host *h)
 static uint64_t restart_worker(struct process *p)
 {
     process_stop(p);
-    process_start(p, random_ms(world.plan.pace_ms));
+    process_start_after(p, random_ms(world.plan.pace_ms));
     return NEVER;
 }
 
@@ -263,7 +263,7 @@ static uint64_t run_turn(struct process *p)
     for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
         if (s->job)
             advance_run(h, s, now_ms);
-    start_waiting(h, now_ms);
+    start_waiting_jobs(h, now_ms);
     if (world.now_ms < p->fragile_until_ms && runs_job_after_loss(h)) {
         TRACE(p, "crashes");
         network_disconnect(p);
@@ -282,7 +282,7 @@ static uint64_t run_turn(struct process *p)
     return restart_worker(p);
 }
 
-static void on_log(void *user, bool trouble, const char *text)
+static void trace_log_line(void *user, bool trouble, const char *text)
 {
     (void)trouble;
     TRACE(user, "logs: %s", text);
@@ -321,13 +321,13 @@ static void choose_identity(struct host *h, struct worker_identity *who, struct 
 static void start_worker(struct process *p)
 {
     static const struct pool_ops ops = {
-        .submit = queue_bundle, .stop = ask_to_stop, .reported = on_report};
+        .submit = queue_bundle, .stop = hasten_handler_end, .reported = on_report};
     static char endpoint[] = "the broker", *endpoints[] = {endpoint};
     struct host *h = host_of(p);
     *h =
         (struct host){.process = *p, .pool.ops = &ops, .place.pool = &h->pool, .give_up_ms = NEVER};
     h->worker = (struct worker){.brokers = {endpoints, 1}, .pool = &h->pool, .user = p};
-    h->worker.on_log = world.checks.traces ? on_log : NULL;
+    h->worker.on_log = world.checks.traces ? trace_log_line : NULL;
     p->clocks.monotonic_ms = 1 + (int64_t)random_below(1u << 30);
     choose_identity(h, &h->worker.who, &world.known_workers[h - hosts]);
     link_init(&h->link, &h->worker, NULL, 0, rng_u64(&world.rng));
@@ -349,8 +349,8 @@ void workers_init(void)
 {
     static const struct program program = {start_worker, run_turn, stop_worker};
     for (unsigned i = 0; i < world.plan.workers; i++) {
-        world.workers[i] = world_add(&hosts[i].process, &program, "worker", i + 1);
-        process_start(world.workers[i], random_ms(world.plan.pace_ms));
+        world.workers[i] = world_add_process(&hosts[i].process, &program, "worker", i + 1);
+        process_start_after(world.workers[i], random_ms(world.plan.pace_ms));
     }
 }
 
@@ -385,7 +385,7 @@ void worker_drain(struct process *p)
     process_wake(p, world.now_ms);
 }
 
-void worker_resize(struct process *p)
+void worker_resize_randomly(struct process *p)
 {
     struct link *l = &host_of(p)->link;
     bool reloads = chance(50);
@@ -402,7 +402,7 @@ void worker_resize(struct process *p)
 
 void worker_break_host(struct process *p, uint64_t ms)
 {
-    host_of(p)->broken_until_ms = world_note_fault(ms);
+    host_of(p)->broken_until_ms = world_extend_fault_time(ms);
 }
 
 static void visit_bundles(const struct list *bundles, model_visit_fn *visit, void *ctx)

@@ -13,7 +13,7 @@ uint64_t workers_random_running_job(struct slice *ret_batch);
 /* Makes the worker finish its jobs and send GOODBYE. A new worker then takes its place. */
 void worker_drain(struct process *p);
 /* Changes how many slots the worker has or can use, as happens with --app. */
-void worker_resize(struct process *p);
+void worker_resize_randomly(struct process *p);
 /* Makes the worker's runs fail as not executable for the next `ms`. */
 void worker_break_host(struct process *p, uint64_t ms);
 /* Calls `visit` for each run that the worker holds or that is on its way to it. The model uses

@@ -26,7 +26,7 @@ void fail_seed(const char *judge, const char *format, ...)
     _exit(1);
 }
 
-void *allocate(size_t bytes)
+void *calloc_or_fail(size_t bytes)
 {
     void *memory = calloc(1, bytes);
     if (!memory)
@@ -34,8 +34,8 @@ void *allocate(size_t bytes)
     return memory;
 }
 
-struct process *world_add(struct process *p, const struct program *program, const char *name,
-                          unsigned index)
+struct process *world_add_process(struct process *p, const struct program *program,
+                                  const char *name, unsigned index)
 {
     *p = (struct process){.program = program, .wake_ms = NEVER};
     snprintf(p->name, sizeof p->name, index ? "%s%u" : "%s", name, index);
@@ -45,14 +45,14 @@ struct process *world_add(struct process *p, const struct program *program, cons
     return p;
 }
 
-uint64_t world_note_fault(uint64_t ms)
+uint64_t world_extend_fault_time(uint64_t ms)
 {
     if (world.faults_until_ms < world.now_ms + ms)
         world.faults_until_ms = world.now_ms + ms;
     return world.now_ms + ms;
 }
 
-struct process *process_enter(struct process *p)
+struct process *process_switch_to(struct process *p)
 {
     struct process *before = world.running;
     world.running = p;
@@ -64,21 +64,21 @@ void process_noop(struct process *p)
     (void)p;
 }
 
-void process_start(struct process *p, uint64_t after_ms)
+void process_start_after(struct process *p, uint64_t after_ms)
 {
-    p->wake_ms = world_note_fault(after_ms);
+    p->wake_ms = world_extend_fault_time(after_ms);
 }
 
 void process_stop(struct process *p)
 {
-    struct process *before = process_enter(p);
+    struct process *before = process_switch_to(p);
     if (p->number) {
         p->program->stop(p);
         network_disconnect(p);
     }
     p->number = p->paused_until_ms = 0;
     p->wake_ms = NEVER;
-    process_enter(before);
+    process_switch_to(before);
 }
 
 void process_wake(struct process *p, uint64_t at_ms)
@@ -97,12 +97,12 @@ static void sleep_until(struct process *p, uint64_t deadline_ms)
         fail_seed("simulator", "%s asks again and again for a time that has passed", p->name);
     if (deadline_ms != NEVER)
         process_wake(p, world.now_ms + (p->overdue ? 1 : deadline_ms - now_ms));
-    process_wake(p, network_next_ms(p));
+    process_wake(p, network_next_event_ms(p));
 }
 
 static void run_turn(struct process *p)
 {
-    struct process *before = process_enter(p);
+    struct process *before = process_switch_to(p);
     p->wake_ms = NEVER;
     p->in_turn = true;
     if (!p->number) {
@@ -114,7 +114,7 @@ static void run_turn(struct process *p)
     p->in_turn = false;
     if (p->number)
         sleep_until(p, deadline_ms);
-    process_enter(before);
+    process_switch_to(before);
 }
 
 static struct process *next_to_wake(uint64_t until_ms)
@@ -135,7 +135,7 @@ static void advance_time(uint64_t to_ms)
     world.wall_ms = process_wall_ms(world.broker);
 }
 
-void world_run(uint64_t until_ms)
+void world_run_until(uint64_t until_ms)
 {
     for (struct process *p; (p = next_to_wake(until_ms));) {
         advance_time(p->wake_ms);

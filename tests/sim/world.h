@@ -179,26 +179,26 @@ static inline uint64_t random_round_trip_ms(void)
 _Noreturn void fail_seed(const char *judge, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Returns zeroed memory, never NULL: the seed fails if there is none. */
-void *allocate(size_t bytes);
+void *calloc_or_fail(size_t bytes);
 
 /* Adds the slot `p` to the world, with its program and name. Nothing runs in it before
- * process_start(). */
-struct process *world_add(struct process *p, const struct program *program, const char *name,
-                          unsigned index);
+ * process_start_after(). */
+struct process *world_add_process(struct process *p, const struct program *program,
+                                  const char *name, unsigned index);
 /* Runs the processes' turns until the world's time is `until_ms`. A process may call this within
  * its own turn, and is then blocked while the others run. */
-void world_run(uint64_t until_ms);
+void world_run_until(uint64_t until_ms);
 /* Notes that a fault lasts for the next `ms`, and returns the time at which it ends. */
-uint64_t world_note_fault(uint64_t ms);
+uint64_t world_extend_fault_time(uint64_t ms);
 
 /* A `start` or `stop` function for programs that need none. */
 void process_noop(struct process *p);
-void process_start(struct process *p, uint64_t after_ms);
+void process_start_after(struct process *p, uint64_t after_ms);
 void process_stop(struct process *p);
 void process_wake(struct process *p, uint64_t at_ms);
 /* Makes `p` the running process, whose clocks the product's code reads. Returns the previous
  * one. */
-struct process *process_enter(struct process *p);
+struct process *process_switch_to(struct process *p);
 
 static inline bool process_is_paused(const struct process *p)
 {

@@ -58,7 +58,7 @@ void model_fini(struct model *m)
     at = 0;
     for (struct submit_key *k; (k = strmap_next(&m->submits, &at));)
         free(k);
-    model_forget_requests(m);
+    model_free_requests(m);
     idmap_fini(&m->jobs);
     strmap_fini(&m->submits);
     model_schedules_fini(m);
@@ -115,14 +115,14 @@ void model_on_crash(struct model *m)
         j->sealed_run = j->run;
         j->overdue_ms = 0;
     }
-    known_limits_crash(&m->limits, m->now_ms);
+    known_limits_on_crash(&m->limits, m->now_ms);
     model_batches_on_crash(m);
 }
 
 /* ---- committed batches ---- */
 
 /* Args and checkpoints are texts in msgpack. */
-static struct slice text_of(struct slice value)
+static struct slice msgpack_text(struct slice value)
 {
     struct wire_token token;
     bool text = wire_read(&(struct wire_reader){value}, &token) == 0 && token.kind == WIRE_STR;
@@ -138,7 +138,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
         model_fail("out of memory");
     if (model_find_job(m, id))
         model_fail("id %llu is issued twice", ull(id));
-    snprintf(j->args, sizeof j->args, "%.*s", SLICE_FMT(text_of(args)));
+    snprintf(j->args, sizeof j->args, "%.*s", SLICE_FMT(msgpack_text(args)));
     j->args[strcspn(j->args, " ")] = '\0';
     j->args_hash = hash_bytes(args);
     j->id = j->seq = id;
@@ -148,14 +148,14 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     j->priority = op->submit.priority;
     if (idmap_put(&m->jobs, id, j) != 0)
         model_fail("out of memory");
-    model_batches_add(j, op->submit.spec);
-    model_failures_add(j, op->submit.spec);
-    model_flow_add(m, j, op, at);
+    model_batches_init_job(j, op->submit.spec);
+    model_failures_init_job(j, op->submit.spec);
+    model_flow_add_job(m, j, op, at);
     m->submitted++;
     return j;
 }
 
-static void commit_run(struct model *m, const struct op *op)
+static void commit_schedule_run(struct model *m, const struct op *op)
 {
     model_commit_run(m, op);
     if (op->result == 0)
@@ -181,11 +181,11 @@ static void commit_submit(struct model *m, const struct op *op)
         size_t len = slice_u32_at(op->submit.arg_lengths, i);
         s->outcomes[i] = op->submit.outcomes ? op->submit.outcomes[i] : SUBMIT_NEW;
         s->ids[i] = op->submit.ids ? op->submit.ids[i] : s->first_id + 256 * (uint64_t)i;
-        model_batches_submit(m, op, i, s->outcomes[i], s->ids[i]);
+        model_batches_on_submit(m, op, i, s->outcomes[i], s->ids[i]);
         if (s->outcomes[i] == SUBMIT_NEW)
             add_job(m, op, i, slice_of(args, len));
         else
-            model_flow_merge(m, model_find_job(m, s->ids[i]), op, i, slice_of(args, len));
+            model_flow_on_merge(m, model_find_job(m, s->ids[i]), op, i, slice_of(args, len));
         args += len;
     }
 }
@@ -237,17 +237,17 @@ static void commit_update(struct model *m, const struct op *op)
     if (op->update.attempt && op->update.attempt->outcome == ATTEMPT_TIMEOUT)
         j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
-        model_on_run_parked(m, j, h->state == JOB_PARKED);
-    model_failures_update(m, j, h);
-    model_flow_update(m, j, op);
-    model_steps_update(j, op);
+        model_update_run_schedule(m, j, h->state == JOB_PARKED);
+    model_failures_on_update(m, j, h);
+    model_flow_on_update(m, j, op);
+    model_steps_on_update(j, op);
     if (op->update.from_start)
         j->checkpoint = 0;
     j->run = h->run;
     j->flags = h->flags;
 }
 
-static void commit_checkpoint(const struct model *m, const struct checkpoint *c)
+static void mark_job_advanced(const struct model *m, const struct checkpoint *c)
 {
     struct known_job *j = c->known ? model_find_job(m, c->id) : NULL;
     if (j)
@@ -264,9 +264,9 @@ static void commit_end(struct model *m, const struct end_row *row)
     if (row->state == JOB_COMPLETED && (j->reported_run != row->run || j->granted_run != row->run))
         model_fail("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
                    j->granted_run, j->reported_run);
-    model_failures_end(m, j, row);
-    model_flow_end(m, j, row);
-    model_batches_end(m, j, row);
+    model_failures_on_end(m, j, row);
+    model_flow_on_end(m, j, row);
+    model_batches_on_end(m, j, row);
     j->ended = true;
     j->state = row->state == JOB_STATE_COUNT ? JOB_CANCELLED : row->state;
     m->ended++;
@@ -281,29 +281,29 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
         const struct op *op = &b->ops[i];
         model_batches_before_op(m, op);
         if (op->type == OP_SUBMIT && op->submit.verdict)
-            commit_run(m, op);
+            commit_schedule_run(m, op);
         else if (op->type == OP_SUBMIT && op->submit.failed.id)
-            model_failures_submit(m, op, add_job(m, op, 0, SLICE_EMPTY));
+            model_failures_on_handler(m, op, add_job(m, op, 0, SLICE_EMPTY));
         else if (op->type == OP_SUBMIT)
             commit_submit(m, op);
         else if (op->type == OP_SCHEDULE && op->schedule.schedule)
             model_commit_schedule(m, op);
         else if (op->type == OP_SCHEDULE_STATE)
-            model_commit_state(m, op);
+            model_commit_schedule_state(m, op);
         else if (op->type == OP_VERDICT)
             model_commit_verdict(m, op);
         else if (op->type == OP_UPDATE)
             commit_update(m, op);
         else if (op->type == OP_STEP)
-            model_steps_write(m, op);
+            model_steps_on_write(m, op);
         else if (op->type == OP_LANE)
             model_commit_lane(m, op);
         else if (op->type == OP_UNBLOCK)
-            model_flow_unblock(m, op);
+            model_flow_on_unblock(m, op);
         else if (op->type == OP_BATCH_CANCEL)
-            model_batches_cancel(m, op->batch_cancel.name);
+            model_batches_on_cancel(m, op->batch_cancel.name);
         for (uint32_t r = 0; op->type == OP_CHECKPOINT && r < op->checkpoint.count; r++)
-            commit_checkpoint(m, &op->checkpoint.rows[r]);
+            mark_job_advanced(m, &op->checkpoint.rows[r]);
         for (uint32_t r = 0; op->type == OP_END && r < op->end.count; r++)
             commit_end(m, &op->end.rows[r]);
         if (op->type == OP_MARK && op->mark.lane < MODEL_LANES) {
@@ -313,8 +313,8 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
             *mark = op->mark.seq;
         }
     }
-    model_failures_committed(m);
-    model_flow_committed(m, b);
+    model_failures_check_commit(m);
+    model_flow_on_commit(m, b);
 }
 
 /* ---- what the core sends ---- */
@@ -368,9 +368,9 @@ void model_on_job_sent(struct model *m, const struct core *core, const struct jo
     if (hash_bytes(g.args) != j->args_hash)
         model_fail("job %s is handed out with the args of another: %.*s", j->args,
                    SLICE_FMT(g.args));
-    if (parse_checkpoint(text_of(g.checkpoint)) < j->checkpoint)
+    if (parse_checkpoint(msgpack_text(g.checkpoint)) < j->checkpoint)
         model_fail("job %s is handed out with checkpoint %.*s, and %u was acknowledged", j->args,
-                   SLICE_FMT(text_of(g.checkpoint)), j->checkpoint);
+                   SLICE_FMT(msgpack_text(g.checkpoint)), j->checkpoint);
     j->granted_run = g.run;
     j->granted_to = key;
 }

@@ -185,7 +185,7 @@ void model_on_restart(struct model *m, struct engine *e, struct model_time time)
 /* Checks that nothing is left in the core or the store. Call it when all jobs have ended and all
  * timers have run out. */
 void model_check_nothing_left(const struct model *m, struct engine *e);
-void model_forget_requests(struct model *m);
+void model_free_requests(struct model *m);
 
 /* ---- model_starts.c ---- */
 

@@ -70,7 +70,7 @@ static enum fate waiter_fate(const struct model *m, const struct known_job *j)
     return completed ? GOES : spoilt ? IS_CANCELLED : WAITS;
 }
 
-static void count_alive(struct model *m)
+static void recount_live_members(struct model *m)
 {
     for (int n = 0; n < JOB_BATCHES; n++)
         memset(&m->batches[n].alive, 0, sizeof m->batches[n].alive);
@@ -104,7 +104,7 @@ static uint64_t awaited_closure(const struct model *m, uint64_t set, bool now)
 
 /* ---- submits ---- */
 
-static bool waits_for_older(const struct model *m, int own, uint64_t after)
+static bool waits_for_older_batch(const struct model *m, int own, uint64_t after)
 {
     bool older = set_has(after, own);
     for (uint64_t rest = m->batches[own].sealed ? after : 0; rest; rest &= rest - 1) {
@@ -155,44 +155,44 @@ static unsigned allowed_outcomes(const struct model *m, const struct op *op, uin
         else if (position < b->position)
             return 1u << SUBMIT_DUPLICATE;
     }
-    if (own != NO_NAME && waits_for_older(m, own, parse_batch_set(spec->after)))
+    if (own != NO_NAME && waits_for_older_batch(m, own, parse_batch_set(spec->after)))
         may = 1u << SUBMIT_BATCH_CYCLE;
     return may | (must ? must : 1u << SUBMIT_NEW);
 }
 
-static struct known_batch *begin_batch(struct model *m, int n)
+static struct known_batch *get_or_begin_batch(struct model *m, int n)
 {
     if (!m->batches[n].age)
         m->batches[n].age = ++m->batches_begun;
     return &m->batches[n];
 }
 
-static void accept_job(struct model *m, const struct op *op)
+static void count_job_in_batches(struct model *m, const struct op *op)
 {
     const struct job_spec *spec = op->submit.spec;
     uint64_t after = parse_batch_set(spec->after);
     if (spec->batch.len) {
-        struct known_batch *own = begin_batch(m, parse_batch_number(spec->batch));
+        struct known_batch *own = get_or_begin_batch(m, parse_batch_number(spec->batch));
         own->members++;
         own->ever_awaited |= after;
     }
     for (uint64_t rest = after; rest; rest &= rest - 1)
-        begin_batch(m, lowest_bit(rest))->sealed = true;
+        get_or_begin_batch(m, lowest_bit(rest))->sealed = true;
     if (op->submit.terms.source) {
         m->batches[source_batch(spec)].source = op->submit.terms.source;
         m->batches[source_batch(spec)].position++;
     }
 }
 
-void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uint8_t outcome,
-                          uint64_t id)
+void model_batches_on_submit(struct model *m, const struct op *op, uint32_t at, uint8_t outcome,
+                             uint64_t id)
 {
     const struct job_spec *spec = op->submit.spec;
     if (!spec->batch.len && !spec->after.len && outcome <= SUBMIT_CONFLICT)
         return;
     if (id && (outcome == SUBMIT_DUPLICATE || outcome == SUBMIT_CONFLICT))
         return;
-    count_alive(m);
+    recount_live_members(m);
     unsigned allowed = allowed_outcomes(m, op, at);
     if (!(allowed >> outcome & 1) || (id != 0) != (outcome == SUBMIT_NEW))
         model_fail("job %u of SUBMIT %llu, in \"%.*s\" after \"%.*s\", has outcome %u and ID "
@@ -200,7 +200,7 @@ void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uin
                    at, ull(op->submit.number), SLICE_FMT(spec->batch), SLICE_FMT(spec->after),
                    outcome, ull(id), allowed);
     if (outcome == SUBMIT_NEW)
-        accept_job(m, op);
+        count_job_in_batches(m, op);
     /* An import that is submitted a second time seals its batch, too. */
     bool accepted =
         outcome == SUBMIT_NEW || (outcome == SUBMIT_DUPLICATE && !required_refusals(m, op));
@@ -208,7 +208,7 @@ void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uin
         m->batches[parse_batch_number(spec->batch)].sealed = true;
 }
 
-void model_batches_add(struct known_job *j, const struct job_spec *spec)
+void model_batches_init_job(struct known_job *j, const struct job_spec *spec)
 {
     j->batch = parse_batch_number(spec->batch);
     j->after = parse_batch_set(spec->after);
@@ -221,9 +221,9 @@ void model_batches_add(struct known_job *j, const struct job_spec *spec)
 
 /* Notes which waiters' conditions hold now. A waiter that is released and then blocked in its group
  * is seen only after the transaction, when its condition may no longer hold. */
-static void note_who_may_go(struct model *m, bool anew)
+static void mark_releasable_waiters(struct model *m, bool anew)
 {
-    count_alive(m);
+    recount_live_members(m);
     LIST_FOREACH (it, &m->alive) {
         struct known_job *j = CONTAINER_OF(it, struct known_job, link);
         j->might_go = j->awaits && ((j->might_go && !anew) || waiter_fate(m, j) == GOES);
@@ -237,7 +237,7 @@ void model_batches_set_state(struct model *m, struct known_job *j, uint8_t state
                    j->awaits ? "and is not scheduled" : "a second time");
     if (!j->awaits)
         return;
-    count_alive(m);
+    recount_live_members(m);
     j->unwanted = flags & JOB_UNWANTED;
     j->in_line = flags & JOB_AWAITS && flags & JOB_BLOCKED;
     if (j->unwanted && waiter_fate(m, j) != IS_CANCELLED)
@@ -250,7 +250,7 @@ void model_batches_set_state(struct model *m, struct known_job *j, uint8_t state
     j->went_at = ++m->moment;
 }
 
-void model_batches_end(struct model *m, struct known_job *j, const struct end_row *row)
+void model_batches_on_end(struct model *m, struct known_job *j, const struct end_row *row)
 {
     bool not_needed = slice_is(row->code, "not_needed");
     bool by_batch = not_needed || slice_is(row->code, "batch_failed");
@@ -269,10 +269,10 @@ void model_batches_end(struct model *m, struct known_job *j, const struct end_ro
     j->seen_running = row->ran;
     if (row->by_hand && (row->ran || row->doubt))
         list_push_back(&m->stopping, &j->link);
-    count_alive(m);
+    recount_live_members(m);
 }
 
-void model_batches_cancel(struct model *m, struct slice pattern)
+void model_batches_on_cancel(struct model *m, struct slice pattern)
 {
     bool prefix = pattern.data[pattern.len - 1] == '*';
     for (int n = 0; n < JOB_BATCHES; n++) {
@@ -294,7 +294,7 @@ void model_batches_before_op(struct model *m, const struct op *op)
             list_remove(it);
     }
     if (m->batches_begun)
-        note_who_may_go(m, false);
+        mark_releasable_waiters(m, false);
 }
 
 void model_batches_on_crash(struct model *m)
@@ -316,7 +316,7 @@ void model_batches_check_idle(const struct model *m)
 
 /* ---- the store's rows ---- */
 
-static void read_waiter(struct model *m, struct engine *e, struct known_job *j)
+static void sync_waiter_from_store(struct model *m, struct engine *e, struct known_job *j)
 {
     struct job_head head;
     if (!model_read_head(e, j->id, &head))
@@ -355,7 +355,7 @@ static void compare_batch_row(int n, const struct known_batch *b, const struct j
 
 /* Returns the number of rows in the table. If `rows` is not NULL, decodes them into it as
  * batches. */
-static uint64_t read_rows(struct engine *e, enum table table, struct job_batch *rows)
+static uint64_t count_and_decode_rows(struct engine *e, enum table table, struct job_batch *rows)
 {
     struct cursor c;
     struct dec d;
@@ -376,20 +376,20 @@ void model_batches_recount(struct model *m, struct engine *e)
     uint64_t results = 0;
     if (!m->batches_begun || m->batches_may_go)
         return;
-    note_who_may_go(m, false);
+    mark_releasable_waiters(m, false);
     LIST_FOREACH (it, &m->alive) {
         struct known_job *j = CONTAINER_OF(it, struct known_job, link);
         if (j->awaits)
-            read_waiter(m, e, j);
+            sync_waiter_from_store(m, e, j);
     }
-    note_who_may_go(m, true);
-    (void)read_rows(e, TABLE_BATCH, rows);
+    mark_releasable_waiters(m, true);
+    (void)count_and_decode_rows(e, TABLE_BATCH, rows);
     for (int n = 0; n < JOB_BATCHES; n++) {
         if (m->batches[n].age || rows[n].number)
             compare_batch_row(n, &m->batches[n], &rows[n]);
         results += m->batches[n].results;
     }
-    if (read_rows(e, TABLE_RESULT, NULL) != results)
+    if (count_and_decode_rows(e, TABLE_RESULT, NULL) != results)
         model_fail("the store does not have the %llu results that were kept", ull(results));
 }
 
@@ -397,8 +397,8 @@ void model_batches_check_gone(struct engine *e)
 {
     static const enum table tables[] = {TABLE_BATCH, TABLE_RESULT, TABLE_LINE, TABLE_TURN};
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
-        if (read_rows(e, tables[i], NULL) > 0)
+        if (count_and_decode_rows(e, tables[i], NULL) > 0)
             model_fail("table %s has rows a day after the last job", table_name(tables[i]));
-    if (read_rows(e, TABLE_UNFINISHED, NULL) > 1) /* the totals */
+    if (count_and_decode_rows(e, TABLE_UNFINISHED, NULL) > 1) /* the totals */
         model_fail("a batch is unfinished a day after the last job");
 }

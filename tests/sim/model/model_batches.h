@@ -14,18 +14,18 @@ static inline bool set_has(uint64_t set, int batch)
 }
 
 /* Judges the outcome for job `at` of an OP_SUBMIT. Call it before the job is added. */
-void model_batches_submit(struct model *m, const struct op *op, uint32_t at, uint8_t outcome,
-                          uint64_t id);
-void model_batches_add(struct known_job *j, const struct job_spec *spec);
+void model_batches_on_submit(struct model *m, const struct op *op, uint32_t at, uint8_t outcome,
+                             uint64_t id);
+void model_batches_init_job(struct known_job *j, const struct job_spec *spec);
 /* The store has given the job this state and these flags. */
 void model_batches_set_state(struct model *m, struct known_job *j, uint8_t state, uint32_t flags);
 /* Call it after `j` has left the list of those alive. */
-void model_batches_end(struct model *m, struct known_job *j, const struct end_row *row);
+void model_batches_on_end(struct model *m, struct known_job *j, const struct end_row *row);
 /* Call it before each operation of a commit. It updates which members are stopping and which
  * waiters may be released. */
 void model_batches_before_op(struct model *m, const struct op *op);
 /* Notes the cancel of batches. `pattern` is a name, or the first two bytes of one and a star. */
-void model_batches_cancel(struct model *m, struct slice pattern);
+void model_batches_on_cancel(struct model *m, struct slice pattern);
 void model_batches_on_crash(struct model *m);
 
 /* After a transaction: reads what has become of the waiters, and compares the counts. */

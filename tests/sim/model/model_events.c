@@ -42,7 +42,7 @@ static void free_unanswered(struct unanswered *u)
     free(u);
 }
 
-void model_forget_requests(struct model *m)
+void model_free_requests(struct model *m)
 {
     LIST_FOREACH_SAFE (it, &m->unanswered) {
         free_unanswered(CONTAINER_OF(it, struct unanswered, link));
@@ -99,7 +99,7 @@ static void on_limit_set(struct model *m, const struct limit_change *change)
     known_limits_add_change(&m->limits, &asked);
 }
 
-static void on_run_delayed(struct model *m, struct slice ids)
+static void mark_jobs_hurried(struct model *m, struct slice ids)
 {
     for (size_t i = 0; i < ids.len / 8; i++)
         if (model_find_job(m, slice_u64_at(ids, i)))
@@ -133,7 +133,7 @@ static void on_request(struct model *m, const struct event *e, uint64_t peer)
     if (e->type == EV_LIMIT_SET)
         on_limit_set(m, &e->limit_set);
     else if (e->type == EV_PARKED && e->parked.action == PARKED_RUN_DELAYED)
-        on_run_delayed(m, e->parked.ids);
+        mark_jobs_hurried(m, e->parked.ids);
     else if (e->type == EV_FIRE)
         on_fire(m, e, peer);
     else if (e->type == EV_ASK && e->ask.read && e->ask.read->type == OP_LEDGER)
@@ -169,7 +169,8 @@ static void on_results_acked(struct model *m, uint64_t peer, uint64_t next_numbe
     }
 }
 
-static void check_verdict(const struct model *m, const struct unanswered *u, const struct action *a)
+static void check_fire_verdict(const struct model *m, const struct unanswered *u,
+                               const struct action *a)
 {
     if (a->fire.count != u->count)
         model_fail("a FIRE of %u times is answered for %u", u->count, a->fire.count);
@@ -188,7 +189,7 @@ static void on_reply(struct model *m, const struct action *a)
             continue;
         bool last = u->at + 1 >= u->count; /* the request may have come twice */
         if (a->type == ACT_REPLY_FIRE)
-            check_verdict(m, u, a);
+            check_fire_verdict(m, u, a);
         else
             model_check_ledger_reply(m, u->schedule, a->answer.read, a->answer.read->ledger.limit,
                                      u->judged == m->judged);
@@ -296,15 +297,15 @@ void model_on_transaction(struct model *m, struct batch *const *batches, uint32_
         return;
     model_batches_recount(m, e);
     model_flow_recount(m, e);
-    model_steps_recount(m, e);
+    model_steps_check_store(m, e);
 }
 
 void model_on_restart(struct model *m, struct engine *e, struct model_time time)
 {
     m->now_ms = time.now_ms;
-    model_forget_requests(m);
+    model_free_requests(m);
     model_on_crash(m);
-    model_flow_verify(e);
+    model_verify_store(e);
 }
 
 void model_check_nothing_left(const struct model *m, struct engine *e)

@@ -7,7 +7,7 @@
 
 #include "proto/base/text/text.h"
 
-void model_failures_add(struct known_job *j, const struct job_spec *spec)
+void model_failures_init_job(struct known_job *j, const struct job_spec *spec)
 {
     j->handler = NO_NAME;
     for (int i = 0; i < NAMES; i++)
@@ -16,7 +16,7 @@ void model_failures_add(struct known_job *j, const struct job_spec *spec)
     j->discards = spec->discard_failed;
 }
 
-void model_failures_submit(struct model *m, const struct op *op, struct known_job *handler)
+void model_failures_on_handler(struct model *m, const struct op *op, struct known_job *handler)
 {
     char id[JOB_ID_TEXT_BYTES];
     struct known_job *j = model_find_job(m, op->submit.failed.id);
@@ -44,13 +44,13 @@ static void check_final_failure(struct model *m, struct known_job *j, bool disca
     j->handled = false;
 }
 
-void model_failures_update(struct model *m, struct known_job *j, const struct job_head *head)
+void model_failures_on_update(struct model *m, struct known_job *j, const struct job_head *head)
 {
     if (head->state == JOB_PARKED && j->state != JOB_PARKED)
         check_final_failure(m, j, false);
 }
 
-void model_failures_end(struct model *m, struct known_job *j, const struct end_row *row)
+void model_failures_on_end(struct model *m, struct known_job *j, const struct end_row *row)
 {
     bool unwanted = slice_is(row->code, "discarded") || slice_is(row->code, "batch_failed") ||
                     slice_is(row->code, "not_needed");
@@ -58,7 +58,7 @@ void model_failures_end(struct model *m, struct known_job *j, const struct end_r
         check_final_failure(m, j, true);
 }
 
-void model_failures_committed(const struct model *m)
+void model_failures_check_commit(const struct model *m)
 {
     if (m->early_handlers)
         model_fail("a handler is stored without its failure");

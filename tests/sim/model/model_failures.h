@@ -4,11 +4,11 @@
 
 #include "tests/sim/model/model.h"
 
-void model_failures_add(struct known_job *j, const struct job_spec *spec);
-void model_failures_submit(struct model *m, const struct op *op, struct known_job *handler);
+void model_failures_init_job(struct known_job *j, const struct job_spec *spec);
+void model_failures_on_handler(struct model *m, const struct op *op, struct known_job *handler);
 /* Call it before the change is applied to `j`. */
-void model_failures_update(struct model *m, struct known_job *j, const struct job_head *head);
-void model_failures_end(struct model *m, struct known_job *j, const struct end_row *row);
-void model_failures_committed(const struct model *m);
+void model_failures_on_update(struct model *m, struct known_job *j, const struct job_head *head);
+void model_failures_on_end(struct model *m, struct known_job *j, const struct end_row *row);
+void model_failures_check_commit(const struct model *m);
 
 #endif

@@ -36,7 +36,7 @@ void model_commit_lane(struct model *m, const struct op *op)
 
 /* ---- order ---- */
 
-static void check_order(const struct model *m, const struct known_job *j)
+static void check_group_order_kept(const struct model *m, const struct known_job *j)
 {
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *other = CONTAINER_OF(it, const struct known_job, link);
@@ -53,7 +53,7 @@ static bool has_expired(const struct model *m, const struct known_job *j)
     return j->expires_ms && j->expires_ms <= m->batch_wall_ms;
 }
 
-static bool holds_key(const struct model *m, const struct known_job *j)
+static bool holds_unique_key(const struct model *m, const struct known_job *j)
 {
     return j && !j->ended && j->state != JOB_PARKED && !has_expired(m, j);
 }
@@ -70,7 +70,7 @@ static void set_job_state(struct model *m, struct known_job *j, uint8_t state, u
 {
     bool admitted = state == JOB_READY && j->state != JOB_READY;
     if (admitted && j->ordered)
-        check_order(m, j);
+        check_group_order_kept(m, j);
     if (j->state != JOB_READY && !j->blocked && (admitted || flags & JOB_BLOCKED))
         check_debounce(m, j, "is due");
     if (admitted)
@@ -84,7 +84,7 @@ static void set_job_state(struct model *m, struct known_job *j, uint8_t state, u
     if (j->group != NO_NAME)
         m->group_changed_ms[j->queue][j->group] = m->now_ms;
     if (j->unique != NO_NAME && state != JOB_PARKED &&
-        !holds_key(m, m->holders[j->queue][j->kind][j->unique]))
+        !holds_unique_key(m, m->holders[j->queue][j->kind][j->unique]))
         m->holders[j->queue][j->kind][j->unique] = j;
     model_batches_set_state(m, j, state, flags);
     j->blocked = flags & JOB_BLOCKED && !j->awaits;
@@ -94,7 +94,7 @@ static void set_job_state(struct model *m, struct known_job *j, uint8_t state, u
 
 /* ---- submits ---- */
 
-static int key_at(struct slice lengths, struct slice keys, uint32_t at)
+static int key_index_at(struct slice lengths, struct slice keys, uint32_t at)
 {
     struct slice key = column_shift(&lengths, &keys);
     for (uint32_t i = 0; i < at; i++)
@@ -102,9 +102,10 @@ static int key_at(struct slice lengths, struct slice keys, uint32_t at)
     return find_name(key, group_names, GROUP_NAMES);
 }
 
-static int unique_at(const struct op *op, uint32_t at)
+static int unique_index_at(const struct op *op, uint32_t at)
 {
-    int name = key_at(op->submit.job_keys.unique_lengths, op->submit.job_keys.unique_keys, at);
+    int name =
+        key_index_at(op->submit.job_keys.unique_lengths, op->submit.job_keys.unique_keys, at);
     return name == NO_NAME ? NO_NAME : name - NAMES;
 }
 
@@ -112,7 +113,7 @@ static void acquire_unique_key(struct model *m, struct known_job *j)
 {
     struct known_job **holder = &m->holders[j->queue][j->kind][j->unique];
     const struct known_job *h = *holder;
-    if (holds_key(m, h) && (j->unique == UNIQUE_ENDED || !h->start_stored))
+    if (holds_unique_key(m, h) && (j->unique == UNIQUE_ENDED || !h->start_stored))
         model_fail("job %s is new, and %s has its unique key", j->args, h->args);
     *holder = j;
     if (j->unique == UNIQUE_DEBOUNCED)
@@ -123,15 +124,15 @@ static void acquire_unique_key(struct model *m, struct known_job *j)
     }
 }
 
-void model_flow_add(struct model *m, struct known_job *j, const struct op *op, uint32_t at)
+void model_flow_add_job(struct model *m, struct known_job *j, const struct op *op, uint32_t at)
 {
     const struct job_spec *spec = op->submit.spec;
     uint32_t flags = op->submit.stored_flags ? op->submit.stored_flags[at] : 0;
     list_push_back(&m->alive, &j->link);
     j->queue = m->lanes[j->lane].queue;
     j->kind = m->lanes[j->lane].kind;
-    j->group = key_at(op->submit.job_keys.group_lengths, op->submit.job_keys.group_keys, at);
-    j->unique = unique_at(op, at);
+    j->group = key_index_at(op->submit.job_keys.group_lengths, op->submit.job_keys.group_keys, at);
+    j->unique = unique_index_at(op, at);
     j->ordered = spec->ordered;
     j->skip_parked = spec->skip_parked;
     j->created_ms = op->submit.created_ms;
@@ -144,10 +145,10 @@ void model_flow_add(struct model *m, struct known_job *j, const struct op *op, u
                   flags);
 }
 
-void model_flow_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
-                      struct slice args)
+void model_flow_on_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
+                         struct slice args)
 {
-    int unique = unique_at(op, at);
+    int unique = unique_index_at(op, at);
     if (unique == NO_NAME)
         return; /* a duplicate by its idempotency key */
     if (!j || j->unique != unique || j->lane != op->submit.lane)
@@ -175,7 +176,7 @@ static void apply_hold(struct model *m, const struct known_job *j)
     if (j->hold.scope == HOLD_QUEUE)
         scope = &m->limits.queues[j->queue];
     else if (j->hold.scope == HOLD_GROUP && j->group != NO_NAME && j->group < NAMES)
-        scope = model_group(m, j);
+        scope = model_group_scope(m, j);
     struct asked_change hold = {
         .batch = m->batch, .asked_ms = j->hold.asked_ms, .hold_ms = j->hold.ms};
     known_scope_hold(scope, &hold, m->now_ms);
@@ -188,7 +189,7 @@ static void check_blocked_job_unchanged(const struct known_job *j, const struct 
         model_fail("blocked job %s gains a run or an attempt", j->args);
 }
 
-void model_flow_update(struct model *m, struct known_job *j, const struct op *op)
+void model_flow_on_update(struct model *m, struct known_job *j, const struct op *op)
 {
     const struct job_head *h = op->update.stored.id ? &op->update.stored : &op->update.head;
     const struct attempt *a = op->update.attempt;
@@ -197,10 +198,10 @@ void model_flow_update(struct model *m, struct known_job *j, const struct op *op
     if (a && a->outcome == ATTEMPT_SNOOZED && j->hold.run == a->run)
         apply_hold(m, j);
     if (j->state == JOB_READY) { /* the update may record a start */
-        known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
-        known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
+        known_scope_charge_rate(&m->limits.queues[j->queue], m->now_ms);
+        known_scope_charge_rate(&m->limits.kinds[j->kind], m->now_ms);
         if (j->group != NO_NAME)
-            known_scope_charge(model_group(m, j), m->now_ms);
+            known_scope_charge_rate(model_group_scope(m, j), m->now_ms);
     }
     if (op->update.starts && h->state == JOB_READY) {
         check_debounce(m, j, "starts");
@@ -216,7 +217,7 @@ void model_flow_update(struct model *m, struct known_job *j, const struct op *op
     set_job_state(m, j, h->state, h->flags);
 }
 
-void model_flow_unblock(struct model *m, const struct op *op)
+void model_flow_on_unblock(struct model *m, const struct op *op)
 {
     for (uint32_t i = 0; i < op->unblock.count; i++) {
         const struct job_head *h = &op->unblock.records[i].head;
@@ -230,7 +231,7 @@ void model_flow_unblock(struct model *m, const struct op *op)
     }
 }
 
-void model_flow_end(const struct model *m, struct known_job *j, const struct end_row *row)
+void model_flow_on_end(const struct model *m, struct known_job *j, const struct end_row *row)
 {
     if (row->state == JOB_EXPIRED && !m->clock_set && !has_expired(m, j))
         model_fail("job %s expires before its time, or that of a submit merged into it", j->args);
@@ -239,7 +240,7 @@ void model_flow_end(const struct model *m, struct known_job *j, const struct end
     list_remove(&j->link);
 }
 
-void model_flow_committed(struct model *m, const struct batch *b)
+void model_flow_on_commit(struct model *m, const struct batch *b)
 {
     bool fruitless = true;
     if (b->miscount.len)
@@ -275,7 +276,7 @@ struct counts {
     struct group_state stored;
 };
 
-static struct counts *counts_of(struct counts all[NAMES][GROUP_NAMES], struct slice key)
+static struct counts *counts_of_group(struct counts all[NAMES][GROUP_NAMES], struct slice key)
 {
     struct slice queue, name;
     int q = key_group_split(key, &queue, &name) ? find_name(queue, queue_names, NAMES) : NO_NAME;
@@ -295,8 +296,8 @@ static void count_stopping(struct counts *c, const struct known_job *j)
 }
 
 /* Returns the number of rows. */
-static uint32_t read_rows(const struct model *m, struct engine *e, enum table table,
-                          struct counts all[NAMES][GROUP_NAMES])
+static uint32_t tally_group_rows(const struct model *m, struct engine *e, enum table table,
+                                 struct counts all[NAMES][GROUP_NAMES])
 {
     struct cursor c;
     uint32_t rows = 0;
@@ -308,10 +309,11 @@ static uint32_t read_rows(const struct model *m, struct engine *e, enum table ta
         struct dec d;
         bool good = frame_open(table, c.key, c.value, &d);
         if (table == TABLE_GROUP && (good = good && group_decode(&d, &group)))
-            counts_of(all, c.key)->stored = group.state;
+            counts_of_group(all, c.key)->stored = group.state;
         if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)) &&
             stopping.group.len)
-            count_stopping(counts_of(all, stopping.group), model_find_job(m, key_u64_at(c.key, 0)));
+            count_stopping(counts_of_group(all, stopping.group),
+                           model_find_job(m, key_u64_at(c.key, 0)));
         if (!good)
             model_fail("a row of table %s is damaged", table_name(table));
     }
@@ -322,8 +324,8 @@ static uint32_t read_rows(const struct model *m, struct engine *e, enum table ta
 void model_flow_recount(struct model *m, struct engine *e)
 {
     struct counts all[NAMES][GROUP_NAMES] = {0};
-    (void)read_rows(m, e, TABLE_GROUP, all);
-    (void)read_rows(m, e, TABLE_STOPPING, all);
+    (void)tally_group_rows(m, e, TABLE_GROUP, all);
+    (void)tally_group_rows(m, e, TABLE_STOPPING, all);
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
         struct counts *c = j->group == NO_NAME ? NULL : &all[j->queue][j->group];
@@ -346,7 +348,7 @@ void model_flow_recount(struct model *m, struct engine *e)
     }
 }
 
-void model_flow_verify(struct engine *e)
+void model_verify_store(struct engine *e)
 {
     struct verify v = {.engine = e};
     if (verify_records(&v) != 0 || v.problems > 0)
@@ -361,7 +363,7 @@ void model_flow_check_at_rest(const struct model *m, struct engine *e)
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
         limited += limit_is_set(&m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].stored);
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
-        uint32_t rows = read_rows(m, e, tables[i], all), expected = i == 0 ? limited : 0;
+        uint32_t rows = tally_group_rows(m, e, tables[i], all), expected = i == 0 ? limited : 0;
         if (tables[i] == TABLE_TURN) /* when each batch is to be deleted */
             expected = (uint32_t)m->batches_begun;
         if (rows != expected)

@@ -149,10 +149,10 @@ static void reset_scope_after_crash(struct known_scope *s, uint64_t now_ms)
 {
     s->asked = s->stored;
     s->hold_batch = 0;
-    known_scope_charge(s, now_ms); /* a rate has no burst saved up after a restart */
+    known_scope_charge_rate(s, now_ms); /* a rate has no burst saved up after a restart */
 }
 
-void known_limits_crash(struct known_limits *l, uint64_t now_ms)
+void known_limits_on_crash(struct known_limits *l, uint64_t now_ms)
 {
     l->change_count = 0;
     for_each_scope(l, reset_scope_after_crash, now_ms);
@@ -161,7 +161,7 @@ void known_limits_crash(struct known_limits *l, uint64_t now_ms)
 
 /* ---- starts ---- */
 
-void known_scope_charge(struct known_scope *s, uint64_t now_ms)
+void known_scope_charge_rate(struct known_scope *s, uint64_t now_ms)
 {
     if (s->limit.rate_count)
         s->rate_free_ms =
@@ -208,7 +208,7 @@ void known_scope_check_start(struct known_scope *s, const struct start *start)
                    ull(s->held_ms));
 }
 
-bool known_scope_allows(const struct known_scope *s, uint64_t used, uint64_t now_ms)
+bool known_scope_allows_start(const struct known_scope *s, uint64_t used, uint64_t now_ms)
 {
     return (!s->limit.capped || used < s->limit.concurrency) && now_ms > s->hold_over_ms &&
            (!s->limit.rate_count || now_ms >= s->rate_free_ms);

@@ -49,12 +49,12 @@ void known_limits_add_change(struct known_limits *l, const struct asked_change *
 /* Call this after known_scope_hold() for the handlers' holds in the batch. */
 void known_limits_commit(struct known_limits *l, uint64_t batch, uint64_t now_ms);
 void known_limits_settle(struct known_limits *l, uint64_t now_ms);
-void known_limits_crash(struct known_limits *l, uint64_t now_ms);
+void known_limits_on_crash(struct known_limits *l, uint64_t now_ms);
 
 /* A handler's hold is committed. */
 void known_scope_hold(struct known_scope *s, const struct asked_change *hold, uint64_t now_ms);
 /* Notes that the broker may have counted a start against the scope's rate just now. */
-void known_scope_charge(struct known_scope *s, uint64_t now_ms);
+void known_scope_charge_rate(struct known_scope *s, uint64_t now_ms);
 
 /* One start of a job, which is checked against the limits in force when the job was handed out. */
 struct start {
@@ -67,6 +67,6 @@ struct start {
 };
 void known_scope_check_start(struct known_scope *s, const struct start *start);
 /* Whether the scope's limits must allow another start now, with `used` jobs running. */
-bool known_scope_allows(const struct known_scope *s, uint64_t used, uint64_t now_ms);
+bool known_scope_allows_start(const struct known_scope *s, uint64_t used, uint64_t now_ms);
 
 #endif

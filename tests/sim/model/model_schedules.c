@@ -77,7 +77,7 @@ void model_commit_schedule(struct model *m, const struct op *op)
     s->overlap = (uint8_t)def.overlap;
 }
 
-void model_commit_state(struct model *m, const struct op *op)
+void model_commit_schedule_state(struct model *m, const struct op *op)
 {
     struct known_schedule *s = find_live_schedule(m, op->schedule_state.schedule);
     if (!s || op->result != 0)
@@ -119,7 +119,7 @@ static void check_verdict_may_change(const struct known_schedule *s, const struc
         model_fail("schedule %s: %llu waited, and is not fired", s->name, ull(v->row.nominal_ms));
 }
 
-static void put_row(struct known_schedule *s, const struct verdict_op *v)
+static void record_ledger_row(struct known_schedule *s, const struct verdict_op *v)
 {
     struct known_row *r = idmap_get(&s->rows, v->row.nominal_ms);
     if (r) {
@@ -162,7 +162,7 @@ static void commit_verdict(struct model *m, const struct verdict_op *v, int resu
         model_fail("schedule %s: %llu is judged after %llu, and %llu was the last", s->name,
                    ull(v->row.nominal_ms), ull(v->previous_ms), ull(s->through_ms));
     if (result == 0)
-        put_row(s, v);
+        record_ledger_row(s, v);
     count_verdict(m, v, result);
     if (s && v->chained && (result == 0 || result == MUSTER_EINUSE))
         s->through_ms = v->row.nominal_ms;
@@ -199,7 +199,7 @@ void model_link_job_to_schedule(struct model *m, const struct op *op, struct kno
 }
 
 /* A parked run that is retried counts for whichever schedule has the name now. */
-void model_on_run_parked(const struct model *m, struct known_job *j, bool parked)
+void model_update_run_schedule(const struct model *m, struct known_job *j, bool parked)
 {
     size_t at = 0;
     size_t name = strcspn(j->args, "@");
@@ -234,7 +234,7 @@ static bool had_verdict(const struct model *m, const char *name, uint64_t nomina
     return false;
 }
 
-static uint64_t highest_through(const struct model *m, const char *name)
+static uint64_t highest_through_ms(const struct model *m, const char *name)
 {
     uint64_t highest = 0;
     size_t cursor = 0;
@@ -253,7 +253,7 @@ void model_check_fire_reply(const struct model *m, const struct fire_reply *told
         model_fail("schedule %s: %llu is told to be %s, and that is not stored", told->name,
                    ull(told->nominal_ms), fire_verdict_name(told->verdict));
     if (told->verdict == VERDICT_KNOWN && told->mode == FIRE_DUE &&
-        highest_through(m, told->name) < told->nominal_ms)
+        highest_through_ms(m, told->name) < told->nominal_ms)
         model_fail("schedule %s: %llu is told to be known, and nothing of it is stored", told->name,
                    ull(told->nominal_ms));
     if (told->verdict == VERDICT_KNOWN && told->mode == FIRE_BACKFILL &&
@@ -265,13 +265,13 @@ void model_check_fire_reply(const struct model *m, const struct fire_reply *told
 
 void model_check_through_ms(const struct model *m, const char *name, uint64_t through_ms)
 {
-    uint64_t highest = highest_through(m, name);
+    uint64_t highest = highest_through_ms(m, name);
     if (through_ms > highest)
         model_fail("schedule %s is told to be judged up to %llu, and is up to %llu", name,
                    ull(through_ms), ull(highest));
 }
 
-static void check_page(const struct known_schedule *s, const struct op *read, uint32_t limit)
+static void check_ledger_page(const struct known_schedule *s, const struct op *read, uint32_t limit)
 {
     uint32_t count = s->row_count < limit ? s->row_count : limit;
     if (read->ledger.count != count || read->ledger.more != (s->row_count > limit))
@@ -298,7 +298,7 @@ void model_check_ledger_reply(const struct model *m, const char *name, const str
                        ull(read->ledger.rows[i].nominal_ms));
     for (const struct known_schedule *s; now && (s = next_schedule_named(m, name, &cursor));)
         if (!s->dropped)
-            check_page(s, read, limit);
+            check_ledger_page(s, read, limit);
 }
 
 void model_check_schedule_event(const struct model *m, const struct action *a)

@@ -30,12 +30,12 @@ struct known_schedule *model_find_schedule(const struct model *m, uint32_t numbe
  * model_commit_run() before its job is added to the model, and model_link_job_to_schedule()
  * after. */
 void model_commit_schedule(struct model *m, const struct op *op);
-void model_commit_state(struct model *m, const struct op *op);
+void model_commit_schedule_state(struct model *m, const struct op *op);
 void model_commit_verdict(struct model *m, const struct op *op);
 void model_commit_run(struct model *m, const struct op *op);
 void model_link_job_to_schedule(struct model *m, const struct op *op, struct known_job *j);
 /* Notes that a job was parked, or that it is no longer parked. */
-void model_on_run_parked(const struct model *m, struct known_job *j, bool parked);
+void model_update_run_schedule(const struct model *m, struct known_job *j, bool parked);
 
 /* The reply to a FIRE for one of its nominal times. */
 struct fire_reply {

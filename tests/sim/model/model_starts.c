@@ -16,7 +16,7 @@ struct visitor {
     void *ctx;
 };
 
-static void visit_if_last(uint64_t id, uint32_t run, void *ctx)
+static void visit_if_latest_run(uint64_t id, uint32_t run, void *ctx)
 {
     const struct visitor *v = ctx;
     struct known_job *j = model_find_job(v->model, id);
@@ -28,7 +28,7 @@ static void for_each_run(const struct model *m, unsigned worker,
                          void (*visit)(struct known_job *j, void *ctx), void *ctx)
 {
     if (m->workers[worker].runs)
-        m->each_run(worker, visit_if_last, &(struct visitor){m, visit, ctx});
+        m->each_run(worker, visit_if_latest_run, &(struct visitor){m, visit, ctx});
 }
 
 static void mark_lease_over(struct known_job *j, void *ctx)
@@ -114,7 +114,7 @@ static void check_start(struct model *m, const struct job *job)
     start.running = b.in_group + 1;
     start.charged_ms = decided_ms;
     if (j->group != NO_NAME)
-        known_scope_check_start(model_group(m, j), &start);
+        known_scope_check_start(model_group_scope(m, j), &start);
 }
 
 void model_on_jobs_started(struct model *m, const struct action *a)
@@ -138,8 +138,8 @@ void model_on_jobs_offered(struct model *m, const struct action *a)
         const struct known_job *j = model_find_job(m, a->jobs.jobs[i]->head.id);
         if (!j)
             continue; /* model_on_job_sent() reports that */
-        known_scope_charge(&m->limits.queues[j->queue], m->now_ms);
-        known_scope_charge(&m->limits.kinds[j->kind], m->now_ms);
+        known_scope_charge_rate(&m->limits.queues[j->queue], m->now_ms);
+        known_scope_charge_rate(&m->limits.kinds[j->kind], m->now_ms);
     }
 }
 
@@ -176,10 +176,10 @@ static bool scope_must_allow_start(const struct model *m, const struct known_sco
     bool limited = limit_is_set(&s->limit) || s->held_ms;
     bool doubt = core->grace_until || core->doubt_count > 0;
     return !(s->limit.capped && doubt) && !(limited && m->clock_set) &&
-           known_scope_allows(s, used, m->now_ms);
+           known_scope_allows_start(s, used, m->now_ms);
 }
 
-static void apply_limits(const struct model *m, struct openings *o)
+static void close_limited_lanes(const struct model *m, struct openings *o)
 {
     uint64_t in_queue[NAMES] = {0}, of_kind[NAMES] = {0};
     LIST_FOREACH (it, &m->core->sessions) {
@@ -208,7 +208,7 @@ struct line {                        /* the blocked jobs of one group */
 
 /* Unless jobs are ordered, only the group's limits hold a job back. Jobs that are ready and cannot
  * start count against those only for a moment. */
-static void check_line(const struct model *m, const struct line *line)
+static void check_line_not_stuck(const struct model *m, const struct line *line)
 {
     const struct known_job *j = line->blocked;
     const struct known_scope *group = &m->limits.groups[j->queue][j->group];
@@ -247,7 +247,7 @@ static void check_waiting_job(const struct model *m, const struct known_job *j,
 
 /* Wherever a job waits, it ends soon after it expires, and is parked soon after its total_timeout.
  */
-static void check_expiry(const struct model *m, struct known_job *j)
+static void check_not_overdue(const struct model *m, struct known_job *j)
 {
     const struct job *job = job_find(m->core, j->id);
     bool waits = j->state != JOB_PARKED && !(job && (job->session || job->place == PLACE_DOUBT));
@@ -275,17 +275,17 @@ void model_check_idle(struct model *m)
     model_batches_check_idle(m);
     model_steps_check_idle(m);
     LIST_FOREACH (it, &m->alive) {
-        check_expiry(m, CONTAINER_OF(it, struct known_job, link));
+        check_not_overdue(m, CONTAINER_OF(it, struct known_job, link));
     }
     find_free_slots(m, &o);
     if (!o.any || core->out >= core->options.out_max)
         return;
-    apply_limits(m, &o);
+    close_limited_lanes(m, &o);
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
         check_waiting_job(m, j, &o, j->group == NO_NAME ? &no_group : &lines[j->queue][j->group]);
     }
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
         if (lines[i / GROUP_NAMES][i % GROUP_NAMES].blocked)
-            check_line(m, &lines[i / GROUP_NAMES][i % GROUP_NAMES]);
+            check_line_not_stuck(m, &lines[i / GROUP_NAMES][i % GROUP_NAMES]);
 }

@@ -18,7 +18,7 @@ static void on_write_by_run(struct known_job *j, const struct step_request *requ
     j->expires_ms = 0;
 }
 
-void model_steps_write(struct model *m, const struct op *op)
+void model_steps_on_write(struct model *m, const struct op *op)
 {
     const struct step_request *request = op->step.request;
     struct known_job *j = model_find_job(m, request->id);
@@ -37,7 +37,7 @@ void model_steps_write(struct model *m, const struct op *op)
         j->wait.closed = request->run || timed_out ? CLOSED_BY_TIME : CLOSED_BY_SIGNAL;
 }
 
-void model_steps_update(struct known_job *j, const struct op *op)
+void model_steps_on_update(struct known_job *j, const struct op *op)
 {
     const struct attempt *a = op->update.attempt;
     j->wait.snoozes = a && a->outcome == ATTEMPT_SNOOZED && a->run == j->wait.run;
@@ -52,8 +52,8 @@ static bool is_woken(const struct known_job *j)
     return j->wait.snoozes && j->wait.closed == CLOSED_BY_SIGNAL;
 }
 
-static void check_stored_head(const struct model *m, const struct known_job *j,
-                              const struct job_head *h)
+static void check_stored_step_flags(const struct model *m, const struct known_job *j,
+                                    const struct job_head *h)
 {
     bool asleep = j->wait.snoozes && !j->wait.closed;
     if (j->has_steps != ((h->flags & JOB_STEPS) != 0))
@@ -64,7 +64,7 @@ static void check_stored_head(const struct model *m, const struct known_job *j,
         model_fail("job %s has got its signal, and is not stored as due", j->args);
 }
 
-void model_steps_recount(struct model *m, struct engine *e)
+void model_steps_check_store(struct model *m, struct engine *e)
 {
     struct job_head head;
     if (!m->step_writes)
@@ -72,10 +72,10 @@ void model_steps_recount(struct model *m, struct engine *e)
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
         bool has_row = model_read_head(e, j->id, &head);
-        check_stored_head(m, j, has_row ? &head : &(struct job_head){0});
+        check_stored_step_flags(m, j, has_row ? &head : &(struct job_head){0});
     }
     if (m->verify_due)
-        model_flow_verify(e);
+        model_verify_store(e);
     m->verify_due = false;
 }
 

@@ -6,7 +6,7 @@
 #define PAGE_JOBS 1000
 
 /* Whether something that was seen explains that the job has ended like this. */
-static bool has_cause(const struct oracle *o, const struct seen_job *j, uint8_t state)
+static bool is_end_explained(const struct oracle *o, const struct seen_job *j, uint8_t state)
 {
     const struct msg_submit *m = j->origin ? j->origin->options : NULL;
     if (!m || o->defaults_set)
@@ -24,13 +24,13 @@ static void check_end(const struct oracle *o, const struct seen_job *j, uint8_t 
 {
     if (state == JOB_COMPLETED &&
         !(has_reported(j, OUTCOME_COMPLETED) && slice_eq(result, j->run->result)))
-        violation(o, PROMISE_NEWEST, j->id, "is completed with a result that its run %u lacks",
-                  j->run ? j->run->number : 0);
-    if (!has_cause(o, j, state))
-        violation(o, PROMISE_ENDS_ONCE, j->id, "is %s without a cause", job_state_name(state));
+        fail_promise(o, PROMISE_NEWEST, j->id, "is completed with a result that its run %u lacks",
+                     j->run ? j->run->number : 0);
+    if (!is_end_explained(o, j, state))
+        fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is %s without a cause", job_state_name(state));
     if (j->done_number && j->done_state != JOB_PARKED && j->done_state != state)
-        violation(o, PROMISE_ENDS_ONCE, j->id, "is %s, and was told to be %s",
-                  job_state_name(state), job_state_name(j->done_state));
+        fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is %s, and was told to be %s",
+                     job_state_name(state), job_state_name(j->done_state));
 }
 
 /* ---- what clients are told ---- */
@@ -39,14 +39,14 @@ void on_done(struct oracle *o, const struct msg_done *m)
 {
     struct msg_done rest = *m;
     for (uint32_t i = 0; i < m->count; i++) {
-        struct seen_job *j = job_for(o, slice_u64_at(m->ids, i));
+        struct seen_job *j = find_or_add_job(o, slice_u64_at(m->ids, i));
         uint64_t number = m->number - m->count + 1 + i;
         struct slice result = column_shift(&rest.result_lengths, &rest.results);
         if (j->done_number && j->done_number != number)
-            violation(o, PROMISE_ENDS_ONCE, j->id, "has the ends %" PRIu64 " and %" PRIu64,
-                      j->done_number, number);
+            fail_promise(o, PROMISE_ENDS_ONCE, j->id, "has the ends %" PRIu64 " and %" PRIu64,
+                         j->done_number, number);
         if (j->origin && !j->origin->options->notify)
-            violation(o, PROMISE_TOLD, j->id, "has its end told, for which nobody has asked");
+            fail_promise(o, PROMISE_TOLD, j->id, "has its end told, for which nobody has asked");
         check_end(o, j, m->states.data[i], result);
         j->done_number = number;
         j->done_state = m->states.data[i];
@@ -56,11 +56,11 @@ void on_done(struct oracle *o, const struct msg_done *m)
 void oracle_on_end_reported(struct oracle *o, uint64_t process, uint64_t id, uint8_t state,
                             struct slice result)
 {
-    struct seen_job *j = job_for(o, id);
+    struct seen_job *j = find_or_add_job(o, id);
     if (j->told || !j->done_number || j->done_state != state)
-        violation(o, PROMISE_TOLD, id, "is told to be %s in process %" PRIu64 ", %s",
-                  job_state_name(state), process,
-                  j->told ? "for the second time" : "which the broker has not said");
+        fail_promise(o, PROMISE_TOLD, id, "is told to be %s in process %" PRIu64 ", %s",
+                     job_state_name(state), process,
+                     j->told ? "for the second time" : "which the broker has not said");
     check_end(o, j, state, result);
     j->told = true;
 }
@@ -84,41 +84,41 @@ static bool claim_unacked_origin(struct oracle *o, const struct job_view *v)
 
 static void check_stored_job(struct oracle *o, const struct job_view *v)
 {
-    struct seen_job *j = job_for(o, v->id);
+    struct seen_job *j = find_or_add_job(o, v->id);
     uint8_t state = v->head.state;
     bool own = note_failure_handler(o, v->spec.meta) || v->spec.nominal_ms;
     j->needs_handler = state == JOB_PARKED && v->spec.on_failure.len;
     if (!j->origin && !own && !claim_unacked_origin(o, v))
-        violation(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
+        fail_promise(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
     if (j->in_store)
-        violation(o, PROMISE_ENDS_ONCE, j->id, "is in the store twice");
+        fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is in the store twice");
     j->in_store = true;
     if (state == JOB_SCHEDULED && !(v->head.flags & JOB_BLOCKED))
-        check_asleep_at_rest(o, j);
+        check_no_missed_signal(o, j);
     if (state == JOB_READY || state == JOB_SCHEDULED)
-        violation(o, PROMISE_LIVENESS, j->id, "is still %s, in run %u",
-                  v->head.flags & JOB_BLOCKED ? "blocked" : job_state_name(state), v->head.run);
+        fail_promise(o, PROMISE_LIVENESS, j->id, "is still %s, in run %u",
+                     v->head.flags & JOB_BLOCKED ? "blocked" : job_state_name(state), v->head.run);
     check_end(o, j, state, v->result);
     if (has_reported(j, OUTCOME_COMPLETED) && j->run->counted && state != JOB_COMPLETED &&
         !may_have_order(j, CANCEL))
-        violation(o, PROMISE_ENDS_ONCE, j->id, "is %s, and its completion was acknowledged",
-                  job_state_name(state));
+        fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is %s, and its completion was acknowledged",
+                     job_state_name(state));
 }
 
 static void check_stored_jobs(struct oracle *o, struct store *store)
 {
     char why[VERIFY_TEXT_BYTES];
     struct batch *b = batch_new();
-    need_memory(o, b);
+    assert_allocated(o, b);
     for (uint64_t after = 0, more = true; more; batch_reset(b)) {
         struct op *op = batch_op(b, OP_LIST);
-        need_memory(o, op);
+        assert_allocated(o, op);
         b->wall_ms = *o->options.wall_ms;
         op->list.state = LIST_ANY;
         op->list.after = after;
         op->list.limit = PAGE_JOBS;
         if (store_commit(store, &b, 1, why, sizeof why) != 0)
-            violation(o, PROMISE_STORE, 0, "it cannot be read: %s", why);
+            fail_promise(o, PROMISE_STORE, 0, "it cannot be read: %s", why);
         for (uint32_t i = 0; i < op->list.count; i++)
             check_stored_job(o, &op->list.views[i]);
         after = op->list.last;
@@ -131,31 +131,31 @@ static void verify_store(const struct oracle *o, struct store *store)
 {
     struct verify v = {.engine = store_engine(store)};
     if (engine_begin(v.engine) != 0 || verify_records(&v) != 0 || v.problems > 0)
-        violation(o, PROMISE_STORE, 0, "it does not verify: %s", v.first);
+        fail_promise(o, PROMISE_STORE, 0, "it does not verify: %s", v.first);
     engine_abort(v.engine);
 }
 
-static void check_call(const struct oracle *o, const struct call *c)
+static void check_submit_call(const struct oracle *o, const struct call *c)
 {
     const struct origin *from = strmap_get(&o->by_args, c->args);
     const struct seen_job *j = from ? idmap_get(&o->jobs, from->id) : NULL;
     if (from && from->repeated)
         return;
     if (c->refused && j && j->origin == from)
-        violation(o, PROMISE_TOLD, j->id, "is stored, and was reported as refused");
+        fail_promise(o, PROMISE_TOLD, j->id, "is stored, and was reported as refused");
     if (idmap_get(&o->ended, c->process))
         return;
     if (c->unanswered)
-        violation(o, PROMISE_LIVENESS, 0, "process %" PRIu64 " has no answer to a submit",
-                  c->process);
+        fail_promise(o, PROMISE_LIVENESS, 0, "process %" PRIu64 " has no answer to a submit",
+                     c->process);
     if (j && from->options->notify && !j->told)
-        violation(o, PROMISE_TOLD, j->id, "has ended, and its program was not told");
+        fail_promise(o, PROMISE_TOLD, j->id, "has ended, and its program was not told");
 }
 
 static bool may_be_gone(const struct oracle *o, const struct seen_job *j)
 {
-    bool ended = has_reported(j, OUTCOME_COMPLETED) || has_cause(o, j, JOB_CANCELLED) ||
-                 has_cause(o, j, JOB_EXPIRED);
+    bool ended = has_reported(j, OUTCOME_COMPLETED) || is_end_explained(o, j, JOB_CANCELLED) ||
+                 is_end_explained(o, j, JOB_EXPIRED);
     return (ended && o->options.forgets) || (may_have_order(j, DELETE) && may_be_parked(j));
 }
 
@@ -165,13 +165,13 @@ void oracle_finish(struct oracle *o, struct store *store)
     check_stored_jobs(o, store);
     for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));) {
         if (!j->in_store && !may_be_gone(o, j))
-            violation(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
+            fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
         if (j->needs_handler && !j->handled && !o->options.forgets)
-            violation(o, PROMISE_HANDLERS, j->id, "is parked, and has none");
+            fail_promise(o, PROMISE_HANDLERS, j->id, "is parked, and has none");
     }
     at = 0;
     for (const struct call *c; (c = strmap_next(&o->calls, &at));)
-        check_call(o, c);
+        check_submit_call(o, c);
     verify_store(o, store);
     o->at_rest = true;
 }

@@ -11,8 +11,8 @@ struct seen_job *note_failure_handler(struct oracle *o, struct slice meta)
         return NULL;
     memcpy(text, meta.data + strlen(begin), sizeof text - 1);
     if (job_id_parse(text, &id) != 0)
-        violation(o, PROMISE_HANDLERS, 0, "a handler's meta has no ID");
-    struct seen_job *failed = job_for(o, id);
+        fail_promise(o, PROMISE_HANDLERS, 0, "a handler's meta has no ID");
+    struct seen_job *failed = find_or_add_job(o, id);
     failed->handled = true;
     return failed;
 }
@@ -22,7 +22,7 @@ void check_failure_handler(const struct oracle *o, const struct start *start,
 {
     const struct msg_submit *m = failed->origin ? failed->origin->options : NULL;
     if (m && (!slice_eq(m->on_failure, start->kind) || !slice_eq(m->queue, start->queue)))
-        violation(o, PROMISE_HANDLERS, failed->id, "gets a handler that it has not asked for");
+        fail_promise(o, PROMISE_HANDLERS, failed->id, "gets a handler that it has not asked for");
     if (m && !m->debounce_ms && !slice_eq(failed->origin->args, start->args))
-        violation(o, PROMISE_HANDLERS, failed->id, "has a handler with other args");
+        fail_promise(o, PROMISE_HANDLERS, failed->id, "has a handler with other args");
 }

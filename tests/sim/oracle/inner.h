@@ -134,16 +134,16 @@ static inline uint64_t now_ms(const struct oracle *o)
 /* ---- oracle.c ---- */
 
 /* Reports that a promise is broken, which ends the program. `id` is the job concerned, or 0. */
-_Noreturn void violation(const struct oracle *o, enum promise promise, uint64_t id,
-                         const char *format, ...) __attribute__((format(printf, 4, 5)));
-void need_memory(const struct oracle *o, bool enough);
+_Noreturn void fail_promise(const struct oracle *o, enum promise promise, uint64_t id,
+                            const char *format, ...) __attribute__((format(printf, 4, 5)));
+void assert_allocated(const struct oracle *o, bool enough);
 /* These return zeroed memory, or a copy of `bytes`, that lasts as long as the oracle. */
-void *keep_new(struct oracle *o, size_t size);
-struct slice keep(struct oracle *o, struct slice bytes);
+void *alloc_in_arena(struct oracle *o, size_t size);
+struct slice copy_to_arena(struct oracle *o, struct slice bytes);
 /* Returns the map's entry for a pair of names. A missing entry is created as `size` zero bytes. */
-void *entry_for(struct oracle *o, struct strmap *map, struct slice first, struct slice second,
-                size_t size);
-struct seen_job *job_for(struct oracle *o, uint64_t id);
+void *find_or_add_entry(struct oracle *o, struct strmap *map, struct slice first,
+                        struct slice second, size_t size);
+struct seen_job *find_or_add_job(struct oracle *o, uint64_t id);
 
 /* Returns the job ID at index `at` of a message, which has either a column of IDs or only the
  * first. */
@@ -180,7 +180,7 @@ void check_origin(struct oracle *o, const struct start *start);
 void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m);
 void on_abandon(struct oracle *o, const struct msg_abandon *m);
 void lease_renew(struct oracle *o, struct seen_session *s);
-void leases_end(struct oracle *o, const struct seen_session *s);
+void end_session_leases(struct oracle *o, const struct seen_session *s);
 bool lease_holds(const struct oracle *o, const struct seen_run *r);
 void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,
                              const struct seen_run *r);
@@ -200,11 +200,11 @@ bool has_reported(const struct seen_job *j, enum outcome outcome);
 /* Whether the job may have been parked since its newest run began. */
 bool may_be_parked(const struct seen_job *j);
 void check_retry(const struct oracle *o, const struct start *start);
-void check_delay(const struct oracle *o, const struct start *start);
+void check_attempts_and_delay(const struct oracle *o, const struct start *start);
 
 void on_checkpoint(struct oracle *o, const struct msg_checkpoint *m);
 void on_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m);
-void check_checkpoint(const struct oracle *o, const struct start *start);
+void check_start_checkpoint(const struct oracle *o, const struct start *start);
 
 void on_limit_set(struct oracle *o, uint64_t connection, const struct msg *m);
 void on_pause(struct oracle *o, uint64_t connection, const struct msg *m);
@@ -234,11 +234,11 @@ void check_failure_handler(const struct oracle *o, const struct start *start,
 void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m);
 void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m);
 /* The body of any REPLY, which may be an array of jobs. */
-void check_jobs_shown(const struct oracle *o, struct slice body);
+void check_shown_jobs_awake(const struct oracle *o, struct slice body);
 /* Whether its newest run may have snoozed for a step that is closed by now. */
 bool may_be_woken(const struct oracle *o, const struct seen_job *j);
 /* For a job that is scheduled in the final store. */
-void check_asleep_at_rest(const struct oracle *o, const struct seen_job *j);
+void check_no_missed_signal(const struct oracle *o, const struct seen_job *j);
 
 /* ---- ends.c ---- */
 

@@ -21,7 +21,7 @@ static void mark_lease_lost(struct seen_job *j)
     list_remove(&j->link);
 }
 
-void leases_end(struct oracle *o, const struct seen_session *s)
+void end_session_leases(struct oracle *o, const struct seen_session *s)
 {
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
@@ -33,7 +33,7 @@ void leases_end(struct oracle *o, const struct seen_session *s)
 static void lease_extend(struct oracle *o, struct seen_session *s, uint64_t ms)
 {
     if (now_ms(o) >= s->lease_ends_ms)
-        leases_end(o, s);
+        end_session_leases(o, s);
     s->lease_ends_ms = now_ms(o) + ms;
 }
 
@@ -50,10 +50,10 @@ void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,
 {
     uint64_t silent_ms = now_ms(o) - r->holder->heard_ms;
     if (silent_ms >= o->lease_ms)
-        violation(o, PROMISE_BEGINS, j->id, "begins run %u after %" PRIu64 " ms of silence",
-                  r->number, silent_ms);
+        fail_promise(o, PROMISE_BEGINS, j->id, "begins run %u after %" PRIu64 " ms of silence",
+                     r->number, silent_ms);
     if (r->lapses != r->holder->lapses && (r != j->run || r->abandoned))
-        violation(o, PROMISE_BEGINS, j->id, "begins run %u of an earlier lease", r->number);
+        fail_promise(o, PROMISE_BEGINS, j->id, "begins run %u of an earlier lease", r->number);
 }
 
 void oracle_broker_restarted(struct oracle *o)
@@ -82,7 +82,7 @@ static uint32_t index_of_run(struct slice ids, struct slice runs, const struct s
 }
 
 /* A broker that has restarted believes the worker's clock, which may have jumped. */
-static void apply_held_time(const struct oracle *o, struct seen_run *r, uint32_t held_ms)
+static void shorten_run_timeout(const struct oracle *o, struct seen_run *r, uint32_t held_ms)
 {
     if (held_ms != UINT32_MAX)
         r->timeout_ms =
@@ -90,22 +90,22 @@ static void apply_held_time(const struct oracle *o, struct seen_run *r, uint32_t
 }
 
 /* If a worker's HELLO does not list a run, the broker gives that job to other workers. */
-static void release_unlisted(struct oracle *o, const struct seen_session *s)
+static void release_unlisted_runs(struct oracle *o, const struct seen_session *s)
 {
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
         if (j->run->holder != s || j->run->listed == s->hello)
             continue;
         if (j->run->began && lease_holds(o, j->run))
-            violation(o, PROMISE_LEASE, j->id, "is forgotten by its worker in run %u",
-                      j->run->number);
+            fail_promise(o, PROMISE_LEASE, j->id, "is forgotten by its worker in run %u",
+                         j->run->number);
         mark_lease_lost(j);
     }
 }
 
 void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
 {
-    struct seen_session *s = entry_for(o, &o->sessions, m->session, SLICE_EMPTY, sizeof *s);
+    struct seen_session *s = find_or_add_entry(o, &o->sessions, m->session, SLICE_EMPTY, sizeof *s);
     if (m->number <= s->hello || m->number < s->hello_begun)
         return;
     s->hello_begun = m->number;
@@ -115,16 +115,16 @@ void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
         if (at == NOT_LISTED)
             continue;
         j->run->listed = m->number;
-        apply_held_time(o, j->run, slice_u32_at(m->held_ms, at));
+        shorten_run_timeout(o, j->run, slice_u32_at(m->held_ms, at));
     }
     if (m->part + 1 < m->parts)
         return;
     s->hello = m->number;
     s->connection = connection;
     record_slots(o, s, m);
-    need_memory(o, idmap_put(&o->connections, connection, s) == 0);
+    assert_allocated(o, idmap_put(&o->connections, connection, s) == 0);
     lease_renew(o, s);
-    release_unlisted(o, s);
+    release_unlisted_runs(o, s);
 }
 
 void on_abandon(struct oracle *o, const struct msg_abandon *m)
@@ -135,8 +135,8 @@ void on_abandon(struct oracle *o, const struct msg_abandon *m)
             continue;
         j->run->abandoned = true;
         if (is_running(o, j) && !may_have_order(j, CANCEL))
-            violation(o, PROMISE_LEASE, j->id, "is taken from its worker in run %u",
-                      j->run->number);
+            fail_promise(o, PROMISE_LEASE, j->id, "is taken from its worker in run %u",
+                         j->run->number);
         mark_lease_lost(j);
     }
 }

@@ -24,21 +24,21 @@ struct scope { /* a queue, a kind, a group, or each group of a queue */
 #define OF_KIND       slice_str(" kind")
 #define OF_EACH_GROUP slice_str(" each group")
 
-static struct scope *scope_for(struct oracle *o, struct slice name, struct slice group)
+static struct scope *find_or_add_scope(struct oracle *o, struct slice name, struct slice group)
 {
-    return entry_for(o, &o->scopes, name, group, sizeof(struct scope));
+    return find_or_add_entry(o, &o->scopes, name, group, sizeof(struct scope));
 }
 
 /* ---- changes ---- */
 
 /* Returns the key by which the request's reply will be found, or 0 if the request is a repeat and
  * two replies would have that key. */
-static uint64_t await_reply(struct oracle *o, uint64_t connection, const struct msg *m,
-                            struct scope *s)
+static uint64_t register_request(struct oracle *o, uint64_t connection, const struct msg *m,
+                                 struct scope *s)
 {
     uint64_t request = connection << 32 | m->request;
     bool repeated = idmap_get(&o->requests, request);
-    need_memory(o, idmap_put(&o->requests, request, s) == 0);
+    assert_allocated(o, idmap_put(&o->requests, request, s) == 0);
     return repeated ? 0 : request;
 }
 
@@ -46,8 +46,9 @@ void on_limit_set(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     const struct msg_limit_set *l = &m->limit_set;
     struct slice group = l->group_key.len ? l->group_key : l->each_group ? OF_EACH_GROUP : OF_QUEUE;
-    struct scope *s = l->kind.len ? scope_for(o, l->kind, OF_KIND) : scope_for(o, l->queue, group);
-    uint64_t request = await_reply(o, connection, m, s), named = l->has | l->unset;
+    struct scope *s = l->kind.len ? find_or_add_scope(o, l->kind, OF_KIND)
+                                  : find_or_add_scope(o, l->queue, group);
+    uint64_t request = register_request(o, connection, m, s), named = l->has | l->unset;
     bool capped = l->has & MSG_BIT(limit_set, concurrency);
     if (named & MSG_BIT(limit_set, concurrency))
         s->parts[CONCURRENCY] = (struct setting){capped ? l->concurrency + 1 : 0, UNSURE, request};
@@ -63,8 +64,9 @@ void on_limit_set(struct oracle *o, uint64_t connection, const struct msg *m)
 
 void on_pause(struct oracle *o, uint64_t connection, const struct msg *m)
 {
-    struct scope *s = scope_for(o, m->pause.queue, OF_QUEUE);
-    s->parts[PAUSE] = (struct setting){m->pause.paused, UNSURE, await_reply(o, connection, m, s)};
+    struct scope *s = find_or_add_scope(o, m->pause.queue, OF_QUEUE);
+    s->parts[PAUSE] =
+        (struct setting){m->pause.paused, UNSURE, register_request(o, connection, m, s)};
 }
 
 void on_limit_reply(struct oracle *o, uint64_t connection, const struct msg *m)
@@ -88,8 +90,8 @@ static void check_concurrency(const struct oracle *o, const struct seen_job *j, 
                               uint64_t setting, uint64_t running)
 {
     if (setting && running >= setting)
-        violation(o, PROMISE_LIMITS, j->id, "makes %" PRIu64 " in its %s, which allows %" PRIu64,
-                  running, scope, setting - 1);
+        fail_promise(o, PROMISE_LIMITS, j->id, "makes %" PRIu64 " in its %s, which allows %" PRIu64,
+                     running, scope, setting - 1);
 }
 
 /* In any time t there are at most burst + rate * t starts. */
@@ -102,9 +104,9 @@ static void check_rate(const struct oracle *o, const struct seen_job *j, const c
     uint64_t usual = count * 100 / s->period_ms, burst = s->burst > usual ? s->burst : usual;
     s->debt = (s->debt > now ? s->debt : now) + s->period_ms;
     if (s->debt - now > (burst ? burst : 1) * s->period_ms)
-        violation(o, PROMISE_LIMITS, j->id,
-                  "starts beyond its %s's rate of %" PRIu64 " in %" PRIu64 " ms", scope, count,
-                  s->period_ms);
+        fail_promise(o, PROMISE_LIMITS, j->id,
+                     "starts beyond its %s's rate of %" PRIu64 " in %" PRIu64 " ms", scope, count,
+                     s->period_ms);
 }
 
 static void check_scope(const struct oracle *o, const struct seen_job *j, const char *scope,
@@ -112,21 +114,21 @@ static void check_scope(const struct oracle *o, const struct seen_job *j, const 
 {
     check_concurrency(o, j, scope, value_in_force(&s->parts[CONCURRENCY], now_ms(o)), running);
     if (value_in_force(&s->parts[PAUSE], now_ms(o)))
-        violation(o, PROMISE_LIMITS, j->id, "starts while its queue is paused");
+        fail_promise(o, PROMISE_LIMITS, j->id, "starts while its queue is paused");
     if (o->clock_set)
         return;
     if (now_ms(o) < value_in_force(&s->parts[HOLD], now_ms(o)))
-        violation(o, PROMISE_LIMITS, j->id, "starts while its %s is held", scope);
+        fail_promise(o, PROMISE_LIMITS, j->id, "starts while its %s is held", scope);
     check_rate(o, j, scope, s);
 }
 
 /* A job that was ready before the limit changed may still start. */
 static void check_group_concurrency(struct oracle *o, const struct seen_job *j, uint64_t running)
 {
-    const struct setting *s = &scope_for(o, j->queue, j->group)->parts[CONCURRENCY];
+    const struct setting *s = &find_or_add_scope(o, j->queue, j->group)->parts[CONCURRENCY];
     uint64_t since_ms = j->origin->arrived_ms;
     if (s->since_ms < since_ms && !s->value)
-        s = &scope_for(o, j->queue, OF_EACH_GROUP)->parts[CONCURRENCY];
+        s = &find_or_add_scope(o, j->queue, OF_EACH_GROUP)->parts[CONCURRENCY];
     check_concurrency(o, j, "group", value_in_force(s, since_ms), running);
 }
 
@@ -144,8 +146,8 @@ void check_limits(struct oracle *o, const struct start *start)
         in_group += slice_eq(other->queue, j->queue) && slice_eq(other->group, j->group);
     }
     check_concurrency(o, j, "worker", start->worker->credit + 1, at_worker);
-    check_scope(o, j, "queue", scope_for(o, j->queue, OF_QUEUE), in_queue);
-    check_scope(o, j, "kind", scope_for(o, j->kind, OF_KIND), of_kind);
+    check_scope(o, j, "queue", find_or_add_scope(o, j->queue, OF_QUEUE), in_queue);
+    check_scope(o, j, "kind", find_or_add_scope(o, j->kind, OF_KIND), of_kind);
     if (j->group.len && j->origin)
         check_group_concurrency(o, j, in_group);
 }

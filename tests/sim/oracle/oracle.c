@@ -7,7 +7,8 @@
 
 #define JOB_BYTES_MOST 1024 /* in the broker's memory, without args */
 
-void violation(const struct oracle *o, enum promise promise, uint64_t id, const char *format, ...)
+void fail_promise(const struct oracle *o, enum promise promise, uint64_t id, const char *format,
+                  ...)
 {
     static const char *const texts[] = {
 #define PROMISE(symbol, text) text,
@@ -27,48 +28,48 @@ void violation(const struct oracle *o, enum promise promise, uint64_t id, const 
 
 /* ---- memory ---- */
 
-void need_memory(const struct oracle *o, bool enough)
+void assert_allocated(const struct oracle *o, bool enough)
 {
     if (!enough)
-        violation(o, PROMISE_MEMORY, 0, "the oracle has none left");
+        fail_promise(o, PROMISE_MEMORY, 0, "the oracle has none left");
 }
 
-void *keep_new(struct oracle *o, size_t size)
+void *alloc_in_arena(struct oracle *o, size_t size)
 {
     void *memory = batch_alloc(o->arena, size);
-    need_memory(o, memory);
+    assert_allocated(o, memory);
     return memory;
 }
 
-struct slice keep(struct oracle *o, struct slice bytes)
+struct slice copy_to_arena(struct oracle *o, struct slice bytes)
 {
     if (!bytes.len)
         return SLICE_EMPTY;
-    return slice_of(memcpy(keep_new(o, bytes.len), bytes.data, bytes.len), bytes.len);
+    return slice_of(memcpy(alloc_in_arena(o, bytes.len), bytes.data, bytes.len), bytes.len);
 }
 
-void *entry_for(struct oracle *o, struct strmap *map, struct slice first, struct slice second,
-                size_t size)
+void *find_or_add_entry(struct oracle *o, struct strmap *map, struct slice first,
+                        struct slice second, size_t size)
 {
     uint64_t hashes[] = {hash_bytes(first), hash_bytes(second)};
     struct slice key = slice_of(hashes, sizeof hashes);
     void *entry = strmap_get(map, key);
     if (!entry) {
-        entry = keep_new(o, size);
-        need_memory(o, strmap_put(map, keep(o, key), entry) == 0);
+        entry = alloc_in_arena(o, size);
+        assert_allocated(o, strmap_put(map, copy_to_arena(o, key), entry) == 0);
     }
     return entry;
 }
 
-struct seen_job *job_for(struct oracle *o, uint64_t id)
+struct seen_job *find_or_add_job(struct oracle *o, uint64_t id)
 {
     struct seen_job *j = idmap_get(&o->jobs, id);
     if (!j) {
-        j = keep_new(o, sizeof *j);
+        j = alloc_in_arena(o, sizeof *j);
         j->id = id;
         j->known_ms = now_ms(o);
         list_init(&j->link);
-        need_memory(o, idmap_put(&o->jobs, id, j) == 0);
+        assert_allocated(o, idmap_put(&o->jobs, id, j) == 0);
     }
     return j;
 }
@@ -80,7 +81,7 @@ struct oracle *oracle_new(const struct oracle_options *options)
         abort();
     o->options = *options;
     o->arena = batch_new();
-    need_memory(o, o->arena);
+    assert_allocated(o, o->arena);
     list_init(&o->origins);
     list_init(&o->out);
     return o;
@@ -139,7 +140,7 @@ void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
         lease_renew(o, s);
         break;
     case MSG_GOODBYE:
-        leases_end(o, s);
+        end_session_leases(o, s);
         break;
     case MSG_CREDIT:
         s->credit = m->credit.credit > s->credit ? m->credit.credit : s->credit;
@@ -200,7 +201,7 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
     case MSG_REPLY:
         on_limit_reply(o, connection, m);
         on_step_reply(o, connection, m);
-        check_jobs_shown(o, m->reply.body);
+        check_shown_jobs_awake(o, m->reply.body);
         if (m->request == s->poll && !m->reply.code.len)
             on_schedules_reply(o, m->reply.body);
         break;
@@ -213,7 +214,7 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
 
 void oracle_process_ended(struct oracle *o, uint64_t process)
 {
-    need_memory(o, idmap_put(&o->ended, process, o) == 0);
+    assert_allocated(o, idmap_put(&o->ended, process, o) == 0);
 }
 
 void oracle_clock_set(struct oracle *o)
@@ -234,6 +235,6 @@ void oracle_check_memory(struct oracle *o, size_t bytes)
             most += (j && j->run ? j->run->number + 1 : 1) * (from->args.len + JOB_BYTES_MOST);
     }
     if (bytes > (o->at_rest ? 0 : most))
-        violation(o, PROMISE_MEMORY, 0, "the broker has %zu bytes for jobs%s", bytes,
-                  o->at_rest ? ", and none is left" : ", more than the unfinished ones need");
+        fail_promise(o, PROMISE_MEMORY, 0, "the broker has %zu bytes for jobs%s", bytes,
+                     o->at_rest ? ", and none is left" : ", more than the unfinished ones need");
 }

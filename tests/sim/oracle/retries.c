@@ -51,32 +51,32 @@ void check_retry(const struct oracle *o, const struct start *start)
     const struct seen_job *j = start->job;
     const struct seen_run *last = j->run;
     if (last->outcome == OUTCOME_COMPLETED || last->outcome == OUTCOME_DISCARDED)
-        violation(o, PROMISE_ENDS_ONCE, j->id, "starts again after run %u has ended it",
-                  last->number);
+        fail_promise(o, PROMISE_ENDS_ONCE, j->id, "starts again after run %u has ended it",
+                     last->number);
     if (start->attempt == 1 && may_have_order(j, RETRY) && may_be_parked(j))
         return;
     if (last->outcome == OUTCOME_PARKED)
-        violation(o, PROMISE_ATTEMPTS, j->id, "starts again after its handler has parked it");
+        fail_promise(o, PROMISE_ATTEMPTS, j->id, "starts again after its handler has parked it");
     if (has_failed(last) && !j->checkpoint && !last->advanced && start->attempt <= last->attempt)
-        violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
-                  start->attempt, last->attempt);
+        fail_promise(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
+                     start->attempt, last->attempt);
     uint64_t waited_ms = now_ms(o) - last->reported_ms;
     bool timed = !o->clock_set && !may_have_order(j, HURRY) && !may_be_woken(o, j);
     if (timed && waited_ms < least_wait_ms(start))
-        violation(o, PROMISE_NOT_EARLY, j->id, "is retried after %" PRIu64 " ms, not %" PRIu64,
-                  waited_ms, least_wait_ms(start));
+        fail_promise(o, PROMISE_NOT_EARLY, j->id, "is retried after %" PRIu64 " ms, not %" PRIu64,
+                     waited_ms, least_wait_ms(start));
 }
 
-void check_delay(const struct oracle *o, const struct start *start)
+void check_attempts_and_delay(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     const struct msg_submit *m = j->origin ? j->origin->options : NULL;
     if (m && m->max_attempts && start->attempt > m->max_attempts)
-        violation(o, PROMISE_ATTEMPTS, j->id, "has attempt %u of %" PRIu64, start->attempt,
-                  m->max_attempts);
+        fail_promise(o, PROMISE_ATTEMPTS, j->id, "has attempt %u of %" PRIu64, start->attempt,
+                     m->max_attempts);
     if (!m || o->clock_set || may_have_order(j, HURRY))
         return;
     if (now_ms(o) < j->origin->arrived_ms + m->delay_ms + m->debounce_ms ||
         *o->options.wall_ms < m->at_ms)
-        violation(o, PROMISE_NOT_EARLY, j->id, "starts before the time that was asked for");
+        fail_promise(o, PROMISE_NOT_EARLY, j->id, "starts before the time that was asked for");
 }

@@ -12,14 +12,16 @@ static void check_run_may_follow(const struct oracle *o, const struct start *sta
 {
     const struct seen_job *j = start->job;
     if (j->done_number && j->done_state != JOB_PARKED)
-        violation(o, PROMISE_ENDS_ONCE, j->id, "starts after it was told to be %s",
-                  job_state_name(j->done_state));
+        fail_promise(o, PROMISE_ENDS_ONCE, j->id, "starts after it was told to be %s",
+                     job_state_name(j->done_state));
     if (!j->run)
         return;
     if (start->run <= j->run->number)
-        violation(o, PROMISE_TOKEN, j->id, "gets run %u after run %u", start->run, j->run->number);
+        fail_promise(o, PROMISE_TOKEN, j->id, "gets run %u after run %u", start->run,
+                     j->run->number);
     if (is_running(o, j))
-        violation(o, PROMISE_LEASE, j->id, "gets run %u beside run %u", start->run, j->run->number);
+        fail_promise(o, PROMISE_LEASE, j->id, "gets run %u beside run %u", start->run,
+                     j->run->number);
     if (j->run->counted || lease_holds(o, j->run)) /* so its report has been acted on */
         check_retry(o, start);
 }
@@ -27,7 +29,7 @@ static void check_run_may_follow(const struct oracle *o, const struct start *sta
 static void begin_run(struct oracle *o, const struct start *start)
 {
     struct seen_job *j = start->job;
-    struct seen_run *r = keep_new(o, sizeof *r);
+    struct seen_run *r = alloc_in_arena(o, sizeof *r);
     *r = (struct seen_run){.older = j->run,
                            .number = start->run,
                            .attempt = start->attempt,
@@ -35,20 +37,20 @@ static void begin_run(struct oracle *o, const struct start *start)
                            .granted_ms = now_ms(o),
                            .lapses = start->worker->lapses,
                            .has_total = !j->origin || j->origin->options->total_timeout_ms,
-                           .args = keep(o, start->args),
+                           .args = copy_to_arena(o, start->args),
                            .limit_ms = start->timeout_ms,
                            .timeout_ms = now_ms(o) + start->timeout_ms};
     j->run = r;
     if (!j->queue.len) {
-        j->queue = keep(o, start->queue);
-        j->kind = keep(o, start->kind);
-        j->group = keep(o, start->group);
+        j->queue = copy_to_arena(o, start->queue);
+        j->kind = copy_to_arena(o, start->kind);
+        j->group = copy_to_arena(o, start->group);
     }
     list_remove(&j->link);
     list_push_back(&o->out, &j->link);
 }
 
-static void check_start(struct oracle *o, const struct start *start)
+static void check_and_record_start(struct oracle *o, const struct start *start)
 {
     const struct seen_job *failed = note_failure_handler(o, start->meta);
     if (failed)
@@ -58,8 +60,8 @@ static void check_start(struct oracle *o, const struct start *start)
     else
         check_origin(o, start);
     check_run_may_follow(o, start);
-    check_delay(o, start);
-    check_checkpoint(o, start);
+    check_attempts_and_delay(o, start);
+    check_start_checkpoint(o, start);
     begin_run(o, start);
     check_limits(o, start);
     check_slots(o, start);
@@ -81,7 +83,7 @@ void on_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m)
     struct msg_jobs rest = *m;
     for (uint32_t i = 0; i < m->count; i++) {
         struct start start = {
-            .job = job_for(o, id_at(m->ids, m->first_id, i)),
+            .job = find_or_add_job(o, id_at(m->ids, m->first_id, i)),
             .worker = s,
             .hello = m->hello,
             .run = u32_or(m->runs, i, 1),
@@ -95,7 +97,7 @@ void on_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m)
             .checkpoint = column_shift(&rest.checkpoint_lengths, &rest.checkpoints),
             .schedule = name_at(&m->schedules, u32_or(m->schedule_of, i, 0)),
             .nominal_ms = m->nominals_ms.len ? slice_u64_at(m->nominals_ms, i) : 0};
-        check_start(o, &start);
+        check_and_record_start(o, &start);
     }
 }
 
@@ -107,18 +109,18 @@ static struct seen_run *granted_run(const struct oracle *o, uint64_t id, uint32_
     for (struct seen_run *r = j ? j->run : NULL; r; r = r->older)
         if (r->number == number)
             return r;
-    violation(o, PROMISE_TOKEN, id, "has run %u at a worker, which was never granted", number);
+    fail_promise(o, PROMISE_TOKEN, id, "has run %u at a worker, which was never granted", number);
 }
 
 void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice args)
 {
     struct seen_run *r = granted_run(o, run.id, run.run);
     if (r->began || r->reported)
-        violation(o, PROMISE_TOKEN, run.id, "begins run %u, which has %s", run.run,
-                  r->began ? "begun before" : "been given back");
+        fail_promise(o, PROMISE_TOKEN, run.id, "begins run %u, which has %s", run.run,
+                     r->began ? "begun before" : "been given back");
     if (!slice_eq(args, r->args))
-        violation(o, PROMISE_ORIGIN, run.id, "reaches its handler with other args");
-    check_handler_may_begin(o, job_for(o, run.id), r);
+        fail_promise(o, PROMISE_ORIGIN, run.id, "reaches its handler with other args");
+    check_handler_may_begin(o, find_or_add_job(o, run.id), r);
     r->began = true;
 }
 
@@ -128,7 +130,7 @@ void oracle_handler_ended(struct oracle *o, struct oracle_run run, uint8_t outco
     struct seen_run *r = granted_run(o, run.id, run.run);
     r->returned = true;
     r->outcome = outcome;
-    r->result = keep(o, result);
+    r->result = copy_to_arena(o, result);
 }
 
 /* ---- results ---- */
@@ -150,15 +152,15 @@ void on_results(struct oracle *o, const struct seen_session *s, const struct msg
         struct slice result = column_shift(&rest.result_lengths, &rest.results);
         struct slice detail = column_shift(&rest.detail_lengths, &rest.details);
         if (r->holder != s || !report_matches_run(r, outcome, result))
-            violation(o, PROMISE_NEWEST, id, "has a report that run %u has not made", r->number);
+            fail_promise(o, PROMISE_NEWEST, id, "has a report that run %u has not made", r->number);
         if (r->reported)
             continue;
         r->reported = true;
         r->outcome = outcome;
         r->results_number = m->number;
         r->reported_ms = now_ms(o);
-        if (detail.len && wire_decode_detail(keep(o, detail), &r->detail) != 0)
-            violation(o, PROMISE_NEWEST, id, "has a report with a malformed DETAIL");
+        if (detail.len && wire_decode_detail(copy_to_arena(o, detail), &r->detail) != 0)
+            fail_promise(o, PROMISE_NEWEST, id, "has a report with a malformed DETAIL");
     }
 }
 

@@ -4,16 +4,16 @@
 
 /* Returns the counter of how often this name was deleted. A schedule that is created again is a new
  * one, and may repeat a nominal time. */
-static uint64_t *deletions_of(struct oracle *o, struct slice name)
+static uint64_t *deletion_counter_of(struct oracle *o, struct slice name)
 {
-    return entry_for(o, &o->nominals, name, SLICE_EMPTY, sizeof(uint64_t));
+    return find_or_add_entry(o, &o->nominals, name, SLICE_EMPTY, sizeof(uint64_t));
 }
 
 void on_schedule_act(struct oracle *o, const struct msg_schedule_act *m)
 {
     struct slice name;
     for (size_t at = 0; m->action == SCHEDULE_DELETE && strs_next(&m->names, &at, &name);)
-        ++*deletions_of(o, name);
+        ++*deletion_counter_of(o, name);
 }
 
 /* An epoch and a revision stand for one definition. */
@@ -27,12 +27,12 @@ void on_schedules_reply(struct oracle *o, struct slice body)
     struct schedules_answer answer;
     struct told_schedule told;
     if (schedules_answer_read(body, &answer) != 0)
-        violation(o, PROMISE_SCHEDULES, 0, "the answer to SCHEDULES cannot be read");
+        fail_promise(o, PROMISE_SCHEDULES, 0, "the answer to SCHEDULES cannot be read");
     while (schedules_answer_next(&answer, &told) > 0) {
-        struct msg_schedule *s = keep_new(o, sizeof *s);
+        struct msg_schedule *s = alloc_in_arena(o, sizeof *s);
         uint64_t version = version_of(answer.epoch, told.revision);
-        if (wire_decode_schedule(keep(o, told.definition), s, NULL, 0) == 0 && s->every_s)
-            need_memory(o, idmap_put(&o->intervals, version, s) == 0);
+        if (wire_decode_schedule(copy_to_arena(o, told.definition), s, NULL, 0) == 0 && s->every_s)
+            assert_allocated(o, idmap_put(&o->intervals, version, s) == 0);
     }
 }
 
@@ -51,20 +51,20 @@ void on_fire(struct oracle *o, const struct seen_session *scheduler, const struc
         uint64_t times = nominal_ms / every_ms - previous_ms / every_ms;
         uint32_t count = u32_or(m->counts, i, 0);
         if (nominal_ms % every_ms != (count ? NOMINAL_SPAN_MS : 0) || times != (count ? count : 1))
-            violation(o, PROMISE_SCHEDULES, 0,
-                      "a scheduler goes from %" PRIu64 " to %" PRIu64 " for %.*s", previous_ms,
-                      nominal_ms, SLICE_FMT(s->name));
+            fail_promise(o, PROMISE_SCHEDULES, 0,
+                         "a scheduler goes from %" PRIu64 " to %" PRIu64 " for %.*s", previous_ms,
+                         nominal_ms, SLICE_FMT(s->name));
     }
 }
 
 void check_nominal_time(struct oracle *o, const struct start *start)
 {
     struct slice time = slice_of(&start->nominal_ms, sizeof start->nominal_ms);
-    uint64_t *jobs = entry_for(o, &o->nominals, start->schedule, time, sizeof *jobs);
+    uint64_t *jobs = find_or_add_entry(o, &o->nominals, start->schedule, time, sizeof *jobs);
     *jobs += !start->job->run;
-    if (*jobs > 1 + *deletions_of(o, start->schedule))
-        violation(o, PROMISE_SCHEDULES, start->job->id, "is the second run of %.*s for %" PRIu64,
-                  SLICE_FMT(start->schedule), start->nominal_ms);
+    if (*jobs > 1 + *deletion_counter_of(o, start->schedule))
+        fail_promise(o, PROMISE_SCHEDULES, start->job->id, "is the second run of %.*s for %" PRIu64,
+                     SLICE_FMT(start->schedule), start->nominal_ms);
     if (!o->clock_set && *o->options.wall_ms / 1000 < start->nominal_ms / 1000)
-        violation(o, PROMISE_NOT_EARLY, start->job->id, "starts before its nominal time");
+        fail_promise(o, PROMISE_NOT_EARLY, start->job->id, "starts before its nominal time");
 }

@@ -14,15 +14,15 @@ void record_slots(struct oracle *o, struct seen_session *s, const struct msg_hel
     s->slots = NULL;
     if (!m->queue_slots.len)
         return;
-    struct seen_slots *shared = s->slots = keep_new(o, sizeof *shared);
+    struct seen_slots *shared = s->slots = alloc_in_arena(o, sizeof *shared);
     struct slice queue;
     shared->count = m->slots;
     for (size_t cursor = 0, i = 0; strs_next(&m->queues, &cursor, &queue); i++) {
         uint32_t count = slice_u32_at(m->queue_slots, i);
         if (!count)
             continue;
-        struct seen_slots *own = keep_new(o, sizeof *own);
-        *own = (struct seen_slots){s->slots, keep(o, queue), count};
+        struct seen_slots *own = alloc_in_arena(o, sizeof *own);
+        *own = (struct seen_slots){s->slots, copy_to_arena(o, queue), count};
         s->slots = own;
         shared->count -= count;
     }
@@ -48,6 +48,6 @@ void check_slots(const struct oracle *o, const struct start *start)
         running += j->run->holder == s && is_running(o, j) && slots_of(s, j->queue) == slots;
     }
     if (running > slots->count)
-        violation(o, PROMISE_SLOTS, start->job->id, "makes %" PRIu64 " in %" PRIu64 " %s", running,
-                  slots->count, slots->next ? "slots of its queue" : "shared slots");
+        fail_promise(o, PROMISE_SLOTS, start->job->id, "makes %" PRIu64 " in %" PRIu64 " %s",
+                     running, slots->count, slots->next ? "slots of its queue" : "shared slots");
 }

@@ -39,32 +39,32 @@ struct seen_request {
     bool outdated;                        /* its run was over by then */
 };
 
-static _Noreturn void broken(const struct oracle *o, enum promise promise,
-                             const struct seen_step *s, const char *what)
+static _Noreturn void fail_step_promise(const struct oracle *o, enum promise promise,
+                                        const struct seen_step *s, const char *what)
 {
-    violation(o, promise, s->job->id, "step %.*s %s", SLICE_FMT(s->name), what);
+    fail_promise(o, promise, s->job->id, "step %.*s %s", SLICE_FMT(s->name), what);
 }
 
-static struct seen_step *step_for(struct oracle *o, struct seen_job *j, struct slice name)
+static struct seen_step *find_or_add_step(struct oracle *o, struct seen_job *j, struct slice name)
 {
     for (struct seen_step *s = j->steps; s; s = s->next)
         if (slice_eq(s->name, name))
             return s;
-    struct seen_step *s = keep_new(o, sizeof *s);
-    *s = (struct seen_step){j->steps, j, keep(o, name), .earliest_end_ms = NO_DEADLINE};
+    struct seen_step *s = alloc_in_arena(o, sizeof *s);
+    *s = (struct seen_step){j->steps, j, copy_to_arena(o, name), .earliest_end_ms = NO_DEADLINE};
     return j->steps = s;
 }
 
-static struct offer *offer_for(struct oracle *o, struct seen_step *s, struct offer like)
+static struct offer *find_or_add_offer(struct oracle *o, struct seen_step *s, struct offer like)
 {
     for (struct offer *offer = s->offers; offer; offer = offer->next)
         if (offer->by_signal == like.by_signal && offer->state == like.state &&
             slice_eq(offer->bytes, like.bytes))
             return offer;
-    struct offer *offer = keep_new(o, sizeof *offer);
+    struct offer *offer = alloc_in_arena(o, sizeof *offer);
     *offer = like;
     offer->next = s->offers;
-    offer->bytes = keep(o, like.bytes);
+    offer->bytes = copy_to_arena(o, like.bytes);
     return s->offers = offer;
 }
 
@@ -85,7 +85,7 @@ static bool is_closed(struct slice row)
     return row.len && !has_state(row, STEP_OPEN);
 }
 
-static bool closed_by_time(struct slice row)
+static bool is_closed_by_time(struct slice row)
 {
     return has_state(row, STEP_TIMEOUT) ||
            (has_type(row, STEP_SLEEP) && is_closed(row) &&
@@ -93,7 +93,7 @@ static bool closed_by_time(struct slice row)
 }
 
 /* The value of a sleep does not matter: any signal skips it. */
-static bool returns_offer(struct slice row, const struct offer *offer)
+static bool row_matches_offer(struct slice row, const struct offer *offer)
 {
     struct slice bytes = offer->state == STEP_DONE ? field_value(row, "result")
                                                    : field_text(field_value(row, "error"), "code");
@@ -113,7 +113,7 @@ static struct seen_run *run_numbered(const struct seen_job *j, uint32_t number)
 }
 
 /* Whether a later run was handed out before that time. */
-static bool has_successor(const struct seen_job *j, uint32_t run, uint64_t before_ms)
+static bool has_later_run(const struct seen_job *j, uint32_t run, uint64_t before_ms)
 {
     for (const struct seen_run *r = j->run; r->number > run; r = r->older)
         if (r->granted_ms < before_ms)
@@ -121,13 +121,14 @@ static bool has_successor(const struct seen_job *j, uint32_t run, uint64_t befor
     return false;
 }
 
-static void saw_write(struct oracle *o, struct seen_request *q, const struct msg_step *m)
+static void record_step_write(struct oracle *o, struct seen_request *q, const struct msg_step *m)
 {
-    struct seen_step *s = q->step = step_for(o, q->job, m->name);
+    struct seen_step *s = q->step = find_or_add_step(o, q->job, m->name);
     struct seen_run *r = run_numbered(q->job, q->run);
     struct slice bytes = m->state == STEP_DONE ? m->value : m->code;
     if (m->state != STEP_OPEN)
-        q->offer = offer_for(o, s, (struct offer){.state = (uint8_t)m->state, .bytes = bytes});
+        q->offer =
+            find_or_add_offer(o, s, (struct offer){.state = (uint8_t)m->state, .bytes = bytes});
     if (q->outdated)
         return;
     r->advanced |= m->type != STEP_RUN || m->state != STEP_OPEN;
@@ -142,16 +143,16 @@ static void saw_write(struct oracle *o, struct seen_request *q, const struct msg
     s->opened_by = q->run;
 }
 
-static void saw_signal(struct oracle *o, struct seen_request *q, const struct msg_signal *m)
+static void record_signal(struct oracle *o, struct seen_request *q, const struct msg_signal *m)
 {
     struct offer like = {.by_signal = true, .state = STEP_FAILED, .bytes = m->code};
     if (!m->code.len) {
         like.state = STEP_DONE;
         like.bytes = m->value.len ? m->value : slice_str("\xc3"); /* true */
     }
-    q->step = step_for(o, q->job, m->name);
+    q->step = find_or_add_step(o, q->job, m->name);
     q->step->signalled = true;
-    q->offer = offer_for(o, q->step, like);
+    q->offer = find_or_add_offer(o, q->step, like);
 }
 
 void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m)
@@ -160,9 +161,9 @@ void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m)
     uint64_t id = m->type == MSG_SIGNAL ? m->signal.id
                   : m->type == MSG_STEP ? m->step.id
                                         : m->steps.id;
-    struct seen_request *q = keep_new(o, sizeof *q);
+    struct seen_request *q = alloc_in_arena(o, sizeof *q);
     *q = (struct seen_request){.type = m->type,
-                               .job = job_for(o, id),
+                               .job = find_or_add_job(o, id),
                                .arrived_at = ++o->step_frames,
                                .arrived_wall_ms = *o->options.wall_ms};
     if (m->type != MSG_SIGNAL) {
@@ -170,40 +171,41 @@ void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m)
         q->outdated = q->job->run->number > q->run || q->job->run->counted;
     }
     if (m->type == MSG_STEP)
-        saw_write(o, q, &m->step);
+        record_step_write(o, q, &m->step);
     if (m->type == MSG_SIGNAL)
-        saw_signal(o, q, &m->signal);
+        record_signal(o, q, &m->signal);
     if (q->offer && !q->outdated)
         q->offer->chances++;
     if (!idmap_get(&o->step_requests, number))
-        need_memory(o, idmap_put(&o->step_requests, number, q) == 0);
+        assert_allocated(o, idmap_put(&o->step_requests, number, q) == 0);
 }
 
 /* ---- answers ---- */
 
 /* The offers and the closed row agree, whichever was answered first. */
-static void judge_offers(const struct oracle *o, const struct seen_step *s)
+static void check_offers_match_row(const struct oracle *o, const struct seen_step *s)
 {
     bool closed = is_closed(s->row), sleeps = has_type(s->row, STEP_SLEEP);
-    bool explained = !closed || closed_by_time(s->row) || (sleeps && o->clock_set);
+    bool explained = !closed || is_closed_by_time(s->row) || (sleeps && o->clock_set);
     for (const struct offer *offer = s->offers; offer; offer = offer->next) {
-        bool returned = closed && returns_offer(s->row, offer);
+        bool returned = closed && row_matches_offer(s->row, offer);
         explained |= returned && offer->chances;
         if (may_have_order(s->job, FROM_START))
             continue;
         if (offer->accepted && closed && !returned)
-            broken(o, PROMISE_SIGNAL, s, "does not return a signal that was accepted");
+            fail_step_promise(o, PROMISE_SIGNAL, s, "does not return a signal that was accepted");
         if (offer->denied && returned && !sleeps)
-            broken(o, PROMISE_SIGNAL, s, "returns a signal that was refused");
+            fail_step_promise(o, PROMISE_SIGNAL, s, "returns a signal that was refused");
     }
     if (!explained)
-        broken(o, PROMISE_FENCING, s, "is closed by a request that was refused, or had to be");
+        fail_step_promise(o, PROMISE_FENCING, s,
+                          "is closed by a request that was refused, or had to be");
 }
 
-static void judge_deadline(const struct oracle *o, const struct seen_step *s)
+static void check_deadline_passed(const struct oracle *o, const struct seen_step *s)
 {
     if (s->earliest_end_ms == NO_DEADLINE || (!o->clock_set && now_ms(o) < s->earliest_end_ms))
-        broken(o, PROMISE_SIGNAL, s, "times out before its deadline");
+        fail_step_promise(o, PROMISE_SIGNAL, s, "times out before its deadline");
 }
 
 static bool same_field(struct slice a, struct slice b, const char *key)
@@ -211,36 +213,36 @@ static bool same_field(struct slice a, struct slice b, const char *key)
     return slice_eq(field_value(a, key), field_value(b, key));
 }
 
-static void judge_change(const struct oracle *o, const struct seen_request *q,
-                         const struct seen_step *s, struct slice row)
+static void check_row_change(const struct oracle *o, const struct seen_request *q,
+                             const struct seen_step *s, struct slice row)
 {
     bool was_closed = s->closed_at && s->closed_at < q->arrived_at;
     if (was_closed && !is_closed(row))
-        broken(o, PROMISE_STEP_STAYS, s, "was closed, and is open or missing now");
+        fail_step_promise(o, PROMISE_STEP_STAYS, s, "was closed, and is open or missing now");
     if (!row.len && s->stored_at && s->stored_at < q->arrived_at)
-        broken(o, PROMISE_STEP_STAYS, s, "is missing, and was stored before");
+        fail_step_promise(o, PROMISE_STEP_STAYS, s, "is missing, and was stored before");
     if (is_closed(s->row) && is_closed(row) && !slice_eq(s->row, row))
-        broken(o, PROMISE_STEP_STAYS, s, "is closed in two different ways");
+        fail_step_promise(o, PROMISE_STEP_STAYS, s, "is closed in two different ways");
     if (s->row.len && row.len && !o->clock_set &&
         !(same_field(s->row, row, "origin") && same_field(s->row, row, "until")))
-        broken(o, PROMISE_STEP_STAYS, s, "has another origin or deadline than before");
+        fail_step_promise(o, PROMISE_STEP_STAYS, s, "has another origin or deadline than before");
 }
 
-static void saw_row(struct oracle *o, const struct seen_request *q, struct seen_step *s,
-                    struct slice row)
+static void check_and_record_row(struct oracle *o, const struct seen_request *q,
+                                 struct seen_step *s, struct slice row)
 {
     if (!may_have_order(q->job, FROM_START))
-        judge_change(o, q, s, row);
+        check_row_change(o, q, s, row);
     if (!row.len)
         return;
     if (!slice_eq(s->row, row))
-        s->row = keep(o, row);
+        s->row = copy_to_arena(o, row);
     s->stored_at = s->stored_at ? s->stored_at : o->step_frames;
     if (is_closed(row) && !s->closed_at)
         s->closed_at = o->step_frames;
-    if (closed_by_time(row) && !o->clock_set)
-        judge_deadline(o, s);
-    judge_offers(o, s);
+    if (is_closed_by_time(row) && !o->clock_set)
+        check_deadline_passed(o, s);
+    check_offers_match_row(o, s);
 }
 
 /* Empty if the array has none of this name. */
@@ -253,63 +255,65 @@ static struct slice row_named(struct slice array, struct slice name)
     return SLICE_EMPTY;
 }
 
-static void saw_rows(struct oracle *o, const struct seen_request *q, struct slice body)
+static void check_and_record_rows(struct oracle *o, const struct seen_request *q, struct slice body)
 {
     uint32_t known = 0;
     for (struct seen_step *s = q->job->steps; s; s = s->next) {
         struct slice row = row_named(body, s->name);
         known += row.len > 0;
-        saw_row(o, q, s, row);
+        check_and_record_row(o, q, s, row);
     }
     if (known != field_entries_of(body).count)
-        violation(o, PROMISE_STEP_STAYS, q->job->id, "has a step twice, or one that nobody named");
+        fail_promise(o, PROMISE_STEP_STAYS, q->job->id,
+                     "has a step twice, or one that nobody named");
 }
 
-static void run_accepted(struct oracle *o, const struct seen_request *q, struct slice body)
+static void on_run_request_accepted(struct oracle *o, const struct seen_request *q,
+                                    struct slice body)
 {
     struct seen_job *j = q->job;
     struct seen_run *r = run_numbered(j, q->run);
     if (q->type == MSG_STEPS) {
-        saw_rows(o, q, body);
+        check_and_record_rows(o, q, body);
         return;
     }
-    if (q->outdated || has_successor(j, q->run, now_ms(o)))
-        broken(o, PROMISE_FENCING, q->step, "is written by a run that is over");
+    if (q->outdated || has_later_run(j, q->run, now_ms(o)))
+        fail_step_promise(o, PROMISE_FENCING, q->step, "is written by a run that is over");
     j->never_expires = true;
     r->wait_is_open |= r->wait == q->step && !is_closed(body);
-    saw_row(o, q, q->step, body);
+    check_and_record_row(o, q, q->step, body);
 }
 
-static void run_refused(const struct oracle *o, const struct seen_request *q, int error)
+static void check_run_refusal(const struct oracle *o, const struct seen_request *q, int error)
 {
     const struct seen_job *j = q->job;
     if (error == MUSTER_ESTATE && j->run->number == q->run && is_running(o, j) &&
         !may_have_order(j, CANCEL))
-        violation(o, PROMISE_LEASE, j->id, "refuses the steps of run %u", q->run);
+        fail_promise(o, PROMISE_LEASE, j->id, "refuses the steps of run %u", q->run);
     if (error == MUSTER_EINVAL && !(q->step && q->step->signalled))
-        violation(o, PROMISE_STEP_STAYS, j->id, "has a step of a type that nobody gave it");
+        fail_promise(o, PROMISE_STEP_STAYS, j->id, "has a step of a type that nobody gave it");
 }
 
-static void signal_accepted(struct oracle *o, const struct seen_request *q, bool is_new)
+static void on_signal_accepted(struct oracle *o, const struct seen_request *q, bool is_new)
 {
     struct seen_step *s = q->step;
     uint64_t until_ms = field_time_ms(s->row, "until");
     bool judged = is_new && !may_have_order(q->job, FROM_START);
     if (judged && s->signal_accepted)
-        broken(o, PROMISE_SIGNAL, s, "accepts a second signal as new");
+        fail_step_promise(o, PROMISE_SIGNAL, s, "accepts a second signal as new");
     if (judged && until_ms && until_ms < q->arrived_wall_ms && !o->clock_set)
-        broken(o, PROMISE_SIGNAL, s, "accepts a signal after its deadline");
+        fail_step_promise(o, PROMISE_SIGNAL, s, "accepts a signal after its deadline");
     s->signal_accepted |= is_new;
     s->closed_at = s->closed_at ? s->closed_at : o->step_frames;
     q->offer->accepted = true;
 }
 
-static void signal_refused(const struct oracle *o, const struct seen_request *q, int error)
+static void on_signal_refused(const struct oracle *o, const struct seen_request *q, int error)
 {
     q->offer->denied |=
         error == MUSTER_ECONFLICT || error == MUSTER_ETOOLATE || error == MUSTER_ESTATE;
     if (error == MUSTER_ETOOLATE)
-        judge_deadline(o, q->step);
+        check_deadline_passed(o, q->step);
 }
 
 void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
@@ -323,17 +327,18 @@ void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
         q->offer->chances--;
     bool by_run = !q->offer || !q->offer->by_signal;
     if (by_run && error)
-        run_refused(o, q, error);
+        check_run_refusal(o, q, error);
     else if (by_run)
-        run_accepted(o, q, m->reply.body);
+        on_run_request_accepted(o, q, m->reply.body);
     else if (error)
-        signal_refused(o, q, error);
+        on_signal_refused(o, q, error);
     else
-        signal_accepted(o, q, !field_bool(m->reply.body, "duplicate", false));
+        on_signal_accepted(o, q, !field_bool(m->reply.body, "duplicate", false));
     if (q->offer && q->offer->accepted && q->offer->denied && !may_have_order(q->job, FROM_START))
-        broken(o, PROMISE_SIGNAL, q->step, "has both accepted and refused the same signal");
+        fail_step_promise(o, PROMISE_SIGNAL, q->step,
+                          "has both accepted and refused the same signal");
     if (q->offer)
-        judge_offers(o, q->step);
+        check_offers_match_row(o, q->step);
 }
 
 /* ---- sleeping ---- */
@@ -354,22 +359,22 @@ bool may_be_woken(const struct oracle *o, const struct seen_job *j)
     return !j->run->wait_is_open || s->signalled || now_ms(o) >= s->earliest_end_ms;
 }
 
-void check_jobs_shown(const struct oracle *o, struct slice body)
+void check_shown_jobs_awake(const struct oracle *o, struct slice body)
 {
     struct field_list jobs = field_entries_of(body);
     for (struct slice shown; field_list_next(&jobs, &shown);) {
         const struct seen_job *j = idmap_get(&o->jobs, field_id(shown));
         const struct seen_step *s = j ? awaited_step(j) : NULL;
         struct slice row = s ? row_named(field_value(shown, "steps"), s->name) : SLICE_EMPTY;
-        if (is_closed(row) && !closed_by_time(row) && field_job_state(shown) == JOB_SCHEDULED &&
+        if (is_closed(row) && !is_closed_by_time(row) && field_job_state(shown) == JOB_SCHEDULED &&
             field_time_ms(shown, "run_at") > *o->options.wall_ms && !o->clock_set)
-            broken(o, PROMISE_WAKES, s, "is closed, and the job is shown as asleep");
+            fail_step_promise(o, PROMISE_WAKES, s, "is closed, and the job is shown as asleep");
     }
 }
 
-void check_asleep_at_rest(const struct oracle *o, const struct seen_job *j)
+void check_no_missed_signal(const struct oracle *o, const struct seen_job *j)
 {
     const struct seen_step *s = awaited_step(j);
     if (s && s->signalled)
-        broken(o, PROMISE_WAKES, s, "was signalled, and the job is still asleep");
+        fail_step_promise(o, PROMISE_WAKES, s, "was signalled, and the job is still asleep");
 }

@@ -5,21 +5,21 @@
 
 void oracle_on_submit(struct oracle *o, uint64_t process, struct slice args)
 {
-    struct call *c = entry_for(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
+    struct call *c = find_or_add_entry(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
     c->process = process;
-    c->args = keep(o, args);
+    c->args = copy_to_arena(o, args);
     c->unanswered++;
 }
 
 void oracle_on_submit_answer(struct oracle *o, uint64_t process, struct slice args, uint64_t id)
 {
-    struct call *c = entry_for(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
+    struct call *c = find_or_add_entry(o, &o->calls, args, SLICE_EMPTY, sizeof *c);
     const struct origin *from = strmap_get(&o->by_args, args);
     if (c->unanswered-- == 0)
-        violation(o, PROMISE_TOLD, id, "is answered twice in process %" PRIu64, process);
+        fail_promise(o, PROMISE_TOLD, id, "is answered twice in process %" PRIu64, process);
     c->refused = !id;
     if (id && !(from && (from->repeated || from->acked_id == id)))
-        violation(o, PROMISE_TOLD, id, "is reported as stored, which the broker has not said");
+        fail_promise(o, PROMISE_TOLD, id, "is reported as stored, which the broker has not said");
 }
 
 /* ---- SUBMIT ---- */
@@ -29,37 +29,38 @@ static void add_origin(struct oracle *o, struct origin *from)
     struct origin *twin = strmap_get(&o->by_args, from->args);
     list_push_back(&o->origins, &from->link);
     if (twin && !from->key.len && !from->options->source)
-        violation(o, PROMISE_ORIGIN, twin->id, "is submitted under a second number");
+        fail_promise(o, PROMISE_ORIGIN, twin->id, "is submitted under a second number");
     if (twin)
         twin->repeated = from->repeated = true;
     else
-        need_memory(o, strmap_put(&o->by_args, from->args, from) == 0);
+        assert_allocated(o, strmap_put(&o->by_args, from->args, from) == 0);
 }
 
 void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit *m)
 {
     if (idmap_get(&s->submits, m->number))
         return;
-    struct msg_submit rest = *m, *options = keep_new(o, sizeof *options);
-    struct origin *all = keep_new(o, m->count * sizeof *all);
+    struct msg_submit rest = *m, *options = alloc_in_arena(o, sizeof *options);
+    struct origin *all = alloc_in_arena(o, m->count * sizeof *all);
     *options = *m;
-    options->queue = keep(o, m->queue);
-    options->kind = keep(o, m->kind);
-    options->batch = keep(o, m->batch);
-    options->after = keep(o, m->after);
-    options->on_failure = keep(o, m->on_failure);
-    need_memory(o, idmap_put(&s->submits, m->number, all) == 0);
+    options->queue = copy_to_arena(o, m->queue);
+    options->kind = copy_to_arena(o, m->kind);
+    options->batch = copy_to_arena(o, m->batch);
+    options->after = copy_to_arena(o, m->after);
+    options->on_failure = copy_to_arena(o, m->on_failure);
+    assert_allocated(o, idmap_put(&s->submits, m->number, all) == 0);
     for (uint32_t i = 0; i < m->count; i++) {
         struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);
         struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
         bool own_group = unique.len && !group.len;
-        all[i] = (struct origin){.options = options,
-                                 .args = keep(o, column_shift(&rest.arg_lengths, &rest.args)),
-                                 .key = keep(o, column_shift(&rest.key_lengths, &rest.keys)),
-                                 .group = keep(o, own_group ? unique : group),
-                                 .arrived_ms = now_ms(o),
-                                 .ordered = m->ordered || own_group,
-                                 .skip_parked = m->skip_parked || own_group};
+        all[i] =
+            (struct origin){.options = options,
+                            .args = copy_to_arena(o, column_shift(&rest.arg_lengths, &rest.args)),
+                            .key = copy_to_arena(o, column_shift(&rest.key_lengths, &rest.keys)),
+                            .group = copy_to_arena(o, own_group ? unique : group),
+                            .arrived_ms = now_ms(o),
+                            .ordered = m->ordered || own_group,
+                            .skip_parked = m->skip_parked || own_group};
         add_origin(o, &all[i]);
     }
 }
@@ -67,14 +68,14 @@ void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit
 static void check_idempotency_key(struct oracle *o, const struct origin *from,
                                   const struct seen_job *j)
 {
-    const struct seen_job **holder =
-        entry_for(o, &o->by_key, from->options->queue, from->key, sizeof(struct seen_job *));
+    const struct seen_job **holder = find_or_add_entry(o, &o->by_key, from->options->queue,
+                                                       from->key, sizeof(struct seen_job *));
     const struct seen_job *first = *holder && (*holder)->id > j->id ? j : *holder;
     if (first && !may_have_order(first, CANCEL | DELETE) &&
         !first->origin->options->temporary_keys && !o->clock_set &&
         now_ms(o) < first->origin->arrived_ms + KEY_KEPT_MS)
-        violation(o, PROMISE_ORIGIN, j->id, "is the second with the idempotency key %.*s",
-                  SLICE_FMT(from->key));
+        fail_promise(o, PROMISE_ORIGIN, j->id, "is the second with the idempotency key %.*s",
+                     SLICE_FMT(from->key));
     if (!first || first == *holder)
         *holder = j;
 }
@@ -85,9 +86,9 @@ static void bind_origin(struct oracle *o, struct origin *from, struct seen_job *
     if (j->origin == from)
         return;
     if (from->id)
-        violation(o, PROMISE_ORIGIN, j->id, "is the second that one submit has created");
+        fail_promise(o, PROMISE_ORIGIN, j->id, "is the second that one submit has created");
     if (j->origin)
-        violation(o, PROMISE_ENDS_ONCE, j->id, "stands for two different submits");
+        fail_promise(o, PROMISE_ENDS_ONCE, j->id, "stands for two different submits");
     from->id = j->id;
     j->origin = from;
     j->queue = from->options->queue;
@@ -101,17 +102,17 @@ void on_submit_ack(struct oracle *o, const struct seen_session *s, const struct 
 {
     struct origin *all = idmap_get(&s->submits, m->number);
     if (!all || all->options->count != m->count)
-        violation(o, PROMISE_ORIGIN, m->first_id, "is acknowledged, and was not submitted");
+        fail_promise(o, PROMISE_ORIGIN, m->first_id, "is acknowledged, and was not submitted");
     for (uint32_t i = 0; i < m->count; i++) {
         uint64_t id = id_at(m->ids, m->first_id, i);
         if (all[i].acked && all[i].acked_id != id)
-            violation(o, PROMISE_ENDS_ONCE, all[i].acked_id, "is acknowledged again as another");
+            fail_promise(o, PROMISE_ENDS_ONCE, all[i].acked_id, "is acknowledged again as another");
         all[i].acked = true;
         all[i].acked_id = id;
         if (!m->outcomes.len || m->outcomes.data[i] == SUBMIT_NEW)
-            bind_origin(o, &all[i], job_for(o, id));
+            bind_origin(o, &all[i], find_or_add_job(o, id));
         else if (id)
-            (void)job_for(o, id); /* the job that it duplicates must end, too */
+            (void)find_or_add_job(o, id); /* the job that it duplicates must end, too */
     }
 }
 
@@ -120,12 +121,12 @@ void check_origin(struct oracle *o, const struct start *start)
     struct seen_job *j = start->job;
     struct origin *from = strmap_get(&o->by_args, start->args);
     if (!from)
-        violation(o, PROMISE_ORIGIN, j->id, "starts with args that nobody has submitted");
+        fail_promise(o, PROMISE_ORIGIN, j->id, "starts with args that nobody has submitted");
     if (from->repeated)
         return;
     if (!slice_eq(from->options->queue, start->queue) ||
         !slice_eq(from->options->kind, start->kind))
-        violation(o, PROMISE_ORIGIN, j->id, "starts in another queue or as another kind");
+        fail_promise(o, PROMISE_ORIGIN, j->id, "starts in another queue or as another kind");
     /* with a debounce, a later submit may have replaced the args */
     if (!from->options->debounce_ms)
         bind_origin(o, from, j);
@@ -133,7 +134,7 @@ void check_origin(struct oracle *o, const struct start *start)
 
 /* ---- orders ---- */
 
-static void order_by_ids(struct oracle *o, struct slice ids, unsigned orders)
+static void record_order_by_ids(struct oracle *o, struct slice ids, unsigned orders)
 {
     for (uint32_t i = 0; i < ids.len / sizeof(uint64_t); i++) {
         struct seen_job *j = idmap_get(&o->jobs, slice_u64_at(ids, i));
@@ -147,7 +148,8 @@ static bool filter_matches(struct slice filter, struct slice name)
     return !filter.len || slice_eq(filter, name);
 }
 
-static void order_by_filter(struct oracle *o, const struct msg_cancel *filter, unsigned orders)
+static void record_order_by_filter(struct oracle *o, const struct msg_cancel *filter,
+                                   unsigned orders)
 {
     LIST_FOREACH (it, &o->origins) {
         struct origin *from = CONTAINER_OF(it, struct origin, link);
@@ -161,9 +163,9 @@ static void order_by_filter(struct oracle *o, const struct msg_cancel *filter, u
 
 void on_cancel(struct oracle *o, const struct msg_cancel *m)
 {
-    order_by_ids(o, m->ids, CANCEL);
+    record_order_by_ids(o, m->ids, CANCEL);
     if (m->all)
-        order_by_filter(o, m, CANCEL);
+        record_order_by_filter(o, m, CANCEL);
 }
 
 void on_parked_order(struct oracle *o, const struct msg_parked *m)
@@ -176,9 +178,9 @@ void on_parked_order(struct oracle *o, const struct msg_parked *m)
                                       [PARKED_RUN_DELAYED] = HURRY};
     struct msg_cancel filter = {
         .queue = m->queue, .kind = m->kind, .group_key = m->group_key, .batch = m->batch};
-    order_by_ids(o, m->ids, orders[m->action]);
+    record_order_by_ids(o, m->ids, orders[m->action]);
     if (m->all)
-        order_by_filter(o, &filter, orders[m->action]);
+        record_order_by_filter(o, &filter, orders[m->action]);
 }
 
 /* A job without an origin may have got any order, since schedules cancel their own runs. */

@@ -27,7 +27,7 @@ static bool is_ordered(const struct seen_job *j)
 }
 
 /* A job joins its group only once it is due. */
-static bool holds_up_group(const struct oracle *o, const struct seen_job *j)
+static bool must_block_group(const struct oracle *o, const struct seen_job *j)
 {
     const struct msg_submit *m = j->origin->options;
     return !m->delay_ms && !m->at_ms && !m->debounce_ms && !may_have_ended(o, j) &&
@@ -42,14 +42,14 @@ void check_group_order(const struct oracle *o, const struct seen_job *j)
     LIST_FOREACH (it, &o->out) {
         const struct seen_job *other = CONTAINER_OF(it, const struct seen_job, link);
         if ((is_ordered(j) || is_ordered(other)) && in_one_group(j, other) && is_running(o, other))
-            violation(o, PROMISE_ORDER, j->id, "starts beside another of the group %.*s",
-                      SLICE_FMT(j->group));
+            fail_promise(o, PROMISE_ORDER, j->id, "starts beside another of the group %.*s",
+                         SLICE_FMT(j->group));
     }
     for (const struct seen_job *other; is_ordered(j) && (other = idmap_next(&o->jobs, &at, NULL));)
-        if (other->id < j->id && is_ordered(other) && holds_up_group(o, other) &&
+        if (other->id < j->id && is_ordered(other) && must_block_group(o, other) &&
             in_one_group(j, other))
-            violation(o, PROMISE_ORDER, j->id, "overtakes an earlier one of the group %.*s",
-                      SLICE_FMT(j->group));
+            fail_promise(o, PROMISE_ORDER, j->id, "overtakes an earlier one of the group %.*s",
+                         SLICE_FMT(j->group));
 }
 
 /* ---- batches ---- */
@@ -64,8 +64,8 @@ static bool is_member(const struct seen_job *j, struct slice names)
 
 /* A member that was not needed counts as completed. A batch with a retried member is open again,
  * so members that came after the waiter prove nothing about an end. */
-static bool holds_up_waiter(const struct oracle *o, const struct seen_job *member,
-                            const struct origin *waiter)
+static bool must_block_waiter(const struct oracle *o, const struct seen_job *member,
+                              const struct origin *waiter)
 {
     if (waiter->options->run_if == RUN_IF_COMPLETED)
         return !has_reported(member, OUTCOME_COMPLETED) &&
@@ -79,7 +79,7 @@ void check_awaited_batches(const struct oracle *o, const struct seen_job *j)
     size_t at = 0;
     struct slice after = j->origin ? j->origin->options->after : SLICE_EMPTY;
     for (const struct seen_job *other; after.len && (other = idmap_next(&o->jobs, &at, NULL));)
-        if (is_member(other, after) && holds_up_waiter(o, other, j->origin))
-            violation(o, PROMISE_BATCHES, j->id, "starts before a member of %.*s is done",
-                      SLICE_FMT(other->origin->options->batch));
+        if (is_member(other, after) && must_block_waiter(o, other, j->origin))
+            fail_promise(o, PROMISE_BATCHES, j->id, "starts before a member of %.*s is done",
+                         SLICE_FMT(other->origin->options->batch));
 }
