@@ -1,16 +1,16 @@
 // Tests the page while the broker goes down and comes back: node away.js URL JOB
 import assert from "node:assert/strict";
-import { ask, browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job] = process.argv;
 
-await browse(address, async (page, more) => {
-    await open(page, new URL(`job?id=${job}`, address).href);
+await runInBrowser(address, async (page, more) => {
+    await openPage(page, new URL(`job?id=${job}`, address).href);
     const heading = (on, name) => on.getByRole("heading", { level: 1, name }).waitFor();
     await heading(page, /^hold is running/);
     const head = name => page.getByRole("banner").getByRole("button", { name, disabled: false });
     await head(/^Live/).waitFor();
-    await ask("kill the broker");
+    await runPythonStep("kill the broker");
 
     // The header shows the data's age before the page gives the broker up and disables the button.
     await head(/^As of/).waitFor();
@@ -24,14 +24,14 @@ await browse(address, async (page, more) => {
 
     // A page that is opened now shows the same alert without a time, and recovers without a reload.
     const late = await more();
-    await open(late, new URL("jobs", address).href);
+    await openPage(late, new URL("jobs", address).href);
     await late.getByRole("alert").getByText("No answer", { exact: true }).waitFor();
 
-    await ask("start the broker");
+    await runPythonStep("start the broker");
     await alert.waitFor({ state: "detached" });
     await late.getByRole("alert").waitFor({ state: "detached" });
     await late.getByRole("link", { name: "hold" }).waitFor();
-    await ask("open the gate");
+    await runPythonStep("open the gate");
     await heading(page, /^hold completed in /);
 }, { expected: /status of 50[234]|ERR_INCOMPLETE_CHUNKED|ERR_CONNECTION/ });
 end();

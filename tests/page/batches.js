@@ -1,8 +1,8 @@
 // Goes from the list of batches through the graph to the job that blocks one: node batches.js URL
 import assert from "node:assert/strict";
-import { browse, faults } from "./browser.js";
+import { findAxeViolations, runInBrowser } from "./browser.js";
 
-await browse(`${process.argv[2]}/batches`, async page => {
+await runInBrowser(`${process.argv[2]}/batches`, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     const follow = (name, within = page) => within.getByRole("link", { name }).first().click();
     const graph = page.getByRole("group", { name: "Stages" });
@@ -19,7 +19,7 @@ await browse(`${process.argv[2]}/batches`, async page => {
         .map(box => box.querySelector("b").textContent)), ["pay", "pack", "ship"]);
     assert.equal(await graph.locator("path[d$='l-5 4']").count(), 3, "arrows");
     await graph.getByRole("link", { name: /^ship waiting/ }).waitFor();
-    assert.deepEqual(await faults(page), []);
+    assert.deepEqual(await findAxeViolations(page), []);
 
     const retried = page.waitForResponse("**/v1/jobs/retry?*");
     await page.getByRole("button", { name: "Retry 1" }).click();

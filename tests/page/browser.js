@@ -16,7 +16,7 @@ const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 const OTHERS = "net::ERR_NETWORK_CHANGED";
 
 /** Loads the page until the selector `shows` appears, and retries if Chromium dropped the load. */
-export async function open(page, address, shows = "h1") {
+export async function openPage(page, address, shows = "h1") {
     for (const begun = Date.now();;) {
         try {
             const answer = await page.goto(address);
@@ -34,9 +34,9 @@ export async function open(page, address, shows = "h1") {
  * Calls `test` with a page at the address, and then closes the browser. The test's second argument
  * opens more pages, whose errors count too. `expected` matches the errors that are allowed.
  */
-export async function browse(address, test, { expected = /^$/, ...options } = {}) {
+export async function runInBrowser(address, test, { expected = /^$/, ...options } = {}) {
     const executablePath = BROWSERS.find(existsSync);
-    // Chromium must not reload a dropped page by itself while open() does.
+    // Chromium must not reload a dropped page by itself while openPage() does.
     const args = ["--no-sandbox", "--disable-auto-reload"];
     const browser = await chromium.launch({ executablePath, args });
     const context = await browser.newContext({ viewport: { width: 1440, height: 900 },
@@ -56,7 +56,7 @@ export async function browse(address, test, { expected = /^$/, ...options } = {}
     };
     try {
         const page = await more();
-        await open(page, address);
+        await openPage(page, address);
         await test(page, more);
         assert.deepEqual(complaints, []);
     } finally {
@@ -67,7 +67,7 @@ export async function browse(address, test, { expected = /^$/, ...options } = {}
 }
 
 /** Asks the Python test (lib/page.py) to do a step, and waits until it is done. */
-export async function ask(step) {
+export async function runPythonStep(step) {
     lines ??= createInterface({ input: process.stdin })[Symbol.asyncIterator]();
     console.log(`do ${step}`);
     await lines.next();
@@ -78,7 +78,7 @@ let lines = null;
 export const end = () => process.stdin.destroy();
 
 /** Returns the accessibility violations that axe finds, by all its rules or only by `rules`. */
-export async function faults(page, rules) {
+export async function findAxeViolations(page, rules) {
     if (!await page.evaluate("Boolean(window.axe)")) {
         const { readFileSync } = await import("node:fs");
         await page.evaluate(readFileSync(AXE, "utf8"));

@@ -1,11 +1,11 @@
 // Compares errors, tries one of a group, retries the rest, deletes another: node errors.js URL
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { ask, browse, end, faults } from "./browser.js";
+import { end, findAxeViolations, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address] = process.argv;
 
-await browse(`${address}/errors`, async page => {
+await runInBrowser(`${address}/errors`, async page => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
     const button = name => page.getByRole("button", { name, exact: true });
     const row = text => page.getByRole("row").filter({ hasText: text }).first();
@@ -28,7 +28,7 @@ await browse(`${address}/errors`, async page => {
     await page.route("**/v1/errors?*group=*", route => route.fulfill(away), { times: 1 });
     await row("connection refused").getByText("exit_65").click();
     await page.getByText("connect 10.0.0.1:25").first().waitFor();
-    assert.deepEqual(await faults(page), []);
+    assert.deepEqual(await findAxeViolations(page), []);
     await button("Retry one").click();
     await page.getByText("Retried one: it worked").waitFor();
     await button("Retry all 2").click();
@@ -51,7 +51,7 @@ await browse(`${address}/errors`, async page => {
 
     // Jobs with attempts left are listed too. An HTTP status splits groups, and a user's number
     // does not.
-    await ask("fail");
+    await runPythonStep("fail");
     await heading("6 failed jobs, 2 different errors");
     await row("CRM answered 401").getByText("will be tried again").waitFor();
     await row("CRM answered 503").getByText("2 variants").waitFor();

@@ -1,10 +1,10 @@
 // Finds the job that failed, sees why, and runs it again: node failed_job.js URL MESSAGE
 import assert from "node:assert/strict";
-import { browse } from "./browser.js";
+import { runInBrowser } from "./browser.js";
 
 const [, , address, message] = process.argv;
 
-await browse(address, async page => {
+await runInBrowser(address, async page => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
 
     await heading("1 thing needs attention");

@@ -3,12 +3,12 @@
 // or "elsewhere"), "path", "options" for fetch(), and "begun" to read only the first bytes.
 import { createServer } from "node:http";
 import { createInterface } from "node:readline";
-import { browse, open } from "./browser.js";
+import { openPage, runInBrowser } from "./browser.js";
 
 const [, , address] = process.argv;
 
 /** Runs in the page: sends one request, and returns the answer. */
-async function ask([url, options, begun]) {
+async function fetchInPage([url, options, begun]) {
     try {
         const answer = await fetch(url, options);
         const told = { status: answer.status, headers: [...answer.headers] };
@@ -28,18 +28,18 @@ const other = createServer((_, answer) => {
 await new Promise(ready => other.listen(0, "127.0.0.1", ready));
 const site = `http://127.0.0.1:${other.address().port}/`;
 
-await browse(site, async first => {
+await runInBrowser(site, async first => {
     // These pages are separate, because errors are expected here and the console logs each.
     const made = async url => {
         const page = await first.context().browser().newPage();
-        await open(page, url, "body");
+        await openPage(page, url, "body");
         return page;
     };
     const pages = { here: await made(`${address}/healthz`), elsewhere: await made(site) };
     console.log("ready");
     for await (const line of createInterface({ input: process.stdin })) {
         const { from, path, options, begun } = JSON.parse(line);
-        const told = await pages[from].evaluate(ask, [address + path, options, begun]);
+        const told = await pages[from].evaluate(fetchInPage, [address + path, options, begun]);
         console.log(JSON.stringify(told));
     }
 });

@@ -1,12 +1,12 @@
 // Tests every way to find jobs with the search field: node find.js URL ID. ID is a job whose args
 // contain ada and 4711.
 import assert from "node:assert/strict";
-import { ask, browse, end } from "./browser.js";
-import { fields, longJobs, questions } from "./details.js";
+import { end, runInBrowser, runPythonStep } from "./browser.js";
+import { checkConfirmations, checkFieldMatches, checkLongJobBars } from "./details.js";
 
 const [, , address, id] = process.argv;
 
-await browse(address, async page => {
+await runInBrowser(address, async page => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
     const query = () => new URL(page.url()).searchParams.get("q");
     const find = async text => {
@@ -126,9 +126,9 @@ await browse(address, async page => {
     await page.getByRole("button", { name: "Look further back" }).click();
     await page.getByText("All jobs were searched").waitFor();
 
-    await ask("submit more");
-    await fields(page);
-    await questions(page);
-    await longJobs(page, address);
+    await runPythonStep("submit more");
+    await checkFieldMatches(page);
+    await checkConfirmations(page);
+    await checkLongJobBars(page, address);
 }, { expected: /status of (504|404|410)/, permissions: ["clipboard-write"] });
 end();

@@ -1,8 +1,8 @@
 // Tests the problems that Home lists, and how each is resolved there: node home.js URL
 import assert from "node:assert/strict";
-import { ask, browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
-await browse(process.argv[2], async (page, more) => {
+await runInBrowser(process.argv[2], async (page, more) => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
     const row = text => page.getByRole("row", { name: text });
 
@@ -21,7 +21,7 @@ await browse(process.argv[2], async (page, more) => {
     assert.equal(await row(/^No free slot/).count(), 0);
     await page.unrouteAll({ behavior: "wait" });
 
-    await ask("cancel");
+    await runPythonStep("cancel");
     await heading("3 things need attention");
     await row("No worker for nobody").waitFor();
     const bad = row("1 bad job failed"), again = bad.getByRole("button", { name: "Retry" });
@@ -82,7 +82,7 @@ await browse(process.argv[2], async (page, more) => {
     let away = true;
     await late.route("**/v1/workers/history", route => away ? route.abort()
         : route.fulfill({ json: { workers: [], events: [event] } }));
-    await open(late, process.argv[2]);
+    await openPage(late, process.argv[2]);
     await late.getByRole("heading", { level: 1, name: /need attention/ }).waitFor();
     away = false;
     await late.getByRole("row", { name: /^w-9 was lost/ }).waitFor();
@@ -97,7 +97,7 @@ await browse(process.argv[2], async (page, more) => {
         await slow.waitForTimeout(1000);
         await route.continue();
     });
-    await open(slow, process.argv[2]);
+    await openPage(slow, process.argv[2]);
     await slow.getByRole("heading", { level: 1, name: /need attention/ }).waitFor();
     assert.equal(await slow.getByRole("row", { name: /^w-9 was lost/ }).count(), 1);
     assert.equal(await slow.getByRole("row", { name: /^w-(idle|old) was lost/ }).count(), 0);
@@ -110,7 +110,7 @@ await browse(process.argv[2], async (page, more) => {
             warnings: [{ code: "no_standby", text: "start one" }] } })}\n\n`;
     await both.route("**/v1/events?*", route => route.fulfill({ contentType: "text/event-stream",
         body: told(7, "host-a", "disk_reserve") + told(8, "host-b", "clock_jumped") }));
-    await open(both, process.argv[2]);
+    await openPage(both, process.argv[2]);
     await both.getByRole("row", { name: /disk is full.*Shard 7 on host-a: look at it/ }).waitFor();
     await both.getByRole("row", { name: /clock jumped.*host-b: look at it/ }).waitFor();
     await both.getByRole("row", { name: /standby is gone.*host-b: start one/ }).waitFor();

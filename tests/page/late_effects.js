@@ -1,6 +1,6 @@
 // On a busy machine, effects run long after their render. A view that loads in between must still
 // be shown: node late_effects.js URL
-import { browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -17,14 +17,14 @@ function holdEffects() {
     };
 }
 
-await browse(address, async (_, more) => {
+await runInBrowser(address, async (_, more) => {
     const page = await more();
     let send;
     const clicked = new Promise(resolve => void (send = resolve));
     await page.addInitScript(holdEffects);
     await page.route("**/schedules.js", route => clicked.then(() => route.continue()));
     const [first] = await Promise.all([page.waitForRequest("**/schedules.js"),
-        open(page, address, "nav")]);  // The page loads all views after a second.
+        openPage(page, address, "nav")]);  // The page loads all views after a second.
     await page.evaluate(() => globalThis.release(true));
     await page.getByText("Role: operate").waitFor();
     await page.getByRole("link", { name: "Schedules" }).first().dispatchEvent("click");

@@ -1,11 +1,11 @@
 // Limits and groups, from Home to the job that blocks a group: node limits.js URL PARKED BEHIND
 import assert from "node:assert/strict";
-import { browse, faults } from "./browser.js";
+import { findAxeViolations, runInBrowser } from "./browser.js";
 
 const [, , address, parked, behind] = process.argv;
 const ODD = '<b>Müller & "Söhne"</b> \\u202e/?#%+';
 
-await browse(address, async page => {
+await runInBrowser(address, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     const link = name => page.getByRole("link", { name, exact: true });
     const press = (name, within = page) => within.getByRole("button", { name }).click();
@@ -44,7 +44,7 @@ await browse(address, async page => {
     await press("Set limit");
     await page.getByRole("alert").filter({ hasText: "rate: " }).waitFor();
     await page.setViewportSize({ width: 390, height: 900 });
-    assert.deepEqual(await faults(page), []);
+    assert.deepEqual(await findAxeViolations(page), []);
     assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);
     await page.setViewportSize({ width: 1440, height: 900 });
     await fill("Rate", "600/1m");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { ask, browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -17,30 +17,33 @@ const router = createServer(near => {
     near.on("data", text => { line.streams ||= text.includes("GET /v1/events?"); });
     near.pipe(far);
     far.pipe(near);
-    if (away) lose(line);
+    if (away) silenceConnection(line);
 });
-const lose = ([near, far]) => { near.unpipe(far).resume(); far.unpipe(near).resume(); };
-const loseAll = () => { away = true; lines.forEach(lose); };
+const silenceConnection = ([near, far]) => {
+    near.unpipe(far).resume();
+    far.unpipe(near).resume();
+};
+const silenceAllConnections = () => { away = true; lines.forEach(silenceConnection); };
 router.listen(0, "127.0.0.1");
 await once(router, "listening");
 
-await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more) => {
+await runInBrowser(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more) => {
     const alert = page.getByRole("alert").filter({ hasText: "muster web does not answer" });
     const lives = async newer => {
-        await ask("submit a job");
+        await runPythonStep("submit a job");
         await page.getByRole("button", { name: `Show ${newer} newer` }).waitFor();
     };
     await lives(1);
 
     // The page finds out by itself that new connections work.
-    loseAll();
+    silenceAllConnections();
     await alert.waitFor();
     away = false;
     await alert.waitFor({ state: "detached" });
     await lives(2);
 
     // The user can also reconnect with the button.
-    loseAll();
+    silenceAllConnections();
     await alert.waitFor();
     away = false;
     await page.getByRole("button", { name: "Try again" }).click();
@@ -56,11 +59,11 @@ await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more
         await route.continue();
     });
     const answer = () => slow.waitForResponse("**/v1/stats?*");
-    await open(slow, new URL("jobs", address).href);
+    await openPage(slow, new URL("jobs", address).href);
     const answers = answer().then(answer);
 
     // Only the event stream is lost, while nothing happens. It restarts without the user noticing.
-    [...lines].filter(line => line.streams).forEach(lose);
+    [...lines].filter(line => line.streams).forEach(silenceConnection);
     await page.waitForRequest("**/v1/events?*");
     assert.equal(await alert.count(), 0);
     await answers;
@@ -76,7 +79,7 @@ await browse(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more
         window.setTimeout = (run, ms, ...more) =>
             setTimeout(run, ms > 60000 ? ms / 10 : ms, ...more);
     });
-    await open(late, new URL("queue?name=default", address).href);
+    await openPage(late, new URL("queue?name=default", address).href);
     await late.route("**/pause", route => { held.push(route); });
     await late.getByRole("button", { name: "Pause default" }).click();
     await late.route("**/v1/jobs?*", route => { held.push(route); }, { times: 1 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { browse } from "./browser.js";
+import { runInBrowser } from "./browser.js";
 
 const [, , socket, example, token] = process.argv;
 const server = createServer(peer => {
@@ -14,7 +14,7 @@ const server = createServer(peer => {
 await once(server, "listening");
 const site = `http://127.0.0.1:${server.address().port}`;
 
-await browse(`${site}/muster/`, async page => {
+await runInBrowser(`${site}/muster/`, async page => {
     await page.getByLabel("Token").fill(token);
     await page.keyboard.press("Enter");
     await page.getByRole("button", { name: /^Sign out/ }).waitFor();

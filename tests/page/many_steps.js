@@ -1,10 +1,10 @@
 // Tests a job with 1,000 steps, also on a phone and in dark mode: node many_steps.js URL JOB TOKEN
 import assert from "node:assert/strict";
-import { ask, browse, end, faults } from "./browser.js";
+import { end, findAxeViolations, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job, token] = process.argv;
 
-await browse(`${address}/job?id=${job}`, async page => {
+await runInBrowser(`${address}/job?id=${job}`, async page => {
     const rows = page.locator(".steps tbody tr");
 
     // The page shows the last steps, and an older one that is still open.
@@ -17,10 +17,10 @@ await browse(`${address}/job?id=${job}`, async page => {
         await page.setViewportSize({ width, height: 900 });
         await page.emulateMedia({ colorScheme });
         assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
-        assert.deepEqual(await faults(page), []);
+        assert.deepEqual(await findAxeViolations(page), []);
     }
 
-    await ask("cancel");
+    await runPythonStep("cancel");
     await rows.filter({ hasText: /^unfinishedwww/ }).waitFor();
     await page.getByRole("button", { name: "Send signal", exact: true }).click();
     await page.getByRole("alert").filter({ hasText: "the job has ended" }).waitFor();

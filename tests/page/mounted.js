@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { ask, browse, end, faults, open } from "./browser.js";
+import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , web, token, job] = process.argv;
 const MOUNT = "/admin/jobs", USER = "Zoë <b>";
@@ -11,7 +11,7 @@ const application = { signedIn: true, fault: "" };
 const outside = [];
 
 // This proxy has the quirks of frameworks: WSGI decodes %2F, and Next.js drops a final slash.
-async function forward(request) {
+async function proxyRequest(request) {
     const url = new URL(request.url.replaceAll("%2F", "/"), web);
     if (url.pathname.replace(/\/$/, "") === MOUNT) return [308, { location: `${MOUNT}/home` }];
     if (!application.signedIn) return [404, { "content-type": "text/html" }, "<h1>Not here</h1>"];
@@ -30,19 +30,19 @@ async function forward(request) {
 }
 
 const proxy = createServer(async (request, response) => {
-    const [status, headers, body] = await forward(request);
+    const [status, headers, body] = await proxyRequest(request);
     response.writeHead(status, headers).end(body);
 }).listen(0, "127.0.0.1");
 await once(proxy, "listening");
 const address = `http://127.0.0.1:${proxy.address().port}${MOUNT}`;
 
-await browse(address, async page => {
+await runInBrowser(address, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     await heading("Nothing needs attention");
     await page.locator("footer").getByText(USER).waitFor();
     assert.equal(await page.getByRole("button", { name: /Sign out/ }).count(), 0);
     assert.equal(await page.locator("nav [aria-current]").count(), 1);
-    assert.deepEqual(await faults(page), []);
+    assert.deepEqual(await findAxeViolations(page), []);
 
     await page.getByRole("link", { name: "mail/eu" }).first().click();
     await page.getByRole("button", { name: "Pause mail/eu" }).click();
@@ -52,9 +52,9 @@ await browse(address, async page => {
         .filter({ hasText: "mail/eu" }).waitFor();
 
     // The log goes on from one brief stream to the next.
-    await open(page, `${address}/job?id=${job}`);
+    await openPage(page, `${address}/job?id=${job}`);
     await page.getByText("first step").waitFor();
-    await ask("open the gate");
+    await runPythonStep("open the gate");
     await page.getByText("second step").waitFor();
     assert.equal((await page.locator("main").innerText()).split("first step").length, 2);
     assert.deepEqual(outside, []);

@@ -1,11 +1,11 @@
 // Uses all of docs/examples/nextjs: node nextjs.js SHOP_URL MUSTER_URL
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { ask, browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , shop, muster] = process.argv;
 
-await browse(shop, async (page, more) => {
+await runInBrowser(shop, async (page, more) => {
     const section = name => page.locator("section", { has: page.getByRole("heading", { name }) });
     await page.waitForLoadState("networkidle");
 
@@ -17,7 +17,7 @@ await browse(shop, async (page, more) => {
     await page.getByRole("heading", { name: "Shop: 2000 customers" }).waitFor();
 
     await section("tiers").getByRole("button").click();
-    await ask("kill the worker");
+    await runPythonStep("kill the worker");
     await section("tiers").locator("progress:not([value='0']):not([value='100'])").waitFor();
     await section("tiers").getByText("2000 customers done").waitFor();
 
@@ -41,9 +41,9 @@ await browse(shop, async (page, more) => {
             "1999,Customer 1999,963,gold"]);
 
     const schedules = await more();
-    await open(schedules, `${muster}/schedules`);
+    await openPage(schedules, `${muster}/schedules`);
     await schedules.getByRole("button", { name: "Run now" }).first().click();
-    await ask("wait for the report");
+    await runPythonStep("wait for the report");
     await page.reload();
     await section("reports").getByText("2000 customers have spent ¥999,000").waitFor();
 

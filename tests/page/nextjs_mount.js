@@ -1,16 +1,16 @@
 // muster's page inside docs/examples/nextjs: node nextjs_mount.js LOGIN_URL MUSTER_URL PASSWORD
 import assert from "node:assert/strict";
-import { ask, browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , login, muster, password] = process.argv;
 const mount = `${login}/jobs`;
 
-async function submit(job) {
+async function submitJob(job) {
     const answer = await fetch(`${muster}/v1/jobs`, { method: "POST", body: JSON.stringify(job) });
     return (await answer.json()).id;
 }
 
-await browse(login, async page => {
+await runInBrowser(login, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     await page.waitForLoadState("networkidle");
     await page.getByLabel("Name").fill("Zoë");
@@ -23,7 +23,7 @@ await browse(login, async page => {
     const script = await page.locator("script[type=module]").evaluate(one => one.src);
 
     const args = { to: "ada@example.org", subject: "Invoice", text: "" };
-    const failed = await submit({ kind: "mail.send", args, max_attempts: 1 });
+    const failed = await submitJob({ kind: "mail.send", args, max_attempts: 1 });
     await fetch(`${muster}/v1/jobs/${failed}?wait=60s`);
     await page.keyboard.press("/");
     await page.keyboard.type("state:parked invoice");
@@ -32,16 +32,16 @@ await browse(login, async page => {
     await page.getByRole("link", { name: "mail.send" }).click();
     await heading(/^mail.send failed: .*not today/);
 
-    await ask("hold mails");
+    await runPythonStep("hold mails");
     await page.getByRole("button", { name: "Retry" }).click();
     await page.getByText(/^live from /).waitFor();
     assert.equal(await page.getByRole("log").innerText(), "sending to ada@example.org");
-    await ask("accept mails");
+    await runPythonStep("accept mails");
     await heading(/^mail.send completed/);
     await page.getByText(/retried .* by Zoë/).waitFor();
 
-    await submit({ kind: "mail.send", queue: "mail/eu" });
-    await open(page, `${mount}/queue?name=mail%2Feu`);
+    await submitJob({ kind: "mail.send", queue: "mail/eu" });
+    await openPage(page, `${mount}/queue?name=mail%2Feu`);
     await page.getByRole("button", { name: "Pause mail/eu" }).click();
     await heading("mail/eu is paused");
 

@@ -1,12 +1,12 @@
 // Takes the screenshots for docs/web.md: node pictures.js URL FOLDER NAME=VIEW...
-import { browse, open } from "./browser.js";
+import { openPage, runInBrowser } from "./browser.js";
 
 const [, , address, folder, ...views] = process.argv;
 
-await browse(address, async page => {
+await runInBrowser(address, async page => {
     for (const one of views) {
         const [name, view] = one.split(/=(.*)/s);
-        await open(page, new URL(view, address).href);
+        await openPage(page, new URL(view, address).href);
         await page.locator("[aria-busy=true]").waitFor({ state: "detached" });
         await page.screenshot({ path: `${folder}/${name}.png`, scale: "css", fullPage: true });
     }

@@ -1,15 +1,15 @@
 // Tests the page behind a proxy, under a base path and with a token: node prefix.js URL TOKEN JOB
 import assert from "node:assert/strict";
-import { ask, browse, end, faults, open } from "./browser.js";
+import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, token, job] = process.argv;
 
-await browse(address, async page => {
+await runInBrowser(address, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     await heading("Sign in with a token");
-    assert.deepEqual(await faults(page), []);
+    assert.deepEqual(await findAxeViolations(page), []);
     for (const view of [`job?id=${job}`, "workers", ""]) {
-        await open(page, new URL(view, address).href);
+        await openPage(page, new URL(view, address).href);
         await heading("Sign in with a token");
     }
     await page.getByLabel("Token").fill("muster_wrong");
@@ -29,7 +29,7 @@ await browse(address, async page => {
 
     // Events come through as they happen.
     await page.getByText("first step").waitFor();
-    await ask("open the gate");
+    await runPythonStep("open the gate");
     await heading(/^steps completed in /);
     await page.keyboard.press("h");
     await heading("Nothing needs attention");
@@ -37,7 +37,7 @@ await browse(address, async page => {
 
     // A token that may only read is offered no buttons that it may not use.
     assert.equal(await page.getByRole("button", { name: "Pause" }).count(), 0);
-    await open(page, new URL(`job?id=${job}`, address).href);
+    await openPage(page, new URL(`job?id=${job}`, address).href);
     assert.deepEqual(await page.locator("main .head").first().getByRole("button").allTextContents(),
         ["Copy as command"]);
     await page.getByRole("button", { name: "Sign out reader" }).click();

@@ -1,8 +1,8 @@
 // Tests a queue's page: why its jobs wait, its charts, pause and resume: node queue.js URL
 import assert from "node:assert/strict";
-import { browse, open } from "./browser.js";
+import { openPage, runInBrowser } from "./browser.js";
 
-await browse(process.argv[2], async page => {
+await runInBrowser(process.argv[2], async page => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
     const loaded = () => page.evaluate(() => performance.getEntriesByType("resource")
         .filter(one => one.name.includes("uplot")).length);
@@ -29,6 +29,6 @@ await browse(process.argv[2], async page => {
     await page.getByRole("button", { name: "Resume default" }).click();
     await heading("default is waiting: no worker handles nobody");
 
-    await open(page, new URL("queue?name=nothing.here", process.argv[2]).href);
+    await openPage(page, new URL("queue?name=nothing.here", process.argv[2]).href);
     await heading("There is no queue nothing.here");
 });

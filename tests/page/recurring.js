@@ -1,10 +1,10 @@
 // Triggers a schedule, previews and runs a backfill, and drains a worker: node recurring.js URL
 import assert from "node:assert/strict";
-import { ask, browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address] = process.argv;
 
-await browse(address, async (page, more) => {
+await runInBrowser(address, async (page, more) => {
     const button = name => page.getByRole("button", { name, exact: true });
     const go = name => page.getByRole("navigation", { name: "Pages" })
         .getByRole("link", { name }).click();
@@ -73,12 +73,12 @@ await browse(address, async (page, more) => {
     });
     await late.route("**/v1/schedules/nightly/runs?*", route =>
         route.fulfill({ status: 404, json: { code: "not_found", detail: "no such schedule" } }));
-    await open(late, new URL("schedules", address).href);
+    await openPage(late, new URL("schedules", address).href);
     await late.getByRole("heading", { level: 1, name: "1 schedule missed runs today" }).waitFor();
     await late.close();
 
     // A run's mark shows the state of its job.
-    await ask("trouble");
+    await runPythonStep("trouble");
     await go("Schedules");
     const mark = (name, state) => page.getByRole("row", { name: new RegExp(`^${name}`) })
         .locator(`.day [data-state=${state}]`).waitFor();
@@ -87,7 +87,7 @@ await browse(address, async (page, more) => {
     await mark("report", "paused");
     await button("sync").click();
     await page.locator("li [data-state=failing]").waitFor();
-    await ask("resume");
+    await runPythonStep("resume");
     await mark("report", "completed");
 }, { expected: /status of 404/ });
 end();

@@ -1,13 +1,13 @@
 // The page shows three shards as one system, and reports a missing one:
 // node shards.js URL ENDPOINT...
 import assert from "node:assert/strict";
-import { ask, browse, end, faults, open } from "./browser.js";
+import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, ...endpoints] = process.argv;
 
-await browse(address, async (page, more) => {
+await runInBrowser(address, async (page, more) => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
-    const visit = view => open(page, new URL(view, address).href);
+    const visit = view => openPage(page, new URL(view, address).href);
     const row = name => page.getByRole("row", { name });
     const first = (text, on = page) => on.getByRole("row").first().filter({ hasText: text });
 
@@ -23,7 +23,7 @@ await browse(address, async (page, more) => {
     await heading("Nothing needs attention");
     await page.getByText("1 worker, 3 jobs running, 3 free slots.").waitFor();
 
-    await ask("pause at shard 1");
+    await runPythonStep("pause at shard 1");
     await row(/^mail .*partly paused/).waitFor();
     await visit("queue?name=mail");
     await heading("mail is paused at some shards only");
@@ -32,31 +32,31 @@ await browse(address, async (page, more) => {
     await visit("");
 
     // An open page notices the missing shard, and every view reports it.
-    await ask("kill 1");
+    await runPythonStep("kill 1");
     await heading("1 thing needs attention");
     await first(`Shard 1 is not respondingThe jobs of shard 1 (${endpoints[1]})`).waitFor();
     for (const view of ["jobs", "errors", "workers", "queue?name=mail"]) {
         await visit(view);
         await page.getByRole("alert").getByText("Shard 1 is not responding").waitFor();
     }
-    assert.deepEqual(await faults(page), []);
-    await ask("start 1");
+    assert.deepEqual(await findAxeViolations(page), []);
+    await runPythonStep("start 1");
     await page.getByRole("alert").waitFor({ state: "detached" });
 
     // The page shows the worst broker's health, even in a window that gets no events.
-    await ask("fill a queue of shard 2");
+    await runPythonStep("fill a queue of shard 2");
     const polling = await more();
     await polling.route("**/v1/events?*", route => route.abort());
-    await open(polling, address);
+    await openPage(polling, address);
     await first(/A queue is full.*Shard 2 on /, polling).waitFor();
     await polling.close();
 
     // Home does not wait for the schedules, which are stored in shard 0.
-    await ask("kill 0");
+    await runPythonStep("kill 0");
     await visit("");
     await heading("2 things need attention");
     await first("Shard 0 is not responding").waitFor();
-    await ask("kill 1");
+    await runPythonStep("kill 1");
     await first("2 shards are not responding").waitFor();
 }, { expected: /status of 50[34]|ERR_FAILED/ });
 end();

@@ -1,11 +1,11 @@
 // Tests the page on a slow connection, as in a train: node slow.js URL JOB
 import assert from "node:assert/strict";
-import { browse, open } from "./browser.js";
+import { openPage, runInBrowser } from "./browser.js";
 
 const [, , address, job] = process.argv;
 const SLOW = { offline: false, latency: 300, downloadThroughput: 50000, uploadThroughput: 20000 };
 
-await browse(address, async (_, more) => {
+await runInBrowser(address, async (_, more) => {
     const page = await more();
     const session = await page.context().newCDPSession(page);
     await session.send("Network.enable");
@@ -13,7 +13,7 @@ await browse(address, async (_, more) => {
     let retries = 0;
     page.on("request", request => { retries += request.url().endsWith("/retry"); });
 
-    await open(page, address);
+    await openPage(page, address);
     await page.getByRole("heading", { level: 1, name: "1 thing needs attention" }).waitFor();
     // A view loads on the click. Until it arrives, it has a placeholder, and the address is right.
     await page.getByRole("link", { name: "Jobs", exact: true }).click();
@@ -32,7 +32,7 @@ await browse(address, async (_, more) => {
     // The connection is down for longer than the page's first retries last.
     const cut = await more();
     await cut.route("**/workers.js", route => route.abort("connectionreset"));
-    await open(cut, new URL("workers", address).href);
+    await openPage(cut, new URL("workers", address).href);
     await cut.getByRole("heading", { name: "This page could not be loaded" }).waitFor();
     await cut.unroute("**/workers.js");
     await cut.getByRole("heading", { level: 1, name: "1 worker" }).waitFor();

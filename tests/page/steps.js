@@ -1,20 +1,20 @@
 // Follows a job through a sleep, three waits and a call. The last three arguments are tokens:
 // node steps.js URL JOB READ SUBMIT OPERATE
 import assert from "node:assert/strict";
-import { ask, browse, end, faults, open } from "./browser.js";
+import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job, read, submit, operate] = process.argv;
-const bearer = token => ({ Authorization: `Bearer ${token}` });
+const bearerHeader = token => ({ Authorization: `Bearer ${token}` });
 
-await browse(`${address}/jobs`, async page => {
+await runInBrowser(`${address}/jobs`, async page => {
     const heading = name => page.getByRole("heading", { level: 1, name }).waitFor();
     const button = name => page.getByRole("button", { name, exact: true });
     const row = name => page.getByRole("table", { name: "Steps" }).getByRole("row", { name });
     const alert = text => page.getByRole("alert").filter({ hasText: text }).waitFor();
     const value = page.getByRole("textbox", { name: "Value" });
     const openAs = async token => {
-        await page.setExtraHTTPHeaders(bearer(token));
-        await open(page, `${address}/job?id=${job}`, "h2:text-is('Steps')");
+        await page.setExtraHTTPHeaders(bearerHeader(token));
+        await openPage(page, `${address}/job?id=${job}`, "h2:text-is('Steps')");
     };
 
     await page.getByRole("row", { name: /sleeping until \d+ \w+ [\d:]+ order/ }).waitFor();
@@ -41,7 +41,7 @@ await browse(`${address}/jobs`, async page => {
     assert.equal(await button("Run now").count(), 0);
     await openAs(submit);
     await button("Skip sleep").click();
-    await ask("wait for the approval");
+    await runPythonStep("wait for the approval");
     await heading(/^order is waiting for the signal “approved” until /);
     await row(/^skipped cool-off sleep/).waitFor();
 
@@ -50,9 +50,9 @@ await browse(`${address}/jobs`, async page => {
     await value.fill("{");
     await button("Send signal").click();
     await alert("The value is not valid JSON");
-    assert.deepEqual(await faults(page), []);
+    assert.deepEqual(await findAxeViolations(page), []);
     await value.fill('"second"');
-    await ask("approve elsewhere");
+    await runPythonStep("approve elsewhere");
     await heading(/^order is waiting for the signal “paid”$/);
     await button("Send signal").click();
     await alert(/approved.*another value/);
@@ -63,19 +63,19 @@ await browse(`${address}/jobs`, async page => {
     await page.keyboard.type("1234567890123456789");
     await page.keyboard.press("Tab");
     await page.keyboard.press("Enter");
-    await ask("wait for the address");
+    await runPythonStep("wait for the address");
     await row(/^done paid wait .* 1234567890123456789$/).waitFor();
     await heading("“address”");
     await button("Send signal…").click();
     await button("Send signal").click();
-    await ask("call");
+    await runPythonStep("call");
     await row(/^done address wait .* true$/).waitFor();
 
     await heading(/^order is waiting for the jobs of “ship”$/);
     await page.getByRole("link", { name: "its batch" }).click();
     await heading(new RegExp(`^${job}/\\d+\\.\\d+ is open`));
 
-    await ask("park");
+    await runPythonStep("park");
     await openAs(operate);
     await button("mail").click();
     await page.getByRole("definition").filter({ hasText: "E: no such address" }).waitFor();
@@ -83,4 +83,4 @@ await browse(`${address}/jobs`, async page => {
     await page.getByText("This drops the job's steps, signals and checkpoint").waitFor();
     await button("Drop 8 steps and retry").click();
     await page.getByRole("heading", { name: "Steps" }).waitFor({ state: "detached" });
-}, { extraHTTPHeaders: bearer(read), expected: /status of 422/ }).finally(end);
+}, { extraHTTPHeaders: bearerHeader(read), expected: /status of 422/ }).finally(end);

@@ -1,21 +1,21 @@
 // Compares the page's formats for numbers and times with those of Intl, in the time zone TZ:
 // node text.js
 import assert from "node:assert/strict";
-import { count, day, dayOfMonth, howFar, matches, minutes, seconds, setUtc, weekday }
-    from "../../client/web/page/text.js";
+import { dayOfMonth, formatCount, formatDate, formatHhMm, formatHhMmSs, formatProgress,
+    formatWeekday, hasAllWords, setUtc } from "../../client/web/page/text.js";
 
 const YEAR = 365.25 * 86400e3, STEP = 7 * 3600e3 + 1234567;
 const numbers = new Intl.NumberFormat("en-US");
 
 for (let number = 0; number < 1e15; number = number * 7 + 3)
-    assert.equal(count(number), numbers.format(number));
+    assert.equal(formatCount(number), numbers.format(number));
 
 for (const [done, total, percent, shown] of [[4235, null, null, "4,235 rows"],
     [0, null, null, "0 rows"], [1, 4, 25, "1 of 4 rows"], [null, null, 0, "0 % rows"]])
-    assert.equal(howFar({ done, total, percent, text: "rows" }), shown);
+    assert.equal(formatProgress({ done, total, percent, text: "rows" }), shown);
 
 for (const [words, found] of [["", true], ["MAIL two", true], ["mail  three", false]])
-    assert.equal(matches("Mail.send worker-two", words), found, words);
+    assert.equal(hasAllWords("Mail.send worker-two", words), found, words);
 
 for (const utc of [false, true]) {
     const clock = options => {
@@ -25,11 +25,11 @@ for (const utc of [false, true]) {
     };
     const date = clock({ day: "2-digit", month: "2-digit", year: "numeric" });
     const same = new Map([
-        [time => day(time).split("-").reverse().join("/"), date],
-        [weekday, clock({ weekday: "short" })],
+        [time => formatDate(time).split("-").reverse().join("/"), date],
+        [formatWeekday, clock({ weekday: "short" })],
         [dayOfMonth, clock({ day: "numeric" })],
-        [minutes, clock({ hour: "2-digit", minute: "2-digit" })],
-        [seconds, clock({ hour: "2-digit", minute: "2-digit", second: "2-digit" })],
+        [formatHhMm, clock({ hour: "2-digit", minute: "2-digit" })],
+        [formatHhMmSs, clock({ hour: "2-digit", minute: "2-digit", second: "2-digit" })],
     ]);
     setUtc(utc);
     for (let time = 50 * YEAR; time < 60 * YEAR; time += STEP)

@@ -1,11 +1,11 @@
 // Text from users is shown as text, whatever it contains: node texts.js URL JOB ARGS...
 import assert from "node:assert/strict";
-import { browse, open } from "./browser.js";
+import { openPage, runInBrowser } from "./browser.js";
 
 const [, , address, job, size] = process.argv;
 
-await browse(address, async page => {
-    await open(page, new URL(`job?id=${job}`, address).href);
+await runInBrowser(address, async page => {
+    await openPage(page, new URL(`job?id=${job}`, address).href);
     const args = page.getByRole("region", { name: "Args" });
     const text = await args.textContent();
     assert.equal(await page.evaluate("typeof hacked"), "undefined");
@@ -24,7 +24,7 @@ await browse(address, async page => {
     assert.ok(high < 900, `long args scroll in their place: ${high} pixels`);
 
     // The same holds in a list, and for a search term.
-    await open(page, new URL("jobs?q=<img%20src=x%20onerror=hacked=1>", address).href);
+    await openPage(page, new URL("jobs?q=<img%20src=x%20onerror=hacked=1>", address).href);
     assert.equal(await page.locator("main img").count(), 0);
     assert.equal(await page.evaluate("typeof hacked"), "undefined");
 });

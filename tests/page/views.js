@@ -1,18 +1,18 @@
 // Checks each view, wide and narrow, light and dark, for accessibility faults and horizontal
 // overflow: node views.js URL VIEW...
 import assert from "node:assert/strict";
-import { browse, faults, open } from "./browser.js";
+import { findAxeViolations, openPage, runInBrowser } from "./browser.js";
 
 const [, , address, ...views] = process.argv;
 const found = [];
 // Dark mode differs only in its colors, so only the rules for color are repeated.
 const RULES = { light: undefined, dark: ["color-contrast", "link-in-text-block"] };
 
-await browse(address, async page => {
+await runInBrowser(address, async page => {
     for (const width of [1440, 390]) {
         await page.setViewportSize({ width, height: 900 });
         for (const view of views) {
-            await open(page, new URL(view, address).href);
+            await openPage(page, new URL(view, address).href);
             await page.locator("[aria-busy=true]").waitFor({ state: "detached" });
             if (view.startsWith("job?")) await page.keyboard.press("?");
             const out = await page.evaluate(
@@ -20,7 +20,7 @@ await browse(address, async page => {
             if (out > 0) found.push(`${view} ${width}: ${out} pixels too wide`);
             for (const [colorScheme, rules] of Object.entries(RULES)) {
                 await page.emulateMedia({ colorScheme });
-                for (const fault of await faults(page, rules))
+                for (const fault of await findAxeViolations(page, rules))
                     found.push(`${view} ${width} ${colorScheme}: ${fault}`);
             }
         }

@@ -1,15 +1,15 @@
 // Tests several windows that share one browser's six connections: node windows.js URL JOB
-import { ask, browse, end, open } from "./browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job] = process.argv;
 const shown = new URL(`job?id=${job}`, address).href;
 const WINDOWS = 4;  // Each window wants two lasting connections, and more for reads.
 
-await browse(shown, async (first, more) => {
+await runInBrowser(shown, async (first, more) => {
     const pages = [first];
     while (pages.length < WINDOWS) {
         const page = await more();
-        await open(page, shown);
+        await openPage(page, shown);
         pages.push(page);
     }
     for (const page of pages)
@@ -19,6 +19,6 @@ await browse(shown, async (first, more) => {
     await first.getByRole("button", { name: "Cancel 1 job" }).click();
     for (const page of pages)
         await page.getByRole("heading", { level: 1, name: "hold was cancelled" }).waitFor();
-    await ask("look at the job");
+    await runPythonStep("look at the job");
 });
 end();

@@ -1,10 +1,10 @@
 // Submits a copy of a job, with the same or edited args, or writes the command that does so.
 
-import { countHidden, parseTyped, post } from "./api.js";
-import { Act, html, onEscape, shellQuote } from "./parts.js";
-import { go, link } from "./router.js";
-import { counted } from "./text.js";
-import { isOver } from "./waits.js";
+import { countHiddenValues, parseUserJson, post } from "./api.js";
+import { ActionButton, closeOnEscape, html, shellQuote } from "./parts.js";
+import { navigate, viewUrl } from "./router.js";
+import { pluralize } from "./text.js";
+import { hasEnded } from "./waits.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 /** A copy inherits these options only if they were set when the old job was submitted. Otherwise
@@ -31,10 +31,10 @@ export const NOT_KEPT = "They were null, or were not kept after the job finished
 
 /** Whether the job's args are still known. The broker keeps those of a finished job only up to the
  * size retain-args. @param {Job} job */
-export const hasArgs = job => job.args !== null || !isOver(job);
+export const hasArgs = job => job.args !== null || !hasEnded(job);
 
 /** @param {Job} job */
-export function submitCommand(job) {
+export function formatSubmitCommand(job) {
     const args = JSON.stringify(job.args), long = args.length > WORD_MAX;
     const flags = Object.entries(inheritedOptions(job))
         .filter(([name, value]) => name !== "queue" || value !== "default")
@@ -46,14 +46,14 @@ export function submitCommand(job) {
 }
 
 /** Parses args that the user has typed, or throws an error for the user. @param {string} text */
-export const parseArgs = text => parseTyped(text, "These args are");
+export const parseArgs = text => parseUserJson(text, "These args are");
 
 /** @param {{job: Job, close: () => void}} $ */
 export function RunAgainForm({ job, close }) {
     const kept = hasArgs(job);
     const [text, setText] = useState(() => kept ? JSON.stringify(job.args, null, 2) : "");
     const field = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
-    const hidden = countHidden(text);
+    const hidden = countHiddenValues(text);
     const edited = kept && text !== JSON.stringify(job.args, null, 2);
     useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
     const submit = async () => {
@@ -63,19 +63,20 @@ export function RunAgainForm({ job, close }) {
             throw new Error(`Fill in the hidden values first: there ${
                 hidden === 1 ? "is 1" : `are ${hidden}`}`);
         const { id } = await post("jobs", {}, { ...inheritedOptions(job), kind: job.kind, args });
-        go(link("job", { id }));
+        navigate(viewUrl("job", { id }));
     };
-    return html`<div class="ask" onKeyDown=${onEscape(close)}>
+    return html`<div class="ask" onKeyDown=${closeOnEscape(close)}>
         <textarea aria-label="Args" rows=${Math.min(text.split("\n").length + 1, 16)}
             spellcheck="false" dir="auto" ref=${field} value=${text}
             placeholder="Args as JSON"
             onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
-        <div class="head under"><div><${Act} class="go" need="submit" run=${submit}
+        <div class="head under"><div><${ActionButton} class="go" need="submit" run=${submit}
                 label=${edited || !kept ? `Run ${job.kind} with these args`
                     : `Run ${job.kind} again`} />${" "}
             <button class="quiet" onClick=${close}>Close</button></div>
             <small>This submits a new job to queue ${job.queue}; the old one stays as it is.${" "}
                 ${job.steps && "The new job runs every step again. "}
                 ${!kept && "The old args were null or not kept: enter them. "}
-                ${hidden > 0 && `Fill in ${counted(hidden, "hidden value")}.`}</small></div></div>`;
+                ${hidden > 0 &&
+                    `Fill in ${pluralize(hidden, "hidden value")}.`}</small></div></div>`;
 }

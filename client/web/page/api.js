@@ -13,12 +13,12 @@ export class Problem extends Error {
     }
 
     /** The broker or muster web is unreachable, so older data is still the best there is. */
-    get away() {
+    get isUnreachable() {
         return this.status === 0 || this.status >= 502;
     }
 
     /** The resource was deleted or is no longer kept, so older data is wrong. */
-    get gone() {
+    get isGone() {
         return this.status === 404 || this.status === 410;
     }
 }
@@ -33,13 +33,13 @@ function keepBigInteger(_, value, context) {
 }
 
 /** Parses JSON without rounding big integers. @param {string} text */
-export const parse = text => JSON.parse(text, /** @type {any} */ (keepBigInteger));
+export const parseJson = text => JSON.parse(text, /** @type {any} */ (keepBigInteger));
 
 /** Parses JSON that the user has typed.
  * @param {string} text @param {string} subject begins the error: "The value is" */
-export function parseTyped(text, subject) {
+export function parseUserJson(text, subject) {
     try {
-        return parse(text);
+        return parseJson(text);
     } catch (error) {
         throw new Error(`${subject} not valid JSON: ${error instanceof Error ? error.message
             : error}`);
@@ -50,11 +50,11 @@ export function parseTyped(text, subject) {
 const HIDDEN = '"[hidden]"';
 
 /** @param {string} text JSON */
-export const countHidden = text => text.split(HIDDEN).length - 1;
+export const countHiddenValues = text => text.split(HIDDEN).length - 1;
 
 /** Builds an API path. A / in a name becomes ~, since some proxies decode %2F.
  * @param {...string} names */
-export const path = (...names) =>
+export const apiPath = (...names) =>
     names.map(name => encodeURIComponent(name).replaceAll("%2F", "~")).join("/");
 
 /** An answer takes a minute at most, so after this time the connection is lost. */
@@ -85,7 +85,7 @@ export function abortReads() {
  * @param {unknown} [body]
  * @param {Record<string, string>} [headers]
  */
-export async function call(method, where, params = {}, body, headers = {}) {
+export async function callApi(method, where, params = {}, body, headers = {}) {
     const url = new URL(`v1/${where}`, base);
     for (const [name, value] of Object.entries(params))
         if (value !== undefined && value !== null && value !== "")
@@ -107,7 +107,7 @@ export async function call(method, where, params = {}, body, headers = {}) {
     if (method !== "GET") inFlight.clear();  // an answer from before would not show what was done
     let value = null;
     try {
-        value = parse(text);
+        value = parseJson(text);
     } catch { /* a proxy's page */ }
     if (!answer.ok || value === null)
         throw new Problem(answer.status, value?.code ?? "", value?.detail || value?.title ||
@@ -124,13 +124,13 @@ const inFlight = new Map();
 export function get(where, params = {}) {
     const key = `${where} ${JSON.stringify(params)}`;
     const answer = inFlight.get(key) ??
-        call("GET", where, params).finally(() => inFlight.delete(key));
+        callApi("GET", where, params).finally(() => inFlight.delete(key));
     inFlight.set(key, answer);
     return answer;
 }
 
 /** @param {string} where @param {Record<string, any>} [params] @param {unknown} [body] */
-export const post = (where, params, body) => call("POST", where, params, body);
+export const post = (where, params, body) => callApi("POST", where, params, body);
 
 /**
  * The newest jobs that match, `most` at most, page by page.
@@ -158,7 +158,7 @@ const PATIENCE = 2000;  // ms
  * @param {string} queue
  * @param {number} limit
  * @returns {Promise<Job[]>} */
-export async function oldestReady(queue, limit) {
+export async function getOldestReadyJobs(queue, limit) {
     const end = Date.now() + PATIENCE;
     for (let after = "0".repeat(13); ;) {
         const { jobs, next } = await get("jobs", { queue, state: "ready", after, limit });
@@ -192,7 +192,7 @@ async function acquireStreamSlot() {
  * @param {Record<string, (data: any) => void>} on by the events' names; "message" has none, and
  *     "open" is for a stream that begins anew, not for one that goes on after a lost connection
  */
-export function listen(where, on) {
+export function listenToStream(where, on) {
     const state = { wanted: true, trying: false, timer: 0, heard: 0, free: () => {} };
     /** @type {EventSource | null} */
     let source = null;

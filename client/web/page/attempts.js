@@ -1,15 +1,15 @@
 // Shows a job's attempts with their outcomes, and its log.
 
-import { Choice, html, Took, visible } from "./parts.js";
-import { link } from "./router.js";
-import { axis, count, now } from "./text.js";
+import { ChoiceButtons, DurationCell, escapeControls, html } from "./parts.js";
+import { viewUrl } from "./router.js";
+import { brokerNow, formatCount, makeTimeAxis } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 const LAST = 12;    // log lines shown until the user asks for all
 const SHOWN = 25;   // attempts
 
 /** Removes the escape codes for terminal colours from a line of the log. @param {string} line */
-const stripColors = line => visible(line.replace(/\u001b\[[\d;]*[A-Za-z]/g, ""));
+const stripColors = line => escapeControls(line.replace(/\u001b\[[\d;]*[A-Za-z]/g, ""));
 
 /** Returns the job's attempts, newest first, including the one that is running.
  * @param {Job} job @returns {Attempt[]} */
@@ -35,7 +35,7 @@ function explainError(job, { code, outcome }) {
 
 /** Counts consecutive attempts with the same error, so that it is shown once. Returns their number
  * for the newest of them, and 0 for the others. @param {Attempt[]} all @param {number} at */
-function countRepeats(all, at) {
+function countRepeatedErrors(all, at) {
     const text = (/** @type {Attempt | undefined} */ run) => run && `${run.code} ${run.message}`;
     if (!all[at].code || text(all[at - 1]) === text(all[at])) return 0;
     let number = 1;
@@ -43,37 +43,38 @@ function countRepeats(all, at) {
     return number;
 }
 
-/** @param {{job: Job, run: Attempt, times: number, time: ReturnType<typeof axis>}} $ */
+/** @param {{job: Job, run: Attempt, times: number, time: ReturnType<typeof makeTimeAxis>}} $ */
 function AttemptRow({ job, run, times, time }) {
-    const begin = Date.parse(run.started_at ?? run.ended_at ?? "") || now();
-    const end = run.ended_at ? Date.parse(run.ended_at) : now();
+    const begin = Date.parse(run.started_at ?? run.ended_at ?? "") || brokerNow();
+    const end = run.ended_at ? Date.parse(run.ended_at) : brokerNow();
     const why = explainError(job, run);
     const x = time.x(begin), width = Math.max(time.x(end) - x, .6);
     return html`<tr>
         <td class="no">${run.attempt}</td>
         <td data-state=${run.outcome}>${run.outcome}</td>
         <td>${run.worker && html`<a
-            href=${link("workers", { q: run.worker })}>${run.worker}</a>`}</td>
+            href=${viewUrl("workers", { q: run.worker })}>${run.worker}</a>`}</td>
         <td class="time"><svg height="28" aria-hidden="true"><rect data-state=${run.outcome}
             class=${run.outcome === "completed" ? "busy" : ""} x="${x}%" y="9" width="${width}%"
                 height="10" /></svg></td>
-        <${Took} ms=${run.started_at ? end - begin : null} /></tr>
+        <${DurationCell} ms=${run.started_at ? end - begin : null} /></tr>
         ${(times > 0 || (why && !run.code)) && html`<tr class="more"><td colspan="2"></td>
             <td class="fill" colspan="3" dir="auto"><small>${run.code}</small>${" "}
-                ${visible(run.message ?? "")} <small>${why}${
-                    times > 1 ? ` (${count(times)} times)` : ""}</small></td></tr>`}`;
+                ${escapeControls(run.message ?? "")} <small>${why}${
+                    times > 1 ? ` (${formatCount(times)} times)` : ""}</small></td></tr>`}`;
 }
 
 /** @param {{job: Job, all: Attempt[]}} $ */
 function AttemptsTable({ job, all }) {
-    const first = Date.parse(all.at(-1)?.started_at ?? "") || now();
-    const last = all[0].ended_at ? Date.parse(all[0].ended_at) : now();
-    const time = axis(last - first, last, job.state === "running" ? 10000 : 1000);
+    const first = Date.parse(all.at(-1)?.started_at ?? "") || brokerNow();
+    const last = all[0].ended_at ? Date.parse(all[0].ended_at) : brokerNow();
+    const time = makeTimeAxis(last - first, last, job.state === "running" ? 10000 : 1000);
     return html`<table><thead><tr><th aria-label="Attempt">#</th><th>Outcome</th><th>Worker</th>
             <th class="time"><ol>${time.labels.map(label => html`<li>${label}</li>`)}</ol></th>
             <th class="n">Took</th></tr></thead>
         <tbody>${all.slice(0, SHOWN).map((run, i) => html`<${AttemptRow} key=${run.attempt}
-            job=${job} run=${run} times=${countRepeats(all, i)} time=${time} />`)}</tbody></table>`;
+            job=${job} run=${run} times=${countRepeatedErrors(all, i)}
+            time=${time} />`)}</tbody></table>`;
 }
 
 /** The list of a job's attempts. A job with steps snoozes at each sleep and wait. Its steps already
@@ -85,16 +86,17 @@ export function Attempts({ job }) {
     const all = allAttempts(job).filter(run => unfolded || !foldable(run));
     if (!all.length && !snoozes) return null;
     return html`<div class="head"><h2>Attempts</h2>${all.length > SHOWN &&
-            html`<small>the last ${SHOWN} of ${count(all.length)}</small>`}${snoozes > 0 &&
+            html`<small>the last ${SHOWN} of ${formatCount(all.length)}</small>`}${snoozes > 0 &&
             html`<button class="quiet" onClick=${() => setUnfolded(!unfolded)}>${
-                unfolded ? "Hide" : "Show"} ${count(snoozes)} that ended to wait</button>`}</div>
+                unfolded ? "Hide" : "Show"} ${
+                formatCount(snoozes)} that ended to wait</button>`}</div>
         ${all.length ? html`<${AttemptsTable} job=${job} all=${all} />`
             : html`<p><small>None has failed.</small></p>`}`;
 }
 
 /** Shows the last lines of an attempt's log. It scrolls with new lines as long as the reader is at
  * the end. @param {{job: Job, lines: import("./follow.js").Line[]}} $ */
-export function Log({ job, lines: told }) {
+export function AttemptLog({ job, lines: told }) {
     const ended = job.attempts.at(-1)?.attempt ?? 0;
     const lines = told.filter(line => line.attempt > ended);
     const logged = job.attempts.filter(run => run.log).map(run => String(run.attempt));
@@ -115,11 +117,12 @@ export function Log({ job, lines: told }) {
     if (!names.length) return null;
     return html`<div class="head"><h2>Log</h2>
             ${which === "now" && html`<small data-state="live">live from ${job.worker}</small>`}
-            ${names.length > 1 && html`<${Choice} label="Attempt" words=${names.slice(-8)}
+            ${names.length > 1 && html`<${ChoiceButtons} label="Attempt" words=${names.slice(-8)}
                 value=${which}
                 set=${setChosen} />`}
             ${text.length > LAST && html`<button class="quiet" onClick=${() => setAll(!all)}>${
-                all ? `Last ${LAST} lines` : `All ${count(text.length)} lines`}</button>`}</div>
+                all ? `Last ${LAST} lines`
+                    : `All ${formatCount(text.length)} lines`}</button>`}</div>
         <div role="log" aria-live="off" tabindex="0" class=${all ? "scroll" : ""} ref=${end}>
         <ol class="log" dir="auto">${
             (all ? text : text.slice(-LAST)).map(line =>

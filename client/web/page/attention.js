@@ -1,11 +1,11 @@
 // Finds the problems that Home lists, each with its remedy. Severe ones come first.
 
-import { get, oldestReady, path } from "./api.js";
-import { getErrors, LOOKED } from "./groups.js";
-import { link } from "./router.js";
-import { describeMissing, waited } from "./shards.js";
-import { kinds, seesAll, store, useRead, useStore } from "./store.js";
-import { count, counted, DAY, now, rate, span } from "./text.js";
+import { apiPath, get, getOldestReadyJobs } from "./api.js";
+import { LOOKED, getCachedErrors } from "./groups.js";
+import { viewUrl } from "./router.js";
+import { describeMissingShards, oldestWaitSeconds } from "./shards.js";
+import { isUnrestricted, kinds, store, useCachedRead, useStore } from "./store.js";
+import { DAY, brokerNow, formatCount, formatDuration, formatRate, pluralize } from "./text.js";
 
 const MINUTE = 60000;
 const SLOW_S = 5;         // after this wait, the page asks why
@@ -56,24 +56,25 @@ const TITLES = /** @type {Record<string, string>} */ ({
 /** @param {string} state @param {Finding[]} [findings] @returns {Item[]} */
 const findingItems = (state, findings = []) => findings.map(({ code, text, host }) =>
     ({ key: `${code} ${host}`, state, title: TITLES[code] ?? code, since: null,
-        text: `${host ? `${host}: ` : ""}${text}.`, to: link("") }));
+        text: `${host ? `${host}: ` : ""}${text}.`, to: viewUrl("") }));
 
 const healthItems = () => [...findingItems("lost", store.stats?.health.reasons),
     ...findingItems("suspect", store.stats?.health.warnings)];
 
 /** Counts the jobs that are due and have not started. @param {Queue} queue */
-export const queued = queue => queue.ready + (queue.blocked ?? 0);
+export const countQueued = queue => queue.ready + (queue.blocked ?? 0);
 
 /** Whether jobs wait only because of limits or their order. @param {Queue} queue */
-export const isLimited = queue => !queue.paused && waited(queue) < 1 &&
+export const isHeldByLimits = queue => !queue.paused && oldestWaitSeconds(queue) < 1 &&
     (Boolean(queue.blocked) || queue.oldest_ready_s >= 1);
 
 /** The oldest ready job tells why its queue waits. @param {Queue} queue */
-const withOldestJob = async queue => ({ queue, job: (await oldestReady(queue.queue, 1)).at(0) });
+const fetchOldestReadyJob = async queue =>
+    ({ queue, job: (await getOldestReadyJobs(queue.queue, 1)).at(0) });
 
 /** How fast a queue grows, in jobs a second: the last minute's rate or the current one, whichever
  * is smaller, or the current one if their signs differ. @param {Queue} queue */
-export function growth(queue) {
+export function growthPerSecond(queue) {
     const present = queue.submitted_per_s - queue.completed_per_s;
     const minute = (queue.submitted_per_s_1m ?? queue.submitted_per_s) -
         (queue.completed_per_s_1m ?? queue.completed_per_s);
@@ -83,101 +84,107 @@ export function growth(queue) {
 
 /** @param {Queue} queue */
 export const isGrowing = queue =>
-    !queue.paused && !isLimited(queue) && growth(queue) >= 1 && queued(queue) >= GROWS_READY;
+    !queue.paused && !isHeldByLimits(queue) && growthPerSecond(queue) >= 1 &&
+        countQueued(queue) >= GROWS_READY;
 
 /** When the queue will be empty at this rate, or why it will not.
  * @param {Queue} queue @param {Item[]} items
  * @returns {{state?: string, text: string, dim?: boolean, ms?: number}} */
-export function outlook(queue, items) {
-    const shrinks = -growth(queue);
+export function queueOutlook(queue, items) {
+    const shrinks = -growthPerSecond(queue);
     const stuck = !queue.completed_per_s && items.some(item => item.state === "no_worker" &&
         item.queues?.includes(queue.queue));
     if (queue.paused) return { state: "paused", text: "paused" };
     if (queue.partly_paused) return { state: "paused", text: "partly paused" };
     if (stuck) return { state: "no_worker", text: "no worker" };
-    if (!queued(queue) && queue.failing) return { state: "failing", text: "failing" };
-    if (!queued(queue)) return { text: "empty", dim: true, ms: 0 };
-    if (isGrowing(queue)) return { state: "grows", text: `growing ${rate(-shrinks)}/s` };
-    const ms = queued(queue) / shrinks * 1000;
-    return shrinks > 0.05 ? { text: span(ms), ms }
-        : { text: isLimited(queue) ? "held back" : "–", dim: true };
+    if (!countQueued(queue) && queue.failing) return { state: "failing", text: "failing" };
+    if (!countQueued(queue)) return { text: "empty", dim: true, ms: 0 };
+    if (isGrowing(queue)) return { state: "grows", text: `growing ${formatRate(-shrinks)}/s` };
+    const ms = countQueued(queue) / shrinks * 1000;
+    return shrinks > 0.05 ? { text: formatDuration(ms), ms }
+        : { text: isHeldByLimits(queue) ? "held back" : "–", dim: true };
 }
 
 /** @param {number} ready */
-const waitingText = ready => counted(ready, "job is waiting", "jobs are waiting");
+const formatWaitingCount = ready => pluralize(ready, "job is waiting", "jobs are waiting");
 
 /** @param {string} kind @param {Worker[]} workers */
 function otherQueueHint(kind, workers) {
     const one = workers.find(worker => worker.kinds.includes(kind));
-    return one ? ` Worker ${one.name} handles ${kind}, but only in ${listNames(one.queues)}.` : "";
+    return one
+        ? ` Worker ${one.name} handles ${kind}, but only in ${abbreviateNames(one.queues)}.` : "";
 }
 
 /** @param {{queue: Queue, job: Job | undefined}} $ @param {Worker[]} [workers]
  * @returns {Item[]} */
-function waitingItems({ queue, job }, workers = []) {
-    const name = queue.queue, to = link("queue", { name });
-    const since = now() - waited(queue) * 1000, see = "See why", key = `queue ${name}`;
-    const wait = waitingText(queued(queue));
+function queueProblemItems({ queue, job }, workers = []) {
+    const name = queue.queue, to = viewUrl("queue", { name });
+    const since = brokerNow() - oldestWaitSeconds(queue) * 1000, see = "See why",
+        key = `queue ${name}`;
+    const wait = formatWaitingCount(countQueued(queue));
     if (job?.waits?.reason === "no_worker")
         return [{ key, state: "no_worker", title: `No worker for ${job.kind} in ${name}`,
             since, text: `${wait}.${otherQueueHint(job.kind, workers)}`,
-            to: link("job", { id: job.id }), see: "How to fix", queues: [name] }];
+            to: viewUrl("job", { id: job.id }), see: "How to fix", queues: [name] }];
     const grows = isGrowing(queue);
-    if (!grows && waited(queue) < WAITS_S) return [];
-    const title = grows ? `Queue ${name} is growing by ${rate(growth(queue))} a second`
+    if (!grows && oldestWaitSeconds(queue) < WAITS_S) return [];
+    const title = grows
+        ? `Queue ${name} is growing by ${formatRate(growthPerSecond(queue))} a second`
         : `Queue ${name} is backed up`;
-    const { ms } = outlook(queue, []);
-    const text = `${wait}, the oldest for ${span(waited(queue) * 1000)}.${
-        ms ? ` Empty in ${span(ms)} at this rate.` : ""}`;
+    const { ms } = queueOutlook(queue, []);
+    const text = `${wait}, the oldest for ${formatDuration(oldestWaitSeconds(queue) * 1000)}.${
+        ms ? ` Empty in ${formatDuration(ms)} at this rate.` : ""}`;
     return [{ key, state: "grows", title, since, text, to, see, queues: [name] }];
 }
 
 /** @param {Queue} queue @returns {Item} */
 const pausedItem = queue => ({ key: `queue ${queue.queue}`, state: "paused",
     title: `Queue ${queue.queue} is paused`,
-    since: now() - queue.oldest_ready_s * 1000,
-    text: `${waitingText(queued(queue))}, the oldest for ${span(queue.oldest_ready_s * 1000)}.`,
-    to: link("queue", { name: queue.queue }), resume: queue.queue, queues: [queue.queue] });
+    since: brokerNow() - queue.oldest_ready_s * 1000,
+    text: `${formatWaitingCount(countQueued(queue))}, the oldest for ${
+        formatDuration(queue.oldest_ready_s * 1000)}.`,
+    to: viewUrl("queue", { name: queue.queue }), resume: queue.queue, queues: [queue.queue] });
 
 /** Merges the queues that no worker serves into one item.
  * @param {Queue[]} queues @returns {Item[]} */
 function noWorkerItems(queues) {
     const names = queues.map(one => one.queue);
-    const ready = queues.reduce((all, one) => all + queued(one), 0);
+    const ready = queues.reduce((all, one) => all + countQueued(one), 0);
     return names.length ? [{ key: "unserved", state: "no_worker",
-        title: `${count(names.length)} queues have no worker`,
-        since: now() - waited(queues[0]) * 1000, queues: names, see: "See one",
-        text: `${waitingText(ready)} in ${listNames(names)}.`,
-        to: link("queue", { name: names[0] }) }] : [];
+        title: `${formatCount(names.length)} queues have no worker`,
+        since: brokerNow() - oldestWaitSeconds(queues[0]) * 1000, queues: names, see: "See one",
+        text: `${formatWaitingCount(ready)} in ${abbreviateNames(names)}.`,
+        to: viewUrl("queue", { name: names[0] }) }] : [];
 }
 
 /** Merges many backed-up queues into one item.
  * @param {Queue[]} queues
  * @returns {Item} */
 function backedUpItem(queues) {
-    const oldest = Math.max(...queues.map(waited)) * 1000;
-    const most = [...queues].sort((a, b) => queued(b) - queued(a)).map(one => one.queue);
-    return { key: "backed up", state: "grows", to: link(""), since: now() - oldest,
-        title: `${count(queues.length)} queues are backed up`,
-        text: `${listNames(most)}. The oldest job has waited for ${span(oldest)}.` };
+    const oldest = Math.max(...queues.map(oldestWaitSeconds)) * 1000;
+    const most = [...queues].sort((a, b) => countQueued(b) - countQueued(a)).map(one => one.queue);
+    return { key: "backed up", state: "grows", to: viewUrl(""), since: brokerNow() - oldest,
+        title: `${formatCount(queues.length)} queues are backed up`,
+        text: `${abbreviateNames(most)}. The oldest job has waited for ${
+            formatDuration(oldest)}.` };
 }
 
 /** "3 report jobs (2.1 min), 1 export job (40 s)": the most first, each with its longest run.
  * @param {Job[]} jobs */
-function describeRunning(jobs) {
+function describeRunningJobs(jobs) {
     const byKind = [...new Set(jobs.map(job => job.kind))].map(kind =>
         jobs.filter(job => job.kind === kind)).sort((a, b) => b.length - a.length);
-    return listNames(byKind.map(some => `${counted(some.length, `${some[0].kind} job`)} (${
-        span(Math.max(...some.map(ranFor)))})`));
+    return abbreviateNames(byKind.map(some => `${pluralize(some.length, `${some[0].kind} job`)} (${
+        formatDuration(Math.max(...some.map(runningMs)))})`));
 }
 
 /** @param {Job} job */
-const ranFor = job => now() - Date.parse(job.started_at ?? "");
+const runningMs = job => brokerNow() - Date.parse(job.started_at ?? "");
 
 /** Reports queues whose workers have no free slot, mostly because of long jobs.
  * @param {Queue[]} queues whose jobs wait for a worker @param {Worker[]} workers
  * @returns {Promise<Item[]>} */
-async function fullSlotItems(queues, workers) {
+async function findFullSlotProblems(queues, workers) {
     const of = (/** @type {Queue} */ { queue }) =>
         workers.filter(one => one.state === "alive" && one.queues.includes(queue));
     const stuck = queues.filter(queue =>
@@ -187,66 +194,67 @@ async function fullSlotItems(queues, workers) {
     const { jobs: running } = /** @type {Jobs} */ (
         await get("jobs", { state: "running", after: "0".repeat(13), limit: RUNNING }));
     const jobs = running.filter(job => held.has(job.id));
-    const long = jobs.filter(job => ranFor(job) >= SLOW_S * 1000);
+    const long = jobs.filter(job => runningMs(job) >= SLOW_S * 1000);
     // If the list is complete, those that it lacks have ended meanwhile, so they were short.
     if (long.length * 2 <= (running.length < RUNNING ? held.size : jobs.length)) return [];
     const slots = busy.reduce((all, one) => all + one.slots, 0);
     const names = stuck.map(one => one.queue);
-    return [{ key: "slots", state: "grows", since: now() - waited(stuck[0]) * 1000, queues: names,
-        title: `No free slot for ${listNames(names)}`,
-        text: `${waitingText(stuck.reduce((all, one) => all + queued(one), 0))}. ${slots === 1
-            ? "The only slot is" : `All ${count(slots)} slots are`} taken by ${
-            describeRunning(long)}.`,
-        to: link("jobs", { q: "state:running" }), see: "View running" }];
+    return [{ key: "slots", state: "grows", since: brokerNow() - oldestWaitSeconds(stuck[0]) * 1000,
+        queues: names, title: `No free slot for ${abbreviateNames(names)}`,
+        text: `${formatWaitingCount(stuck.reduce((all, one) => all + countQueued(one), 0))}. ${
+            slots === 1 ? "The only slot is" : `All ${formatCount(slots)} slots are`} taken by ${
+            describeRunningJobs(long)}.`,
+        to: viewUrl("jobs", { q: "state:running" }), see: "View running" }];
 }
 
 /** Only the queues whose jobs wait longest are asked why, each by a call.
  * @param {Queue[]} queues
  * @param {Worker[] | null} workers null: they may not be seen
  * @returns {Promise<Item[]>} */
-async function queueItems(queues, workers) {
+async function findQueueProblems(queues, workers) {
     const served = new Set(workers?.flatMap(one => one.queues));
-    const age = (/** @type {Queue} */ one) => one.paused ? one.oldest_ready_s : waited(one);
-    const slow = queues.filter(one => queued(one) && age(one) >= SLOW_S)
+    const age = (/** @type {Queue} */ one) =>
+        one.paused ? one.oldest_ready_s : oldestWaitSeconds(one);
+    const slow = queues.filter(one => countQueued(one) && age(one) >= SLOW_S)
         .sort((a, b) => age(b) - age(a));
     const lost = slow.filter(one => !one.paused && workers && !served.has(one.queue));
     const alone = lost.length > FEW ? lost : [];
     const open = slow.filter(one => !one.paused && !alone.includes(one));
     const late = (/** @type {Queue} */ one) => age(one) >= WAITS_S;
     const paused = slow.filter(one => one.paused && late(one));
-    const stuck = (await Promise.all(open.slice(0, ASKED).map(withOldestJob)))
-        .flatMap(asked => waitingItems(asked, workers ?? []))
+    const stuck = (await Promise.all(open.slice(0, ASKED).map(fetchOldestReadyJob)))
+        .flatMap(asked => queueProblemItems(asked, workers ?? []))
         .filter(item => item.state === "no_worker");
     const untold = () => open.filter(one => !stuck.some(item => item.queues?.includes(one.queue)));
-    stuck.push(...await fullSlotItems(untold(), workers ?? []));
+    stuck.push(...await findFullSlotProblems(untold(), workers ?? []));
     const full = untold().filter(one => late(one) || isGrowing(one));
     return [...noWorkerItems(alone), ...stuck, ...full.length > FEW ? [backedUpItem(full)]
-        : full.flatMap(queue => waitingItems({ queue, job: undefined })),
+        : full.flatMap(queue => queueProblemItems({ queue, job: undefined })),
     ...paused.slice(0, ASKED).map(pausedItem)];
 }
 
 /** "a, b and 7 more" @param {string[]} names */
-const listNames = names => names.length < 4 ? names.join(", ")
-    : `${names[0]}, ${names[1]} and ${count(names.length - 2)} more`;
+const abbreviateNames = names => names.length < 4 ? names.join(", ")
+    : `${names[0]}, ${names[1]} and ${formatCount(names.length - 2)} more`;
 
 /** @param {(Item & {name: string})[]} items
  * @param {string} what they do @returns {Item[]} */
 const mergeIfMany = (items, what) => items.length <= FEW ? items : [{ ...items[0], key: what,
-    trigger: undefined, see: "View all", title: `${count(items.length)} ${what}`,
-    text: `${listNames(items.map(one => one.name))}.` }];
+    trigger: undefined, see: "View all", title: `${formatCount(items.length)} ${what}`,
+    text: `${abbreviateNames(items.map(one => one.name))}.` }];
 
 /** Finds ordered groups that wait behind one of the queue's newest parked jobs.
  * @param {Queue} queue @returns {Promise<Item[]>} */
-async function stoppedGroups({ queue }) {
+async function findBlockedGroups({ queue }) {
     const { jobs } = /** @type {Jobs} */ (
         await get("jobs", { queue, state: "parked", limit: OWNERS }));
     const owners = jobs.filter(job => job.ordered && !job.skip_parked).slice(0, FEW);
     return (await Promise.all(owners.map(async ({ id, group_key, finished_at }) => {
-        const { groups: [group] } = await get(path("queues", queue, "groups"), { group_key });
+        const { groups: [group] } = await get(apiPath("queues", queue, "groups"), { group_key });
         return group?.owner !== id || !group.blocked ? [] : [{ key: `owner ${id}`,
             state: "parked", title: `A failed job blocks its group in ${queue}`,
-            since: Date.parse(finished_at ?? ""), to: link("job", { id }), see: "View job",
-            text: `${waitingText(group.blocked)} in group ${
+            since: Date.parse(finished_at ?? ""), to: viewUrl("job", { id }), see: "View job",
+            text: `${formatWaitingCount(group.blocked)} in group ${
                 group_key}. Retry or delete the failed job.` }];
     }))).flat();
 }
@@ -256,7 +264,7 @@ async function stoppedGroups({ queue }) {
 let kept = { until: 0, events: Promise.resolve([]) };
 
 /** Returns the last hour's worker events, the oldest first. @returns {Promise<FeedEvent[]>} */
-async function workerEvents() {
+async function getRecentWorkerEvents() {
     if (Date.now() > kept.until)
         kept = { until: Date.now() + 10 * MINUTE,
             events: get("workers/history").then(answer => answer.events, () => {
@@ -264,16 +272,16 @@ async function workerEvents() {
                 return [];
             }) };
     const all = [...await kept.events, ...[...store.events].reverse()]
-        .filter(event => Date.parse(event.time) > now() - 60 * MINUTE);
+        .filter(event => Date.parse(event.time) > brokerNow() - 60 * MINUTE);
     return [...new Map(all.map(event =>
         [`${Date.parse(event.time)} ${event.worker} ${event.topic}`, event])).values()];
 }
 
 /** @param {Worker[]} workers @param {FeedEvent[]} events @returns {Item[]} */
-function workerItems(workers, events) {
-    const to = link("workers"), see = "View", there = new Set(workers.map(one => one.name));
+function workerProblemItems(workers, events) {
+    const to = viewUrl("workers"), see = "View", there = new Set(workers.map(one => one.name));
     const lost = new Map(events.filter(event => event.topic === "worker.lost" &&
-        event.code !== "idle" && Date.parse(event.time) > now() - LOST_MS &&
+        event.code !== "idle" && Date.parse(event.time) > brokerNow() - LOST_MS &&
         !there.has(event.worker ?? "")).map(event => [event.worker ?? "", event.time]));
     return [
         ...mergeIfMany([...lost].map(([name, time]) => ({ key: `lost ${name}`, state: "lost", name,
@@ -283,7 +291,7 @@ function workerItems(workers, events) {
             .map(({ name, session, running }) => ({
                 key: `suspect ${session}`, state: "suspect", name, to, see, since: null,
                 title: `${name} is not responding`,
-                text: `It was running ${counted(running, "job")}.` })),
+                text: `It was running ${pluralize(running, "job")}.` })),
         "workers are not responding"),
         ...mergeIfMany(workers.flatMap(({ name, session, failing }) => failing.map(fault => ({
             key: `${session} ${fault.kind}`, state: "failed", name, to, see,
@@ -295,21 +303,21 @@ function workerItems(workers, events) {
 
 /** Whether a run is over a minute overdue; a busy scheduler may need a moment.
  * @param {Schedule} schedule */
-export const isLate = ({ error, owed_since: owed }) =>
-    !error && owed !== null && Date.parse(owed) < now() - MINUTE;
+export const isScheduleLate = ({ error, owed_since: owed }) =>
+    !error && owed !== null && Date.parse(owed) < brokerNow() - MINUTE;
 
 /** @param {Schedule[]} schedules @returns {Item[]} */
-function scheduleItems(schedules) {
-    const to = link("schedules"), see = "View";
+function scheduleProblemItems(schedules) {
+    const to = viewUrl("schedules"), see = "View";
     const missed = (/** @type {Schedule} */ { owed_since: owed, last }) => !owed && last &&
-        last.verdict === "missed" && Date.parse(last.nominal_time) > now() - DAY;
+        last.verdict === "missed" && Date.parse(last.nominal_time) > brokerNow() - DAY;
     const keyOf = (/** @type {string} */ name) => `schedule ${name}`;
     return [
         ...mergeIfMany(schedules.filter(one => one.error).map(({ name, error }) => ({
             key: keyOf(name), state: "lost", name, to, title: `${name} can't run`, since: null,
             text: error ?? "" })),
         "schedules can't run"),
-        ...mergeIfMany(schedules.filter(isLate).map(one => ({
+        ...mergeIfMany(schedules.filter(isScheduleLate).map(one => ({
             key: keyOf(one.name), state: "missed", name: one.name, to, see,
             title: `${one.name} is late`, since: Date.parse(one.owed_since ?? ""),
             text: "No scheduler has picked it up. Is muster scheduler running?" })),
@@ -326,43 +334,45 @@ function scheduleItems(schedules) {
 const errorGroupItem = group => ({
     key: `group ${group.key}`, state: group.failing ? "failing" : "parked",
     since: group.first, group,
-    to: group.count === 1 ? link("job", { id: group.ids[0] }) : link("errors"),
-    title: `${counted(group.count, group.kinds.length > 1 ? "job" : `${group.kind} job`)} ${
+    to: group.count === 1 ? viewUrl("job", { id: group.ids[0] }) : viewUrl("errors"),
+    title: `${pluralize(group.count, group.kinds.length > 1 ? "job" : `${group.kind} job`)} ${
         !group.failing ? "failed" : group.count === 1 ? "is failing" : "are failing"}`,
     text: group.message || group.code,
 });
 
 /** Gives [] if the token may not see the list, or if it is slow while a shard is missing.
  * @param {Promise<any[]>} answer @returns {Promise<any[]>} */
-const orNone = answer => new Promise((resolve, reject) => {
+const emptyIfDeniedOrSlow = answer => new Promise((resolve, reject) => {
     answer.then(resolve, error => error.status === 403 ? resolve([]) : reject(error));
     setTimeout(() => store.missing && resolve([]), PATIENCE_MS);
 });
 
 /** Reads more jobs if the first sample was not all. */
 async function getErrorGroups() {
-    const few = await getErrors();
-    return few.next ? getErrors({ look: LOOKED }) : few;
+    const few = await getCachedErrors();
+    return few.next ? getCachedErrors({ look: LOOKED }) : few;
 }
 
 async function findProblems() {
-    const all = seesAll();
+    const all = isUnrestricted();
     const [queues, known, schedules, errors, events] = await Promise.all([
-        get("queues"), all ? get("workers") : null, orNone(get("schedules")), getErrorGroups(),
-        all ? workerEvents() : []]);
+        get("queues"), all ? get("workers") : null, emptyIfDeniedOrSlow(get("schedules")),
+        getErrorGroups(), all ? getRecentWorkerEvents() : []]);
     const groups = errors.jobs, workers = /** @type {Worker[]} */ (known ?? []);
     for (const worker of workers)
         worker.kinds.forEach(one => kinds.add(one));
     for (const { kind } of groups) kinds.add(kind);
     const recent = [
-        ...groups.filter(group => !group.failing && group.last > now() - DAY).slice(0, GROUPS),
+        ...groups.filter(group => !group.failing && group.last > brokerNow() - DAY)
+            .slice(0, GROUPS),
         ...groups.filter(group => group.failing).slice(0, FEW)];
     const stopped = await Promise.all(/** @type {Queue[]} */ (queues)
-        .filter(one => one.blocked && one.parked).slice(0, FEW).map(stoppedGroups).map(orNone));
+        .filter(one => one.blocked && one.parked).slice(0, FEW).map(findBlockedGroups)
+        .map(emptyIfDeniedOrSlow));
     const items = [
-        ...healthItems(), ...await queueItems(queues, known), ...stopped.flat(),
+        ...healthItems(), ...await findQueueProblems(queues, known), ...stopped.flat(),
         ...recent.map(errorGroupItem),
-        ...workerItems(workers, events), ...scheduleItems(schedules)];
+        ...workerProblemItems(workers, events), ...scheduleProblemItems(schedules)];
     items.sort((a, b) => Number(RED.includes(b.state)) - Number(RED.includes(a.state)));
     const rest = groups.filter(group => !recent.includes(group));
     return { items, workers: known && workers, events, reasons: rest.length,
@@ -371,10 +381,10 @@ async function findProblems() {
 
 /** Missing shards come first, and at once: the rest may be waiting for their answers. */
 export function useAttention() {
-    const { data, error } = useRead("attention", findProblems, 5000);
+    const { data, error } = useCachedRead("attention", findProblems, 5000);
     const missing = useStore(from => from.missing);
     /** @type {Item[]} */
-    const first = missing ? [{ key: "shards", state: "lost", since: null, to: link(""),
-        ...describeMissing(missing) }] : [];
+    const first = missing ? [{ key: "shards", state: "lost", since: null, to: viewUrl(""),
+        ...describeMissingShards(missing) }] : [];
     return { data: data && { ...data, items: [...first, ...data.items] }, error };
 }

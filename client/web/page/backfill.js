@@ -1,19 +1,19 @@
 // Backfills a schedule: previews its runs for past times, and then starts them.
 
-import { path, post } from "./api.js";
-import { Act, html } from "./parts.js";
-import { count, counted, usesUtc, when } from "./text.js";
+import { apiPath, post } from "./api.js";
+import { ActionButton, html } from "./parts.js";
+import { formatCount, formatTime, pluralize, usesUtc } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
 const SHOWN = 6;
 
 /** @param {string} name @param {string} from @param {string | null} until @param {boolean} dry */
 const postBackfill = (name, from, until, dry) =>
-    post(path("schedules", name, "backfill"), { from, until, dry_run: dry || null });
+    post(apiPath("schedules", name, "backfill"), { from, until, dry_run: dry || null });
 
 /** Backfills the whole period, in as many calls as the API's limit requires. Returns the number of
  * runs submitted. @param {string} name @param {string} from @param {string} until */
-async function backfillAll(name, from, until) {
+async function backfillPeriod(name, from, until) {
     let fired = 0, at = /** @type {string | null} */ (from);
     for (let before = ""; at && at !== before;) {
         before = at;
@@ -21,7 +21,8 @@ async function backfillAll(name, from, until) {
         fired += done.fired + done.waiting;
         at = done.next;
     }
-    if (at) throw new Error(`${count(fired)} submitted; the broker has no room for the others now`);
+    if (at) throw new Error(
+        `${formatCount(fired)} submitted; the broker has no room for the others now`);
     return fired;
 }
 
@@ -30,14 +31,14 @@ const CLOCKS = { gap: "does not exist there: runs right after the clocks go forw
 
 /** Shows a run's time, and also its local time if the schedule is in another time zone.
  * @param {{time: ScheduleTime, zone: string}} $ */
-export const Time = ({ time, zone }) => html`<li>${when(time.utc)}${" "}
-    <small>${[zone !== (usesUtc() ? "UTC" : ownZone()) && `${time.local.slice(11, 16)} in ${
+export const RunTimeItem = ({ time, zone }) => html`<li>${formatTime(time.utc)}${" "}
+    <small>${[zone !== (usesUtc() ? "UTC" : browserTimeZone()) && `${time.local.slice(11, 16)} in ${
         zone.replace(/.*\//, "").replaceAll("_", " ")}`, time.dst && CLOCKS[time.dst]]
         .filter(Boolean).join(", ")}</small></li>`;
 
 /** @param {{name: string, zone: string, from: string, until: string | null,
  *          told?: (next: string) => void}} $ */
-export function Preview({ name, zone, from, until, told }) {
+export function BackfillPreviewPanel({ name, zone, from, until, told }) {
     const [found, setFound] = useState(/** @type {BackfillPreview | null} */ (null));
     const [failure, setFailure] = useState("");
     useEffect(() => {
@@ -53,43 +54,43 @@ export function Preview({ name, zone, from, until, told }) {
     const { times, would_fire: number, judged, next, known_since: since } = found;
     const last = times[number - 1];
     const more = number - SHOWN > 1 ? number - SHOWN : 0, first = more ? SHOWN - 1 : number;
-    return html`<p>${number ? `${counted(number, "run")} to backfill` : "Nothing to backfill"}${
-            judged > 0 && `; ${counted(judged, "other")} already ran or ${
+    return html`<p>${number ? `${pluralize(number, "run")} to backfill` : "Nothing to backfill"}${
+            judged > 0 && `; ${pluralize(judged, "other")} already ran or ${
                 judged === 1 ? "was" : "were"} skipped`}.
-        ${next && ` These are the first. More follow from ${when(next)}.`}
+        ${next && ` These are the first. More follow from ${formatTime(next)}.`}
         ${since && Date.parse(from) < Date.parse(since) && html` <span data-state="failed">Runs
-            before ${when(since)} are no longer on record and may run again.</span>`}</p>
+            before ${formatTime(since)} are no longer on record and may run again.</span>`}</p>
         <ol class="ask">${times.slice(0, first).map(time =>
-            html`<${Time} time=${time} zone=${zone} />`)}
-        ${more > 0 && html`<li><small>and ${count(number - first)} more, until ${
-            when(last.utc)}</small></li>`}</ol>
-        ${number > 0 && html`<p><${Act} class="go" label=${`Backfill ${counted(number, "run")}`}
-            done=${(/** @type {number} */ fired) =>
-                `${count(fired)} submitted`}
+            html`<${RunTimeItem} time=${time} zone=${zone} />`)}
+        ${more > 0 && html`<li><small>and ${formatCount(number - first)} more, until ${
+            formatTime(last.utc)}</small></li>`}</ol>
+        ${number > 0 && html`<p><${ActionButton} class="go"
+            label=${`Backfill ${pluralize(number, "run")}`} done=${(/** @type {number} */ fired) =>
+                `${formatCount(fired)} submitted`}
             run=${async () => {
-                const fired = await backfillAll(name, times[0].utc, last.utc);
+                const fired = await backfillPeriod(name, times[0].utc, last.utc);
                 if (next) told?.(next);
                 return fired;
             }} /></p>`}`;
 }
 
-export const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+export const browserTimeZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 // ---- the form ----
 
 /** Formats a time for a datetime-local input, in the displayed time zone. @param {number} time */
-function toInputValue(time) {
+function toDatetimeInput(time) {
     const shift = usesUtc() ? 0 : new Date(time).getTimezoneOffset() * 60000;
     return new Date(time - shift).toISOString().slice(0, 16);
 }
 
 /** @param {string} field */
-const fromInputValue = field => new Date(`${field}${usesUtc() ? "Z" : ""}`);
+const parseDatetimeInput = field => new Date(`${field}${usesUtc() ? "Z" : ""}`);
 
 /** @param {{name: string, zone: string, now: number}} $ */
-export function Backfill({ name, zone, now }) {
-    const [from, setFrom] = useState(() => toInputValue(now - now % 86400000 - 86400000));
-    const [until, setUntil] = useState(() => toInputValue(now));
+export function BackfillForm({ name, zone, now }) {
+    const [from, setFrom] = useState(() => toDatetimeInput(now - now % 86400000 - 86400000));
+    const [until, setUntil] = useState(() => toDatetimeInput(now));
     const [span, setSpan] = useState(/** @type {string[] | null} */ (null));
     const onInputFor = (/** @type {(field: string) => void} */ set) =>
         (/** @type {any} */ event) => {
@@ -98,7 +99,7 @@ export function Backfill({ name, zone, now }) {
         };
     const onSubmit = (/** @type {Event} */ event) => {
         event.preventDefault();
-        const times = [fromInputValue(from), fromInputValue(until)];
+        const times = [parseDatetimeInput(from), parseDatetimeInput(until)];
         if (times.every(time => !Number.isNaN(Number(time))))
             setSpan(times.map(time => time.toISOString()));
     };
@@ -108,7 +109,7 @@ export function Backfill({ name, zone, now }) {
             <label>Until <input type="datetime-local" required value=${until}
                 onInput=${onInputFor(setUntil)} /></label>
             <button>Preview</button><span /></form>
-        ${span && html`<${Preview} key=${span.join()} name=${name} zone=${zone} from=${span[0]}
-            until=${span[1]} told=${(/** @type {string} */ next) =>
-                setFrom(toInputValue(Date.parse(next)))} />`}`;
+        ${span && html`<${BackfillPreviewPanel} key=${span.join()} name=${name} zone=${zone}
+            from=${span[0]} until=${span[1]} told=${(/** @type {string} */ next) =>
+                setFrom(toDatetimeInput(Date.parse(next)))} />`}`;
 }

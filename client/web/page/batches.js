@@ -1,10 +1,10 @@
 // The list of batches, each with its progress bar and the time that it still needs.
 
-import { get, path } from "./api.js";
-import { Figure, Filter, Head, html, Waiting } from "./parts.js";
-import { link, route } from "./router.js";
-import { useGet, useRead } from "./store.js";
-import { count, counted, durationParts, now, when } from "./text.js";
+import { apiPath, get } from "./api.js";
+import { FilterField, LoadingOrError, NumberCell, PageHeading, html } from "./parts.js";
+import { currentRoute, viewUrl } from "./router.js";
+import { useCachedRead, useGet } from "./store.js";
+import { brokerNow, durationParts, formatCount, formatTime, pluralize } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 100;
@@ -12,17 +12,17 @@ const STATES = ["parked", "running", "open", "failed", "completed"];
 const PACE_MS = 60000;  // the time left is estimated from the pace in this window
 
 /** @param {{name: string}} $ */
-export const BatchLink = ({ name }) => html`<a href=${link("batch", { name })}>${name}</a>`;
+export const BatchLink = ({ name }) => html`<a href=${viewUrl("batch", { name })}>${name}</a>`;
 
 /** Whether a batch depends on others and none of its jobs has finished, so that it may still be
  * waiting for them. @param {Batch} batch */
-export const mayWait = ({ after, pending, members }) =>
+export const mayAwaitOthers = ({ after, pending, members }) =>
     after.length > 0 && pending > 0 && pending === members;
 
 /** Returns the state to show for a batch. The broker calls a batch running even while all its
  * members wait; only `held_by` reveals that, and lists do not include it. @param {Batch} batch */
-export const stateOf = batch => batch.cancelled ? "cancelled"
-    : mayWait(batch) && batch.held_by?.every(one => one.state === "scheduled") ? "waiting"
+export const batchDisplayState = batch => batch.cancelled ? "cancelled"
+    : mayAwaitOthers(batch) && batch.held_by?.every(one => one.state === "scheduled") ? "waiting"
     : batch.state;
 
 /** Estimates the ms that a batch still needs, from the progress seen by this page. Its age cannot
@@ -30,7 +30,7 @@ export const stateOf = batch => batch.cancelled ? "cancelled"
 export function useTimeLeft(batch) {
     const seen = useRef(/** @type {{at: number, pending: number}[]} */ ([])).current;
     if (batch?.state !== "running") return null;
-    const { pending } = batch, at = now();
+    const { pending } = batch, at = brokerNow();
     if (pending > (seen.at(-1)?.pending ?? 0)) seen.length = 0;
     if (pending !== seen.at(-1)?.pending) seen.push({ at, pending });
     while (seen.length > 2 && at - seen[0].at > PACE_MS) seen.shift();
@@ -39,65 +39,68 @@ export function useTimeLeft(batch) {
 }
 
 /** "19,998 of 20,000 completed, 2 parked" @param {Batch} batch */
-export const countsText = ({ members, completed, parked, lost }) => [
-    `${count(completed)} of ${count(members)} completed`, parked && `${count(parked)} parked`,
-    lost && `${count(lost)} cancelled, expired or deleted`].filter(Boolean).join(", ");
+export const formatBatchCounts = ({ members, completed, parked, lost }) => [
+    `${formatCount(completed)} of ${formatCount(members)} completed`,
+    parked && `${formatCount(parked)} parked`,
+    lost && `${formatCount(lost)} cancelled, expired or deleted`].filter(Boolean).join(", ");
 
 /** A batch's progress bar. Parked and lost jobs are drawn from the right, wide enough that one job
  * in a million shows. @param {{batch: Batch}} $ */
-export function Bar({ batch }) {
+export function BatchProgressBar({ batch }) {
     const share = (/** @type {number} */ jobs) => jobs && Math.max(jobs / batch.members * 100, 1);
     const lost = share(batch.lost), parked = share(batch.parked);
     const part = (/** @type {string} */ state, /** @type {number} */ x,
         /** @type {number} */ width) =>
         html`<rect data-state=${state} x="${x}%" width="${width}%" height="100%" />`;
-    return html`<svg class="share" role="img" aria-label=${countsText(batch)}>
+    return html`<svg class="share" role="img" aria-label=${formatBatchCounts(batch)}>
         ${part(batch.pending ? "running" : "completed", 0, share(batch.completed))}
         ${part("parked", 100 - lost - parked, parked)}${part("failed", 100 - lost, lost)}</svg>`;
 }
 
 /** @param {{batch: Batch}} $ */
 function BatchRow({ batch }) {
-    const { data } = useRead(`holders ${mayWait(batch)} ${batch.name}`, async () =>
-        mayWait(batch) ? get(path("batches", batch.name)) : {}, 5000);
+    const { data } = useCachedRead(`holders ${mayAwaitOthers(batch)} ${batch.name}`, async () =>
+        mayAwaitOthers(batch) ? get(apiPath("batches", batch.name)) : {}, 5000);
     const left = useTimeLeft(batch);
-    const state = mayWait(batch) && !data ? "" : stateOf({ ...batch, held_by: data?.held_by });
+    const state = mayAwaitOthers(batch) && !data
+        ? "" : batchDisplayState({ ...batch, held_by: data?.held_by });
     return html`<tr><th scope="row" class="long"><${BatchLink} name=${batch.name} /></th>
         <td data-state=${state}>${state}</td>
-        <td class="fill"><${Bar} batch=${batch} /></td>
-        <td class="n">${count(batch.completed)} of ${count(batch.members)}</td>
-        <${Figure} class="mid" of=${batch.parked} />
+        <td class="fill"><${BatchProgressBar} batch=${batch} /></td>
+        <td class="n">${formatCount(batch.completed)} of ${formatCount(batch.members)}</td>
+        <${NumberCell} class="mid" of=${batch.parked} />
         <td class="n">${left && html`${durationParts(left)[0]} <small>${
             durationParts(left)[1]}</small><span
             class="narrow">left</span>`}</td>
-        <td class="wide"><a href=${link("queue", { name: batch.queue })}>${batch.queue}</a></td>
-        <td class="n mid">${when(batch.created_at, true)}</td></tr>`;
+        <td class="wide"><a href=${viewUrl("queue", { name: batch.queue })}>${batch.queue}</a></td>
+        <td class="n mid">${formatTime(batch.created_at, true)}</td></tr>`;
 }
 
 /** @param {Batch[]} batches @param {boolean} all whether there are no other pages */
 function listTitle(batches, all) {
     const stuck = batches.filter(one => one.parked && !one.cancelled).length;
     const busy = batches.filter(one => one.pending).length;
-    const summary = stuck ? `${counted(stuck, "batch has", "batches have")} parked jobs`
-        : busy ? `${counted(busy, "batch is", "batches are")} under way`
-        : batches.length ? counted(batches.length, "batch", "batches") : "No batches";
+    const summary = stuck ? `${pluralize(stuck, "batch has", "batches have")} parked jobs`
+        : busy ? `${pluralize(busy, "batch is", "batches are")} under way`
+        : batches.length ? pluralize(batches.length, "batch", "batches") : "No batches";
     return all ? summary : `${summary} on this page`;
 }
 
-export function Batches() {
-    const { params } = route(), q = params.get("q") ?? "", state = params.get("state") ?? "";
+export function BatchesPage() {
+    const { params } = currentRoute(), q = params.get("q") ?? "", state = params.get("state") ?? "";
     const [paged, setPaged] = useState({ of: "", pages: [""] });  // each begins after a name
     const of = `${state} ${q}`, pages = paged.of === of ? paged.pages : [""];
     const name = `${q.trim().replace(/\*$/, "")}*`;
     const { data, error } = useGet("batches", { name, state, after: pages.at(-1), limit: PAGE });
     const batches = /** @type {Batch[]} */ (data?.batches ?? []);
     const all = !data?.next && pages.length === 1;
-    return html`${data ? html`<${Head} title=${listTitle(batches, all)} tab="Batches" />`
-            : html`<${Waiting} title="Batches" error=${error} />`}
+    return html`${data ? html`<${PageHeading} title=${listTitle(batches, all)} tab="Batches" />`
+            : html`<${LoadingOrError} title="Batches" error=${error} />`}
         <nav aria-label="States">${["", ...STATES].map(one => html`<a data-state=${one || undefined}
-            href=${link("batches", { q, state: one })}
+            href=${viewUrl("batches", { q, state: one })}
             aria-current=${one === state ? "true" : undefined}>${one || "all"}</a> `)}</nav>
-        <${Filter} view="batches" value=${q} by="the beginning of the name" keep=${{ state }} />
+        <${FilterField} view="batches" value=${q} by="the beginning of the name"
+            keep=${{ state }} />
         ${batches.length > 0 && html`<table class="stack" aria-label="Batches"><thead><tr>
             <th>Batch</th><th>State</th><td></td><th class="n">Completed</th>
             <th class="n mid">Parked</th><th class="n">Left <small></small></th>

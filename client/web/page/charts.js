@@ -1,7 +1,7 @@
 // Line charts over time. uPlot is loaded when the first one is shown.
 
 import { html } from "./parts.js";
-import { count, minutes, rate, span, when } from "./text.js";
+import { formatCount, formatDuration, formatHhMm, formatRate, formatTime } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 /**
@@ -19,9 +19,9 @@ const steps = Array.from({ length: 13 }, (_, i) => 10 ** i)
     .flatMap(ten => [ten, 2 * ten, 5 * ten]);
 /** @type {Record<"jobs" | "rate" | "time", Unit>} */
 export const UNITS = {
-    jobs: { write: value => count(Math.round(value)), steps, least: 1 },
-    rate: { write: rate, steps: [0.1, 0.2, 0.5, ...steps], least: 0.2 },
-    time: { write: span, least: 1, steps: [
+    jobs: { write: value => formatCount(Math.round(value)), steps, least: 1 },
+    rate: { write: formatRate, steps: [0.1, 0.2, 0.5, ...steps], least: 0.2 },
+    time: { write: formatDuration, least: 1, steps: [
         ...[1, 10, 100, 1000].flatMap(ten => [ten, 2 * ten, 5 * ten]), 1e4, 2e4, 3e4,
         ...[1, 2, 5, 10, 20, 30, 60, 120, 240, 480, 720, 1440, 2880, 7200, 14400]
             .map(minute => minute * 60000)] },
@@ -55,7 +55,7 @@ function themeColor(at, name, alpha = 1) {
 
 /** Returns the indexes of values without a neighbour. They get a dot, since no line would show
  * them. @param {{data: Points[]}} plot @param {number} at */
-const isolatedPoints = (plot, at) => plot.data[at].flatMap((value, i, all) => value !== null &&
+const findIsolatedPoints = (plot, at) => plot.data[at].flatMap((value, i, all) => value !== null &&
     (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : []);
 
 /**
@@ -90,14 +90,14 @@ function plotOptions(at, lines, unit, now, point) {
         series: [{}, ...lines.map(line => ({
             stroke: () => themeColor(at, line.color), width: 1.5,
             fill: line.filled ? () => themeColor(at, line.color, 0.15) : undefined,
-            points: { size: 4, fill: () => themeColor(at, line.color), filter: isolatedPoints },
+            points: { size: 4, fill: () => themeColor(at, line.color), filter: findIsolatedPoints },
         }))],
     };
 }
 
 /** Calls `draw` when the theme or the dimming of stale data changes. Returns a function that stops
  * that. @param {() => void} draw */
-function onColorChange(draw) {
+function watchColorChanges(draw) {
     const dark = matchMedia("(prefers-color-scheme: dark)"), change = () => setTimeout(draw);
     const watcher = new MutationObserver(change);
     dark.addEventListener("change", change);
@@ -123,7 +123,7 @@ export function Chart({ title, times, lines, axis, unit }) {
         const at = /** @type {HTMLElement} */ (kept.at);
         const size = new ResizeObserver(() =>
             kept.plot?.setSize({ width: at.clientWidth, height: at.clientHeight }));
-        const stopWatching = onColorChange(() => kept.plot?.redraw(false));
+        const stopWatching = watchColorChanges(() => kept.plot?.redraw(false));
         let shown = true;
         loadUplot().then(Plot => {
             if (!shown) return;
@@ -141,8 +141,9 @@ export function Chart({ title, times, lines, axis, unit }) {
     const summary = lines.map((line, i) => `${line.name} ${values[i]}`).join(", ");
     return html`<div><h3><b>${title}</b>${lines.map((line, i) => html`<span data-line=${line.color}>
             <i></i><small>${line.name}</small> ${values[i]}</span>`)}
-            ${pointed && html`<small>${when(times[shown], true)}</small>`}</h3>
-        <div class="chart" role="img" aria-label="${title} since ${minutes(axis.begin)}; ${summary}"
+            ${pointed && html`<small>${formatTime(times[shown], true)}</small>`}</h3>
+        <div class="chart" role="img"
+            aria-label="${title} since ${formatHhMm(axis.begin)}; ${summary}"
             ref=${(/** @type {HTMLElement | null} */ at) => { kept.at = at ?? kept.at; }}></div>
         ${failure && html`<p role="alert">${failure}</p>`}</div>`;
 }

@@ -1,8 +1,8 @@
 // The details of a job in one line of a list: its error and its args, with what matches the search
 // first.
 
-import { brief, html, visible } from "./parts.js";
-import { howFar } from "./text.js";
+import { escapeControls, html, summarize } from "./parts.js";
+import { formatProgress } from "./text.js";
 
 const BEFORE = 24, AFTER = 80;  // characters around a match
 const OTHERS = 8;               // fields after those that match
@@ -35,23 +35,23 @@ const containsWord = (text, word) => text.toLowerCase().includes(word);
 
 /** Shows a text with the search words highlighted. A long text is cut down to their surroundings.
  * @param {{text: string, words: string[]}} $ */
-export function Highlighted({ text, words }) {
+export function HighlightedText({ text, words }) {
     const any = words.map(word => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
     const pieces = any ? text.split(new RegExp(`(${any})`, "i"), 2 * OTHERS + 1) : [text];
     return pieces.map((piece, i) => {
-        if (i % 2) return html`<mark>${visible(piece)}</mark>`;
+        if (i % 2) return html`<mark>${escapeControls(piece)}</mark>`;
         const last = i === pieces.length - 1;
         const head = last ? AFTER : i ? BEFORE : 0, tail = last ? 0 : BEFORE;
-        return visible(piece.length <= head + tail + BEFORE ? piece
+        return escapeControls(piece.length <= head + tail + BEFORE ? piece
             : `${piece.slice(0, head)}…${piece.slice(piece.length - tail)}`);
     });
 }
 
 /** @param {{field: Field, words: string[]}} $ */
 const HighlightedField = ({ field, words }) => words.some(word => matchesField(field, word))
-    ? html`<mark>${brief(field.name)}: ${brief(field.text)}</mark>`
-    : html`<${Highlighted} text=${field.name} words=${words} />${field.text && ": "}<${Highlighted}
-        text=${field.text} words=${words} />`;
+    ? html`<mark>${summarize(field.name)}: ${summarize(field.text)}</mark>`
+    : html`<${HighlightedText} text=${field.name} words=${words} />${
+        field.text && ": "}<${HighlightedText} text=${field.text} words=${words} />`;
 
 /** Returns the field that matches each search word, followed by some other fields. Returns none if
  * no word matches. @param {Job} job @param {string[]} words @returns {Field[]} */
@@ -71,16 +71,16 @@ function fieldsToShow(job, words) {
 }
 
 /** @param {{job: Job, words: string[]}} $ */
-export function Details({ job, words }) {
+export function JobDetailsCell({ job, words }) {
     const error = job.error ? `${job.error.code}: ${job.error.message ?? ""}` : "";
     const errorMatches = words.some(word => containsWord(error, word));
-    const errorText = errorMatches ? html`<${Highlighted} text=${error} words=${words} />`
-        : job.state !== "completed" && brief(error);
+    const errorText = errorMatches ? html`<${HighlightedText} text=${error} words=${words} />`
+        : job.state !== "completed" && summarize(error);
     const fields = fieldsToShow(job, words);
     const rest = fields.length ? fields.map((field, i) =>
         html`${i ? ", " : ""}<${HighlightedField} field=${field} words=${words} />`)
-        : [brief(job.args), howFar(job.state === "running" ? job.progress : null),
-            brief(job.result)].filter(Boolean).join(": ");
+        : [summarize(job.args), formatProgress(job.state === "running" ? job.progress : null),
+            summarize(job.result)].filter(Boolean).join(": ");
     return html`<td class="cut fill"><div class="pair">${
         errorText && html`<span>${errorText}</span>`}${
         rest && html`<small>${rest}</small>`}</div></td>`;

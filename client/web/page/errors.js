@@ -1,12 +1,12 @@
 // The page of errors: parked and failing jobs, grouped by their message, with their workers and
 // times.
 
-import { FIRST, FURTHER, getErrors, LOOKED } from "./groups.js";
-import { brief, Choice, Head, html, Waiting } from "./parts.js";
-import { RetryGroup, retryLabel } from "./retry.js";
-import { link, route } from "./router.js";
-import { may, useGet, useRead, useStore } from "./store.js";
-import { axis, count, counted, DAY, now, when } from "./text.js";
+import { FIRST, FURTHER, LOOKED, getCachedErrors } from "./groups.js";
+import { ChoiceButtons, LoadingOrError, PageHeading, html, summarize } from "./parts.js";
+import { ErrorGroupPanel, retryLabel } from "./retry.js";
+import { currentRoute, viewUrl } from "./router.js";
+import { hasRole, useCachedRead, useGet, useStore } from "./store.js";
+import { DAY, brokerNow, formatCount, formatTime, makeTimeAxis, pluralize } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 const SPANS = /** @type {Record<string, number>} */ (
@@ -33,7 +33,7 @@ const capableWorkers = (group, workers) => workers
  * them too.
  * @param {Group} group
  * @param {Worker[]} workers */
-function describeWorkers(group, workers) {
+function describeFailedWorkers(group, workers) {
     const text = group.workers.map(({ name }) => name).sort(byName);
     const others = capableWorkers(group, workers).filter(name => !text.includes(name)).length;
     if (!text.length) return "no worker";
@@ -45,8 +45,8 @@ function describeWorkers(group, workers) {
 
 /** Returns the state that colours a group's charts; "none" (grey) if its failures are over.
  * @param {Group} group */
-const chartState = group => !group.count ? "none" : group.failing ? "failing"
-    : group.last > now() - OLD_MS ? "parked" : "none";
+const chartColorState = group => !group.count ? "none" : group.failing ? "failing"
+    : group.last > brokerNow() - OLD_MS ? "parked" : "none";
 
 /** @param {{group: Group, names: string[]}} $ */
 function WorkerChart({ group, names }) {
@@ -54,13 +54,14 @@ function WorkerChart({ group, names }) {
     return html`<svg height="22" aria-hidden="true">${names.map((name, i) => {
         const number = group.workers.find(one => one.name === name)?.count ?? 0;
         const height = number ? Math.max(22 * number / most, 3) : 1;
-        return html`<rect class=${number ? "" : "busy"} data-state=${number && chartState(group)}
+        return html`<rect class=${number ? "" : "busy"}
+            data-state=${number && chartColorState(group)}
             x="${i * width}%" y=${22 - height} width="${width * .75}%" height=${height}>
-            <title>${name}: ${count(number)}</title></rect>`;
+            <title>${name}: ${formatCount(number)}</title></rect>`;
     })}</svg>`;
 }
 
-/** @param {{group: Group, time: ReturnType<typeof axis>}} $ */
+/** @param {{group: Group, time: ReturnType<typeof makeTimeAxis>}} $ */
 function TimeChart({ group, time }) {
     const bars = new Array(BARS).fill(0);
     group.times.forEach((number, i) => {
@@ -70,47 +71,48 @@ function TimeChart({ group, time }) {
     const most = Math.max(...bars);
     return html`<svg height="22" aria-hidden="true">${bars.map((number, i) => {
         const height = Math.max(22 * number / most, 3);
-        return number > 0 && html`<rect data-state=${chartState(group)} x="${i * 100 / BARS}%"
+        return number > 0 && html`<rect data-state=${chartColorState(group)} x="${i * 100 / BARS}%"
             y=${22 - height} width="${80 / BARS}%" height=${height} />`;
     })}</svg>`;
 }
 
 /** @param {Group} group */
-function describePeriod({ first, last, count: number }) {
+function describeFailurePeriod({ first, last, count: number }) {
     if (!number) return "none left";
-    if (number === 1 || when(first, true) === when(last, true)) return `at ${when(last, true)}`;
-    if (now() - last < 120000) return `since ${when(first, true)}, ongoing`;
-    return `${when(first, true)} to ${when(last, true)}`;
+    if (number === 1 || formatTime(first, true) === formatTime(last, true))
+        return `at ${formatTime(last, true)}`;
+    if (brokerNow() - last < 120000) return `since ${formatTime(first, true)}, ongoing`;
+    return `${formatTime(first, true)} to ${formatTime(last, true)}`;
 }
 
 /** @param {Group["kinds"]} names */
 const describeKinds = ([one, ...others]) => html`<b>${one?.name}</b>${
-    others.length > 0 && ` and ${counted(others.length, "other kind")}`}`;
+    others.length > 0 && ` and ${pluralize(others.length, "other kind")}`}`;
 
 /** @param {{group: Group, names: string[], workers: Worker[],
- *          time: ReturnType<typeof axis>, filter: Record<string, any>}} $ */
+ *          time: ReturnType<typeof makeTimeAxis>, filter: Record<string, any>}} $ */
 function GroupRow({ group, names, workers, time, filter }) {
     const [open, setOpen] = useState(false);
-    const label = !group.count ? "" : may("operate") ? retryLabel(group) : "Details";
+    const label = !group.count ? "" : hasRole("operate") ? retryLabel(group) : "Details";
     const { variants } = group, more = variants.reduce((all, one) => all - one.count, group.count);
     const toggle = () => (open || label) && setOpen(!open);
     return html`<tr onClick=${toggle}>
-        <td class="n mid ${group.count ? "" : "no"}"><b>${count(group.count)}</b></td>
-        <td class="said"><b class="narrow">${count(group.count)} </b>${
+        <td class="n mid ${group.count ? "" : "no"}"><b>${formatCount(group.count)}</b></td>
+        <td class="said"><b class="narrow">${formatCount(group.count)} </b>${
             describeKinds(group.kinds)}${" "}
             <small>${group.code}</small>${" "}${group.failing &&
                 html`<small data-state="failing">will be tried again</small>`}
-            <br />${brief(group.message)}${" "}${variants.length > 1 && html`<small>(${
+            <br />${summarize(group.message)}${" "}${variants.length > 1 && html`<small>(${
                 variants.length}${more > 0 ? "+" : ""} variants)</small>`}</td>
-        <td><p>${describeWorkers(group, workers)}</p>
+        <td><p>${describeFailedWorkers(group, workers)}</p>
             <${WorkerChart} group=${group} names=${names} /></td>
-        <td class="time"><p>${describePeriod(group)}</p>
+        <td class="time"><p>${describeFailurePeriod(group)}</p>
             <${TimeChart} group=${group} time=${time} /></td>
         <td class="acts">${(open || label) && html`<button class=${open ? "quiet" : ""}
             aria-expanded=${open}>${open ? "Close" : label}</button>`}</td></tr>
         ${open && html`<tr class="more"><td class="mid"></td>
             <td class="fill" colspan="4">
-            <${RetryGroup} group=${group} filter=${filter} /></td></tr>`}`;
+            <${ErrorGroupPanel} group=${group} filter=${filter} /></td></tr>`}`;
 }
 
 /** Keeps the last result on screen while more is read, and keeps its rows in place: new groups are
@@ -136,48 +138,52 @@ function errorsTitle(found, kind, all) {
     const number = found.next && all ? Math.max(all, seen) : seen;
     if (!number) return `No failed ${kind}jobs`;
     const errors = new Set(found.jobs.map(one => one.group)).size;
-    const text = counted(number, `failed ${kind}job`);
+    const text = pluralize(number, `failed ${kind}job`);
     if (found.next) return text;  // older ones may have other errors
-    return errors > 1 ? `${text}, ${count(errors)} different errors`
+    return errors > 1 ? `${text}, ${formatCount(errors)} different errors`
         : number > 1 ? `${text} with the same error` : text;
 }
 
 /** @param {{found: Found, further: () => void, looks: boolean}} $ */
 const SampleNote = ({ found, further, looks }) => html`<p><small>From the newest ${
-    count(found.looked)} failed jobs${found.looked_to &&
-        `, back to ${when(found.looked_to, true)}`}.</small>${" "}
+    formatCount(found.looked)} failed jobs${found.looked_to &&
+        `, back to ${formatTime(found.looked_to, true)}`}.</small>${" "}
     ${found.looked < FURTHER && html`<button onClick=${further} disabled=${looks}>
-        Include the newest ${count(FURTHER)}</button>`}</p>`;
+        Include the newest ${formatCount(FURTHER)}</button>`}</p>`;
 
-export function Errors() {
-    const { queue, kind } = Object.fromEntries(route().params);
+export function ErrorsPage() {
+    const { queue, kind } = Object.fromEntries(currentRoute().params);
     const [look, setLook] = useState(FIRST);
     const [most, setMost] = useState(ROWS);
     const [time, setTime] = useState({ length: "All", since: /** @type {string | null} */ (null) });
-    const choice = html`<${Choice} label="Failed in the last" words=${Object.keys(SPANS)}
+    const choice = html`<${ChoiceButtons} label="Failed in the last" words=${Object.keys(SPANS)}
         value=${time.length} set=${(/** @type {string} */ length) => setTime({ length,
-            since: SPANS[length] ? new Date(now() - SPANS[length]).toISOString() : null })} />`;
+            since: SPANS[length]
+                ? new Date(brokerNow() - SPANS[length]).toISOString() : null })} />`;
     const filter = { queue, kind, look, since: time.since }, key = JSON.stringify(filter);
-    const { data: found, error } = useRead(`errors ${key}`, () => getErrors(filter), 2000);
+    const { data: found, error } =
+        useCachedRead(`errors ${key}`, () => getCachedErrors(filter), 2000);
     const { data: workers } = useGet("workers", {}, 5000);
     const all = useStore(from =>
         from.stats && (from.stats.parked ?? 0) + (from.stats.failing ?? 0));
     useEffect(() => { if (found?.next && look === FIRST) setLook(LOOKED); }, [found, look]);
     const { shown, rows } = useStableRows(found, `${queue} ${kind} ${time.since}`);
-    if (!shown) return html`<${Waiting} title="Errors" error=${error} />`;
+    if (!shown) return html`<${LoadingOrError} title="Errors" error=${error} />`;
     const filtered = queue || kind || time.since;
     const text = errorsTitle(shown, kind ? `${kind} ` : "", filtered ? null : all) +
-        (queue ? `, in ${queue}` : "") + (time.since ? `, since ${when(time.since, true)}` : "");
-    if (!rows.length) return html`<${Head} title=${text} tab="No errors">${choice}<//>
+        (queue ? `, in ${queue}` : "") +
+        (time.since ? `, since ${formatTime(time.since, true)}` : "");
+    if (!rows.length) return html`<${PageHeading} title=${text} tab="No errors">${choice}<//>
         <p><small>Jobs that fail are here while they are tried again. When they have used up their
         attempts, they are parked until you retry or delete them.</small></p>`;
     const live = /** @type {Worker[]} */ (workers ?? []);
     const names = [...new Set([...rows.flatMap(group => group.workers.map(one => one.name)),
         ...rows.flatMap(group => capableWorkers(group, live))])].slice(0, WORKERS).sort(byName);
-    const since = Math.min(...rows.map(group => group.first)), scale = axis(now() - since);
-    return html`<${Head} title=${text}>
-            ${(kind || queue) && html`<a href=${link("errors")}>All errors</a>`}
-            ${!time.since && html`<small>since ${when(since, true)}</small>`}${choice}<//>
+    const since = Math.min(...rows.map(group => group.first)),
+        scale = makeTimeAxis(brokerNow() - since);
+    return html`<${PageHeading} title=${text}>
+            ${(kind || queue) && html`<a href=${viewUrl("errors")}>All errors</a>`}
+            ${!time.since && html`<small>since ${formatTime(since, true)}</small>`}${choice}<//>
         <table class="stack tall errors"><thead><tr><th class="n mid">Jobs</th>
             <th>Error</th><th>Workers</th>
             <th class="time"><ol>${scale.labels.map(label => html`<li>${label}</li>`)}</ol></th>
@@ -186,7 +192,7 @@ export function Errors() {
             group=${group} names=${names} workers=${live} time=${scale}
             filter=${filter} />`)}</tbody></table>
         ${rows.length > most && html`<p><button onClick=${() => setMost(Infinity)}>Show ${
-            counted(rows.length - most, "smaller group")}</button></p>`}
+            pluralize(rows.length - most, "smaller group")}</button></p>`}
         ${shown.next && html`<${SampleNote} found=${shown} looks=${!found && !error}
             further=${() => setLook(FURTHER)} />`}
         ${!found && error && html`<p role="alert">${error.message}</p>`}`;

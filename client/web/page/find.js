@@ -1,10 +1,10 @@
 // The search field and its syntax: state:parked kind:email.send queue:mail since:13:00, and words.
 // The broker also reads words as fields: userId:17, worker:app-2.
 
-import { go, link, route } from "./router.js";
-import { html, visible } from "./parts.js";
+import { currentRoute, navigate, viewUrl } from "./router.js";
+import { escapeControls, html } from "./parts.js";
 import { kinds, store, useGet } from "./store.js";
-import { minutes, now } from "./text.js";
+import { brokerNow, formatHhMm } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 export const STATES = ["parked", "failing", "running", "ready", "blocked", "scheduled",
@@ -24,7 +24,7 @@ const WHAT = { state: "state", kind: "kind", queue: "queue", since: "submitted s
 /** @typedef {Partial<Record<KEYS[number], string>> & {words: string[]}} Filter */
 
 /** @param {string} value */
-function unquoted(value) {
+function unquote(value) {
     try {
         return value.startsWith('"') ? String(JSON.parse(value)) : value;
     } catch {
@@ -34,15 +34,16 @@ function unquoted(value) {
 
 /** @param {string} [value] */
 const quoteIfNeeded = (value = "") =>
-    /[\s"]/.test(value) || visible(value) !== value ? visible(JSON.stringify(value)) : value;
+    /[\s"]/.test(value) || escapeControls(value) !== value
+        ? escapeControls(JSON.stringify(value)) : value;
 
 /** @param {string} text @returns {Filter} */
-export function parse(text) {
+export function parseFilter(text) {
     /** @type {Filter} */
     const filter = { words: [] };
     for (const word of text.match(WORDS) ?? []) {
         const key = KEYS.find(one => word.startsWith(`${one}:`) && word.length > one.length + 1);
-        if (key) filter[key] = unquoted(word.slice(key.length + 1));
+        if (key) filter[key] = unquote(word.slice(key.length + 1));
         else if (STATES.includes(word)) filter.state = word;
         else if (word === "failed") filter.state = "failed";
         else filter.words.push(word.replace(QUOTED, "$1").toLowerCase());
@@ -57,21 +58,21 @@ export const formatFilter = filter =>
 
 /** Turns group and batch into words, which are also found in args and errors.
  * @param {Filter} filter */
-export const widened = ({ group, batch, ...filter }) => formatFilter({ ...filter, words: [
+export const formatWiderFilter = ({ group, batch, ...filter }) => formatFilter({ ...filter, words: [
     ...filter.words, ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
 
 /** Corrects misspelled keys: "stat:parked" becomes "state:parked". @param {string} text */
-export const corrected = text => text.replace(/(?<!\S)(\w\w)\w*(?=:\S)/g, (word, begin) =>
+export const correctFilterKeys = text => text.replace(/(?<!\S)(\w\w)\w*(?=:\S)/g, (word, begin) =>
     KEYS.find(key => key.startsWith(begin)) ?? word);
 
 /** Returns completions of the last word; without one, a few of each sort.
  * @param {string} text @param {Queue[]} queues @param {Worker[]} workers */
-function suggest(text, queues, workers) {
+function suggestCompletions(text, queues, workers) {
     const last = /\S*$/.exec(text)?.[0] ?? "", lower = last.toLowerCase();
-    const before = text.slice(0, text.length - last.length), given = parse(before);
+    const before = text.slice(0, text.length - last.length), given = parseFilter(before);
     const known = new Set([...kinds, ...workers.flatMap(one => one.kinds)]);
     known.delete("*");
-    const hour = `${minutes(now() - 3600000).slice(0, 2)}:00`;
+    const hour = `${formatHhMm(brokerNow() - 3600000).slice(0, 2)}:00`;
     const all = /** @type {const} */ ([
         ["state", [...STATES, "failed"]],
         ["kind", [...known].sort()],
@@ -88,31 +89,31 @@ function suggest(text, queues, workers) {
 }
 
 /** @param {{text: string, at: number, take: (text: string) => void}} $ */
-function Hints({ text, at, take }) {
+function Suggestions({ text, at, take }) {
     const { data: queues } = useGet("queues", {}, 10000);
     const { data: workers } = useGet("workers", {}, 10000);
-    const hints = suggest(text, queues ?? [], workers ?? []);
+    const hints = suggestCompletions(text, queues ?? [], workers ?? []);
     const press = (/** @type {string} */ word) => (/** @type {Event} */ event) => {
         event.preventDefault();  // the field keeps the focus
         take(word);
     };
-    useEffect(() => void (Hints.shown = hints));
+    useEffect(() => void (Suggestions.shown = hints));
     return hints.length > 0 && html`<ul role="listbox" id="hints" aria-label="Suggestions">
         ${hints.map((hint, i) => html`<li role="option" id="hint-${i}" aria-selected=${i === at}
             onMouseDown=${press(hint.text)}>
             <code>${hint.word}</code><small>${hint.what}</small></li>`)}</ul>`;
 }
 /** @type {{text: string}[]} */
-Hints.shown = [];
+Suggestions.shown = [];
 
 /** Opens the job for an ID, and the list for any other text. @param {string} text */
-function openSearch(text) {
+function openJobOrSearch(text) {
     const q = text.trim();
-    go(ID.test(q) ? link("job", { id: q.toLowerCase() }) : link("jobs", { q }));
+    navigate(ID.test(q) ? viewUrl("job", { id: q.toLowerCase() }) : viewUrl("jobs", { q }));
 }
 
-export function Find() {
-    const { view, params } = route();
+export function SearchField() {
+    const { view, params } = currentRoute();
     const given = view === "jobs" ? params.get("q") ?? "" : "";
     const [text, setText] = useState(given);
     const [active, setActive] = useState(false);
@@ -127,7 +128,7 @@ export function Find() {
     const take = (/** @type {string} */ word) => {
         setText(`${word} `);
         setAt(-1);
-        openSearch(word);
+        openJobOrSearch(word);
     };
     const onInput = (/** @type {any} */ event) => { setText(event.target.value); setAt(-1); };
     const leave = () => { setActive(false); setAt(-1); };
@@ -135,16 +136,16 @@ export function Find() {
         const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
         if (step) {
             event.preventDefault();
-            setAt(Math.min(Math.max(at + step, -1), Hints.shown.length - 1));
+            setAt(Math.min(Math.max(at + step, -1), Suggestions.shown.length - 1));
         } else if (event.key === "Escape") {
             /** @type {HTMLElement} */ (event.target).blur();
         }
     };
     const submit = (/** @type {Event} */ event) => {
         event.preventDefault();
-        const hint = Hints.shown[at];
+        const hint = Suggestions.shown[at];
         if (active && hint) return take(hint.text);
-        openSearch(text);
+        openJobOrSearch(text);
         /** @type {HTMLElement | null} */ (document.activeElement)?.blur();
     };
     return html`<form class="find" role="search" onSubmit=${submit}>
@@ -154,6 +155,6 @@ export function Find() {
             aria-activedescendant=${at >= 0 ? `hint-${at}` : undefined} spellcheck="false"
             onInput=${onInput} onKeyDown=${press} onFocus=${() => setActive(true)}
                 onBlur=${leave} />
-        ${active && !store.locked && html`<${Hints} text=${text} at=${at} take=${take} />`}
+        ${active && !store.locked && html`<${Suggestions} text=${text} at=${at} take=${take} />`}
     </form>`;
 }

@@ -1,7 +1,7 @@
 // Follows the event stream of a job that has not ended: its state, its progress and its log.
 
-import { listen, path } from "./api.js";
-import { readAgain, useStore } from "./store.js";
+import { apiPath, listenToStream } from "./api.js";
+import { refreshAll, useStore } from "./store.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
 const LINES_MAX = 2000;
@@ -21,7 +21,7 @@ function appendLog(lines, { attempt, missed, text }) {
 
 /** Returns the job with its latest progress, and its live log. `read` is the job as it was last
  * fetched. @param {Job | null} read */
-export function useFollowed(read) {
+export function useLiveJob(read) {
     const [progress, setProgress] = useState(/** @type {Progress | null} */ (null));
     const [lines, setLines] = useState(/** @type {Line[]} */ ([]));
     const active = read !== null && ["scheduled", "ready", "running"].includes(read.state);
@@ -29,12 +29,12 @@ export function useFollowed(read) {
     useEffect(() => {
         if (!read || !active || held) return undefined;
         setLines([]);
-        const events = listen(`${path("jobs", read.id, "events")}?log=1`, {
+        const events = listenToStream(`${apiPath("jobs", read.id, "events")}?log=1`, {
             open: () => setLines([]),
-            state: job => { setProgress(job.progress); readAgain(); },
+            state: job => { setProgress(job.progress); refreshAll(); },
             progress: setProgress,
             log: piece => setLines(old => appendLog(old, piece)),
-            end: () => { events.close(); readAgain(); },
+            end: () => { events.close(); refreshAll(); },
         });
         return () => { events.close(); setProgress(null); };
     }, [read?.id, active, held]);

@@ -1,11 +1,11 @@
 // Draws batches that wait for each other as a graph from left to right.
 
-import { get, path } from "./api.js";
-import { Bar, mayWait, stateOf } from "./batches.js";
+import { apiPath, get } from "./api.js";
+import { BatchProgressBar, batchDisplayState, mayAwaitOthers } from "./batches.js";
 import { html } from "./parts.js";
-import { link } from "./router.js";
-import { useRead } from "./store.js";
-import { count } from "./text.js";
+import { viewUrl } from "./router.js";
+import { useCachedRead } from "./store.js";
+import { formatCount } from "./text.js";
 
 const MOST = 40;  // batches
 const WIDTH = 176, HEIGHT = 60, COLUMN = 224, ROW = 76;  // px
@@ -14,19 +14,20 @@ const WIDTH = 176, HEIGHT = 60, COLUMN = 224, ROW = 76;  // px
 
 /** Returns a batch's name up to its last slash: "order-17/" for "order-17/pay".
  * @param {string} name */
-const prefixOf = name => name.slice(0, name.lastIndexOf("/") + 1);
+const batchNamePrefix = name => name.slice(0, name.lastIndexOf("/") + 1);
 
 /** Reads a batch and all that are connected to it. A batch lists only those that it waits for, so
  * later ones are searched among the names with the same prefix. @param {string} name */
-async function readConnected(name) {
-    const page = prefixOf(name) ? await get("batches", { name: `${prefixOf(name)}*` }) : null;
+async function readConnectedBatches(name) {
+    const page = batchNamePrefix(name)
+        ? await get("batches", { name: `${batchNamePrefix(name)}*` }) : null;
     const near = /** @type {Batch[]} */ (page?.batches ?? []);
     const batches = /** @type {Batch[]} */ ([]), names = new Set([name]);
     for (const one of names) {
         if (batches.length === MOST) return { batches, all: false };
-        const batch = near.find(other => other.name === one && !mayWait(other)) ??
-            await get(path("batches", one))
-                .catch(error => error.away ? Promise.reject(error) : null);
+        const batch = near.find(other => other.name === one && !mayAwaitOthers(other)) ??
+            await get(apiPath("batches", one))
+                .catch(error => error.isUnreachable ? Promise.reject(error) : null);
         if (!batch) continue;
         batches.push(batch);
         for (const other of batch.after) names.add(other);
@@ -37,7 +38,7 @@ async function readConnected(name) {
 
 /** Places each batch one column after the last that it waits for. An edge that skips a column gets
  * a place of its own there, so that it never runs behind a batch. @param {Batch[]} batches */
-function layOut(batches) {
+function layOutGraph(batches) {
     const after = new Map(batches.map(batch => [batch.name, batch.after]));
     const columns = /** @type {Map<string, number>} */ (new Map());
     /** @param {string} name @returns {number} */
@@ -80,12 +81,13 @@ function drawEdge(from, to, arrow) {
 }
 
 /** @param {{name: string}} $ */
-export function Graph({ name }) {
-    const { data } = useRead(`graph ${name}`, () => readConnected(name));
+export function BatchGraph({ name }) {
+    const { data } = useCachedRead(`graph ${name}`, () => readConnectedBatches(name));
     if (!data || data.batches.length < 2) return null;
-    const { boxes, all, width, height } = layOut(data.batches);
+    const { boxes, all, width, height } = layOutGraph(data.batches);
     const short = (/** @type {string} */ one) =>
-        prefixOf(one) === prefixOf(name) && one.slice(prefixOf(name).length) || one;
+        batchNamePrefix(one) === batchNamePrefix(name) &&
+            one.slice(batchNamePrefix(name).length) || one;
     return html`<div class="head"><h2>Stages</h2>${
             !data.all && html`<small>not all</small>`}</div>
         <div class="scroll"><svg class="graph" role="group" aria-label="Stages" width=${width}
@@ -93,11 +95,11 @@ export function Graph({ name }) {
                 drawEdge(from, to, boxes.some(box => box.at === to))))}
         ${boxes.map(({ batch, at }) => html`<foreignObject key=${batch.name} x=${at.x} y=${at.y}
                 width=${WIDTH} height=${HEIGHT}>
-            <a href=${link("batch", { name: batch.name })} aria-current=${batch.name === name}
+            <a href=${viewUrl("batch", { name: batch.name })} aria-current=${batch.name === name}
                 title=${batch.name +
                     (batch.after.length ? `, after ${batch.after.join(", ")}` : "")}>
-                <b data-state=${stateOf(batch)}>${short(batch.name)}</b>
-                <small>${stateOf(batch)}, ${count(batch.completed)} of ${
-                    count(batch.members)}</small>
-                <${Bar} batch=${batch} /></a></foreignObject>`)}</svg></div>`;
+                <b data-state=${batchDisplayState(batch)}>${short(batch.name)}</b>
+                <small>${batchDisplayState(batch)}, ${formatCount(batch.completed)} of ${
+                    formatCount(batch.members)}</small>
+                <${BatchProgressBar} batch=${batch} /></a></foreignObject>`)}</svg></div>`;
 }

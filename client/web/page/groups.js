@@ -39,7 +39,7 @@ export const FIRST = 2000, LOOKED = 10000, FURTHER = 100000;
  */
 
 /** @param {any} group @param {any} all the answer @param {boolean} failing @returns {Group} */
-function toGroup(group, all, failing) {
+function toErrorGroup(group, all, failing) {
     for (const names of [group.kinds, group.queues, group.workers, group.variants])
         names.sort((/** @type {any} */ a, /** @type {any} */ b) => b.count - a.count);
     return { ...group, first: Date.parse(group.first_at), last: Date.parse(group.last_at),
@@ -57,7 +57,7 @@ async function fetchErrors(filter) {
     const sum = (/** @type {string} */ key) => answers.reduce((all, one) => all + one[key], 0);
     return { ...answers.find(one => one.next) ?? answers[0], others: sum("others"),
         looked: Math.max(...answers.map(one => one.looked)), jobs: answers.flatMap((all, i) =>
-            all.groups.map((/** @type {any} */ group) => toGroup(group, all, i > 0))) };
+            all.groups.map((/** @type {any} */ group) => toErrorGroup(group, all, i > 0))) };
 }
 
 /** The last answer for each filter, with its counts and its expiry.
@@ -66,7 +66,7 @@ const cache = new Map();
 
 /** Returns the error groups. They are read again only when the counts of failed jobs change, and
  * less often if that is slow. @param {Record<string, any>} [filter] as /v1/errors takes it */
-export function getErrors(filter = { look: FIRST }) {
+export function getCachedErrors(filter = { look: FIRST }) {
     const key = JSON.stringify(filter), old = cache.get(key), begin = Date.now();
     const { stats } = store;
     const figures = stats ? `${stats.parked} ${stats.failing} ${stats.failed}` : "";

@@ -1,14 +1,15 @@
 // Home: what needs attention first, then the queues.
 
-import { path, post } from "./api.js";
-import { outlook, queued, useAttention } from "./attention.js";
+import { apiPath, post } from "./api.js";
+import { countQueued, queueOutlook, useAttention } from "./attention.js";
 import { LOOKED } from "./groups.js";
-import { RetryGroup, retryLabel } from "./retry.js";
-import { Act, Choice, Command, Figure, Head, html, Took, visible, Waiting } from "./parts.js";
-import { FIGURES, SPANS, Sparkline, usePast } from "./past.js";
-import { link } from "./router.js";
-import { may, useGet, useStore } from "./store.js";
-import { count, counted, rate, when } from "./text.js";
+import { ErrorGroupPanel, retryLabel } from "./retry.js";
+import { ActionButton, ChoiceButtons, CopyableCommand, DurationCell, LoadingOrError, NumberCell,
+    PageHeading, escapeControls, html } from "./parts.js";
+import { FIGURES, SPANS, Sparkline, useQueueHistory } from "./past.js";
+import { viewUrl } from "./router.js";
+import { hasRole, useGet, useStore } from "./store.js";
+import { formatCount, formatRate, formatTime, pluralize } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
 const MANY = 40;  // queues, of which only the busy ones are shown at first
@@ -25,22 +26,22 @@ function ProblemRow({ item, open, setOpen }) {
     const { group, resume, trigger } = item;
     return html`<tr>
         <th scope="row" data-state=${item.state}><a href=${item.to}><b>${item.title}</b></a></th>
-        <td><small>${item.since && when(item.since, true)}</small></td>
-        <td class="fill">${visible(item.text)}</td>
+        <td><small>${item.since && formatTime(item.since, true)}</small></td>
+        <td class="fill">${escapeControls(item.text)}</td>
         <td class="acts">
-            ${group && !group.failing && !open && html`<${Act} key=${group.last} done="1 retried"
-                label=${group.count > 1 ? "Retry one" : "Retry"}
-                run=${() => post(path("jobs", group.ids[0], "retry"))} />`}${" "}
-            ${group && (group.count > 1 || group.failing) && may("operate") && html`<button
+            ${group && !group.failing && !open && html`<${ActionButton} key=${group.last}
+                done="1 retried" label=${group.count > 1 ? "Retry one" : "Retry"}
+                run=${() => post(apiPath("jobs", group.ids[0], "retry"))} />`}${" "}
+            ${group && (group.count > 1 || group.failing) && hasRole("operate") && html`<button
                 aria-expanded=${open} onClick=${() => setOpen(!open)}>
                 ${open ? "Close" : retryLabel(group)}</button>`}
-            ${trigger && html`<${Act} need="submit" label="Run now" done="Started"
-                run=${() => post(path("schedules", trigger, "trigger"))} />`}
-            ${resume && html`<${Act} label=${`Resume ${resume}`} done="Resumed"
-                run=${() => post(path("queues", resume, "resume"))} />`}
+            ${trigger && html`<${ActionButton} need="submit" label="Run now" done="Started"
+                run=${() => post(apiPath("schedules", trigger, "trigger"))} />`}
+            ${resume && html`<${ActionButton} label=${`Resume ${resume}`} done="Resumed"
+                run=${() => post(apiPath("queues", resume, "resume"))} />`}
             ${item.see && html`<a class="button" href=${item.to}>${item.see}</a>`}</td></tr>
         ${open && group && html`<tr class="more"><td></td><td></td>
-            <td class="fill" colspan="2"><${RetryGroup} group=${group}
+            <td class="fill" colspan="2"><${ErrorGroupPanel} group=${group}
                 filter=${{ look: LOOKED }} /></td></tr>`}`;
 }
 
@@ -49,13 +50,13 @@ function WorkerSummary({ workers }) {
     const sum = (/** @type {"slots" | "running"} */ of) =>
         workers.reduce((all, one) => all + one[of], 0);
     const free = Math.max(sum("slots") - sum("running"), 0);
-    return html`<p><small>${workers.length ? `${counted(workers.length, "worker")}, ${
-        counted(sum("running"), "job")} running, ${counted(free, "free slot")}.`
+    return html`<p><small>${workers.length ? `${pluralize(workers.length, "worker")}, ${
+        pluralize(sum("running"), "job")} running, ${pluralize(free, "free slot")}.`
         : "No workers are connected. New jobs will wait for one."}</small></p>`;
 }
 
 /** @param {{found: Found}} $ */
-function Attention({ found: { items, older, reasons, workers } }) {
+function AttentionList({ found: { items, older, reasons, workers } }) {
     const number = items.length, need = number === 1 ? "needs" : "need";
     const away = useStore(from => from.away > 0), cut = useStore(from => from.cut);
     const [open, setOpen] = useState(/** @type {Thing[]} */ ([]));
@@ -65,19 +66,19 @@ function Attention({ found: { items, older, reasons, workers } }) {
     const shown = [...items, ...gone];
     const toggle = (/** @type {Thing} */ item) => (/** @type {boolean} */ wanted) =>
         setOpen([...open.filter(one => one.key !== item.key), ...wanted ? [item] : []]);
-    const title = number ? `${counted(number, "thing")} ${need} attention`
+    const title = number ? `${pluralize(number, "thing")} ${need} attention`
         : "Nothing needs attention";
     const absent = `${cut ? "muster web" : "The broker"} is not responding`;
-    return html`<${Head} title=${away ? absent : title}
+    return html`<${PageHeading} title=${away ? absent : title}
         tab=${number ? `${number} ${need} attention` : "All good"} />
     ${shown.length > 0 && html`<table class="stack"><tbody>${shown.map(item =>
         html`<${ProblemRow} key=${item.key} item=${item} setOpen=${toggle(item)}
             open=${open.some(one => one.key === item.key)} />`)}</tbody></table>`}
     ${!items.length && !away && workers && html`<${WorkerSummary} workers=${workers} />`}
     ${older > 0 && html`<p>
-        <small>${counted(older, "more failed job")}, with ${
-            counted(reasons, "other error")}.</small>${" "}
-        <a href=${link("errors")}>All errors</a></p>`}`;
+        <small>${pluralize(older, "more failed job")}, with ${
+            pluralize(reasons, "other error")}.</small>${" "}
+        <a href=${viewUrl("errors")}>All errors</a></p>`}`;
 }
 
 // ---- queues ----
@@ -85,27 +86,30 @@ function Attention({ found: { items, older, reasons, workers } }) {
 /** @param {{queue: Queue, line: import("./past.js").Line, time: Axis,
  *          items: Thing[], blocked: boolean}} $ */
 function QueueRow({ queue, line, time, items, blocked }) {
-    const next = outlook(queue, items), act = queue.paused ? "resume" : "pause";
+    const next = queueOutlook(queue, items), act = queue.paused ? "resume" : "pause";
     return html`<tr>
-        <th scope="row"><a href=${link("queue", { name: queue.queue })}>${queue.queue}</a></th>
-        <${Figure} of=${queue.ready} />
-        ${blocked && html`<${Figure} class="mid" of=${queue.blocked ?? 0} />`}
+        <th scope="row"><a href=${viewUrl("queue", { name: queue.queue })}>${queue.queue}</a></th>
+        <${NumberCell} of=${queue.ready} />
+        ${blocked && html`<${NumberCell} class="mid" of=${queue.blocked ?? 0} />`}
         <td class="time"><${Sparkline} line=${line} time=${time} state=${next.state} /></td>
         <td data-state=${next.state}>${next.dim ? html`<small>${next.text}</small>`
             : next.text}</td>
-        <${Took} class="mid" ms=${queue.ready ? queue.oldest_ready_s * 1000 : null} />
-        <${Figure} class="mid" of=${queue.running} />
-        <${Figure} class="wide" of=${queue.submitted_per_s} text=${rate(queue.submitted_per_s)} />
-        <${Figure} class="wide" of=${queue.completed_per_s} text=${rate(queue.completed_per_s)} />
-        <${Figure} class="wide" of=${queue.failed_per_s} text=${rate(queue.failed_per_s)} />
-        <${Took} class="wide" ms=${queue.wait_ms?.p50} />
-        <${Took} class="wide" ms=${queue.run_ms?.p50} />
-        <${Figure} class="mid" of=${queue.scheduled} />
-        <${Figure} class="mid" of=${queue.failing ?? 0} />
-        <${Figure} class="mid" of=${queue.parked} />
-        <td class="acts mid"><${Act} class="quiet" key=${act}
+        <${DurationCell} class="mid" ms=${queue.ready ? queue.oldest_ready_s * 1000 : null} />
+        <${NumberCell} class="mid" of=${queue.running} />
+        <${NumberCell} class="wide" of=${queue.submitted_per_s}
+            text=${formatRate(queue.submitted_per_s)} />
+        <${NumberCell} class="wide" of=${queue.completed_per_s}
+            text=${formatRate(queue.completed_per_s)} />
+        <${NumberCell} class="wide" of=${queue.failed_per_s}
+            text=${formatRate(queue.failed_per_s)} />
+        <${DurationCell} class="wide" ms=${queue.wait_ms?.p50} />
+        <${DurationCell} class="wide" ms=${queue.run_ms?.p50} />
+        <${NumberCell} class="mid" of=${queue.scheduled} />
+        <${NumberCell} class="mid" of=${queue.failing ?? 0} />
+        <${NumberCell} class="mid" of=${queue.parked} />
+        <td class="acts mid"><${ActionButton} class="quiet" key=${act}
             label=${queue.paused ? "Resume" : "Pause"}
-            run=${() => post(path("queues", queue.queue, act))} /></td></tr>`;
+            run=${() => post(apiPath("queues", queue.queue, act))} /></td></tr>`;
 }
 
 const MARKS = /** @type {Record<string, [string, string]>} */ ({
@@ -113,7 +117,7 @@ const MARKS = /** @type {Record<string, [string, string]>} */ ({
 
 /** Marks when workers joined or were lost, with labels where there is room.
  * @param {{events: FeedEvent[], time: Axis, blocked: boolean}} $ */
-function WorkerEvents({ events, time, blocked }) {
+function WorkerEventsRow({ events, time, blocked }) {
     const marks = events.filter(event => event.topic in MARKS &&
         Date.parse(event.time) >= time.begin).map(event => {
         const [state, what] = MARKS[event.topic], at = time.x(Date.parse(event.time));
@@ -140,28 +144,28 @@ function TotalsRow({ queues, line, time, events, blocked }) {
         queues.reduce((all, one) => all + of(one), 0);
     const rates = [sum(one => one.submitted_per_s), sum(one => one.completed_per_s),
         sum(one => one.failed_per_s)];
-    return html`<tfoot><tr><th scope="row">all ${count(queues.length)}</th>
-        <${Figure} of=${sum(one => one.ready)} />
-        ${blocked && html`<${Figure} class="mid" of=${sum(one => one.blocked ?? 0)} />`}
+    return html`<tfoot><tr><th scope="row">all ${formatCount(queues.length)}</th>
+        <${NumberCell} of=${sum(one => one.ready)} />
+        ${blocked && html`<${NumberCell} class="mid" of=${sum(one => one.blocked ?? 0)} />`}
         <td class="time">${line && html`<${Sparkline} line=${line} time=${time} />`}</td>
-        <td></td><td class="mid"></td><${Figure} class="mid" of=${sum(one => one.running)} />
-        ${rates.map(one => html`<${Figure} class="wide" of=${one} text=${rate(one)} />`)}
+        <td></td><td class="mid"></td><${NumberCell} class="mid" of=${sum(one => one.running)} />
+        ${rates.map(one => html`<${NumberCell} class="wide" of=${one} text=${formatRate(one)} />`)}
         <td class="wide"></td><td class="wide"></td>
-        <${Figure} class="mid" of=${sum(one => one.scheduled)} />
-        <${Figure} class="mid" of=${sum(one => one.failing ?? 0)} />
-        <${Figure} class="mid" of=${sum(one => one.parked)} />
+        <${NumberCell} class="mid" of=${sum(one => one.scheduled)} />
+        <${NumberCell} class="mid" of=${sum(one => one.failing ?? 0)} />
+        <${NumberCell} class="mid" of=${sum(one => one.parked)} />
         <td class="mid"></td></tr>
-        <${WorkerEvents} events=${events} time=${time} blocked=${blocked} /></tfoot>`;
+        <${WorkerEventsRow} events=${events} time=${time} blocked=${blocked} /></tfoot>`;
 }
 
 /** Of many queues, picks the busiest. A row that was shown stays.
  * @param {Queue[]} queues @param {Thing[]} items @param {boolean} all */
-function useBusiest(queues, items, all) {
+function useBusiestQueues(queues, items, all) {
     const { current: shown } = useRef(/** @type {Set<string>} */ (new Set()));
     if (all || queues.length <= MANY) return queues;
     const wanted = new Set(items.flatMap(item => item.queues ?? []));
     const weight = (/** @type {Queue} */ one) => (wanted.has(one.queue) ? 1e12 : 0) +
-        queued(one) * 1000 + one.running + one.submitted_per_s + one.completed_per_s;
+        countQueued(one) * 1000 + one.running + one.submitted_per_s + one.completed_per_s;
     const busy = queues.filter(one => weight(one) > 0).sort((a, b) => weight(b) - weight(a));
     for (const one of busy)
         if (shown.size < MANY) shown.add(one.queue);
@@ -169,19 +173,19 @@ function useBusiest(queues, items, all) {
 }
 
 /** @param {{queues: Queue[], found: Found}} $ */
-function Queues({ queues, found: { items, events } }) {
+function QueuesTable({ queues, found: { items, events } }) {
     const [figure, setFigure] = useState("Ready");
     const [length, setLength] = useState("1 hour");
     const [all, setAll] = useState(false);
-    const shown = useBusiest(queues, items, all), time = SPANS[length].axis();
-    const { of, sum } = usePast(figure, length);
+    const shown = useBusiestQueues(queues, items, all), time = SPANS[length].axis();
+    const { of, sum } = useQueueHistory(figure, length);
     const summed = figure !== "Wait" && figure !== "Run";
     const seen = useRef(false);  // a column that has come stays
     const blocked = seen.current ||= queues.some(one => one.blocked);
     return html`<div class="head"><h2>Queues</h2>
-            <${Choice} label="The picture shows" value=${figure} set=${setFigure}
+            <${ChoiceButtons} label="The picture shows" value=${figure} set=${setFigure}
                 words=${Object.keys(FIGURES).filter(word => blocked || word !== "Blocked")} />
-            <${Choice} label="Time" words=${Object.keys(SPANS)} value=${length}
+            <${ChoiceButtons} label="Time" words=${Object.keys(SPANS)} value=${length}
                 set=${setLength} /></div>
         <table class="queues"><thead><tr><th>Queue</th><th class="n">Ready</th>
             ${blocked && html`<th class="n mid">Blocked</th>`}
@@ -199,33 +203,36 @@ function Queues({ queues, found: { items, events } }) {
             line=${summed ? sum(queues) : null} time=${time} events=${events}
             blocked=${blocked} />`}</table>
         ${shown.length < queues.length && html`<p>
-            <button onClick=${() => setAll(true)}>Show all ${count(queues.length)} queues</button>${
-            " "}<small>These are the ${count(shown.length)} busiest.</small></p>`}`;
+            <button onClick=${() => setAll(true)}>Show all ${
+                formatCount(queues.length)} queues</button>${
+            " "}<small>These are the ${formatCount(shown.length)} busiest.</small></p>`}`;
 }
 
 // ---- nothing yet ----
 
 /** @param {{workers: number}} $ */
 const GetStarted = ({ workers }) => html`
-    <${Head} title="muster is ready for its first job" tab="ready" />
+    <${PageHeading} title="muster is ready for its first job" tab="ready" />
     <div class="two"><section>
         <div class="head"><h2>Get started</h2></div>
         <ol class="checklist">
             <li data-state="completed"><b>The broker is running</b></li>
             <li data-state=${workers ? "completed" : "ready"}><b>Start a worker</b>
                 <p>Tell it which kind of job to run, and the command for it.</p>
-                <${Command} text="muster-worker --exec 'word.count=wc -w'" /></li>
+                <${CopyableCommand} text="muster-worker --exec 'word.count=wc -w'" /></li>
             <li data-state="ready"><b>Submit a job</b>
                 <p>The command reads the job's args from standard input. The job shows up here.</p>
-                <${Command} text=${`muster submit word.count '"to be or not to be"'`} /></li>
+                <${CopyableCommand}
+                    text=${`muster submit word.count '"to be or not to be"'`} /></li>
         </ol></section></div>`;
 
-export function Home() {
+export function HomePage() {
     const { data: queues, error } = useGet("queues");
     const { data: found, error: wrong } = useAttention();
     const workers = useStore(from => from.stats?.workers ?? 0);
-    if (!queues || !found) return html`<${Waiting} title="Home" error=${error ?? wrong} />`;
+    if (!queues || !found) return html`<${LoadingOrError} title="Home" error=${error ?? wrong} />`;
     if (!queues.length && !found.items.length) return html`<${GetStarted} workers=${workers} />`;
     const byName = [...queues].sort((a, b) => a.queue < b.queue ? -1 : 1);
-    return html`<${Attention} found=${found} /><${Queues} queues=${byName} found=${found} />`;
+    return html`<${AttentionList} found=${found} /><${QueuesTable} queues=${byName}
+        found=${found} />`;
 }

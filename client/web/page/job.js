@@ -1,32 +1,33 @@
 // The page of one job: what happens to it on the left, its args and options on the right.
 
-import { get, path, post } from "./api.js";
-import { hasArgs, NOT_KEPT, RunAgainForm, submitCommand } from "./again.js";
-import { Attempts, Log } from "./attempts.js";
+import { apiPath, get, post } from "./api.js";
+import { NOT_KEPT, RunAgainForm, formatSubmitCommand, hasArgs } from "./again.js";
+import { AttemptLog, Attempts } from "./attempts.js";
 import { BatchLink } from "./batches.js";
-import { useFollowed } from "./follow.js";
+import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
-import { Act, brief, Confirm, Copy, Head, html, pretty, Terms, visible, Waiting, warning }
-    from "./parts.js";
-import { useOrders } from "./audit.js";
-import { go, link, route } from "./router.js";
-import { sendSignal, SignalForm } from "./signal.js";
-import { Steps } from "./steps.js";
-import { may, useGet, useRead } from "./store.js";
-import { count, counted, exactTime, howFar, now, rate, seconds, span, when } from "./text.js";
-import { awaitedStep, describeWait, isOver, StartConditions, stateAtStep, stateOf, StepWaitNotice,
-    waitsFor } from "./waits.js";
+import { ActionButton, ConfirmPrompt, CopyButton, DefinitionList, LoadingOrError, PageHeading,
+    escapeControls, html, orderWarningText, prettyPrint, summarize } from "./parts.js";
+import { useJobOrderTexts } from "./audit.js";
+import { currentRoute, navigate, viewUrl } from "./router.js";
+import { SignalForm, sendSignal } from "./signal.js";
+import { StepsTable } from "./steps.js";
+import { hasRole, useCachedRead, useGet } from "./store.js";
+import { brokerNow, formatCount, formatDuration, formatExactTime, formatHhMmSs, formatProgress,
+    formatRate, formatTime, pluralize } from "./text.js";
+import { StartConditions, StepWaitNotice, awaitedStep, describeStepWait, describeWaitReason,
+    displayState, hasEnded, stateAtStep } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const SOON_MS = 300000;  // a time this near is shown with seconds
 const PAST = 50;         // completed jobs read for the usual duration
 
-const hasStopped = (/** @type {Job} */ job) => isOver(job) || job.state === "parked";
+const isEndedOrParked = (/** @type {Job} */ job) => hasEnded(job) || job.state === "parked";
 
 /** Returns when the job first started. For a job with steps that is its first attempt, while
  * started_at is its last; if that attempt is no longer kept, its first step serves.
  * @param {Job} job */
-const startOf = ({ steps, attempts: [oldest], started_at: last }) =>
+const firstStartTime = ({ steps, attempts: [oldest], started_at: last }) =>
     !steps || !oldest ? last : oldest.attempt === 1 ? oldest.started_at : steps[0].started_at;
 
 /** @param {string | null} from @param {string | null} to */
@@ -41,13 +42,13 @@ function estimatePace(progress) {
     if (!at || !since || typeof percent !== "number" || typeof first !== "number") return null;
     const ms = Date.parse(at) - Date.parse(since), part = percent - first;
     if (ms < 1000 || part <= 0) return null;
-    const left = (100 - percent) / part * ms - (now() - Date.parse(at));
+    const left = (100 - percent) / part * ms - (brokerNow() - Date.parse(at));
     return { left: Math.max(left, 0), each: total ? part / 100 * total / ms * 1000 : 0 };
 }
 
 /** Returns the median and the longest run time of the latest completed jobs of a kind, or null if
  * there are too few. @param {string} kind */
-async function usualDuration(kind) {
+async function readUsualDuration(kind) {
     const { jobs } = /** @type {Jobs} */ (
         await get("jobs", { kind, state: "completed", limit: PAST }));
     const took = jobs.map(job => msBetween(job.started_at, job.finished_at) ?? 0)
@@ -64,88 +65,92 @@ function ProgressBar({ job }) {
     return html`${known && html`<progress max="100" value=${progress.percent}
             aria-label="Progress"></progress>`}
         <div class="head under">${known && html`<b>${Math.floor(progress.percent ?? 0)} %</b>`}
-            <span dir="auto">${visible(howFar(progress))}</span>
-            ${found?.each ? html`<small class="mid">${rate(found.each)} a second</small>` : ""}
-            ${found && html`<small>done at about ${when(now() + found.left, true)}</small>`}</div>`;
+            <span dir="auto">${escapeControls(formatProgress(progress))}</span>
+            ${found?.each ? html`<small class="mid">${
+                formatRate(found.each)} a second</small>` : ""}
+            ${found && html`<small>done at about ${
+                formatTime(brokerNow() + found.left, true)}</small>`}</div>`;
 }
 
 // ---- the heading ----
 
 /** Formats a time, with seconds if it is near. @param {string | null} time */
-const clockTime = time => {
-    const ms = time ? Date.parse(time) : now();
-    return Math.abs(ms - now()) < SOON_MS ? seconds(ms) : when(ms, true);
+const formatClockTime = time => {
+    const ms = time ? Date.parse(time) : brokerNow();
+    return Math.abs(ms - brokerNow()) < SOON_MS ? formatHhMmSs(ms) : formatTime(ms, true);
 };
 
 /** @param {Job} job */
 function jobTitle(job) {
     const { kind, error } = job, failed = error?.message || error?.code || "no reason given";
     if (job.stopping) return `${kind} is stopping`;
-    if (stateAtStep(job)) return `${kind} is ${describeWait(job)}`;
-    switch (stateOf(job)) {
+    if (stateAtStep(job)) return `${kind} is ${describeStepWait(job)}`;
+    switch (displayState(job)) {
     case "running": {
         const left = estimatePace(job.progress)?.left;
-        return left ? `${kind} is running, about ${span(left)} left`
-            : `${kind} is running, started at ${clockTime(startOf(job))}`;
+        return left ? `${kind} is running, about ${formatDuration(left)} left`
+            : `${kind} is running, started at ${formatClockTime(firstStartTime(job))}`;
     }
-    case "scheduled": return `${kind} starts at ${clockTime(job.run_at)}`;
-    case "retry": return `${kind} retries at ${clockTime(job.run_at)}, attempt ${
+    case "scheduled": return `${kind} starts at ${formatClockTime(job.run_at)}`;
+    case "retry": return `${kind} retries at ${formatClockTime(job.run_at)}, attempt ${
         job.failures + 1} of ${job.max_attempts}`;
     case "completed": return `${kind} completed in ${
-        span(msBetween(startOf(job), job.finished_at) ?? 0)}`;
-    case "parked": return `${kind} failed: ${brief(failed)}`;
+        formatDuration(msBetween(firstStartTime(job), job.finished_at) ?? 0)}`;
+    case "parked": return `${kind} failed: ${summarize(failed)}`;
     case "cancelled": return `${kind} was cancelled`;
     case "expired": return `${kind} expired before it ran`;
-    default: return `${kind} is waiting: ${waitsFor(job)}`;
+    default: return `${kind} is waiting: ${describeWaitReason(job)}`;
     }
 }
 
 /** @param {Job} job @param {string} what */
-const isOffered = (job, what) =>
-    what === "delete" ? hasStopped(job) && may("operate")
-        : what === "restart" ? job.state === "parked" && Boolean(job.steps) && may("operate")
-        : what === "cancel" && !hasStopped(job) && !job.stopping && may("submit");
+const isActionOffered = (job, what) =>
+    what === "delete" ? isEndedOrParked(job) && hasRole("operate")
+        : what === "restart" ? job.state === "parked" && Boolean(job.steps) && hasRole("operate")
+        : what === "cancel" && !isEndedOrParked(job) && !job.stopping && hasRole("submit");
 
 /** @param {{job: Job, what: string, close: () => void}} $ */
-function ConfirmAction({ job, what, close }) {
+function ConfirmCancelOrDelete({ job, what, close }) {
     const run = async () => {
-        await post(path("jobs", job.id, what));
-        if (what === "delete") go(link("jobs", { q: `state:${job.state}` }));
+        await post(apiPath("jobs", job.id, what));
+        if (what === "delete") navigate(viewUrl("jobs", { q: `state:${job.state}` }));
     };
-    return isOffered(job, what) && html`<${Confirm} need="submit" run=${run} close=${close}
-        label="${what === "delete" ? "Delete" : "Cancel"} 1 job">${warning(what, "1 job")}<//>`;
+    return isActionOffered(job, what) && html`<${ConfirmPrompt} need="submit" run=${run}
+        close=${close} label="${what === "delete" ? "Delete" : "Cancel"} 1 job">${
+        orderWarningText(what, "1 job")}<//>`;
 }
 
 /** @param {{job: Job, close: () => void}} $ */
-const ConfirmRestart = ({ job, close }) => isOffered(job, "restart") &&
-    html`<${Confirm} close=${close}
-        label="Drop ${counted(job.steps?.length ?? 0, "step")} and retry"
-        run=${() => post(path("jobs", job.id, "retry"), { from_start: true })}>This drops the job's
+const ConfirmRestart = ({ job, close }) => isActionOffered(job, "restart") &&
+    html`<${ConfirmPrompt} close=${close}
+        label="Drop ${pluralize(job.steps?.length ?? 0, "step")} and retry"
+        run=${() =>
+            post(apiPath("jobs", job.id, "retry"), { from_start: true })}>This drops the job's
     ${" "}steps, signals and checkpoint for good. Steps that are done run again.<//>`;
 
 /** @param {{job: Job, open: string, turn: (what: string) => void}} $ */
 function JobActions({ job, open, turn }) {
-    const act = (/** @type {string} */ what) => () => post(path("jobs", job.id, what));
+    const act = (/** @type {string} */ what) => () => post(apiPath("jobs", job.id, what));
     const toggleButton = (/** @type {string} */ what, /** @type {string} */ label) =>
         html`<button key=${what} aria-expanded=${open === what} onClick=${() => turn(what)}>${
             label}…</button> `;
-    const retries = job.state === "parked" || (stateOf(job) === "retry" && job.failures > 0);
+    const retries = job.state === "parked" || (displayState(job) === "retry" && job.failures > 0);
     const delayed = !retries && job.state === "scheduled" && job.run_at !== null &&
         !stateAtStep(job);  // it would only replay its steps and wait again
     const step = awaitedStep(job);
     return html`<div>
-        ${delayed && html`<${Act} key="now" run=${act("run-now")} label="Run now" /> `}
-        ${retries && html`<${Act} key="retry" class="go" run=${act("retry")}
+        ${delayed && html`<${ActionButton} key="now" run=${act("run-now")} label="Run now" /> `}
+        ${retries && html`<${ActionButton} key="retry" class="go" run=${act("retry")}
             label=${job.state === "parked" ? "Retry" : "Run now"} /> `}
-        ${isOffered(job, "restart") && toggleButton("restart", "Retry from the start")}
-        ${step?.type === "wait" && may("submit") && toggleButton("signal", "Send signal")}
-        ${step?.type === "sleep" && html`<${Act} key="skip ${step.name}" need="submit"
+        ${isActionOffered(job, "restart") && toggleButton("restart", "Retry from the start")}
+        ${step?.type === "wait" && hasRole("submit") && toggleButton("signal", "Send signal")}
+        ${step?.type === "sleep" && html`<${ActionButton} key="skip ${step.name}" need="submit"
             run=${() => sendSignal(job, step.name)} label="Skip sleep" /> `}
-        ${hasStopped(job) && may("submit") &&
+        ${isEndedOrParked(job) && hasRole("submit") &&
             toggleButton("again", hasArgs(job) ? "Run again" : "Run again with new args")}
-        ${isOffered(job, "cancel") && toggleButton("cancel", "Cancel")}
-        ${isOffered(job, "delete") && toggleButton("delete", "Delete")}
-        <${Copy} text=${() => submitCommand(job)} label="Copy as command" /></div>`;
+        ${isActionOffered(job, "cancel") && toggleButton("cancel", "Cancel")}
+        ${isActionOffered(job, "delete") && toggleButton("delete", "Delete")}
+        <${CopyButton} text=${() => formatSubmitCommand(job)} label="Copy as command" /></div>`;
 }
 
 // ---- args and options ----
@@ -153,60 +158,64 @@ function JobActions({ job, open, turn }) {
 /** @param {{title: string, value: unknown, none?: string}} $ */
 const ValueBlock = ({ title, value, none = "" }) => html`
     <div class="head"><h2>${title}</h2>${value !== null &&
-        html`<${Copy} class="quiet" text=${() => JSON.stringify(value)} />`}</div>
+        html`<${CopyButton} class="quiet" text=${() => JSON.stringify(value)} />`}</div>
     ${value === null ? html`<p><small>${none}</small></p>`
         : html`<pre dir="auto" tabindex="0" role="region" aria-label=${title}>${
-            pretty(value)}</pre>`}`;
+            prettyPrint(value)}</pre>`}`;
 
 /** @param {{job: Job}} $ */
 function JobFacts({ job }) {
-    const { data: past } = useRead(`usual ${job.kind}`, () => usualDuration(job.kind), 30000);
-    const orders = useOrders(job.id);
-    const began = job.failures + job.losses === 0 ? msBetween(job.created_at, startOf(job)) : null;
+    const { data: past } =
+        useCachedRead(`usual ${job.kind}`, () => readUsualDuration(job.kind), 30000);
+    const orders = useJobOrderTexts(job.id);
+    const began = job.failures + job.losses === 0
+        ? msBetween(job.created_at, firstStartTime(job)) : null;
     const rows = /** @type {[string, any][]} */ ([
         ["ID", html`<code>${job.id}</code>`],
-        ["Kind", html`<a href=${link("jobs", { q: `kind:${job.kind}` })}>${job.kind}</a>`],
-        ["Queue", html`<a href=${link("queue", { name: job.queue })}>
+        ["Kind", html`<a href=${viewUrl("jobs", { q: `kind:${job.kind}` })}>${job.kind}</a>`],
+        ["Queue", html`<a href=${viewUrl("queue", { name: job.queue })}>
             ${job.queue}</a>, priority ${job.priority}`],
         ["Group", job.group_key && html`<${GroupLink} queue=${job.queue} group=${job.group_key} />${
             job.ordered && ", in order"}${job.skip_parked && ", skipped if parked"}`],
         ["Batch", job.batch && html`<${BatchLink} name=${job.batch} />`],
         ["After", job.after && html`${job.after.map(name => html`<${BatchLink} name=${name} />, `)
             }if ${job.run_if}`],
-        ["Unique key", job.unique_key && `${visible(job.unique_key)}, until ${job.unique_until}`],
+        ["Unique key",
+            job.unique_key && `${escapeControls(job.unique_key)}, until ${job.unique_until}`],
         ["Debounce", job.debounce &&
             `${job.debounce}${job.debounce_max ? `, at most ${job.debounce_max}` : ""}`],
-        ["Submitted", `${exactTime(job.created_at)}${
-            began === null ? "" : `, started ${span(began)} later`}`],
-        ["Finished", job.finished_at && exactTime(job.finished_at)],
+        ["Submitted", `${formatExactTime(job.created_at)}${
+            began === null ? "" : `, started ${formatDuration(began)} later`}`],
+        ["Finished", job.finished_at && formatExactTime(job.finished_at)],
         ["Usually takes", past && !job.steps &&  // lists have only the time of the last run
-            `${span(past.middle)}, at most ${span(past.most)} (last ${past.number})`],
+            `${formatDuration(past.middle)}, at most ${formatDuration(past.most)} (last ${
+                past.number})`],
         ["Schedule", job.schedule && html`<a
-            href=${link("schedules", { q: job.schedule })}>${job.schedule}</a>${
-            job.nominal_time ? `, for ${when(job.nominal_time)}` : ""}`],
-        ["Failures", `${count(job.failures)} of ${count(job.max_attempts)}${
-            job.losses ? `, lost ${counted(job.losses, "time")}` : ""}`],
+            href=${viewUrl("schedules", { q: job.schedule })}>${job.schedule}</a>${
+            job.nominal_time ? `, for ${formatTime(job.nominal_time)}` : ""}`],
+        ["Failures", `${formatCount(job.failures)} of ${formatCount(job.max_attempts)}${
+            job.losses ? `, lost ${pluralize(job.losses, "time")}` : ""}`],
         ["Backoff", job.backoff],
         ["If it fails", [job.on_failure && `runs ${job.on_failure}`,
             job.discard_failed && "is discarded"].filter(Boolean).join(", ")],
         ["Timeout", `${job.run_timeout} per attempt${
             job.stall ? `, ${job.stall} without progress or output` : ""}${
             job.total_timeout ? `, ${job.total_timeout} in all` : ""}`],
-        ["Checkpoint", job.checkpoint !== null && brief(job.checkpoint)],
+        ["Checkpoint", job.checkpoint !== null && summarize(job.checkpoint)],
         ["Actions", orders.length > 0 && orders.map(one => html`<div>${one}</div>`)],
-        ["Expires", job.expires_at && exactTime(job.expires_at)],
-        ["Meta", job.meta && brief(job.meta)],
+        ["Expires", job.expires_at && formatExactTime(job.expires_at)],
+        ["Meta", job.meta && summarize(job.meta)],
     ]);
     return html`<div class="head"><h2>Job</h2>
-            <a href=${`v1/${path("jobs", job.id)}`} target="_blank">JSON</a></div>
-        <${Terms} rows=${rows} />`;
+            <a href=${`v1/${apiPath("jobs", job.id)}`} target="_blank">JSON</a></div>
+        <${DefinitionList} rows=${rows} />`;
 }
 
 /** Explains what a parked job is waiting for, and links to similar ones. @param {{job: Job}} $ */
 function ParkedNotice({ job }) {
-    const same = link("jobs", { q: `state:parked kind:${job.kind}` });
-    return html`<p>It failed ${counted(job.failures, "time")} and was parked at ${
-        clockTime(job.finished_at)}. It won't run again until you retry it.${" "}
+    const same = viewUrl("jobs", { q: `state:parked kind:${job.kind}` });
+    return html`<p>It failed ${pluralize(job.failures, "time")} and was parked at ${
+        formatClockTime(job.finished_at)}. It won't run again until you retry it.${" "}
         ${job.steps && "A retry keeps the steps that are done. "}
         ${job.ordered && !job.skip_parked &&
             "Later jobs of its group wait until you retry or delete it. "}
@@ -214,46 +223,46 @@ function ParkedNotice({ job }) {
 }
 
 /** @param {{id: string}} $ */
-const JobNotFound = ({ id }) => html`<${Head} title="Job ${id} was not found" tab="No job" />
+const JobNotFound = ({ id }) => html`<${PageHeading} title="Job ${id} was not found" tab="No job" />
     <p>It may have been deleted, or it finished longer ago than the broker keeps jobs
-        (<code>retain-age</code>).${" "}<a href=${link("jobs")}>All jobs</a></p>`;
+        (<code>retain-age</code>).${" "}<a href=${viewUrl("jobs")}>All jobs</a></p>`;
 
 /** @param {{id: string}} $ */
 function JobView({ id }) {
     const [open, setOpen] = useState("");
     const [every, setEvery] = useState(1000);
-    const { data, error } = useGet(path("jobs", id), {}, every);
-    const { job, lines } = useFollowed(data);
-    if (error?.gone || error?.status === 400) return html`<${JobNotFound} id=${id} />`;
-    if (!job) return html`<${Waiting} title="Job ${id}" error=${error} />`;
-    const over = isOver(job) && !job.stopping;
+    const { data, error } = useGet(apiPath("jobs", id), {}, every);
+    const { job, lines } = useLiveJob(data);
+    if (error?.isGone || error?.status === 400) return html`<${JobNotFound} id=${id} />`;
+    if (!job) return html`<${LoadingOrError} title="Job ${id}" error=${error} />`;
+    const over = hasEnded(job) && !job.stopping;
     if (over !== every > 1000) setEvery(over ? 30000 : 1000);  // an ended job rarely changes
-    const waits = !hasStopped(job) && job.state !== "running";
-    const state = stateOf(job).replace("_", " "), percent = job.progress?.percent;
+    const waits = !isEndedOrParked(job) && job.state !== "running";
+    const state = displayState(job).replace("_", " "), percent = job.progress?.percent;
     const tab = job.state === "running" && percent ? `${Math.floor(percent)} % of ${job.kind}`
         : `${job.kind}: ${state}`;
     const close = () => setOpen("");
-    return html`<${Head} title=${jobTitle(job)} tab=${tab} quiet=${job.state === "running"}>
+    return html`<${PageHeading} title=${jobTitle(job)} tab=${tab} quiet=${job.state === "running"}>
             <${JobActions} job=${job} open=${open}
                 turn=${(/** @type {string} */ what) => setOpen(what === open ? "" : what)} /><//>
         ${open === "restart" ? html`<${ConfirmRestart} job=${job} close=${close} />`
-            : html`<${ConfirmAction} key=${open} job=${job} what=${open} close=${close} />`}
+            : html`<${ConfirmCancelOrDelete} key=${open} job=${job} what=${open} close=${close} />`}
         <${ProgressBar} job=${job} />
         ${job.state === "parked" && html`<${ParkedNotice} job=${job} />`}
         ${stateAtStep(job) && html`<${StepWaitNotice} job=${job} />`}
         ${waits && job.failures > 0 && job.error &&
-            html`<p>Last error: ${brief(job.error.message || job.error.code)}</p>`}
+            html`<p>Last error: ${summarize(job.error.message || job.error.code)}</p>`}
         ${open === "again" && html`<${RunAgainForm} job=${job} close=${close} />`}
         ${open === "signal" &&
             html`<${SignalForm} job=${job} step=${awaitedStep(job)} close=${close} />`}
-        ${job.steps && html`<${Steps} job=${job} steps=${job.steps} />`}
+        ${job.steps && html`<${StepsTable} job=${job} steps=${job.steps} />`}
         <div class="two">
             <section>
                 ${waits && !stateAtStep(job) && html`<${StartConditions} job=${job} />`}
                 ${job.state === "completed" && html`<${ValueBlock} title="Result"
                     value=${job.result} none="No result." />`}
                 <${Attempts} job=${job} />
-                <${Log} job=${job} lines=${lines} />
+                <${AttemptLog} job=${job} lines=${lines} />
             </section>
             <section><${ValueBlock} title="Args" value=${job.args} none=${hasArgs(job) ? "null"
                 : NOT_KEPT} />
@@ -262,6 +271,6 @@ function JobView({ id }) {
 }
 
 export function JobPage() {
-    const id = route().params.get("id") ?? "";
+    const id = currentRoute().params.get("id") ?? "";
     return id ? html`<${JobView} key=${id} id=${id} />` : html`<${JobNotFound} id="" />`;
 }

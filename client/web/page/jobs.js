@@ -2,17 +2,18 @@
 // when the user presses a button.
 
 import { getNewestJobs, post } from "./api.js";
-import { Details, Highlighted } from "./details.js";
-import { corrected, formatFilter, STATES, widened } from "./find.js";
-import { NewJob } from "./new.js";
+import { HighlightedText, JobDetailsCell } from "./details.js";
+import { STATES, correctFilterKeys, formatFilter, formatWiderFilter } from "./find.js";
+import { NewJobForm } from "./new.js";
 import { DONE, orderJobs } from "./orders.js";
-import { Act, Confirm, Copy, Head, html, Took, visible, Waiting, warning } from "./parts.js";
-import { link, route } from "./router.js";
+import { ActionButton, ConfirmPrompt, CopyButton, DurationCell, LoadingOrError, PageHeading,
+    escapeControls, html, orderWarningText } from "./parts.js";
+import { currentRoute, viewUrl } from "./router.js";
 import { parseTime, useSearch } from "./search.js";
-import { may, useGet, useRead } from "./store.js";
-import { count, counted, now, when } from "./text.js";
+import { hasRole, useCachedRead, useGet } from "./store.js";
+import { brokerNow, formatCount, formatTime, pluralize } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
-import { stateAtStep, stateOf, untilText } from "./waits.js";
+import { displayState, formatWaitDeadline, stateAtStep } from "./waits.js";
 
 const OPEN = ["scheduled", "ready", "running"];
 const COUNTED = ["parked", "failing", "running", "ready", "blocked", "scheduled"];
@@ -22,22 +23,23 @@ const COUNT_MOST = 10000;  // jobs read at most to count those that an order wil
 
 /** Whether the filter has words or times, so that the broker must examine jobs one by one.
  * @param {import("./find.js").Filter} filter */
-const isSearch = ({ words, since, until, ended }) =>
+const needsJobScan = ({ words, since, until, ended }) =>
     words.length > 0 || Boolean(since ?? until ?? ended);
 
 /** Formats a time filter, such as "since 13:00".
  * @param {string} word @param {string | undefined} time */
-const describeTime = (word, time) => time && `${word} ${
-    /^[a-z]+$/.test(time) ? time : when(parseTime(time) ?? "", true)}`;
+const describeTimeFilter = (word, time) => time && `${word} ${
+    /^[a-z]+$/.test(time) ? time : formatTime(parseTime(time) ?? "", true)}`;
 
 /** Describes a filter in words, such as "parked email.send jobs in mail since yesterday".
  * @param {import("./find.js").Filter} filter */
 const describeFilter = ({ state, kind, queue, group, batch, words, since, until, ended },
     one = false) => [
-    state, kind, one ? "job" : "jobs", group && `of group ${visible(group)}`,
+    state, kind, one ? "job" : "jobs", group && `of group ${escapeControls(group)}`,
     batch && `of batch ${batch}`, queue && `in ${queue}`,
-    words.length && `with ${words.join(" and ")}`, describeTime("since", since),
-    describeTime("ended since", ended), describeTime("until", until)].filter(Boolean).join(" ");
+    words.length && `with ${words.join(" and ")}`, describeTimeFilter("since", since),
+    describeTimeFilter("ended since", ended),
+    describeTimeFilter("until", until)].filter(Boolean).join(" ");
 
 /** @param {import("./find.js").Filter} filter @param {Jobs} page @param {number | null} all */
 function listTitle(filter, page, all) {
@@ -46,9 +48,9 @@ function listTitle(filter, page, all) {
         (job.blocked ? "blocked" : job.state) === filter.state).length;
     if (!number) return page.next ? `No ${describeFilter(filter)} so far`
         : `No ${describeFilter(filter)}`;
-    if (!page.next) return `${count(number)} ${describeFilter(filter, number === 1)}`;
-    const of = all && all > number ? ` of ${count(all)}` : "";
-    return `The newest ${count(number)}${of} ${describeFilter(filter)}`;
+    if (!page.next) return `${formatCount(number)} ${describeFilter(filter, number === 1)}`;
+    const of = all && all > number ? ` of ${formatCount(all)}` : "";
+    return `The newest ${formatCount(number)}${of} ${describeFilter(filter)}`;
 }
 
 /** Returns how many of the filter's jobs are in a state, from the counts of the queues. Returns
@@ -56,7 +58,7 @@ function listTitle(filter, page, all) {
  * @param {import("./find.js").Filter} filter @param {string | undefined} state
  * @param {Queue[] | null} queues */
 const countInState = (filter, state, queues) => !queues || filter.kind || filter.group ||
-    filter.batch || isSearch(filter) || !state || !COUNTED.includes(state) ? null : queues
+    filter.batch || needsJobScan(filter) || !state || !COUNTED.includes(state) ? null : queues
     .filter(one => !filter.queue || one.queue === filter.queue)
     .reduce((all, one) => all + (one[/** @type {"blocked"} */ (state)] ?? 0), 0);
 
@@ -65,7 +67,7 @@ const countInState = (filter, state, queues) => !queues || filter.kind || filter
 function msInState(job) {
     const since = { running: job.started_at, ready: job.run_at ?? job.created_at,
         parked: job.finished_at }[/** @type {string} */ (job.state)];
-    if (since) return now() - Date.parse(since);
+    if (since) return brokerNow() - Date.parse(since);
     if (job.state !== "completed" || !job.started_at || !job.finished_at) return undefined;
     return Date.parse(job.finished_at) - Date.parse(job.started_at);
 }
@@ -74,21 +76,22 @@ function msInState(job) {
 
 /** @param {{job: Job, words: string[], selected: boolean, select: (id: string) => void}} $ */
 function JobRow({ job, words, selected, select }) {
-    const state = stateOf(job), ms = msInState(job);
+    const state = displayState(job), ms = msInState(job);
     return html`<tr>
         <td><input type="checkbox" aria-label="Select ${job.id}" checked=${selected}
             onChange=${() => select(job.id)} /></td>
         <td data-state=${state}>${job.stopping ? "stopping" : state.replace("_", " ")}${
             ["scheduled", "retry"].includes(state) && job.run_at && html`${" "}
-                <small>${when(job.run_at, true)}</small>`}${
-            stateAtStep(job) && html` <small>${untilText(job)}</small>`}</td>
-        ${ms === undefined ? html`<td class="n mid"></td>` : html`<${Took} class="mid" ms=${ms} />`}
-        <td><a href=${link("job", { id: job.id })}><${Highlighted} text=${job.kind}
+                <small>${formatTime(job.run_at, true)}</small>`}${
+            stateAtStep(job) && html` <small>${formatWaitDeadline(job)}</small>`}</td>
+        ${ms === undefined ? html`<td class="n mid"></td>` : html`<${DurationCell}
+            class="mid" ms=${ms} />`}
+        <td><a href=${viewUrl("job", { id: job.id })}><${HighlightedText} text=${job.kind}
             words=${words} /></a></td>
-        <${Details} job=${job} words=${words} />
-        <td class="mid"><a href=${link("queue", { name: job.queue })}>${job.queue}</a></td>
+        <${JobDetailsCell} job=${job} words=${words} />
+        <td class="mid"><a href=${viewUrl("queue", { name: job.queue })}>${job.queue}</a></td>
         <td class="n wide">${job.failures > 0 && `${job.failures} of ${job.max_attempts}`}</td>
-        <td class="n">${when(job.created_at)}</td>
+        <td class="n">${formatTime(job.created_at)}</td>
         <td class="wide"><code>${job.id}</code></td></tr>`;
 }
 
@@ -97,10 +100,10 @@ function JobRow({ job, words, selected, select }) {
 function StateTabs({ filter, queues }) {
     const number = (/** @type {string} */ state) => {
         const all = countInState(filter, state, queues);
-        return all === null ? "" : `${count(all)} `;
+        return all === null ? "" : `${formatCount(all)} `;
     };
     const to = (/** @type {string | undefined} */ state) =>
-        link("jobs", { q: formatFilter({ ...filter, state }) });
+        viewUrl("jobs", { q: formatFilter({ ...filter, state }) });
     const absent = [!queues?.some(one => one.blocked) && "blocked",
         queues?.some(one => one.failing === undefined) && "failing"];  // with an older broker
     const states = STATES.filter(state => filter.state === state || !absent.includes(state));
@@ -120,7 +123,7 @@ const ORDERS_BY_STATE = { parked: [["retry", "Retry"], ["delete", "Delete"]],
 /** Whether an order by filter would affect exactly the jobs of this list. Cancelling scheduled jobs
  * also cancels blocked ones, so there must be none.
  * @param {import("./find.js").Filter} filter @param {Queue[] | null} queues */
-const canOrderAll = (filter, queues) => !isSearch(filter) &&
+const canOrderAll = (filter, queues) => !needsJobScan(filter) &&
     (filter.state ?? "") in ORDERS_BY_STATE &&
     (filter.state !== "scheduled" ||
         countInState({ queue: filter.queue, words: [] }, "blocked", queues) === 0);
@@ -131,16 +134,16 @@ const canOrderAll = (filter, queues) => !isSearch(filter) &&
  * group or batch, by which queues do not count.
  * @param {{filter: import("./find.js").Filter, all: number | null, what: Order, verb: string,
  *          run: () => Promise<void>, close: () => void}} $ */
-function ConfirmAll({ filter, all, what, verb, ...confirm }) {
-    const { state, kind, queue, group, batch } = filter, [asked] = useState(now);
-    const { data, error } = useRead(`count ${asked}`, async () => all === null
+function ConfirmOrderAll({ filter, all, what, verb, ...confirm }) {
+    const { state, kind, queue, group, batch } = filter, [asked] = useState(brokerNow);
+    const { data, error } = useCachedRead(`count ${asked}`, async () => all === null
         ? getNewestJobs({ state, kind, queue, group_key: group, batch }, COUNT_MOST) : null, 60000);
     const number = all ?? data?.jobs.length;
     if (number === undefined)
-        return html`<${Confirm} label="" ...${confirm}>${error?.message ?? "Counting…"}<//>`;
-    const many = `${data?.next ? "at least " : ""}${count(number)}`;
-    return html`<${Confirm} label="${verb} ${many}" ...${confirm}>${
-        warning(what, `${many} ${describeFilter(filter, number === 1)}`)}<//>`;
+        return html`<${ConfirmPrompt} label="" ...${confirm}>${error?.message ?? "Counting…"}<//>`;
+    const many = `${data?.next ? "at least " : ""}${formatCount(number)}`;
+    return html`<${ConfirmPrompt} label="${verb} ${many}" ...${confirm}>${
+        orderWarningText(what, `${many} ${describeFilter(filter, number === 1)}`)}<//>`;
 }
 
 /** @param {{filter: import("./find.js").Filter, all: number | null, clear: () => void,
@@ -152,18 +155,18 @@ function AllMatchingBar({ filter, all, clear, restart }) {
         const done = DONE[what], answer = await post(`jobs/${what}`, { kind, queue,
             all: kind || queue ? null : true, state: what === "delete" ? null : state,
             group_key: group, batch });
-        setResult(`${count(answer[done])} ${done}`);
+        setResult(`${formatCount(answer[done])} ${done}`);
         restart();
     };
-    const number = all ? `all ${count(all)}` : "all";
+    const number = all ? `all ${formatCount(all)}` : "all";
     return html`<div class="bar" role="region" aria-label="Selected jobs">
         <b class="tally" role="status">${
             result || `A${number.slice(1)} ${describeFilter(filter)} selected`}</b>
         ${!result && ORDERS_BY_STATE[state].map(([what, verb]) => what === "retry"
-            ? html`<${Act} class="go" label="${verb} ${number}" run=${run(what)} />`
+            ? html`<${ActionButton} class="go" label="${verb} ${number}" run=${run(what)} />`
             : html`<button aria-expanded=${dialog !== null}
                 onClick=${() => setDialog({ what, verb })}>${verb} ${number}…</button>`)}
-        ${dialog && html`<${ConfirmAll} filter=${filter} all=${all} ...${dialog}
+        ${dialog && html`<${ConfirmOrderAll} filter=${filter} all=${all} ...${dialog}
             run=${run(dialog.what)} close=${() => setDialog(null)} />`}
         <button class="quiet" onClick=${clear}>Clear</button></div>`;
 }
@@ -173,7 +176,7 @@ function AllMatchingBar({ filter, all, clear, restart }) {
  * @param {{jobs: Job[], clear: () => void, whole: (() => void) | null,
  *          renew: (jobs: Job[]) => Promise<void>}} $ */
 function SelectionBar({ jobs, clear, whole, renew }) {
-    const failed = jobs.filter(job => job.state === "parked" || stateOf(job) === "retry");
+    const failed = jobs.filter(job => job.state === "parked" || displayState(job) === "retry");
     const parked = jobs.filter(job => job.state === "parked");
     const open = jobs.filter(job => OPEN.includes(job.state));
     const ids = (/** @type {Job[]} */ some) => some.map(job => job.id);
@@ -187,26 +190,26 @@ function SelectionBar({ jobs, clear, whole, renew }) {
         setKnown(true);
     };
     useEffect(() => { setResult(""); setDialog(null); }, [jobs.length]);
-    const states = new Map(jobs.map(job => [stateOf(job), 0]));
-    for (const job of jobs) states.set(stateOf(job), (states.get(stateOf(job)) ?? 0) + 1);
+    const states = new Map(jobs.map(job => [displayState(job), 0]));
+    for (const job of jobs) states.set(displayState(job), (states.get(displayState(job)) ?? 0) + 1);
     const irreversible = /** @type {[Order, string, Job[]][]} */ ([
         ["cancel", "Cancel", open], ["delete", "Delete", parked]]);
     return html`<div class="bar" role="region" aria-label="Selected jobs">
-        <div class="tally"><b role="status">${result || `${count(jobs.length)} selected`}</b>
+        <div class="tally"><b role="status">${result || `${formatCount(jobs.length)} selected`}</b>
             ${[...states].map(([state, number]) => html`<span class="mid" data-state=${state}>${
-                count(number)} ${state.replace("_", " ")}</span>`)}</div>
+                formatCount(number)} ${state.replace("_", " ")}</span>`)}</div>
         ${whole && html`<button onClick=${whole}>Select all that match</button>`}
-        <${Act} class="go order" label="Retry ${count(failed.length)}"
+        <${ActionButton} class="go order" label="Retry ${formatCount(failed.length)}"
             off=${!known || !failed.length} run=${run("retry", failed)} />
-        ${may("operate") && irreversible.map(([what, verb, some]) => html`<button class="order"
+        ${hasRole("operate") && irreversible.map(([what, verb, some]) => html`<button class="order"
             disabled=${!known || !some.length} aria-expanded=${dialog?.[0] === what}
             onClick=${() => setDialog([what, verb, some])}>${verb} ${
-                count(some.length)}…</button>`)}
-        ${dialog && html`<${Confirm} key=${dialog[0]}
-            label="${dialog[1]} ${count(dialog[2].length)}"
+                formatCount(some.length)}…</button>`)}
+        ${dialog && html`<${ConfirmPrompt} key=${dialog[0]}
+            label="${dialog[1]} ${formatCount(dialog[2].length)}"
             run=${run(dialog[0], dialog[2])} close=${() => setDialog(null)}>${
-            warning(dialog[0], counted(dialog[2].length, "job"))}<//>`}
-        <${Copy} class="mid" label="Copy IDs" text=${ids(jobs).join("\n")} />
+            orderWarningText(dialog[0], pluralize(dialog[2].length, "job"))}<//>`}
+        <${CopyButton} class="mid" label="Copy IDs" text=${ids(jobs).join("\n")} />
         <button class="quiet" onClick=${clear}>Clear</button></div>`;
 }
 
@@ -214,18 +217,19 @@ function SelectionBar({ jobs, clear, whole, renew }) {
  * @param {{filter: import("./find.js").Filter, page: Jobs, looking: boolean, look: () => void,
  *          stop: () => void}} $ */
 function SearchFooter({ filter, page, looking, look, stop }) {
-    const typed = formatFilter(filter), meant = page.jobs.length ? typed : corrected(typed);
-    const wider = widened(filter);
-    const far = page.looked_to && (looking || page.jobs.length < 100 || isSearch(filter));
-    return html`<p>${far && html`<small>Looked back to ${when(page.looked_to ?? "")}.</small> `}
+    const typed = formatFilter(filter), meant = page.jobs.length ? typed : correctFilterKeys(typed);
+    const wider = formatWiderFilter(filter);
+    const far = page.looked_to && (looking || page.jobs.length < 100 || needsJobScan(filter));
+    return html`<p>${
+        far && html`<small>Looked back to ${formatTime(page.looked_to ?? "")}.</small> `}
         ${looking ? html`<button onClick=${stop}>Stop</button>` : page.next &&
             html`<button onClick=${look}>${far ? "Look further back" : "Show older"}</button>`}
         ${!page.next && filter.words.length > 0 && html`<small>All jobs were searched. Finished
             jobs may have lost their args (<code>retain-args</code>).</small>`}</p>
         ${wider !== typed && !/\s/.test(filter.group ?? "") && html`<p><a
-            href=${link("jobs", { q: wider })}>Look in args and errors, too</a></p>`}
+            href=${viewUrl("jobs", { q: wider })}>Look in args and errors, too</a></p>`}
         ${meant !== typed && html`<p>Did you mean${" "}
-            <a href=${link("jobs", { q: meant })}>${meant}</a>?</p>`}`;
+            <a href=${viewUrl("jobs", { q: meant })}>${meant}</a>?</p>`}`;
 }
 
 /** @param {{q: string}} $ */
@@ -236,7 +240,7 @@ function JobList({ q }) {
     const [dialog, setDialog] = useState(false);
     const [whole, setWhole] = useState(false);
     const clear = () => { setSelected(new Set()); setWhole(false); };
-    if (!shown) return html`<${Waiting} title="Jobs" error=${error} />`;
+    if (!shown) return html`<${LoadingOrError} title="Jobs" error=${error} />`;
     const select = (/** @type {string} */ id) => {
         const next = new Set(selected);
         if (!next.delete(id)) next.add(id);
@@ -244,21 +248,22 @@ function JobList({ q }) {
     };
     const chosen = shown.jobs.filter(job => selected.has(job.id));
     const all = chosen.length > 0 && chosen.length === shown.jobs.length;
-    const more = all && shown.next && canOrderAll(filter, queues) && may("operate");
+    const more = all && shown.next && canOrderAll(filter, queues) && hasRole("operate");
     const selectAll = () => setSelected(new Set(all ? [] : shown.jobs.map(job => job.id)));
     const total = countInState(filter, filter.state, queues);
-    return html`<${Head} title=${listTitle(filter, shown, total)}>
+    return html`<${PageHeading} title=${listTitle(filter, shown, total)}>
         ${newer.length > 0 &&
             html`<button onClick=${search.showNewer}>
-                Show ${count(newer.length)} newer</button>`}
-        ${filter.queue && html`<a href=${link("queue", { name: filter.queue })}>Queue ${
+                Show ${formatCount(newer.length)} newer</button>`}
+        ${filter.queue && html`<a href=${viewUrl("queue", { name: filter.queue })}>Queue ${
             filter.queue}</a>`}
         ${filter.batch && html`<a href=${filter.batch.endsWith("*")
-            ? link("batches", { q: filter.batch }) : link("batch", { name: filter.batch })}>Batch ${
-            filter.batch}</a>`}
-        ${may("submit") && html`<button aria-expanded=${dialog} onClick=${() => setDialog(!dialog)}>
+            ? viewUrl("batches", { q: filter.batch })
+            : viewUrl("batch", { name: filter.batch })}>Batch ${filter.batch}</a>`}
+        ${hasRole("submit") && html`<button
+            aria-expanded=${dialog} onClick=${() => setDialog(!dialog)}>
             New job…</button>`}<//>
-        ${dialog && html`<${NewJob} queue=${filter.queue} group=${filter.group}
+        ${dialog && html`<${NewJobForm} queue=${filter.queue} group=${filter.group}
             close=${() => setDialog(false)} />`}
         <${StateTabs} filter=${filter} queues=${queues} />
         ${shown.jobs.length > 0 && html`<table class="stack">
@@ -281,7 +286,7 @@ function JobList({ q }) {
 }
 
 /** Each filter gets a new list, so that the results of one are never shown for another. */
-export function Jobs() {
-    const q = route().params.get("q") ?? "";
+export function JobsPage() {
+    const q = currentRoute().params.get("q") ?? "";
     return html`<${JobList} key=${q} q=${q} />`;
 }

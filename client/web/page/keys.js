@@ -1,8 +1,8 @@
 // Keyboard shortcuts. Everything can also be reached with Tab.
 
 import { html } from "./parts.js";
-import { go, navLink, route } from "./router.js";
-import { togglePause } from "./store.js";
+import { currentRoute, navUrl, navigate } from "./router.js";
+import { toggleLiveUpdates } from "./store.js";
 import { useLayoutEffect, useState } from "./vendor/hooks.js";
 
 export const VIEWS = [
@@ -17,7 +17,7 @@ const KEYS = [
 
 /** Users of screen readers or voice control can turn the shortcuts off. */
 const OFF = "muster-keys-off";
-const isOff = () => {
+const areShortcutsOff = () => {
     try {
         return localStorage.getItem(OFF) === "1";
     } catch {
@@ -31,14 +31,14 @@ const visibleElements = selector =>
         .filter(one => one.offsetParent !== null);
 
 /** Focuses the next (1) or previous (-1) row. @param {number} step */
-function focusRow(step) {
+function focusAdjacentRow(step) {
     const rows = visibleElements("main tbody tr").filter(row => row.querySelector("a, button"));
     const at = rows.findIndex(row => row.contains(document.activeElement));
     const row = rows[at < 0 ? (step > 0 ? 0 : rows.length - 1) : at + step];
     /** @type {HTMLElement | null | undefined} */ (row?.querySelector("a, button"))?.focus();
 }
 
-function selectRow() {
+function toggleFocusedRow() {
     const row = document.activeElement?.closest("tr");
     /** @type {HTMLElement | null | undefined} */ (row?.querySelector("[type=checkbox]"))?.click();
 }
@@ -46,20 +46,20 @@ function selectRow() {
 /** @type {Record<string, () => void>} */
 const ACTS = {
     "/": () => visibleElements(".find input")[0]?.focus(),
-    n: () => focusRow(1),
-    p: () => focusRow(-1),
-    k: () => focusRow(-1),
-    x: selectRow,
+    n: () => focusAdjacentRow(1),
+    p: () => focusAdjacentRow(-1),
+    k: () => focusAdjacentRow(-1),
+    x: toggleFocusedRow,
     a: () => (visibleElements("main .bar button:enabled")[0] ??
         visibleElements("main .head button")[0])?.focus(),
-    l: togglePause,
-    ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => go(navLink(view))])),
-    j: () => route().view === "jobs" || document.activeElement?.closest("main tbody") ? focusRow(1)
-        : go(navLink("jobs")),
+    l: toggleLiveUpdates,
+    ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => navigate(navUrl(view))])),
+    j: () => currentRoute().view === "jobs" || document.activeElement?.closest("main tbody")
+        ? focusAdjacentRow(1) : navigate(navUrl("jobs")),
 };
 
 /** Returns whether the list of keys is shown, and a function that toggles it. */
-export function useKeys() {
+export function useShortcuts() {
     const [shown, setShown] = useState(false);
     useLayoutEffect(() => {
         const press = (/** @type {KeyboardEvent} */ event) => {
@@ -67,7 +67,7 @@ export function useKeys() {
                 event.target.closest("input:not([type=checkbox]), textarea, select");
             if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
             if (event.key === "Escape") return setShown(false);
-            if (isOff()) return;
+            if (areShortcutsOff()) return;
             if (event.key === "?") setShown(old => !old);
             else if (Object.hasOwn(ACTS, event.key)) ACTS[event.key]();
             else return;
@@ -80,13 +80,13 @@ export function useKeys() {
 }
 
 /** @param {{close: () => void}} $ */
-export function Keys({ close }) {
-    const [off, setOff] = useState(isOff);
+export function ShortcutsHelp({ close }) {
+    const [off, setOff] = useState(areShortcutsOff);
     const change = () => {
         try {
             localStorage.setItem(OFF, off ? "0" : "1");
         } catch { /* storage is forbidden: the keys stay on */ }
-        setOff(isOff);
+        setOff(areShortcutsOff);
     };
     return html`<div class="bar" role="region" aria-label="Shortcuts">
         ${off ? html`<span>Shortcuts are off. Tab and Enter still reach everything.</span>`

@@ -1,11 +1,12 @@
 // Shows and edits the limits that apply to a queue, and lists its groups.
 
-import { call, path } from "./api.js";
+import { apiPath, callApi } from "./api.js";
 import { formatFilter } from "./find.js";
-import { Act, Choice, Field, Figure, html, onEscape, visible } from "./parts.js";
-import { link } from "./router.js";
-import { may, seesAll, useGet } from "./store.js";
-import { count, when } from "./text.js";
+import { ActionButton, ChoiceButtons, NumberCell, TextField, closeOnEscape, escapeControls,
+    html } from "./parts.js";
+import { viewUrl } from "./router.js";
+import { hasRole, isUnrestricted, useGet } from "./store.js";
+import { formatCount, formatTime } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 20;  // groups
@@ -14,23 +15,23 @@ const PAGE = 20;  // groups
 
 /** Returns the queue, kind or group that a limit applies to, in the form that /v1/limits takes.
  * @param {Draft} limit */
-const scopeOf = ({ queue, kind, group_key, each_group }) => kind ? { kind }
+const limitScope = ({ queue, kind, group_key, each_group }) => kind ? { kind }
     : { queue, ...group_key ? { group_key } : each_group && { each_group } };
 
 /** @param {Draft} limit */
-const nameOf = ({ queue, kind, each_group }) =>
+const describeLimitScope = ({ queue, kind, each_group }) =>
     kind ? `kind ${kind}` : each_group ? "each group" : `queue ${queue}`;
 
 /** Describes a limit's settings, such as "2 at once, 30/1m". @param {Draft} limit */
 const describeSettings = ({ concurrency, rate, burst, max_waiting: most }) => [
-    typeof concurrency === "number" && `${count(concurrency)} at once`, rate,
-    burst && `burst ${count(burst)}`, most && `at most ${count(most)} waiting`]
+    typeof concurrency === "number" && `${formatCount(concurrency)} at once`, rate,
+    burst && `burst ${formatCount(burst)}`, most && `at most ${formatCount(most)} waiting`]
     .filter(Boolean).join(", ");
 
 /** @param {{queue: string, group: string}} $ */
 export const GroupLink = ({ queue, group }) =>
-    html`<a dir="auto" href=${link("jobs", { q: formatFilter({ queue, group, words: [] }) })}>${
-        visible(group)}</a>`;
+    html`<a dir="auto" href=${viewUrl("jobs", { q: formatFilter({ queue, group, words: [] }) })}>${
+        escapeControls(group)}</a>`;
 
 // ---- editing a limit ----
 
@@ -47,27 +48,28 @@ function LimitForm({ queue, old, close }) {
     const [edited, setEdited] = useState(/** @type {Record<string, string>} */ ({}));
     const scopes = /** @type {Record<string, Draft>} */ ({
         "This queue": { queue }, "Each group": { queue, each_group: true },
-        "One group": { queue, group_key: name }, ...seesAll() && { "A kind": { kind: name } } });
+        "One group": { queue, group_key: name },
+        ...isUnrestricted() && { "A kind": { kind: name } } });
     const named = { "One group": "Group", "A kind": "Kind" }[scope];
-    const target = /** @type {Draft} */ (old ? scopeOf(old) : scopes[scope]);
+    const target = /** @type {Draft} */ (old ? limitScope(old) : scopes[scope]);
     const fields = FIELDS.filter(([key]) =>
         key !== "max_waiting" || Object.keys(target).join() === "queue");
     const run = async () => {
         const given = fields.filter(([key]) => old ? key in edited : edited[key]?.trim())
             .map(([key]) => [key, edited[key].trim() || null]);
-        await call("PUT", "limits", {}, { ...target, ...Object.fromEntries(given) });
+        await callApi("PUT", "limits", {}, { ...target, ...Object.fromEntries(given) });
         close(target.kind);
     };
-    return html`<section class="ask" aria-label="Limit" onKeyDown=${onEscape(close)}>
-        ${!old && html`<${Choice} label="Limit for" words=${Object.keys(scopes)} value=${scope}
-            set=${setScope} />`}
+    return html`<section class="ask" aria-label="Limit" onKeyDown=${closeOnEscape(close)}>
+        ${!old && html`<${ChoiceButtons} label="Limit for" words=${Object.keys(scopes)}
+            value=${scope} set=${setScope} />`}
         <form class="fields" onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
-        ${named && html`<div><${Field} name="name" label=${named} value=${name}
+        ${named && html`<div><${TextField} name="name" label=${named} value=${name}
             set=${setName} /></div>`}
-        ${fields.map(([key, label, hint]) => html`<${Field} name=${key} label=${label} hint=${hint}
-            value=${edited[key] ?? old?.[key] ?? ""}
+        ${fields.map(([key, label, hint]) => html`<${TextField} name=${key} label=${label}
+            hint=${hint} value=${edited[key] ?? old?.[key] ?? ""}
             set=${(/** @type {string} */ text) => setEdited({ ...edited, [key]: text })} />`)}
-        <div><${Act} class="go" run=${run} label="Set limit" />${" "}
+        <div><${ActionButton} class="go" run=${run} label="Set limit" />${" "}
             <button class="quiet" onClick=${close}>Close</button></div></form></section>`;
 }
 
@@ -75,17 +77,18 @@ function LimitForm({ queue, old, close }) {
  * @param {{limit: Draft, set: boolean, columns: number, children: any, note?: any}} $ */
 function LimitRow({ limit, set, columns, children, note }) {
     const [open, setOpen] = useState(false);
-    const { queue, held_until: until, held_by: by } = limit, scope = scopeOf(limit);
+    const { queue, held_until: until, held_by: by } = limit, scope = limitScope(limit);
     return html`<tr>${children}
-        <td class="fill">${until && html`<span data-state="paused">held until ${when(until)}${
-            by && html` by job <a href=${link("job", { id: by })}><code>${by}</code></a>`}</span> `
+        <td class="fill">${until && html`<span data-state="paused">held until ${formatTime(until)}${
+            by && html` by job <a href=${viewUrl("job", { id: by })}><code>${
+                by}</code></a>`}</span> `
             }${note}</td>
-        <td class="acts">${until && html`<${Act} label="Lift hold"
-                run=${() => call("PUT", "limits", {}, { ...scope, hold: "0s" })} /> `}
-            ${may("operate") && html`<button class="quiet" aria-expanded=${open}
+        <td class="acts">${until && html`<${ActionButton} label="Lift hold"
+                run=${() => callApi("PUT", "limits", {}, { ...scope, hold: "0s" })} /> `}
+            ${hasRole("operate") && html`<button class="quiet" aria-expanded=${open}
                 onClick=${() => setOpen(!open)}>${set ? "Change…" : "Limit…"}</button>`}
-            ${set && html`<${Act} class="quiet" label="Remove limit"
-                run=${() => call("DELETE", "limits", scope)} />`}</td></tr>
+            ${set && html`<${ActionButton} class="quiet" label="Remove limit"
+                run=${() => callApi("DELETE", "limits", scope)} />`}</td></tr>
         ${open && html`<tr class="more"><td class="fill" colspan=${columns + 2}><${LimitForm}
             queue=${queue} old=${limit} close=${() => setOpen(false)} /></td></tr>`}`;
 }
@@ -95,7 +98,7 @@ function LimitRow({ limit, set, columns, children, note }) {
 /** Lists a queue's limits. Limits of kinds apply in every queue, so only those of the `kinds` seen
  * in this queue are shown, and the others on request.
  * @param {{queue: string, kinds: string[]}} $ */
-export function Limits({ queue, kinds }) {
+export function QueueLimits({ queue, kinds }) {
     const { data } = useGet("limits");  // null: the broker is too old to have any
     const [open, setOpen] = useState(false);
     const all = /** @type {Limit[]} */ (data ?? []);
@@ -104,19 +107,21 @@ export function Limits({ queue, kinds }) {
     const hidden = all.filter(one => one.kind && !others && !seen.has(one.kind));
     const limits = [...all.filter(one => one.queue === queue),
         ...all.filter(one => one.kind && !hidden.includes(one))];
-    if (!data || (!limits.length && !hidden.length && !may("operate"))) return null;
+    if (!data || (!limits.length && !hidden.length && !hasRole("operate"))) return null;
     return html`<div class="head"><h2>Limits</h2>${!limits.length && html`<small>none</small>`}
             ${hidden.length > 0 && html`<button class="quiet" onClick=${() => setOthers(true)}>
-                Show ${count(hidden.length)} for other kinds</button>`}
-            ${may("operate") && html`<button aria-expanded=${open} onClick=${() => setOpen(!open)}>
+                Show ${formatCount(hidden.length)} for other kinds</button>`}
+            ${hasRole("operate") && html`<button
+                aria-expanded=${open} onClick=${() => setOpen(!open)}>
                 New limit…</button>`}</div>
         ${open && html`<${LimitForm} queue=${queue}
             close=${(/** @type {unknown} */ kind) => { seen.add(kind); setOpen(false); }} />`}
         ${limits.length > 0 && html`<table class="stack" aria-label="Limits"><tbody>${
-            limits.map((limit, i) => html`<${LimitRow} key=${nameOf(limit) + i} limit=${limit}
+            limits.map((limit, i) => html`<${LimitRow} key=${describeLimitScope(limit) + i}
+                limit=${limit}
                 columns=${2} set=${describeSettings(limit) !== ""} note=${limit.used !== null &&
-                    html`<small>${count(limit.used)} running</small>`}>
-                <th scope="row">${nameOf(limit)}${limit.kind &&
+                    html`<small>${formatCount(limit.used)} running</small>`}>
+                <th scope="row">${describeLimitScope(limit)}${limit.kind &&
                     html`<small>, in all queues</small>`}</th>
                 <td>${describeSettings(limit)}${describeSettings(limit) && limit.shards &&
                     html`<small>, at each of ${limit.shards} shards</small>`}</td><//>`)
@@ -130,17 +135,18 @@ function GroupRow({ group }) {
     const { queue, group_key: name, owner, own_limits: own } = group;
     return html`<${LimitRow} limit=${group} set=${own} columns=${4}
         note=${owner && html`<small>in order,
-            at job <a href=${link("job", { id: owner })}><code>${owner}</code></a></small>`}>
+            at job <a href=${viewUrl("job", { id: owner })}><code>${owner}</code></a></small>`}>
         <th scope="row" class="long"><${GroupLink} queue=${queue} group=${name} /></th>
-        <${Figure} of=${group.active} unit="active" /><${Figure} of=${group.blocked}
+        <${NumberCell} of=${group.active} unit="active" /><${NumberCell} of=${group.blocked}
             unit="blocked" />
         <td class=${own ? "" : "no"}>${describeSettings(group)}</td><//>`;
 }
 
 /** @param {{queue: string}} $ */
-export function Groups({ queue }) {
+export function GroupsTable({ queue }) {
     const [pages, setPages] = useState([""]);  // the name after which each one begins
-    const { data } = useGet(path("queues", queue, "groups"), { after: pages.at(-1), limit: PAGE });
+    const { data } =
+        useGet(apiPath("queues", queue, "groups"), { after: pages.at(-1), limit: PAGE });
     const groups = /** @type {JobGroup[]} */ (data?.groups ?? []);
     if (!groups.length && !data?.next && pages.length === 1) return null;
     return html`<div class="head"><h2>Groups</h2>${(data?.next || pages.length > 1) && html`<div>

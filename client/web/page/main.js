@@ -1,35 +1,35 @@
 // The entry point: shows the view that the URL names, inside the frame.
 
 import { Frame } from "./frame.js";
-import { Home } from "./home.js";
-import { Head, html } from "./parts.js";
-import { onRoute, route, startRouter } from "./router.js";
+import { HomePage } from "./home.js";
+import { PageHeading, html } from "./parts.js";
+import { currentRoute, onRouteChange, startRouter } from "./router.js";
 import { sessionLoaded, startStore, useStore } from "./store.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { render } from "./vendor/preact.js";
 
 /** The views, loaded when somebody opens them. The server has the same list in files.def. */
 const VIEWS = /** @type {Record<string, () => Promise<() => any>>} */ ({
-    jobs: async () => (await import("./jobs.js")).Jobs,
+    jobs: async () => (await import("./jobs.js")).JobsPage,
     job: async () => (await import("./job.js")).JobPage,
-    batches: async () => (await import("./batches.js")).Batches,
+    batches: async () => (await import("./batches.js")).BatchesPage,
     batch: async () => (await import("./batch.js")).BatchPage,
     queue: async () => (await import("./queue.js")).QueuePage,
-    errors: async () => (await import("./errors.js")).Errors,
-    workers: async () => (await import("./workers.js")).Workers,
-    schedules: async () => (await import("./schedules.js")).Schedules,
-    orders: async () => (await import("./audit.js")).OrdersPage,
+    errors: async () => (await import("./errors.js")).ErrorsPage,
+    workers: async () => (await import("./workers.js")).WorkersPage,
+    schedules: async () => (await import("./schedules.js")).SchedulesPage,
+    orders: async () => (await import("./audit.js")).AuditLogPage,
     "sign in": async () => (await import("./signin.js")).SignIn,
 });
 
 /** Views that are loaded. */
-const loaded = /** @type {Record<string, () => any>} */ ({ "": Home });
+const loaded = /** @type {Record<string, () => any>} */ ({ "": HomePage });
 
-const NotFound = () => html`<${Head} title="Page not found" />
+const NotFound = () => html`<${PageHeading} title="Page not found" />
     <p>Choose a page above.</p>`;
 
 /** After an update of muster web, this page's files no longer exist, so it must be reloaded. */
-const LoadFailed = () => html`<${Head} title="This page could not be loaded" tab="muster">
+const LoadFailed = () => html`<${PageHeading} title="This page could not be loaded" tab="muster">
         <button class="go" onClick=${() => location.reload()}>Reload</button><//>
     <p>muster web did not answer, or it was updated.</p>`;
 
@@ -49,7 +49,7 @@ async function loadView(name, tries = TRIES) {
 }
 
 /** @param {{name: string}} $ */
-function View({ name }) {
+function LazyView({ name }) {
     const [come, setCome] = useState({ name: "", view: /** @type {any} */ (null) });
     const known = loaded[name];  // now: it may be loaded by the time that the effect runs
     useEffect(() => {
@@ -70,10 +70,10 @@ function App() {
     const [, draw] = useState({});
     const locked = useStore(from => from.locked);
     useStore(from => from.session);
-    const { view } = route(), name = locked ? "sign in" : view;
-    useEffect(() => onRoute(() => draw({})), []);
+    const { view } = currentRoute(), name = locked ? "sign in" : view;
+    useEffect(() => onRouteChange(() => draw({})), []);
     return html`<${Frame} view=${view}>
-        <${!name || VIEWS[name] ? View : NotFound} name=${name} /><//>`;
+        <${!name || VIEWS[name] ? LazyView : NotFound} name=${name} /><//>`;
 }
 
 startRouter();

@@ -2,13 +2,13 @@
 
 import { parseArgs } from "./again.js";
 import { post } from "./api.js";
-import { Act, Field, html, onEscape } from "./parts.js";
-import { go, link } from "./router.js";
+import { ActionButton, TextField, closeOnEscape, html } from "./parts.js";
+import { navigate, viewUrl } from "./router.js";
 import { kinds, useGet } from "./store.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 /** @param {{queue?: string, group?: string, close: () => void}} $ */
-export function NewJob({ queue: given = "default", group: shown = "", close }) {
+export function NewJobForm({ queue: given = "default", group: shown = "", close }) {
     const { data: workers } = useGet("workers", {}, 10000);
     const { data: queues } = useGet("queues", {}, 10000);
     const [kind, setKind] = useState("");
@@ -27,18 +27,20 @@ export function NewJob({ queue: given = "default", group: shown = "", close }) {
         const { id } = await post("jobs", {}, { kind: kind.trim(), queue: queue.trim() || null,
             delay: delay.trim() || null, group_key: group || null, ordered: ordered || null,
             unique_key: unique || null, args: parseArgs(args) });
-        go(link("job", { id }));
+        navigate(viewUrl("job", { id }));
     };
     // Enter in a field presses the first button.
-    return html`<section class="ask" aria-label="New job" onKeyDown=${onEscape(close)}>
+    return html`<section class="ask" aria-label="New job" onKeyDown=${closeOnEscape(close)}>
         <form class="fields" onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
-        <${Field} name="kind" label="Kind" value=${kind} set=${setKind} at=${field}
+        <${TextField} name="kind" label="Kind" value=${kind} set=${setKind} at=${field}
             words=${[...known].sort()} hint="email.send" />
-        <${Field} name="queue" label="Queue" value=${queue} set=${setQueue}
+        <${TextField} name="queue" label="Queue" value=${queue} set=${setQueue}
             words=${(queues ?? []).map((/** @type {Queue} */ one) => one.queue)} />
-        <${Field} name="delay" label="Delay" value=${delay} set=${setDelay} hint="none, or 90m" />
-        <${Field} name="group" label="Group" value=${group} set=${setGroup} hint="none" />
-        <${Field} name="unique" label="Unique key" value=${unique} set=${setUnique} hint="none" />
+        <${TextField} name="delay" label="Delay" value=${delay} set=${setDelay}
+            hint="none, or 90m" />
+        <${TextField} name="group" label="Group" value=${group} set=${setGroup} hint="none" />
+        <${TextField} name="unique" label="Unique key" value=${unique} set=${setUnique}
+            hint="none" />
         <label class="tick"><input type="checkbox" checked=${ordered}
             onChange=${() => setOrdered(!ordered)} /> In order within its group</label>
         <label><small>Args (JSON)</small>
@@ -46,7 +48,7 @@ export function NewJob({ queue: given = "default", group: shown = "", close }) {
                 dir="auto" value=${args}
                 onInput=${(/** @type {any} */ event) => setArgs(event.target.value)}></textarea>
         </label>
-        <div><${Act} class="go" need="submit" run=${run}
+        <div><${ActionButton} class="go" need="submit" run=${run}
                 label=${kind.trim() ? `Run ${kind.trim()}` : "Run"} />${" "}
             <button class="quiet" onClick=${close}>Close</button></div></form></section>`;
 }

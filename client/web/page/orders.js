@@ -1,9 +1,9 @@
 // Retries, cancels, deletes and exports many jobs by ID, in requests for up to 100 of them.
 
-import { countHidden, post, Problem } from "./api.js";
+import { Problem, countHiddenValues, post } from "./api.js";
 import { clearErrorCache } from "./groups.js";
 import { base } from "./router.js";
-import { count, counted } from "./text.js";
+import { formatCount, pluralize } from "./text.js";
 
 const AT_ONCE = 100;  // with their args and logs, more may not fit into an answer
 export const DONE = { retry: "retried", delete: "deleted", cancel: "cancelled" };
@@ -29,12 +29,13 @@ export async function orderJobs(what, ids, onProgress) {
         }
     } catch (error) {
         if (!done || !(error instanceof Error)) throw error;
-        throw new Error(`${count(done)} of ${count(ids.length)} ${DONE[what]}: ${error.message}`);
+        throw new Error(`${formatCount(done)} of ${formatCount(ids.length)} ${DONE[what]}: ${
+            error.message}`);
     } finally {
         clearErrorCache();
     }
     const left = ids.length - done;
-    return `${count(done)} ${DONE[what]}${left ? `, ${count(left)} not: ${why}` : ""}`;
+    return `${formatCount(done)} ${DONE[what]}${left ? `, ${formatCount(left)} not: ${why}` : ""}`;
 }
 
 /** Downloads the jobs as a file for `muster submit --file`, and returns a summary.
@@ -54,7 +55,7 @@ export async function exportJobs(ids, name) {
     setTimeout(URL.revokeObjectURL, 60000, link.href);
     const sum = (/** @type {(text: string) => number} */ of) =>
         parts.reduce((all, text) => all + of(text), 0);
-    const hidden = sum(countHidden);
-    return `${count(sum(text => text.split("\n").length - 1))} exported${
-        hidden ? `: fill in ${counted(hidden, "hidden value")}` : ""}`;
+    const hidden = sum(countHiddenValues);
+    return `${formatCount(sum(text => text.split("\n").length - 1))} exported${
+        hidden ? `: fill in ${pluralize(hidden, "hidden value")}` : ""}`;
 }

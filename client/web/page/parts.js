@@ -1,8 +1,8 @@
 // Small parts that all views share.
 
-import { go, link } from "./router.js";
-import { databaseAway, may, readAgain, useStore } from "./store.js";
-import { count, durationParts } from "./text.js";
+import { navigate, viewUrl } from "./router.js";
+import { databaseOutageText, hasRole, refreshAll, useStore } from "./store.js";
+import { durationParts, formatCount } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import htm from "./vendor/htm.js";
 import { h } from "./vendor/preact.js";
@@ -17,7 +17,7 @@ function useTitle(title) {
 
 /** A view's heading. Screen readers announce its changes, unless it is `quiet`.
  * @param {{title: string, tab?: string, quiet?: boolean, children?: any}} $ */
-export function Head({ title, tab, quiet, children }) {
+export function PageHeading({ title, tab, quiet, children }) {
     const away = useStore(from => from.away > 0);
     useTitle(away ? "No answer" : tab ?? title);
     return html`<div class="head">
@@ -26,18 +26,18 @@ export function Head({ title, tab, quiet, children }) {
 
 /** The placeholder until the first answer, or the error instead of it.
  * @param {{title: string, error: import("./api.js").Problem | null}} $ */
-export function Waiting({ title, error }) {
-    const away = useStore(from => from.away > 0 || databaseAway(from) !== "");
+export function LoadingOrError({ title, error }) {
+    const away = useStore(from => from.away > 0 || databaseOutageText(from) !== "");
     const missing = useStore(from => from.missing);
     const [late, setLate] = useState(false);
     useEffect(() => {
         const timer = setTimeout(setLate, 1000, true);
         return () => clearTimeout(timer);
     }, []);
-    const text = error && !error.away ? error.message : "";
+    const text = error && !error.isUnreachable ? error.message : "";
     const message = text.charAt(0).toUpperCase() + text.slice(1);
     return html`<div aria-busy=${!error}>
-        <${Head} title=${message || title} tab=${title} />${
+        <${PageHeading} title=${message || title} tab=${title} />${
             late && !message && !away && html`<p><small>${
             missing ? "This may have to wait for the missing shard…" :
             error ? "The broker is taking longer than usual. Trying again…" : "Loading…"
@@ -48,12 +48,12 @@ export function Waiting({ title, error }) {
 
 /** A number's cell. `unit` is for narrow screens, where columns have no heading.
  * @param {{of: number, class?: string, text?: string, unit?: string}} $ */
-export const Figure = ({ of, class: more = "", text = count(of), unit }) =>
+export const NumberCell = ({ of, class: more = "", text = formatCount(of), unit }) =>
     html`<td class="n ${more} ${Number(text) === 0 ? "no" : ""}">${text}${
         unit && html`<span class="narrow"> ${unit}</span>`}</td>`;
 
 /** A table cell with a duration. @param {{ms: number | null | undefined, class?: string}} $ */
-export function Took({ ms, class: more = "" }) {
+export function DurationCell({ ms, class: more = "" }) {
     if (ms === null || ms === undefined) return html`<td class="n no ${more}">–${" "}
         <small /></td>`;
     const [number, unit] = durationParts(ms);
@@ -65,7 +65,7 @@ export function Took({ ms, class: more = "" }) {
 /** A button that calls `run`. After that, the text `done` replaces it, if given.
  * @param {{label: string, run: () => Promise<any>, done?: string | ((answer: any) => string),
  *          need?: "submit" | "operate", class?: string, off?: boolean}} $ */
-export function Act({ label, run, done, need = "operate", class: look, off }) {
+export function ActionButton({ label, run, done, need = "operate", class: look, off }) {
     const [result, setResult] = useState("");
     const [busy, setBusy] = useState(false);
     const [failure, setFailure] = useState("");
@@ -75,13 +75,13 @@ export function Act({ label, run, done, need = "operate", class: look, off }) {
         try {
             const answer = await run();
             if (done) setResult(typeof done === "string" ? done : done(answer));
-            readAgain();
+            refreshAll();
         } catch (error) {
             setFailure(error instanceof Error ? error.message : String(error));
         }
         setBusy(false);
     };
-    if (!may(need)) return null;
+    if (!hasRole(need)) return null;
     if (result) return html`<small role="status">${result}</small>`;
     return html`${failure && html`<span role="alert">${failure}</span>`} <button class=${look}
         disabled=${busy || off} onClick=${press}>${label}</button>`;
@@ -89,7 +89,7 @@ export function Act({ label, run, done, need = "operate", class: look, off }) {
 
 /** Makes a key handler: Escape closes a form and focuses the button that opened it.
  * @param {() => void} close */
-export const onEscape = close => (/** @type {any} */ event) => {
+export const closeOnEscape = close => (/** @type {any} */ event) => {
     if (event.key !== "Escape") return;
     event.currentTarget.parentElement.querySelector("[aria-expanded=true]")?.focus();
     close();
@@ -98,20 +98,21 @@ export const onEscape = close => (/** @type {any} */ event) => {
 /** Asks before an action that cannot be undone, beside the button that opened it.
  * @param {{label: string, run: () => Promise<any>, close: () => void, children: any,
  *          need?: "submit" | "operate"}} $ */
-export const Confirm = ({ label, run, close, need, children }) => html`
-    <p class="ask confirm" role="group" aria-label="Confirm" onKeyDown=${onEscape(close)}>
+export const ConfirmPrompt = ({ label, run, close, need, children }) => html`
+    <p class="ask confirm" role="group" aria-label="Confirm" onKeyDown=${closeOnEscape(close)}>
         <span role="status">${children}</span>${" "}
-        ${label && html`<${Act} label=${label} need=${need} run=${() => run().then(close)} />`}${
+        ${label && html`<${ActionButton} label=${label} need=${need}
+            run=${() => run().then(close)} />`}${
         " "}<button class="quiet" onClick=${close}>Keep</button></p>`;
 
 /** Warns what a delete or cancel does. @param {string} what @param {string} jobs "3 jobs" */
-export const warning = (what, jobs) => what === "delete"
+export const orderWarningText = (what, jobs) => what === "delete"
     ? `This deletes ${jobs} for good, with args, results and logs.`
     : `This cancels ${jobs} for good. Running jobs are stopped.`;
 
 /** Falls back to execCommand() where there is no clipboard API, as over plain HTTP.
  * @param {string} text */
-async function toClipboard(text) {
+async function copyToClipboard(text) {
     if (navigator.clipboard) return navigator.clipboard.writeText(text);
     const area = document.createElement("textarea");
     area.value = text;
@@ -123,9 +124,9 @@ async function toClipboard(text) {
 }
 
 /** @param {{text: string | (() => string), label?: string, class?: string}} $ */
-export function Copy({ text, label = "Copy", class: look }) {
+export function CopyButton({ text, label = "Copy", class: look }) {
     const [result, setResult] = useState("");
-    const press = () => toClipboard(typeof text === "string" ? text : text())
+    const press = () => copyToClipboard(typeof text === "string" ? text : text())
         .then(() => setResult("Copied"), error => setResult(error.message));
     useEffect(() => {
         const timer = result ? setTimeout(setResult, 2000, "") : 0;
@@ -136,19 +137,19 @@ export function Copy({ text, label = "Copy", class: look }) {
 }
 
 /** A command with a button that copies it. @param {{text: string}} $ */
-export const Command = ({ text }) =>
-    html`<pre class="cmd"><code>${text}</code><${Copy} text=${text} /></pre>`;
+export const CopyableCommand = ({ text }) =>
+    html`<pre class="cmd"><code>${text}</code><${CopyButton} text=${text} /></pre>`;
 
 /** Buttons to choose one of several words.
  * @param {{label: string, words: string[], value: string,
  * set: (word: string) => void}} $ */
-export const Choice = ({ label, words, value, set }) => html`
+export const ChoiceButtons = ({ label, words, value, set }) => html`
     <div role="group" aria-label=${label}>${words.map(word => html`<button class="quiet"
         aria-pressed=${word === value} onClick=${() => set(word)}>${word}</button>`)}</div>`;
 
 /** @param {{name: string, label: string, value: string, set: (value: string) => void,
  *          words?: string[], hint?: string, at?: any}} $ */
-export const Field = ({ name, label, value, set, words = [], hint, at }) => html`<label>
+export const TextField = ({ name, label, value, set, words = [], hint, at }) => html`<label>
     <small>${label}</small>
     <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
         autocomplete="off" spellcheck="false"
@@ -157,16 +158,16 @@ export const Field = ({ name, label, value, set, words = [], hint, at }) => html
     </label>`;
 
 /** A definition list, without the rows that have no value. @param {{rows: [string, any][]}} $ */
-export const Terms = ({ rows }) => html`<dl>${rows.filter(([, value]) => value)
+export const DefinitionList = ({ rows }) => html`<dl>${rows.filter(([, value]) => value)
     .map(([name, value]) => html`<dt>${name}</dt><dd dir="auto">${value}</dd>`)}</dl>`;
 
 /** A filter field whose text goes into the URL, beside the parameters in `keep`.
  * @param {{view: string, value: string, by: string, keep?: Record<string, string>}} $ */
-export const Filter = ({ view, value, by, keep }) => html`<form class="ask" role="search"
+export const FilterField = ({ view, value, by, keep }) => html`<form class="ask" role="search"
         onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
     <input type="search" value=${value} aria-label="Filter" placeholder="Filter by ${by}"
         onInput=${(/** @type {any} */ event) =>
-            go(link(view, { q: event.target.value, ...keep }), true)} /></form>`;
+            navigate(viewUrl(view, { q: event.target.value, ...keep }), true)} /></form>`;
 
 // ---- what users wrote ----
 
@@ -175,22 +176,23 @@ export const shellQuote = text =>
     /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 /** Escapes control characters and those that change the writing direction. @param {string} text */
-export const visible = text =>
+export const escapeControls = text =>
     text.replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
         one => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** @param {unknown} value */
-export const pretty = value =>
-    visible(typeof value === "string" ? value : JSON.stringify(value, null, 2) ?? "");
+export const prettyPrint = value =>
+    escapeControls(typeof value === "string" ? value : JSON.stringify(value, null, 2) ?? "");
 
 /** Summarizes any value in one line. @param {unknown} value @returns {string} */
-export function brief(value) {
+export function summarize(value) {
     if (value === null || value === undefined) return "";
-    if (Array.isArray(value)) return value.slice(0, 20).map(brief).filter(Boolean).join(", ");
+    if (Array.isArray(value)) return value.slice(0, 20).map(summarize).filter(Boolean).join(", ");
     if (typeof value === "object" && !("rawJSON" in value))
         return Object.entries(value).slice(0, 20)
-            .map(([key, one]) => typeof one === "string" ? brief(one) : `${key} ${brief(one)}`)
+            .map(([key, one]) => typeof one === "string"
+                ? summarize(one) : `${key} ${summarize(one)}`)
             .join(", ");
     const text = typeof value === "object" ? JSON.stringify(value) : String(value);
-    return visible(text.length > 200 ? `${text.slice(0, 200)}…` : text);
+    return escapeControls(text.length > 200 ? `${text.slice(0, 200)}…` : text);
 }

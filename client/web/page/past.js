@@ -2,11 +2,12 @@
 
 import { get } from "./api.js";
 import { html } from "./parts.js";
-import { store, useRead } from "./store.js";
-import { axis, DAY, dayOfMonth, minutes, now, usesUtc, weekday } from "./text.js";
+import { store, useCachedRead } from "./store.js";
+import { DAY, brokerNow, dayOfMonth, formatHhMm, formatWeekday, makeTimeAxis,
+    usesUtc } from "./text.js";
 
 /** The time of the data on the page. */
-export const lastSeen = () => store.away || now();
+export const shownDataTime = () => store.away || brokerNow();
 
 const HOUR = 3600000;
 const POINTS = 72;  // as many as a row's picture can show
@@ -24,13 +25,15 @@ export const FIGURES =
 
 // ---- the time axis ----
 
-/** An axis of three days in half days, which axis() does not offer. */
+/** An axis of three days in half days, which makeTimeAxis() does not offer. */
 function halfDayAxis() {
     const step = DAY / 2;
-    const shift = usesUtc() ? 0 : new Date(now()).getTimezoneOffset() * 60000;
-    const end = (Math.floor((now() - shift) / step) + 1) * step + shift, begin = end - 6 * step;
+    const shift = usesUtc() ? 0 : new Date(brokerNow()).getTimezoneOffset() * 60000;
+    const end = (Math.floor((brokerNow() - shift) / step) + 1) * step + shift,
+        begin = end - 6 * step;
     const label = (/** @type {number} */ time) =>
-        minutes(time) === "00:00" ? `${weekday(time)} ${dayOfMonth(time)}` : minutes(time);
+        formatHhMm(time) === "00:00"
+            ? `${formatWeekday(time)} ${dayOfMonth(time)}` : formatHhMm(time);
     return { begin, end, step,
         labels: Array.from({ length: 6 }, (_, part) => label(begin + part * step)),
         x: (/** @type {number} */ time) =>
@@ -38,47 +41,47 @@ function halfDayAxis() {
 }
 
 export const SPANS = /** @type {Record<string, {span: string, axis: () => Axis}>} */ ({
-    "1 hour": { span: "1h", axis: () => axis(HOUR * 5 / 6) },
+    "1 hour": { span: "1h", axis: () => makeTimeAxis(HOUR * 5 / 6) },
     "3 days": { span: "3d", axis: halfDayAxis },
 });
 
-/** @typedef {ReturnType<typeof axis>} Axis */
+/** @typedef {ReturnType<typeof makeTimeAxis>} Axis */
 /** @typedef {[number, number | null][]} Line times, and what was then; null: not known */
 
 // ---- reading ----
 
 /** Reads one figure of all queues. Each line ends with the current value.
  * @param {string} figure of FIGURES @param {string} span of SPANS */
-export function usePast(figure, span) {
+export function useQueueHistory(figure, span) {
     const { key, now: present } = FIGURES[figure], params = { figure: key, points: POINTS,
         span: SPANS[span].span };
-    const { data } = useRead(`history ${JSON.stringify(params)}`, () => get("history", params),
-        20000);
+    const { data } =
+        useCachedRead(`history ${JSON.stringify(params)}`, () => get("history", params), 20000);
     const past = /** @type {History | null} */ (data);
-    const lines = new Map(past?.queues.map(one => [one.queue, median(one[key])]));
+    const lines = new Map(past?.queues.map(one => [one.queue, medianSeries(one[key])]));
     const begin = Date.parse(past?.begin ?? "");
     /** @param {Queue} queue @returns {Line} */
     const of = queue => [
         ...(lines.get(queue.queue) ?? []).map((value, i) => /** @type {[number, number | null]} */ (
             [begin + i * (past?.step_s ?? 0) * 1000, value])),
-        [lastSeen(), present(queue)]];
+        [shownDataTime(), present(queue)]];
     /** Of all queues, also of those that are not kept one by one. @param {Queue[]} queues */
     const sum = queues => {
         /** @type {Line} */
         const line = Array.from({ length: past?.points ?? 0 }, (_, i) =>
             [begin + i * (past?.step_s ?? 0) * 1000, null]);
-        for (const values of [...lines.values(), median(past?.others?.[key])])
+        for (const values of [...lines.values(), medianSeries(past?.others?.[key])])
             values.forEach((value, i) => {
                 if (value !== null) line[i][1] = (line[i][1] ?? 0) + value;
             });
-        line.push([lastSeen(), queues.reduce((all, one) => all + (present(one) ?? 0), 0)]);
+        line.push([shownDataTime(), queues.reduce((all, one) => all + (present(one) ?? 0), 0)]);
         return line;
     };
     return { of, sum };
 }
 
 /** @param {Points | Spans | undefined} values @returns {Points} */
-const median = values => (Array.isArray(values) ? values : values?.p50) ?? [];
+const medianSeries = values => (Array.isArray(values) ? values : values?.p50) ?? [];
 
 // ---- pictures ----
 

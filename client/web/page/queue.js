@@ -1,16 +1,19 @@
 // The page of one queue: when it will be empty, which jobs wait and why, its history, and its
 // newest jobs.
 
-import { get, oldestReady, path, post } from "./api.js";
-import { growth, isGrowing, isLimited, outlook, queued } from "./attention.js";
-import { Chart, loadStyleSheet, UNITS } from "./charts.js";
-import { Groups, Limits } from "./limits.js";
-import { lastSeen, SPANS } from "./past.js";
-import { Act, brief, Choice, Head, html, Took, Waiting } from "./parts.js";
-import { link, route } from "./router.js";
-import { useGet, useRead } from "./store.js";
-import { count, counted, durationParts, rate, span, when } from "./text.js";
-import { stateAtStep, stateOf, waitsFor } from "./waits.js";
+import { apiPath, get, getOldestReadyJobs, post } from "./api.js";
+import { countQueued, growthPerSecond, isGrowing, isHeldByLimits,
+    queueOutlook } from "./attention.js";
+import { Chart, UNITS, loadStyleSheet } from "./charts.js";
+import { GroupsTable, QueueLimits } from "./limits.js";
+import { SPANS, shownDataTime } from "./past.js";
+import { ActionButton, ChoiceButtons, DurationCell, LoadingOrError, PageHeading, html,
+    summarize } from "./parts.js";
+import { currentRoute, viewUrl } from "./router.js";
+import { useCachedRead, useGet } from "./store.js";
+import { durationParts, formatCount, formatDuration, formatRate, formatTime,
+    pluralize } from "./text.js";
+import { describeWaitReason, displayState, stateAtStep } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const LOOKED = 200;  // how many of the oldest waiting jobs are examined
@@ -24,8 +27,8 @@ await loadStyleSheet("charts.css");
 /** @typedef {{key: string, reason: string, jobs: Job[]}} Waits jobs of one kind, for one reason */
 
 /** @param {string} queue @returns {Promise<{groups: Waits[], looked: number}>} */
-async function readWaiting(queue) {
-    const jobs = await oldestReady(queue, LOOKED);
+async function readWaitingGroups(queue) {
+    const jobs = await getOldestReadyJobs(queue, LOOKED);
     /** @type {Map<string, Waits>} */
     const groups = new Map();
     for (const job of jobs) {
@@ -41,14 +44,15 @@ async function readWaiting(queue) {
 /** @param {{queue: Queue, groups: Waits[], looked: number}} $ */
 const WaitingJobs = ({ queue, groups, looked }) => html`
     <div class="head"><h2>Waiting jobs</h2>${looked < queue.ready &&
-        html`<small>the oldest ${count(looked)}</small>`}</div>
+        html`<small>the oldest ${formatCount(looked)}</small>`}</div>
     <table class="stack"><tbody>${groups.map(({ key, reason, jobs }) => html`<tr key=${key}>
-        <th scope="row" data-state=${reason}><a href=${link("job", { id: jobs[0].id })}>${
-            counted(jobs.length, `${jobs[0].kind} job`)}</a></th>
-        <td><small>${when(jobs[0].run_at ?? jobs[0].created_at, true)}</small></td>
-        <td class="fill">${waitsFor(jobs[0]).replace(/^./, one => one.toUpperCase())}.</td>
+        <th scope="row" data-state=${reason}><a href=${viewUrl("job", { id: jobs[0].id })}>${
+            pluralize(jobs.length, `${jobs[0].kind} job`)}</a></th>
+        <td><small>${formatTime(jobs[0].run_at ?? jobs[0].created_at, true)}</small></td>
+        <td class="fill">${
+            describeWaitReason(jobs[0]).replace(/^./, one => one.toUpperCase())}.</td>
         <td class="acts">${["no_worker", "cannot_start", "drained"].includes(reason) &&
-            html`<a class="button" href=${link("job", { id: jobs[0].id })}>How to fix</a>`}</td>
+            html`<a class="button" href=${viewUrl("job", { id: jobs[0].id })}>How to fix</a>`}</td>
     </tr>`)}</tbody></table>`;
 
 // ---- figures ----
@@ -56,21 +60,22 @@ const WaitingJobs = ({ queue, groups, looked }) => html`
 /** @param {Queue} queue @param {Waits[]} groups */
 function queueTitle(queue, groups) {
     const name = queue.queue, stuck = groups.find(group => group.reason === "no_worker");
-    const { ms } = outlook(queue, []);
+    const { ms } = queueOutlook(queue, []);
     if (queue.paused) return `${name} is paused`;
     if (queue.partly_paused) return `${name} is paused at some shards only`;
     if (stuck) return `${name} is waiting: no worker handles ${stuck.jobs[0].kind}`;
-    if (isGrowing(queue)) return `${name} is growing by ${rate(growth(queue))} a second`;
-    if (!queued(queue) && queue.failing)
-        return `${counted(queue.failing, "job is", "jobs are")} failing in ${name}`;
-    if (!queued(queue) && !queue.running && queue.scheduled)
-        return `${counted(queue.scheduled, "job is", "jobs are")} scheduled in ${name}`;
+    if (isGrowing(queue))
+        return `${name} is growing by ${formatRate(growthPerSecond(queue))} a second`;
+    if (!countQueued(queue) && queue.failing)
+        return `${pluralize(queue.failing, "job is", "jobs are")} failing in ${name}`;
+    if (!countQueued(queue) && !queue.running && queue.scheduled)
+        return `${pluralize(queue.scheduled, "job is", "jobs are")} scheduled in ${name}`;
     if (!queue.blocked && queue.oldest_ready_s < BRIEF_S &&
         (queue.running || queue.completed_per_s)) return `${name} is keeping up`;
-    if (!queued(queue)) return `${name} is empty`;
-    return ms ? `${name} will be empty in ${span(ms)}`
-        : `${counted(queued(queue), "job is", "jobs are")} ${
-            isLimited(queue) ? "held back" : "waiting"} in ${name}`;
+    if (!countQueued(queue)) return `${name} is empty`;
+    return ms ? `${name} will be empty in ${formatDuration(ms)}`
+        : `${pluralize(countQueued(queue), "job is", "jobs are")} ${
+            isHeldByLimits(queue) ? "held back" : "waiting"} in ${name}`;
 }
 
 /** @param {{name: string, children: any, to?: string}} $ */
@@ -78,7 +83,7 @@ const Fact = ({ name, children, to }) => html`<div><dt>${name}</dt>
     <dd>${to ? html`<a href=${to}>${children}</a>` : children}</dd></div>`;
 
 /** @param {number | null | undefined} ms */
-const durationText = ms => {
+const renderDuration = ms => {
     if (ms === null || ms === undefined) return "–";
     const [number, unit] = durationParts(ms);
     return html`${number} <small>${unit}</small>`;
@@ -92,19 +97,21 @@ function QueueFacts({ queue }) {
     /** @param {"ready" | "running" | "blocked" | "scheduled" | "failing" | "parked"} state */
     const stateFact = state =>
         html`<${Fact} name=${state[0].toUpperCase() + state.slice(1)}
-            to=${queue[state] ? link("jobs", { q: `state:${state} queue:${queue.queue}` }) : ""}>
-            ${count(queue[state] ?? 0)}<//>`;
+            to=${queue[state] ? viewUrl("jobs", { q: `state:${state} queue:${queue.queue}` }) : ""}>
+            ${formatCount(queue[state] ?? 0)}<//>`;
     return html`<dl class="facts">${stateFact("ready")}
-        <${Fact} name="Oldest">${durationText(queue.ready ? queue.oldest_ready_s * 1000 : null)}<//>
+        <${Fact} name="Oldest">${
+            renderDuration(queue.ready ? queue.oldest_ready_s * 1000 : null)}<//>
         ${stateFact("running")}${queue.blocked ? stateFact("blocked") : ""}
         ${stateFact("scheduled")}${queue.failing ? stateFact("failing") : ""}${stateFact("parked")}
-        <${Fact} name="In /s">${rate(queue.submitted_per_s)}<//>
-        <${Fact} name="Done /s">${rate(queue.completed_per_s)}<//>
-        <${Fact} name="Failed /s">${rate(queue.failed_per_s)}<//>
-        <${Fact} name="Time to start">${durationText(queue.wait_ms?.p50)}<//>
-        <${Fact} name="Run time">${durationText(queue.run_ms?.p50)}<//>
+        <${Fact} name="In /s">${formatRate(queue.submitted_per_s)}<//>
+        <${Fact} name="Done /s">${formatRate(queue.completed_per_s)}<//>
+        <${Fact} name="Failed /s">${formatRate(queue.failed_per_s)}<//>
+        <${Fact} name="Time to start">${renderDuration(queue.wait_ms?.p50)}<//>
+        <${Fact} name="Run time">${renderDuration(queue.run_ms?.p50)}<//>
         ${serve !== undefined && html`<${Fact} name="Workers"
-            to=${serve ? link("workers", { q: queue.queue }) : ""}>${count(serve)}<//>`}</dl>`;
+            to=${serve ? viewUrl("workers", { q: queue.queue }) : ""}>${
+            formatCount(serve)}<//>`}</dl>`;
 }
 
 // ---- charts ----
@@ -112,24 +119,24 @@ function QueueFacts({ queue }) {
 /** Returns a figure's past values, with its current value at the end.
  * @param {Points | undefined} past
  * @param {number | null | undefined} present @param {number} length @returns {Points} */
-const withCurrent = (past, present, length) =>
+const appendCurrentValue = (past, present, length) =>
     [...past ?? Array.from({ length }, () => null), present ?? null];
 
 /** @param {{queue: Queue}} $ */
-function Charts({ queue }) {
+function HistoryCharts({ queue }) {
     const [length, setLength] = useState("1 hour");
     const params = { queue: queue.queue, span: SPANS[length].span };
-    const { data } = useRead(`history ${JSON.stringify(params)}`, () => get("history", params),
-        10000);
+    const { data } =
+        useCachedRead(`history ${JSON.stringify(params)}`, () => get("history", params), 10000);
     const past = /** @type {History | null} */ (data);
     const axis = SPANS[length].axis(), begin = Date.parse(past?.begin ?? "");
     const points = past?.points ?? 0, kept = past?.queues[0];
     const times = [...Array.from({ length: points }, (_, i) =>
-        begin + i * (past?.step_s ?? 0) * 1000), lastSeen()];
+        begin + i * (past?.step_s ?? 0) * 1000), shownDataTime()];
     /** @param {string} name @param {string} color @param {Points | undefined} values
      * @param {number | null | undefined} present @param {boolean} [filled] */
     const line = (name, color, values, present, filled) =>
-        ({ name, color, filled, values: withCurrent(values, present, points) });
+        ({ name, color, filled, values: appendCurrentValue(values, present, points) });
     const { wait_ms: wait, run_ms: run } = queue;
     const all = /** @type {const} */ ([
         ["Jobs", "jobs", [line("ready", "go", kept?.ready, queue.ready, true),
@@ -147,7 +154,7 @@ function Charts({ queue }) {
             line("95th percentile", "dim", kept?.run_ms?.p95, run?.p95)]],
     ]);
     return html`<div class="head"><h2>History</h2>
-            <${Choice} label="Time" words=${Object.keys(SPANS)} value=${length}
+            <${ChoiceButtons} label="Time" words=${Object.keys(SPANS)} value=${length}
                 set=${setLength} /></div>
         <div class="charts">${all.map(([name, unit, lines]) => html`<${Chart} key=${name}
             title=${name} times=${times} lines=${lines} axis=${axis}
@@ -161,20 +168,21 @@ function JobRow({ job }) {
     const took = job.started_at && job.finished_at
         ? Date.parse(job.finished_at) - Date.parse(job.started_at) : null;
     const failed = job.state !== "completed" && job.error;
-    const state = job.failures > 0 && stateOf(job) === "retry" ? "failing"
+    const state = job.failures > 0 && displayState(job) === "retry" ? "failing"
         : job.blocked ? "blocked" : stateAtStep(job) ?? job.state;
     return html`<tr>
-        <td data-state=${state}>${state.replace("_", " ")}</td><${Took} class="mid" ms=${took} />
-        <td><a href=${link("job", { id: job.id })}>${job.kind}</a></td>
+        <td data-state=${state}>${state.replace("_", " ")}</td><${DurationCell}
+            class="mid" ms=${took} />
+        <td><a href=${viewUrl("job", { id: job.id })}>${job.kind}</a></td>
         <td class="cut fill"><small>${
-            failed ? brief(failed.message || failed.code) : brief(job.args)}</small></td>
-        <td class="n">${when(job.created_at)}</td></tr>`;
+            failed ? summarize(failed.message || failed.code) : summarize(job.args)}</small></td>
+        <td class="n">${formatTime(job.created_at)}</td></tr>`;
 }
 
 /** @param {{queue: string, jobs: Job[]}} $ */
 function NewestJobs({ queue, jobs }) {
     return jobs.length > 0 && html`<div class="head"><h2>Newest jobs</h2>
-            <a href=${link("jobs", { q: `queue:${queue}` })}>All jobs in ${queue}</a></div>
+            <a href=${viewUrl("jobs", { q: `queue:${queue}` })}>All jobs in ${queue}</a></div>
         <table class="stack"><thead><tr><th>State</th><th class="n mid">Took <small></small></th>
             <th>Kind</th><th>Details</th><th class="n">Submitted</th></tr></thead>
         <tbody>${jobs.map(job =>
@@ -182,29 +190,30 @@ function NewestJobs({ queue, jobs }) {
 }
 
 export function QueuePage() {
-    const name = route().params.get("name") ?? "";
+    const name = currentRoute().params.get("name") ?? "";
     const { data: queues, error } = useGet("queues");
-    const { data: waiting } = useRead(`waiting ${name}`, () => readWaiting(name), 3000);
+    const { data: waiting } = useCachedRead(`waiting ${name}`, () => readWaitingGroups(name), 3000);
     const jobs = /** @type {Job[]} */ (useGet("jobs", { queue: name, limit: NEWEST }).data?.jobs
         ?? []);
-    if (!queues) return html`<${Waiting} title=${name} error=${error} />`;
+    if (!queues) return html`<${LoadingOrError} title=${name} error=${error} />`;
     const queue = /** @type {Queue[]} */ (queues).find(one => one.queue === name);
     if (!queue)
-        return html`<${Head} title="There is no queue ${name}" />
+        return html`<${PageHeading} title="There is no queue ${name}" />
             <p>A queue is created when its first job is submitted.${" "}
-                <a href=${link("")}>All queues</a></p>`;
+                <a href=${viewUrl("")}>All queues</a></p>`;
     const groups = queue.oldest_ready_s >= BRIEF_S ? waiting?.groups ?? [] : [];
     const act = queue.paused ? "resume" : "pause";
-    return html`<${Head} title=${queueTitle(queue, groups)}><${Act} key=${act}
+    return html`<${PageHeading} title=${queueTitle(queue, groups)}><${ActionButton} key=${act}
             class=${queue.paused ? "go" : ""} label=${queue.paused ? `Resume ${name}`
-                : `Pause ${name}`} run=${() => post(path("queues", name, act))} />
-            ${queue.partly_paused && html`<${Act} label="Resume ${name}"
-                run=${() => post(path("queues", name, "resume"))} />`}<//>
+                : `Pause ${name}`} run=${() => post(apiPath("queues", name, act))} />
+            ${queue.partly_paused && html`<${ActionButton} label="Resume ${name}"
+                run=${() => post(apiPath("queues", name, "resume"))} />`}<//>
         <${QueueFacts} queue=${queue} />
         ${groups.length > 0 && html`<${WaitingJobs} queue=${queue} groups=${groups}
             looked=${waiting?.looked ?? 0} />`}
-        <${Limits} key="limits ${name}" queue=${name}
+        <${QueueLimits} key="limits ${name}" queue=${name}
             kinds=${[...jobs, ...groups.map(group => group.jobs[0])].map(job => job.kind)} />
-        <${Groups} key="groups ${name}" queue=${name} />
-        <${Charts} key=${name} queue=${queue} /><${NewestJobs} queue=${name} jobs=${jobs} />`;
+        <${GroupsTable} key="groups ${name}" queue=${name} />
+        <${HistoryCharts} key=${name} queue=${queue} /><${NewestJobs} queue=${name}
+            jobs=${jobs} />`;
 }

@@ -4,10 +4,11 @@
 import { get } from "./api.js";
 import { FIRST } from "./groups.js";
 import { exportJobs, orderJobs } from "./orders.js";
-import { Act, brief, Confirm, Copy, html, visible, warning } from "./parts.js";
-import { link } from "./router.js";
-import { may, useGet } from "./store.js";
-import { count, counted, when } from "./text.js";
+import { ActionButton, ConfirmPrompt, CopyButton, escapeControls, html, orderWarningText,
+    summarize } from "./parts.js";
+import { viewUrl } from "./router.js";
+import { hasRole, useGet } from "./store.js";
+import { formatCount, formatTime, pluralize } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
 const SHOWN = 5;  // jobs
@@ -19,19 +20,21 @@ const SHOWN = 5;  // jobs
 /** Shows what became of the one job that was retried as a test. @param {{id: string}} $ */
 function RetryOutcome({ id }) {
     const { data: job, error } = useGet(`jobs/${id}`, {}, 1000);
-    if (error?.gone) return html`<span role="status">Retried one: it finished and is no longer kept,
+    if (error?.isGone)
+        return html`<span role="status">Retried one: it finished and is no longer kept,
         or it was deleted</span>`;
     const state = job?.state ?? "ready";
     const failed = state === "parked" || (job?.failures && state !== "running");
     const text = state === "completed" ? "Retried one: it worked"
-        : failed ? `Retried one: it failed again: ${brief(job.error?.message || job.error?.code)}`
+        : failed ? `Retried one: it failed again: ${
+            summarize(job.error?.message || job.error?.code)}`
             : state === "running" ? "Retrying one: running" : "Retrying one: waiting to start";
-    return html`<a href=${link("job", { id })} data-state=${state} role="status">${text}</a>`;
+    return html`<a href=${viewUrl("job", { id })} data-state=${state} role="status">${text}</a>`;
 }
 
 /** Builds a search for a group's jobs, from the words of the message that they share.
  * @param {Group} group */
-const searchQuery = ({ kinds, message, failing }) => [
+const groupSearchQuery = ({ kinds, message, failing }) => [
     ...message.split(/[\s.,:;]+/).filter(word => /^[a-z]{3,}$/i.test(word)).slice(0, 4),
     kinds.length === 1 && `kind:${kinds[0].name}`, failing ? "state:failing" : "state:parked",
 ].filter(Boolean).join(" ");
@@ -39,14 +42,15 @@ const searchQuery = ({ kinds, message, failing }) => [
 /** @param {{jobs: Job[], more: number, group: Group}} $ */
 const NewestJobs = ({ jobs, more, group }) => html`
     <div class="under"><table><tbody>${jobs.map(job => html`<tr>
-        <td><a href=${link("job", { id: job.id })}>${
-            when(job.finished_at ?? job.attempts.at(-1)?.ended_at ?? job.created_at)}</a></td>
+        <td><a href=${viewUrl("job", { id: job.id })}>${
+            formatTime(job.finished_at ?? job.attempts.at(-1)?.ended_at ?? job.created_at)}</a></td>
         <td class="mid">${job.worker ?? job.attempts.at(-1)?.worker}</td>
         ${group.failing && html`<td>${job.failures} of ${job.max_attempts} attempts failed${
-            job.state === "scheduled" && job.run_at && `, next ${when(job.run_at, true)}`}</td>`}
-        <td class="cut fill">${brief(job.args)}</td></tr>`)}</tbody></table></div>
-    ${more > 0 && html`<p><a href=${link("jobs", { q: searchQuery(group) })}>
-        ${count(more)} more</a></p>`}`;
+            job.state === "scheduled" && job.run_at &&
+                `, next ${formatTime(job.run_at, true)}`}</td>`}
+        <td class="cut fill">${summarize(job.args)}</td></tr>`)}</tbody></table></div>
+    ${more > 0 && html`<p><a href=${viewUrl("jobs", { q: groupSearchQuery(group) })}>
+        ${formatCount(more)} more</a></p>`}`;
 
 /** @param {{ids: string[], name: string}} $ */
 function ExportButton({ ids, name }) {
@@ -56,19 +60,19 @@ function ExportButton({ ids, name }) {
         exportJobs(ids, name).then(setResult, error => setResult(error.message));
     };
     return html`<button onClick=${press} disabled=${result === "…"}
-        data-room="${count(ids.length)} exported">${
-        result || `Export ${count(ids.length)}`}</button>`;
+        data-room="${formatCount(ids.length)} exported">${
+        result || `Export ${formatCount(ids.length)}`}</button>`;
 }
 
 /** Says to which queue retried jobs go, and how many jobs are ahead of them.
  * @param {Opened} opened @param {Queue[] | null} queues */
-function describeRetry({ queues: [queue, other], ids }, queues) {
+function describeRetryTarget({ queues: [queue, other], ids }, queues) {
     const one = ids.length === 1, they = one ? "It goes" : "They go";
     const reset = `and ${one ? "its" : "their"} attempts start over`;
     if (other) return `${they} back to their queues, ${reset}.`;
     const ready = queues?.find(one => one.queue === queue?.name)?.ready;
-    return `${they} to queue ${queue?.name}${ready ? `, behind ${counted(ready, "other job")}` : ""
-    }, ${reset}.`;
+    return `${they} to queue ${queue?.name}${
+        ready ? `, behind ${pluralize(ready, "other job")}` : ""}, ${reset}.`;
 }
 
 /** @param {{opened: Opened, group: Group, over: () => void, children?: any}} $ */
@@ -78,7 +82,7 @@ function GroupActions({ opened, group, over, children }) {
     const [sent, setSent] = useState(0);
     const [result, setResult] = useState("");
     const { data: queues } = useGet("queues");
-    const ids = opened.ids.filter(id => id !== tried), number = count(ids.length);
+    const ids = opened.ids.filter(id => id !== tried), number = formatCount(ids.length);
     const all = (/** @type {"retry" | "delete"} */ what) => async () => {
         try {
             setResult(await orderJobs(what, ids, ids.length > 1000 ? setSent : undefined));
@@ -88,52 +92,54 @@ function GroupActions({ opened, group, over, children }) {
         }
     };
     if (result) return html`<div class="head under"><b role="status">${result}</b>
-        ${group.kind && html`<a href=${link("jobs", { q: `kind:${group.kind}` })}>View them</a>`}
+        ${group.kind && html`<a href=${viewUrl("jobs", { q: `kind:${group.kind}` })}>View them</a>`}
         </div>`;
     const one = async () => {
         await orderJobs("retry", [opened.ids[0]]);
         setTried(opened.ids[0]);
     };
     return html`<div class="head under">
-        <${Act} class="go" run=${one} off=${tried !== ""}
+        <${ActionButton} class="go" run=${one} off=${tried !== ""}
             label=${opened.ids.length > 1 ? "Retry one" : "Retry"} />
-        ${opened.ids.length > 1 && html`<${Act} run=${all("retry")} label="Retry all ${number}" />`}
-        ${ids.length > 0 && may("operate") && html`<button aria-expanded=${asks}
+        ${opened.ids.length > 1 && html`<${ActionButton} run=${all("retry")}
+            label="Retry all ${number}" />`}
+        ${ids.length > 0 && hasRole("operate") && html`<button aria-expanded=${asks}
             onClick=${() => setAsks(!asks)}>Delete ${number}…</button>`}
         ${ids.length > 0 && html`<${ExportButton} ids=${ids} name="${group.kind} ${group.code}" />
-            <${Copy} class="mid" label="Copy IDs" text=${ids.join("\n")} />`}${children}
-        ${may("operate") && html`<small>${describeRetry(opened, queues)}</small>`}</div>
-        ${asks && html`<${Confirm} label="Delete ${number}" run=${all("delete")}
-            close=${() => setAsks(false)}>${warning("delete", counted(ids.length, "job"))}<//>`}
+            <${CopyButton} class="mid" label="Copy IDs" text=${ids.join("\n")} />`}${children}
+        ${hasRole("operate") && html`<small>${describeRetryTarget(opened, queues)}</small>`}</div>
+        ${asks && html`<${ConfirmPrompt} label="Delete ${number}" run=${all("delete")}
+            close=${() => setAsks(false)}>${
+            orderWarningText("delete", pluralize(ids.length, "job"))}<//>`}
         ${tried && html`<p class="ask"><${RetryOutcome} id=${tried} /></p>`}
-        ${sent > 0 && html`<p class="ask"><small>${count(sent)} of ${number}</small></p>`}`;
+        ${sent > 0 && html`<p class="ask"><small>${formatCount(sent)} of ${number}</small></p>`}`;
 }
 
 /** The action for failing jobs. They are retried anyway, but need not wait once the cause is
  * mended. @param {{opened: Opened, group: Group}} $ */
 const RetryNow = ({ opened: { ids }, group }) => html`<div class="head under">
-    <${Act} class="go" label="Retry ${count(ids.length)} now" run=${() => orderJobs("retry", ids)}
-        done=${(/** @type {string} */ result) => result} />
-    <a href=${link("jobs", { q: searchQuery(group) })}>View them</a>
+    <${ActionButton} class="go" label="Retry ${formatCount(ids.length)} now"
+        run=${() => orderJobs("retry", ids)} done=${(/** @type {string} */ result) => result} />
+    <a href=${viewUrl("jobs", { q: groupSearchQuery(group) })}>View them</a>
     <small>Each is tried again by itself until its attempts are used up.</small></div>`;
 
 /** @param {{opened: Opened}} $ */
-function Variants({ opened: { variants, ids } }) {
+function MessageVariants({ opened: { variants, ids } }) {
     const others = variants.reduce((left, one) => left - one.count, ids.length);
     return variants.length > 1 && html`<div class="under"><table aria-label="Variants"><tbody>
         ${[...variants].sort((a, b) => b.count - a.count).map(one => html`<tr>
-            <td class="n">${count(one.count)} ×</td>
-            <td class="cut fill">${brief(one.name)}</td></tr>`)}
-        ${others > 0 && html`<tr><td class="n">${count(others)} ×</td>
+            <td class="n">${formatCount(one.count)} ×</td>
+            <td class="cut fill">${summarize(one.name)}</td></tr>`)}
+        ${others > 0 && html`<tr><td class="n">${formatCount(others)} ×</td>
             <td><small>other variants</small></td></tr>`}</tbody></table></div>`;
 }
 
 /** Returns the label of the button that opens a group. @param {Group} group */
 export const retryLabel = group =>
-    `Retry${group.count > 1 ? ` ${count(group.count)}` : ""}${group.failing ? " now" : ""}…`;
+    `Retry${group.count > 1 ? ` ${formatCount(group.count)}` : ""}${group.failing ? " now" : ""}…`;
 
 /** @param {{group: Group, filter?: Record<string, any>, children?: any}} $ */
-export function RetryGroup({ group, filter = { look: FIRST }, children }) {
+export function ErrorGroupPanel({ group, filter = { look: FIRST }, children }) {
     const [opened, setOpened] = useState(/** @type {Opened | null} */ (null));
     const [failure, setFailure] = useState("");
     const [over, setOver] = useState(false);
@@ -143,13 +149,14 @@ export function RetryGroup({ group, filter = { look: FIRST }, children }) {
         get("errors", asked).then(({ groups }) => groups.length ? setOpened(groups[0])
             : setFailure(group.failing ? "These jobs are no longer failing."
                 : "These jobs have been retried or deleted."),
-        error => error.away ? setTimeout(setTries, 1000, tries + 1) : setFailure(error.message));
+        error => error.isUnreachable
+            ? setTimeout(setTries, 1000, tries + 1) : setFailure(error.message));
     }, [group.group, tries]);
     if (!opened) return html`<p role="status">${failure || "…"}</p>`;
     const { jobs, ids } = opened, long = group.message.length > 200 && group.message;
     const output = jobs[0]?.attempts.at(-1)?.log?.trimEnd() || long;
-    return html`${output && html`<pre tabindex="0">${visible(output)}</pre>`}
-        <${Variants} opened=${opened} />
+    return html`${output && html`<pre tabindex="0">${escapeControls(output)}</pre>`}
+        <${MessageVariants} opened=${opened} />
         ${group.failing ? html`<${RetryNow} opened=${opened} group=${group} />`
             : html`<${GroupActions} opened=${opened} group=${group}
                 over=${() => setOver(true)}>${children}<//>`}

@@ -2,7 +2,7 @@
 // picture is a slot; if there are more slots than lanes, several share one.
 
 import { html } from "./parts.js";
-import { now, when } from "./text.js";
+import { brokerNow, formatTime } from "./text.js";
 
 const LANES = 8, LANES_OF_MANY = 4;
 const LONG_MS = 30000;  // such runs are drawn one by one
@@ -15,7 +15,7 @@ const LONG_MS = 30000;  // such runs are drawn one by one
 
 /** Adds up the activity of several workers, for the row of their host.
  * @param {Busy[]} all @returns {Busy} */
-export function mergeBusy(all) {
+export function sumWorkerActivity(all) {
     const most = Math.max(0, ...all.map(one => one.running.length));
     const sums = (/** @type {"running" | "lasting"} */ of) => Array.from({ length: most },
         (_, at) => all.reduce((total, one) => total + (one[of][at] ?? 0), 0));
@@ -28,17 +28,17 @@ export function mergeBusy(all) {
  * @param {number} lanes @returns {Bar[]} */
 function longRunBars(pieces, lanes) {
     const ends = new Array(lanes).fill(0);
-    return pieces.filter(one => Math.min(one.end, now()) - one.begin >= LONG_MS)
+    return pieces.filter(one => Math.min(one.end, brokerNow()) - one.begin >= LONG_MS)
         .sort((a, b) => a.begin - b.begin).flatMap(({ begin, end }) => {
             const lane = ends.findIndex(last => last <= begin);
             if (lane < 0) return [];
             ends[lane] = end;
-            return [{ lane, begin, end: Math.min(end, now()), look: "one" }];
+            return [{ lane, begin, end: Math.min(end, brokerNow()), look: "one" }];
         });
 }
 
 /** @param {number} slots */
-export const lanesOf = slots => Math.min(Math.max(slots, 1), LANES);
+export const laneCountForSlots = slots => Math.min(Math.max(slots, 1), LANES);
 
 /** Makes the bars of a worker's picture: first its long runs, then the other running jobs in the
  * lanes that are left. @param {Busy} busy @returns {Bar[]} */
@@ -47,7 +47,7 @@ function computeBars({ slots, begin, step, running, lasting, long, fails, lanes 
     const found = slots > LANES ? [] : longRunBars(long, lanes), known = found.length;
     const open = /** @type {(Bar | null)[]} */ (new Array(lanes).fill(null));
     running.forEach((number, at) => {
-        const from = begin + at * step, to = Math.min(from + step, now());
+        const from = begin + at * step, to = Math.min(from + step, brokerNow());
         const taken = new Set(found.slice(0, known).filter(one => one.begin < to && one.end > from)
             .map(one => one.lane));
         let left = Math.ceil((number ?? 0) / each) - taken.size;
@@ -69,7 +69,8 @@ function computeBars({ slots, begin, step, running, lasting, long, fails, lanes 
 
 /** @typedef {{time: number, state: string, text: string}} Mark */
 
-/** @param {{busy: Busy, time: ReturnType<typeof import("./text.js").axis>, marks?: Mark[]}} $ */
+/** @param {{busy: Busy, time: ReturnType<typeof import("./text.js").makeTimeAxis>,
+ *          marks?: Mark[]}} $ */
 export function BusyChart({ busy, time, marks = [] }) {
     const height = Math.max(busy.lanes * 7 + 6, 20);
     const x = (/** @type {number} */ at) => `${time.x(at).toFixed(2)}%`;
@@ -88,16 +89,17 @@ export function BusyChart({ busy, time, marks = [] }) {
             return html`<rect class="mark" data-state=${state} x=${x(at)} y=${height / 2 - 6}
                     width="12" height="12" />
                 ${text && html`<text x=${x(at)} dx=${left ? -6 : 18} y=${height / 2 + 4}
-                    text-anchor=${left ? "end" : "start"}>${text} ${when(at, true)}</text>`}`;
+                    text-anchor=${left ? "end" : "start"}>${text} ${formatTime(at, true)}</text>`}`;
         })}</svg>`;
 }
 
 /** @param {any} shape */
-const swatch = shape => html`<svg width="24" height="5" aria-hidden="true">${shape}</svg>`;
+const legendSwatch = shape => html`<svg width="24" height="5" aria-hidden="true">${shape}</svg>`;
 
 /** @param {{since: number | null}} $ null: since before the picture begins */
 export const Legend = ({ since }) => html`<p class="key">
-    <span>${swatch(html`<rect data-state="running" width="24" height="5" />`)} long jobs</span>
-    <span>${swatch(html`<rect class="busy" width="24" height="5" />`)} short ones</span>
-    <span>${swatch(html`<line class="fails" x2="24" y1="2.5" y2="2.5" />`)} all failing</span>
-    ${since && html`<small>Recorded since ${when(since, true)}.</small>`}</p>`;
+    <span>${
+        legendSwatch(html`<rect data-state="running" width="24" height="5" />`)} long jobs</span>
+    <span>${legendSwatch(html`<rect class="busy" width="24" height="5" />`)} short ones</span>
+    <span>${legendSwatch(html`<line class="fails" x2="24" y1="2.5" y2="2.5" />`)} all failing</span>
+    ${since && html`<small>Recorded since ${formatTime(since, true)}.</small>`}</p>`;

@@ -11,12 +11,12 @@ export const came = { back: false };
 const watchers = new Set();
 
 /** @param {() => void} callback called when the address has changed */
-export function onRoute(callback) {
+export function onRouteChange(callback) {
     watchers.add(callback);
     return () => watchers.delete(callback);
 }
 
-export function route() {
+export function currentRoute() {
     const address = new URL(location.href), view = address.pathname.slice(base.pathname.length);
     // "home" is for applications that drop the slash at the end of PREFIX/.
     return { view: view === "home" ? "" : view, params: address.searchParams };
@@ -25,7 +25,7 @@ export function route() {
 /** Builds the URL of a view, relative to any other.
  * @param {string} view
  * @param {Record<string, string | null | undefined>} [params] */
-export function link(view, params = {}) {
+export function viewUrl(view, params = {}) {
     const given = Object.entries(params).filter(([, value]) => value);
     const query = new URLSearchParams(/** @type {[string, string][]} */ (given));
     return `${view || "./"}${given.length ? `?${query}` : ""}`;
@@ -36,14 +36,14 @@ let jobs = "jobs";
 
 /** The URL of a view in the navigation. From a job, Jobs leads back to its list.
  * @param {string} view */
-export function navLink(view) {
-    const here = route();
-    if (here.view === "jobs") jobs = link("jobs", Object.fromEntries(here.params));
-    return view === "jobs" && here.view === "job" ? jobs : link(view);
+export function navUrl(view) {
+    const here = currentRoute();
+    if (here.view === "jobs") jobs = viewUrl("jobs", Object.fromEntries(here.params));
+    return view === "jobs" && here.view === "job" ? jobs : viewUrl(view);
 }
 
 /** @param {string} address @param {boolean} [replace] without a step to come back to */
-export function go(address, replace = false) {
+export function navigate(address, replace = false) {
     const to = new URL(address, base), same = to.href === location.href;
     came.back = false;
     history[replace || same ? "replaceState" : "pushState"](null, "", to);
@@ -61,7 +61,7 @@ function onLinkClick(event) {
     if (address.origin !== base.origin || !address.pathname.startsWith(base.pathname)) return;
     if (view.includes("/")) return;
     event.preventDefault();
-    go(address.href);
+    navigate(address.href);
 }
 
 export function startRouter() {

@@ -1,13 +1,14 @@
 // The page of schedules: a calendar of what became of their runs, and when they run next.
 
-import { get, getNewestJobs, path, post } from "./api.js";
-import { isLate } from "./attention.js";
-import { Backfill, ownZone, Preview, Time } from "./backfill.js";
-import { Act, Command, Filter, Head, html, visible, Waiting } from "./parts.js";
-import { link, route } from "./router.js";
-import { useGet, useRead } from "./store.js";
-import { count, counted, day, DAY, matches, now, usesUtc, WEEKDAYS,
-    when } from "./text.js";
+import { apiPath, get, getNewestJobs, post } from "./api.js";
+import { isScheduleLate } from "./attention.js";
+import { BackfillForm, BackfillPreviewPanel, RunTimeItem, browserTimeZone } from "./backfill.js";
+import { ActionButton, CopyableCommand, FilterField, LoadingOrError, PageHeading, escapeControls,
+    html } from "./parts.js";
+import { currentRoute, viewUrl } from "./router.js";
+import { useCachedRead, useGet } from "./store.js";
+import { DAY, WEEKDAYS, brokerNow, formatCount, formatDate, formatTime, hasAllWords, pluralize,
+    usesUtc } from "./text.js";
 import { useState } from "./vendor/hooks.js";
 
 const COLUMNS = 14, AHEAD = 4;
@@ -38,29 +39,30 @@ async function readFailedRuns() {
     for (const { id, schedule, nominal_time: time, state } of lists.flatMap(list => list.jobs))
         if (schedule && time)
             found.set(schedule, (found.get(schedule) ?? new Map())
-                .set(id, { date: day(time), state: state === "parked" ? state : "failing" }));
+                .set(id, { date: formatDate(time),
+                    state: state === "parked" ? state : "failing" }));
     return found;
 }
 
 /** @param {Past} past @param {Outcomes | undefined} failed @returns {Outcomes} */
-function runOutcomes({ runs, days }, failed) {
+function mergeRunOutcomes({ runs, days }, failed) {
     const all = new Map([...failed ?? []].filter(([, { date }]) =>
-        !days.has(date) || !isComplete(days.get(date))));
+        !days.has(date) || !isDayComplete(days.get(date))));
     for (const { job, job_state: state, nominal_time: time } of runs)
-        if (job && state) all.set(job, { date: day(time), state });
+        if (job && state) all.set(job, { date: formatDate(time), state });
     return all;
 }
 
 /** Whether all jobs that were fired on this day have completed.
  * @param {CalendarDay | undefined} one */
-const isComplete = one => Boolean(one && one.completed >= one.fired);
+const isDayComplete = one => Boolean(one && one.completed >= one.fired);
 
 /** Reads the calendar in the displayed time zone, or in UTC if the server does not know that zone.
  * @returns {Promise<Calendar>} */
-const readCalendar = () => get("calendar", { timezone: usesUtc() ? "UTC" : ownZone() })
+const readCalendar = () => get("calendar", { timezone: usesUtc() ? "UTC" : browserTimeZone() })
     .catch(error => error.status === 400 ? get("calendar") : Promise.reject(error));
 
-async function readSchedules() {
+async function readSchedulesWithHistory() {
     const [all, { schedules }] = await Promise.all([
         /** @type {Promise<Schedule[]>} */ (get("schedules")), readCalendar()]);
     const byName = new Map(schedules.map(one => [one.name, one]));
@@ -69,17 +71,17 @@ async function readSchedules() {
         return /** @type {Past} */ ({ schedule, since, due: new Set(due), runs: [],
             days: new Map(days.map(one => [one.date, one])) });
     });
-    const recent = [day(now()), day(now() - DAY)];
+    const recent = [formatDate(brokerNow()), formatDate(brokerNow() - DAY)];
     const begin = (/** @type {Schedule} */ { last }) =>
-        Math.min(now() - 2 * DAY, last?.job ? Date.parse(last.nominal_time) : Infinity);
+        Math.min(brokerNow() - 2 * DAY, last?.job ? Date.parse(last.nominal_time) : Infinity);
     const gaps = past.filter(({ schedule, days }) => [...days.values()].some(one =>
-        one.date >= day(begin(schedule)) && !isComplete(one) ||
+        one.date >= formatDate(begin(schedule)) && !isDayComplete(one) ||
         recent.includes(one.date) && (one.missed || one.skipped))).slice(0, LOOKED);
     for (let i = 0; i < gaps.length; i += 4)
         await Promise.all(gaps.slice(i, i + 4).map(async one => {
-            const { runs } = await get(path("schedules", one.schedule.name, "runs"),
+            const { runs } = await get(apiPath("schedules", one.schedule.name, "runs"),
                 { from: new Date(begin(one.schedule)).toISOString(), limit: 1000 })
-                .catch(error => error.gone ? { runs: [] } : Promise.reject(error));
+                .catch(error => error.isGone ? { runs: [] } : Promise.reject(error));
             one.runs = runs;
         }));
     return past;
@@ -92,7 +94,7 @@ const UNITS = /** @type {Record<string, string>} */ ({ d: "day", h: "hour", m: "
 
 /** Describes when a schedule runs, such as "daily 02:00". A complex cron expression stays as it is.
  * @param {Schedule} schedule */
-function describeRule({ entry }) {
+function describeRecurrence({ entry }) {
     if (!entry) return "";
     if (entry.every) {
         const [, number, unit] = /^(\d+)([dhms])$/.exec(entry.every) ?? [];
@@ -100,7 +102,7 @@ function describeRule({ entry }) {
         return number === "1" ? `every ${UNITS[unit]}` : `every ${number} ${UNITS[unit]}s`;
     }
     const [, often] = /^\*\/(\d+) \* \* \* \*$/.exec(entry.cron ?? "") ?? [];
-    if (often && 60 % Number(often) === 0) return `every ${counted(Number(often), "minute")}`;
+    if (often && 60 % Number(often) === 0) return `every ${pluralize(Number(often), "minute")}`;
     const [, past] = /^(\d+) \* \* \* \*$/.exec(entry.cron ?? "") ?? [];
     if (past) return past === "0" ? "hourly" : `hourly at :${past.padStart(2, "0")}`;
     const simple = /^(\d+) (\d+) \* \* (\*|\d|\d-\d)$/.exec(entry.cron ?? "");
@@ -141,8 +143,8 @@ const addDays = (date, more) =>
 /** Returns the calendar's days: some ahead, and as far back as anything is known and fits.
  * @param {Past[]} past @returns {Column[]} */
 function calendarColumns(past) {
-    const today = day(now());
-    const dates = past.flatMap(({ since, days }) => [since && day(since), ...days.keys()]);
+    const today = formatDate(brokerNow());
+    const dates = past.flatMap(({ since, days }) => [since && formatDate(since), ...days.keys()]);
     const first = dates.filter(Boolean).sort()[0] ?? today;
     const known = Math.round((Date.parse(today) - Date.parse(first)) / DAY);
     const back = Math.min(Math.max(known, 2), COLUMNS - 1 - AHEAD);
@@ -166,9 +168,9 @@ function summarizeDay({ days, due, since }, jobs, date) {
     }
     const all = MARKS.filter(mark => counts[mark] > 0), [state] = all;
     if (state) return { state, number: counts[state],
-        said: all.map(mark => `${count(counts[mark])} ${stateText(mark)}`).join(", ") };
+        said: all.map(mark => `${formatCount(counts[mark])} ${stateText(mark)}`).join(", ") };
     if (due.has(date)) return { state: "due", number: 0, said: "due" };
-    return { state: "", number: 0, said: since && date < day(since) ? "not known" : "" };
+    return { state: "", number: 0, said: since && date < formatDate(since) ? "not known" : "" };
 }
 
 /** @param {{past: Past, jobs: Outcomes, column: Column}} $ */
@@ -183,10 +185,10 @@ function DayCell({ past, jobs, column }) {
 /** @param {{schedule: Schedule}} $ */
 function ScheduleActions({ schedule: { name, paused } }) {
     const act = paused ? "resume" : "pause";
-    return html`<${Act} class="quiet" need="submit" label="Run now" done="Started"
-            run=${() => post(path("schedules", name, "trigger"))} />
-        <${Act} class="quiet" key=${act} label=${paused ? "Resume" : "Pause"}
-            run=${() => post(path("schedules", name, act))} />`;
+    return html`<${ActionButton} class="quiet" need="submit" label="Run now" done="Started"
+            run=${() => post(apiPath("schedules", name, "trigger"))} />
+        <${ActionButton} class="quiet" key=${act} label=${paused ? "Resume" : "Pause"}
+            run=${() => post(apiPath("schedules", name, act))} />`;
 }
 
 // ---- one schedule ----
@@ -194,76 +196,81 @@ function ScheduleActions({ schedule: { name, paused } }) {
 /** @param {{run: Run}} $ */
 const PastRun = ({ run }) => html`<li>
     <span data-state=${run.job_state ?? run.verdict}>${run.count && run.first_time
-        ? `${when(run.first_time)} to ` : ""}${when(run.nominal_time)} ${
+        ? `${formatTime(run.first_time)} to ` : ""}${formatTime(run.nominal_time)} ${
         stateText(run.job_state ?? run.verdict)}${
-        run.count ? ` ${counted(run.count, "time")}` : ""}</span>${" "}
+        run.count ? ` ${pluralize(run.count, "time")}` : ""}</span>${" "}
     <small>${reasonText(run)}</small>${" "}
-    ${run.job && html`<a href=${link("job", { id: run.job })}><code>${run.job}</code></a>`}</li>`;
+    ${run.job && html`<a href=${viewUrl("job", { id: run.job })}><code>${
+        run.job}</code></a>`}</li>`;
 
 /** @param {{name: string}} $ */
-function Details({ name }) {
-    const { data: schedule, error } = useGet(path("schedules", name), {}, 5000);
-    const { data: past } = useGet(path("schedules", name, "runs"), { limit: RUNS }, 2000);
+function ScheduleDetails({ name }) {
+    const { data: schedule, error } = useGet(apiPath("schedules", name), {}, 5000);
+    const { data: past } = useGet(apiPath("schedules", name, "runs"), { limit: RUNS }, 2000);
     const [filling, setFilling] = useState(false);
     if (!schedule) return html`<p><small>${error?.message ?? "Looking…"}</small></p>`;
     const { entry, next, source } = /** @type {Schedule} */ (schedule);
     const zone = entry?.timezone ?? "UTC";
     return html`<p class="narrow"><${ScheduleActions} schedule=${schedule} /></p>
         ${schedule.error && html`<p role="alert">${schedule.error}</p>`}
-        ${entry?.description && html`<p>${visible(entry.description)}</p>`}
-        <p><small>Runs</small> <a href=${link("jobs", { q: `kind:${entry?.kind}` })}>
-            ${entry?.kind}</a>${" "}<small>in queue ${entry?.queue}, ${describeRule(schedule)}.
+        ${entry?.description && html`<p>${escapeControls(entry.description)}</p>`}
+        <p><small>Runs</small> <a href=${viewUrl("jobs", { q: `kind:${entry?.kind}` })}>
+            ${entry?.kind}</a>${" "}<small>in queue ${entry?.queue}, ${
+                describeRecurrence(schedule)}.
             ${` Source: ${source}`}</small></p>
         <div class="two"><section class="ask"><small>Last runs</small>
             ${past?.runs.length ? html`<ul>${past.runs.map((/** @type {Run} */ run) =>
                 html`<${PastRun} key=${run.nominal_time} run=${run} />`)}</ul>`
                 : html`<p>None yet, or the broker no longer keeps them.</p>`}
         </section><section class="ask"><small>Next runs</small>
-            ${next.length ? html`<ul>${next.map(time => html`<${Time} key=${time.utc} time=${time}
-                zone=${zone} />`)}</ul>` : html`<p>${
+            ${next.length ? html`<ul>${next.map(time => html`<${RunTimeItem} key=${time.utc}
+                time=${time} zone=${zone} />`)}</ul>` : html`<p>${
                     schedule.paused ? "None while it is paused." : "None."}</p>`}
         </section></div>
         <p><button aria-expanded=${filling} onClick=${() => setFilling(!filling)}>
             ${filling ? "Close" : "Backfill…"}</button></p>
-        ${filling && html`<${Backfill} name=${name} zone=${zone} now=${now()} />`}`;
+        ${filling && html`<${BackfillForm} name=${name} zone=${zone} now=${brokerNow()} />`}`;
 }
 
 /** Shows the outcome of the last run, or the state of the job that kept it from running.
  * @param {{past: Past, jobs: Outcomes}} $ */
 function LastRun({ past: { schedule: { last: run }, days }, jobs }) {
     if (!run) return null;
-    const time = when(run.nominal_time, true), job = jobs.get(run.job ?? "")?.state;
-    const completed = run.verdict === "fired" && isComplete(days.get(day(run.nominal_time)));
+    const time = formatTime(run.nominal_time, true), job = jobs.get(run.job ?? "")?.state;
+    const completed = run.verdict === "fired" &&
+        isDayComplete(days.get(formatDate(run.nominal_time)));
     const state = completed ? "completed"
         : job && (run.verdict === "fired" || STUCK.includes(job)) ? job : run.verdict;
     return html`<span data-state=${state} title=${stateText(state)}>${run.job
-        ? html`<a href=${link("job", { id: run.job })}>${time}</a>` : time}</span>`;
+        ? html`<a href=${viewUrl("job", { id: run.job })}>${time}</a>` : time}</span>`;
 }
 
 /** Says when a schedule runs next, or why it does not. @param {Schedule} schedule */
-function describeNext(schedule) {
+function describeNextRun(schedule) {
     const [next] = schedule.next;
-    if (isLate(schedule))
-        return { state: "missed", text: `late since ${when(schedule.owed_since ?? "", true)}` };
-    return schedule.state === "active" ? { text: next && when(next.utc, true) }
+    if (isScheduleLate(schedule))
+        return { state: "missed",
+            text: `late since ${formatTime(schedule.owed_since ?? "", true)}` };
+    return schedule.state === "active" ? { text: next && formatTime(next.utc, true) }
         : { state: schedule.state, text: schedule.state };
 }
 
 /** @param {{past: Past, failed?: Outcomes, days: Column[]}} $ */
 function ScheduleRow({ past, failed, days }) {
     const [open, setOpen] = useState(false);
-    const { schedule } = past, next = describeNext(schedule), jobs = runOutcomes(past, failed);
+    const { schedule } = past, next = describeNextRun(schedule),
+        jobs = mergeRunOutcomes(past, failed);
     return html`<tr>
         <th scope="row"><button class="name" aria-expanded=${open} onClick=${() => setOpen(!open)}>
         ${schedule.name}</button><small class="narrow"><br />${next.text}</small></th>
-        <td class="wide"><small>${describeRule(schedule)}</small></td>
+        <td class="wide"><small>${describeRecurrence(schedule)}</small></td>
         ${days.map(one => html`<${DayCell} key=${one.date} past=${past} jobs=${jobs}
             column=${one} />`)}
         <td class="wide"><${LastRun} past=${past} jobs=${jobs} /></td>
         <td class="mid" data-state=${next.state}>${next.text}</td>
         <td class="acts mid"><${ScheduleActions} schedule=${schedule} /></td></tr>
         ${open && html`<tr class="more"><td class="fill" colspan=${days.length + 5}>
-        <${Details} name=${schedule.name} /></td></tr>`}`;
+        <${ScheduleDetails} name=${schedule.name} /></td></tr>`}`;
 }
 
 // ---- what did not run ----
@@ -272,7 +279,7 @@ function ScheduleRow({ past, failed, days }) {
 
 /** Groups missed and skipped runs into one row for each schedule and reason. Times that were
  * backfilled are left out. @param {Past[]} all */
-function findGaps(all) {
+function groupMissedRuns(all) {
     const found = /** @type {Map<string, Gap>} */ (new Map());
     for (const { schedule, runs } of all) {
         const after = runs.filter(run => run.reason === "backfill")
@@ -293,29 +300,31 @@ function findGaps(all) {
 }
 
 /** @param {Gap} $ */
-function GapRow({ name, zone, run, first, number }) {
+function MissedRunsRow({ name, zone, run, first, number }) {
     const [open, setOpen] = useState(false);
-    const last = when(run.nominal_time, true), begin = when(first, true);
+    const last = formatTime(run.nominal_time, true), begin = formatTime(first, true);
     return html`<tr>
         <th scope="row" data-state=${run.verdict}><b>${name}</b></th>
         <td><small>${begin === last ? last : `${begin} to ${last}`}</small></td>
-        <td class="fill">${number > 1 && `${count(number)} times. `}${reasonText(run)}</td>
+        <td class="fill">${number > 1 && `${formatCount(number)} times. `}${reasonText(run)}</td>
         <td class="acts">${run.verdict === "missed" ? html`<button aria-expanded=${open}
                 onClick=${() => setOpen(!open)}>${open ? "Close"
-                    : `Backfill ${count(number)}…`}</button>`
-            : run.job && html`<a class="button" href=${link("job", { id: run.job })}>${
+                    : `Backfill ${formatCount(number)}…`}</button>`
+            : run.job && html`<a class="button" href=${viewUrl("job", { id: run.job })}>${
                 run.reason === "overlap" ? "View previous run" : "View run"}</a>`}</td></tr>
         ${open && html`<tr class="more"><td></td><td></td><td class="fill" colspan="2">
-            <${Preview} name=${name} zone=${zone} from=${first} until=${run.nominal_time} />
+            <${BackfillPreviewPanel} name=${name} zone=${zone} from=${first}
+                until=${run.nominal_time} />
             </td></tr>`}`;
 }
 
 /** @param {{all: Past[]}} $ */
 function MissedRuns({ all }) {
-    const rows = findGaps(all);
+    const rows = groupMissedRuns(all);
     return rows.length > 0 && html`<div class="head"><h2>Missed and skipped runs</h2></div>
         <table class="stack"><tbody>${rows.map(row =>
-            html`<${GapRow} key=${row.name + row.run.verdict + row.run.reason} ...${row} />`)}
+            html`<${MissedRunsRow} key=${row.name + row.run.verdict + row.run.reason}
+                ...${row} />`)}
         </tbody></table>`;
 }
 
@@ -323,38 +332,42 @@ function MissedRuns({ all }) {
 
 /** @param {Past} past @param {string} words */
 const matchesFilter = ({ schedule: { name, state, source, entry } }, words) =>
-    matches(`${name} ${state} ${source} ${entry?.kind} ${entry?.queue}`, words);
+    hasAllWords(`${name} ${state} ${source} ${entry?.kind} ${entry?.queue}`, words);
 
 /** @param {Past[]} past @param {string} date */
-const countMissed = (past, date) => past.filter(({ days }) => days.get(date)?.missed).length;
+const countSchedulesMissedOn = (past, date) =>
+    past.filter(({ days }) => days.get(date)?.missed).length;
 
-export function Schedules() {
-    const { data: past, error } = useRead(`calendar ${usesUtc()}`, readSchedules, 5000);
-    const { data: failed } = useRead(`failed runs ${usesUtc()}`, readFailedRuns, 30000);
+export function SchedulesPage() {
+    const { data: past, error } =
+        useCachedRead(`calendar ${usesUtc()}`, readSchedulesWithHistory, 5000);
+    const { data: failed } = useCachedRead(`failed runs ${usesUtc()}`, readFailedRuns, 30000);
     const [most, setMost] = useState(SHOWN);
-    const typed = route().params.get("q") ?? "", words = typed.trim();
-    if (!past) return html`<${Waiting} title="Schedules" error=${error} />`;
-    if (!past.length) return html`<${Head} title="No schedules yet" />
+    const typed = currentRoute().params.get("q") ?? "", words = typed.trim();
+    if (!past) return html`<${LoadingOrError} title="Schedules" error=${error} />`;
+    if (!past.length) return html`<${PageHeading} title="No schedules yet" />
         <p>Create one that runs every night, and start the scheduler:</p>
-        <${Command} text="muster schedule put nightly --cron '0 2 * * *' --kind report" />
-        <${Command} text="muster scheduler" />`;
-    const missed = countMissed(past, day(now())), days = calendarColumns(past);
-    const late = past.filter(({ schedule }) => isLate(schedule)).length;
+        <${CopyableCommand} text="muster schedule put nightly --cron '0 2 * * *' --kind report" />
+        <${CopyableCommand} text="muster scheduler" />`;
+    const missed = countSchedulesMissedOn(past, formatDate(brokerNow())),
+        days = calendarColumns(past);
+    const late = past.filter(({ schedule }) => isScheduleLate(schedule)).length;
     const found = past.filter(one => matchesFilter(one, words)), many = past.length > MANY;
-    const number = counted(past.length, "schedule");
+    const number = pluralize(past.length, "schedule");
     const paused = past.filter(({ schedule }) => schedule.paused).length;
-    const stuck = past.filter(one => [...runOutcomes(one, failed?.get(one.schedule.name)).values()]
+    const stuck = past.filter(one =>
+        [...mergeRunOutcomes(one, failed?.get(one.schedule.name)).values()]
         .some(job => STUCK.includes(job.state))).length;
-    const trouble = late ? `${counted(late, "schedule is", "schedules are")} late`
-        : missed ? `${counted(missed, "schedule")} missed runs today`
-            : stuck ? `${counted(stuck, "schedule has a run", "schedules have runs")
+    const trouble = late ? `${pluralize(late, "schedule is", "schedules are")} late`
+        : missed ? `${pluralize(missed, "schedule")} missed runs today`
+            : stuck ? `${pluralize(stuck, "schedule has a run", "schedules have runs")
             } failing or stuck` : "";
-    return html`<${Head} title=${trouble || `${number}, no missed runs today`}
+    return html`<${PageHeading} title=${trouble || `${number}, no missed runs today`}
             tab=${trouble || "Schedules"}>
-            <small>${[trouble && number, paused && `${count(paused)} paused`].filter(Boolean)
+            <small>${[trouble && number, paused && `${formatCount(paused)} paused`].filter(Boolean)
                 .join(", ")}</small><//>
         ${many && html`<${MissedRuns} all=${past} />`}
-        ${(many || words) && html`<${Filter} view="schedules" value=${typed}
+        ${(many || words) && html`<${FilterField} view="schedules" value=${typed}
             by="name, state, source, kind or queue" />`}
         ${found.length ? html`<table><thead><tr><th>Schedule</th><th class="wide">Runs</th>
             ${days.map(one => html`<th class=${one.class}>${one.name}<br />${one.number}</th>`)}
@@ -364,6 +377,7 @@ export function Schedules() {
             past=${one} failed=${failed?.get(one.schedule.name)} days=${days} />`)}</tbody></table>`
             : html`<p>None of ${number} matches <q>${words}</q>.</p>`}
         ${found.length > most && html`<p><button onClick=${() => setMost(most + SHOWN)}>
-            Show more</button> <small>${count(most)} of ${count(found.length)}</small></p>`}
+            Show more</button> <small>${
+            formatCount(most)} of ${formatCount(found.length)}</small></p>`}
         ${!many && html`<${MissedRuns} all=${past} />`}`;
 }

@@ -2,11 +2,11 @@
 // makes several: for a few seconds at first or, if the user asks to look further back, until there
 // are enough jobs or no more, or the user stops it.
 
-import { get, Problem } from "./api.js";
-import { parse } from "./find.js";
+import { Problem, get } from "./api.js";
+import { parseFilter } from "./find.js";
 import { came } from "./router.js";
-import { kinds, useRead } from "./store.js";
-import { DAY, day, now, usesUtc } from "./text.js";
+import { kinds, useCachedRead } from "./store.js";
+import { DAY, brokerNow, formatDate, usesUtc } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 100;
@@ -20,22 +20,23 @@ const UNITS = /** @type {Record<string, number>} */ ({ m: DAY / 1440, h: DAY / 2
 export function parseTime(text) {
     if (!text) return undefined;
     const [, ago, unit] = /^(\d+)([mhd])$/.exec(text) ?? [];
-    if (unit) return new Date(now() - Number(ago) * UNITS[unit]).toISOString();
-    const today = day(now()), zone = usesUtc() ? "Z" : "";
+    if (unit) return new Date(brokerNow() - Number(ago) * UNITS[unit]).toISOString();
+    const today = formatDate(brokerNow()), zone = usesUtc() ? "Z" : "";
     const clock = /^\d\d?:\d\d(:\d\d)?$/.test(text) && text.replace(/^\d:/, "0$&");
-    const date = text === "today" ? today : text === "yesterday" ? day(now() - DAY) : text;
+    const date = text === "today" ? today
+        : text === "yesterday" ? formatDate(brokerNow() - DAY) : text;
     const at = Date.parse(clock ? `${today}T${clock}${zone}`
         : /^\d{4}-\d\d-\d\d$/.test(date) ? `${date}T00:00${zone}`
         : /\dT[\d:.]+$/.test(date) ? date + zone : date);
     if (Number.isNaN(at))
         throw new Problem(400, "invalid", `"${text}" is not a time: write 13:00, yesterday, ${today
         } or 90m`);
-    return new Date(clock && at > now() ? at - DAY : at).toISOString();
+    return new Date(clock && at > brokerNow() ? at - DAY : at).toISOString();
 }
 
 /** Reads one page of jobs. The broker counts blocked jobs as scheduled, so these two states are
  * told apart here. @param {import("./find.js").Filter} filter @param {string | null} [before] */
-async function readPage({ words, since, until, ended, group, state, ...filter }, before) {
+async function readJobsPage({ words, since, until, ended, group, state, ...filter }, before) {
     const blocked = state === "blocked", failing = state === "failing" || null;
     /** @type {Jobs} */
     const page = await get("jobs", { ...filter, text: words.join(" "), ended: ended && "true",
@@ -48,11 +49,11 @@ async function readPage({ words, since, until, ended, group, state, ...filter },
 
 /** Reads the current state of jobs that are no longer on the first page. @param {Job[]} jobs */
 const refetchJobs = jobs => Promise.all(jobs.map(job => get(`jobs/${job.id}`)
-    .catch(error => error.gone ? { ...job, state: "gone" } : job)));
+    .catch(error => error.isGone ? { ...job, state: "gone" } : job)));
 
 /** Returns the same rows, each replaced with its newer version in `jobs` if there is one.
  * @param {Jobs} old @param {Job[]} jobs */
-function withUpdates(old, jobs) {
+function replaceUpdatedJobs(old, jobs) {
     const fresh = new Map(jobs.map(job => [job.id, job]));
     return { ...old, jobs: old.jobs.map(job => fresh.get(job.id) ?? job) };
 }
@@ -65,8 +66,8 @@ let kept = { q: "", until: 0, shown: /** @type {Jobs | null} */ (null) };
 /** Returns the jobs shown for a search, and newer ones that are not shown yet. A shown job is
  * updated in place, even if it no longer matches. @param {string} q */
 export function useSearch(q) {
-    const filter = parse(q);
-    const { data, error } = useRead(`list ${q}`, () => readPage(filter),
+    const filter = parseFilter(q);
+    const { data, error } = useCachedRead(`list ${q}`, () => readJobsPage(filter),
         filter.words.length ? 5000 : 2000);
     const [shown, setShown] = useState(() =>
         came.back && kept.q === q && Date.now() < kept.until ? kept.shown : null);
@@ -84,7 +85,7 @@ export function useSearch(q) {
         setLooking(true);
         try {
             for (let at = from, found = 0; at.next && found < most && Date.now() < end;) {
-                at = await readPage(filter, at.next);
+                at = await readJobsPage(filter, at.next);
                 if (run.current !== mine) return;
                 found += at.jobs.length;
                 const more = at;
@@ -99,7 +100,7 @@ export function useSearch(q) {
         const now = /** @type {Job[]} */ ([]);
         for (let at = 0; at < jobs.length; at += AT_ONCE)
             now.push(...await refetchJobs(jobs.slice(at, at + AT_ONCE)));
-        setShown(old => old && withUpdates(old, now));
+        setShown(old => old && replaceUpdatedJobs(old, now));
     };
 
     useEffect(() => stop, []);
@@ -107,15 +108,16 @@ export function useSearch(q) {
     useEffect(() => {
         if (!data) return;
         // An empty list stays as it is while there is nothing new: it knows how far was looked.
-        setShown(old => old && (old.jobs.length || !data.jobs.length) ? withUpdates(old, data.jobs)
-            : data);
+        setShown(old => old && (old.jobs.length || !data.jobs.length)
+            ? replaceUpdatedJobs(old, data.jobs) : data);
         const fresh = new Set(data.jobs.map(job => job.id));
         const others = shown?.jobs.filter(job =>
             !fresh.has(job.id) && !ENDED.includes(job.state)) ?? [];
         turn.current = turn.current < others.length ? turn.current : 0;
         const some = others.slice(turn.current, turn.current += AT_ONCE);
         if (some.length)
-            void refetchJobs(some).then(jobs => setShown(old => old && withUpdates(old, jobs)));
+            void refetchJobs(some).then(jobs =>
+                setShown(old => old && replaceUpdatedJobs(old, jobs)));
         if (begun.current) return;
         begun.current = "yes";
         const missing = PAGE - data.jobs.length;

@@ -2,11 +2,11 @@
 
 /** For how many seconds a queue's oldest job has been waiting only for a worker.
  * @param {Queue} queue */
-export const waited = queue => queue.oldest_waiting_s ?? queue.oldest_ready_s;
+export const oldestWaitSeconds = queue => queue.oldest_waiting_s ?? queue.oldest_ready_s;
 
 /** Makes a function that merges the rows with the same key.
  * @template T @param {(row: T) => string} keyOf @param {(a: T, b: T) => T} merge */
-const mergeBy = (keyOf, merge) => (/** @type {T[]} */ rows) => {
+const makeRowMerger = (keyOf, merge) => (/** @type {T[]} */ rows) => {
     const all = /** @type {Map<string, T>} */ (new Map());
     for (const row of rows) {
         const first = all.get(keyOf(row));
@@ -27,14 +27,14 @@ function mergeQueues(a, b) {
     return { ...sum, paused: a.paused && b.paused,
         partly_paused: a.partly_paused || a.paused !== b.paused,
         oldest_ready_s: Math.max(a.oldest_ready_s, b.oldest_ready_s),
-        oldest_waiting_s: Math.max(waited(a), waited(b)),
+        oldest_waiting_s: Math.max(oldestWaitSeconds(a), oldestWaitSeconds(b)),
         wait_ms: times(a.wait_ms, b.wait_ms), run_ms: times(a.run_ms, b.run_ms) };
 }
 
 /** Each broker is told all of a worker's slots. @param {Worker} a @param {Worker} b */
 const mergeWorkers = (a, b) => ({ ...a, state: a.state === "alive" ? b.state : a.state,
     drained: a.drained || b.drained, running: a.running + b.running, jobs: [...a.jobs, ...b.jobs],
-    failing: mergeBy((/** @type {Failing} */ one) => one.kind, first => first)(
+    failing: makeRowMerger((/** @type {Failing} */ one) => one.kind, first => first)(
         [...a.failing, ...b.failing]) });
 
 /** Brokers whose settings differ keep their own rows. @param {Limit} one */
@@ -46,12 +46,12 @@ const mergeLimits = (a, b) => ({ ...a.held_until ? a : b, shards: (a.shards ?? 1
 
 /** By the path behind /v1/. @type {Map<string, (rows: any[]) => any[]>} */
 export const MERGES = new Map(Object.entries({
-    queues: mergeBy(one => one.queue, mergeQueues),
-    workers: mergeBy(one => one.session, mergeWorkers),
-    limits: mergeBy(limitKey, mergeLimits) }));
+    queues: makeRowMerger(one => one.queue, mergeQueues),
+    workers: makeRowMerger(one => one.session, mergeWorkers),
+    limits: makeRowMerger(limitKey, mergeLimits) }));
 
 /** Describes the missing shards. @param {string} header Muster-Missing-Shards */
-export function describeMissing(header) {
+export function describeMissingShards(header) {
     const all = header.split(", ").map(one => one.split(";shard="));
     const names = all.map(([endpoint, shard]) => shard ? `shard ${shard} (${endpoint})` : endpoint);
     return {

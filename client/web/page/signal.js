@@ -1,12 +1,12 @@
 // Sends signals to a job: a value for its open wait, or a signal that skips its sleep.
 
-import { parseTyped, path, post } from "./api.js";
-import { Act, html, onEscape, visible } from "./parts.js";
+import { apiPath, parseUserJson, post } from "./api.js";
+import { ActionButton, closeOnEscape, escapeControls, html } from "./parts.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 /** @param {Job} job @param {string} name of the step @param {unknown} [value] */
 export const sendSignal = (job, name, value) =>
-    post(path("jobs", job.id, "signals"), {}, { name, value });
+    post(apiPath("jobs", job.id, "signals"), {}, { name, value });
 
 /** The form stays with the wait that it was opened for. If that has closed in the meantime, the
  * broker's refusal is shown, and the value never goes to a later wait.
@@ -17,16 +17,16 @@ export function SignalForm({ job, step, close }) {
     const field = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
     useLayoutEffect(() => field.current?.focus(), []);
     const send = async () => {
-        await sendSignal(job, name, text.trim() ? parseTyped(text, "The value is") : undefined);
+        await sendSignal(job, name, text.trim() ? parseUserJson(text, "The value is") : undefined);
         close();
     };
-    return html`<div class="ask" role="group" aria-label="Signal" onKeyDown=${onEscape(close)}>
+    return html`<div class="ask" role="group" aria-label="Signal" onKeyDown=${closeOnEscape(close)}>
         <textarea aria-label="Value" rows="3" spellcheck="false" dir="auto" ref=${field}
             value=${text} placeholder="A value as JSON, or nothing for true"
             onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
-        <div class="head under"><div><${Act} class="go" need="submit" run=${send}
+        <div class="head under"><div><${ActionButton} class="go" need="submit" run=${send}
                 label="Send signal" />${" "}
             <button class="quiet" onClick=${close}>Close</button></div>
-            <p><small>The step “${visible(name)}” returns this value. It cannot be changed
+            <p><small>The step “${escapeControls(name)}” returns this value. It cannot be changed
                 afterwards.</small></p></div></div>`;
 }

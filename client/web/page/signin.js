@@ -1,7 +1,7 @@
 // The sign-in form, for a muster web with tokens. It exchanges a token for a session cookie.
 
-import { call } from "./api.js";
-import { Head, html } from "./parts.js";
+import { callApi } from "./api.js";
+import { PageHeading, html } from "./parts.js";
 import { useState } from "./vendor/hooks.js";
 
 export function SignIn() {
@@ -10,13 +10,13 @@ export function SignIn() {
         event.preventDefault();
         const token = event.target.token.value.trim();
         try {
-            await call("POST", "session", {}, undefined, { Authorization: `Bearer ${token}` });
+            await callApi("POST", "session", {}, undefined, { Authorization: `Bearer ${token}` });
             location.reload();
         } catch (error) {
             setFailure(error instanceof Error ? error.message : String(error));
         }
     };
-    return html`<${Head} title="Sign in with a token" tab="Sign in" />
+    return html`<${PageHeading} title="Sign in with a token" tab="Sign in" />
         <p>An administrator can create one: <code>muster web token NAME --role read --tokens
             FILE</code></p>
         <form class="ask" onSubmit=${submit}>

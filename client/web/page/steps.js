@@ -1,10 +1,11 @@
 // A job's durable steps, on a time line.
 
 import { BatchLink } from "./batches.js";
-import { brief, Choice, Copy, html, pretty, Terms, Took, visible } from "./parts.js";
+import { ChoiceButtons, CopyButton, DefinitionList, DurationCell, escapeControls, html, prettyPrint,
+    summarize } from "./parts.js";
 import { useStore } from "./store.js";
-import { count, counted, exactTime, now, when } from "./text.js";
-import { batchOf, isOver } from "./waits.js";
+import { brokerNow, formatCount, formatExactTime, formatTime, pluralize } from "./text.js";
+import { callBatchName, hasEnded } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const LATEST = 20;     // steps that are shown at first
@@ -15,10 +16,10 @@ const THINNEST = .6;   // of a bar, in percent of the time line
 /** Returns a step's `begin` and `end` (now, if it is open), and the `limit` at which its bar ends.
  * For an open step that is its deadline, so that nothing moves while it waits.
  * @param {Job} job @param {Step} step */
-function timesOf(job, step) {
+function stepTimes(job, step) {
     const ended = step.ended_at ?? job.finished_at;
     const begin = Date.parse(step.started_at);
-    const end = Math.max(ended ? Date.parse(ended) : now(), begin);
+    const end = Math.max(ended ? Date.parse(ended) : brokerNow(), begin);
     const limit = !ended && step.until ? Math.max(Date.parse(step.until), end) : end;
     return { begin, end, limit, ongoing: !ended };
 }
@@ -37,95 +38,98 @@ function logScale(times) {
 
 /** Returns the state to show for a step, which also selects its symbol.
  * @param {Job} job @param {Step} step */
-function stateOf(job, { type, state, ended_at: ended, until }) {
+function stepDisplayState(job, { type, state, ended_at: ended, until }) {
     if (state === "done" && type === "sleep" && ended && until && ended < until) return "skipped";
     if (state !== "open") return state;
-    if (isOver(job)) return "unfinished";
+    if (hasEnded(job)) return "unfinished";
     return type === "run" ? "failing" : type === "sleep" ? "sleeping" : "waiting";
 }
 
 /** Returns a note if a step's result was too large to be sent with the job, or else "". A result
  * that really is null has one byte. @param {Step} step */
-const omittedNote = ({ result, result_bytes: bytes }) =>
-    result === null && bytes > 1 ? `${counted(bytes, "byte")}, not shown` : "";
+const omittedResultNote = ({ result, result_bytes: bytes }) =>
+    result === null && bytes > 1 ? `${pluralize(bytes, "byte")}, not shown` : "";
 
 /** @param {{job: Job, step: Step}} $ */
-function Summary({ job, step }) {
+function StepSummary({ job, step }) {
     const { error, result, tries, until } = step, open = step.state === "open";
-    return html`${tries > 1 && html`<small>${count(tries)} tries </small>`}${
-        error ? brief(error.message || error.code)
-        : result !== null ? html`<code>${brief(JSON.stringify(result))}</code>`
-        : open && step.type === "call" ? html`<${BatchLink} name=${batchOf(job, step)} />`
-        : html`<small>${open && until ? `until ${when(until)}` : omittedNote(step)}</small>`}`;
+    return html`${tries > 1 && html`<small>${formatCount(tries)} tries </small>`}${
+        error ? summarize(error.message || error.code)
+        : result !== null ? html`<code>${summarize(JSON.stringify(result))}</code>`
+        : open && step.type === "call" ? html`<${BatchLink} name=${callBatchName(job, step)} />`
+        : html`<small>${open && until
+            ? `until ${formatTime(until)}` : omittedResultNote(step)}</small>`}`;
 }
 
 /** @param {{job: Job, step: Step}} $ */
-const Details = ({ job, step }) => html`<tr class="more"><td class="fill" colspan="7">
-    <${Terms} rows=${[
-        ["Started", exactTime(step.started_at)],
-        ["Ended", step.ended_at && exactTime(step.ended_at)],
-        ["Deadline", step.until && exactTime(step.until)],
-        ["Tries", step.tries > 0 && count(step.tries)],
-        ["Batch", step.type === "call" && html`<${BatchLink} name=${batchOf(job, step)} />`],
+const StepDetails = ({ job, step }) => html`<tr class="more"><td class="fill" colspan="7">
+    <${DefinitionList} rows=${[
+        ["Started", formatExactTime(step.started_at)],
+        ["Ended", step.ended_at && formatExactTime(step.ended_at)],
+        ["Deadline", step.until && formatExactTime(step.until)],
+        ["Tries", step.tries > 0 && formatCount(step.tries)],
+        ["Batch", step.type === "call" && html`<${BatchLink} name=${callBatchName(job, step)} />`],
         [step.state === "open" ? "Last error" : "Error",
-            step.error && visible(`${step.error.code}: ${step.error.message ?? ""}`)],
-        ["Result", step.result === null ? omittedNote(step)
-            : html`<pre class="cmd" tabindex="0"><code>${pretty(step.result)}</code><${Copy}
+            step.error && escapeControls(`${step.error.code}: ${step.error.message ?? ""}`)],
+        ["Result", step.result === null ? omittedResultNote(step)
+            : html`<pre class="cmd"
+                tabindex="0"><code>${prettyPrint(step.result)}</code><${CopyButton}
                 text=${JSON.stringify(step.result)} /></pre>`],
     ]} /></td></tr>`;
 
 /** Shows the time since a step began. It updates by itself, since a sleeping job is not read again.
  * @param {{since: number}} $ */
-function Elapsed({ since }) {
+function ElapsedCell({ since }) {
     useStore(from => from.held || from.heard);
-    return html`<${Took} ms=${now() - since} />`;
+    return html`<${DurationCell} ms=${brokerNow() - since} />`;
 }
 
-/** @param {{job: Job, step: Step, times: ReturnType<typeof timesOf>,
+/** @param {{job: Job, step: Step, times: ReturnType<typeof stepTimes>,
  *          x: ReturnType<typeof logScale>, open: boolean, toggle: () => void}} $ */
-function Row({ job, step, times: { begin, end, limit, ongoing }, x, open, toggle }) {
-    const state = stateOf(job, step), width = Math.max(x(limit) - x(begin), THINNEST);
+function StepRow({ job, step, times: { begin, end, limit, ongoing }, x, open, toggle }) {
+    const state = stepDisplayState(job, step), width = Math.max(x(limit) - x(begin), THINNEST);
     const passed = limit > end ? width * (end - begin) / (limit - begin) : width;
     const bar = (/** @type {string} */ look, /** @type {number} */ percent) => html`<rect
         class=${look} data-state=${state} x="${x(begin)}%" width="${percent}%" height="10" />`;
     return html`<tr>
         <td data-state=${state}>${state}</td>
         <th scope="row"><button class="name" dir="auto" aria-expanded=${open} onClick=${toggle}>${
-            visible(step.name)}</button></th>
+            escapeControls(step.name)}</button></th>
         <td class="no">${step.type}</td>
-        <td class="n mid">${when(step.started_at)}</td>
+        <td class="n mid">${formatTime(step.started_at)}</td>
         <td class="time"><svg height="10" aria-hidden="true">${limit > end && bar("area", width)}${
             bar(step.type, Math.max(passed, THINNEST))}</svg></td>
-        ${ongoing ? html`<${Elapsed} since=${begin} />` : html`<${Took} ms=${end - begin} />`}
-        <td class="cut fill"><${Summary} job=${job} step=${step} /></td></tr>
-        ${open && html`<${Details} job=${job} step=${step} />`}`;
+        ${ongoing ? html`<${ElapsedCell} since=${begin} />` : html`<${DurationCell}
+            ms=${end - begin} />`}
+        <td class="cut fill"><${StepSummary} job=${job} step=${step} /></td></tr>
+        ${open && html`<${StepDetails} job=${job} step=${step} />`}`;
 }
 
 /** Returns the labels of the pages: "1–100", "101–200", "201–250". @param {number} total */
-const pageNames = total => Array.from({ length: Math.ceil(total / PAGE) },
+const pageRangeLabels = total => Array.from({ length: Math.ceil(total / PAGE) },
     (_, page) => `${page * PAGE + 1}–${Math.min((page + 1) * PAGE, total)}`);
 
 /** The table of a job's steps: one page of them, or the latest ones and all that are open or have
  * failed. @param {{job: Job, steps: Step[]}} $ */
-export function Steps({ job, steps }) {
+export function StepsTable({ job, steps }) {
     const [page, setPage] = useState(-1);
     const [opened, setOpened] = useState("");
-    const pages = steps.length > LATEST ? pageNames(steps.length) : [];
+    const pages = steps.length > LATEST ? pageRangeLabels(steps.length) : [];
     const shown = pages[page] ? steps.slice(page * PAGE, (page + 1) * PAGE)
         : steps.filter(({ name, state }, i) => i >= steps.length - LATEST || name === opened ||
             state === "open" || state === "failed");
-    const times = shown.map(step => timesOf(job, step));
+    const times = shown.map(step => stepTimes(job, step));
     const x = logScale(times.flatMap(({ begin, limit }) => [begin, limit]));
     return html`<div class="head"><h2>Steps</h2>${pages.length > 0 && html`
-            <small>${count(shown.length)} of ${count(steps.length)}</small>
-            <${Choice} label="Steps to show" words=${["Latest", ...pages]}
+            <small>${formatCount(shown.length)} of ${formatCount(steps.length)}</small>
+            <${ChoiceButtons} label="Steps to show" words=${["Latest", ...pages]}
                 value=${pages[page] ?? "Latest"}
                 set=${(/** @type {string} */ word) => setPage(pages.indexOf(word))} />`}</div>
         <table class="stack steps" aria-label="Steps"><thead><tr>
             <th>State</th><th>Name</th><th>Type</th><th class="n mid">Started</th>
             <th class="time">Long times are drawn shorter</th>
             <th class="n">Took <small></small></th><th>Result or error</th></tr></thead>
-        <tbody>${shown.map((step, i) => html`<${Row} key=${step.name} job=${job} step=${step}
+        <tbody>${shown.map((step, i) => html`<${StepRow} key=${step.name} job=${job} step=${step}
             times=${times[i]} x=${x} open=${step.name === opened}
             toggle=${() => setOpened(step.name === opened ? "" : step.name)} />`)}</tbody></table>`;
 }

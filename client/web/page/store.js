@@ -4,8 +4,8 @@
 // read again when the pulse says that something has happened, and after a gap. Without events, the
 // same figures are asked for. So the page's work does not grow with the number of jobs.
 
-import { abortReads, get, hooks, listen, Problem, restartStreams } from "./api.js";
-import { describeVersion, now, setClock } from "./text.js";
+import { Problem, abortReads, get, hooks, listenToStream, restartStreams } from "./api.js";
+import { brokerNow, describeVersion, syncToBrokerClock } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
 const LATE_MS = 2000;    // a pulse of the stream was left out
@@ -45,7 +45,7 @@ export const store = {
 };
 
 /** Why the broker cannot use its database, or "". @param {typeof store} from */
-export const databaseAway = from =>
+export const databaseOutageText = from =>
     from.stats?.health.reasons.find(one => one.code === "database_away")?.text ?? "";
 
 /** Kinds of jobs that the page has come across. @type {Set<string>} */
@@ -53,7 +53,7 @@ export const kinds = new Set();
 
 /** @type {Set<() => void>} */
 const watchers = new Set();
-const notify = () => watchers.forEach(callback => callback());
+const notifyWatchers = () => watchers.forEach(callback => callback());
 
 /** Returns a value from the store, and redraws the component when it changes.
  * @template T
@@ -72,7 +72,7 @@ export function useStore(pick) {
 // ---- sources ----
 
 /** @param {Source} source */
-async function refresh(source) {
+async function refreshSource(source) {
     source.busy = true;
     source.stale = false;
     await sessionLoaded;
@@ -82,9 +82,9 @@ async function refresh(source) {
         source.error = null;
     } catch (error) {
         source.error = error instanceof Problem ? error : new Problem(1, "page", String(error));
-        source.stale = source.error.away;
-        if (source.error.gone) source.data = null;
-        if (source.error.status === 401) lock();
+        source.stale = source.error.isUnreachable;
+        if (source.error.isGone) source.data = null;
+        if (source.error.status === 401) requireSignIn();
     }
     source.busy = false;
     source.at = Date.now();
@@ -97,12 +97,12 @@ function refreshStale() {
         const age = Date.now() - source.at;
         if (!source.shown.size && age > KEEP_MS) sources.delete(key);
         else if (source.shown.size && source.stale && !source.busy && age >= source.every)
-            void refresh(source);
+            void refreshSource(source);
     }
 }
 
 /** Reads everything again, as after a gap or an action of the user. */
-export function readAgain() {
+export function refreshAll() {
     for (const source of sources.values()) {
         source.stale = true;
         source.at = 0;
@@ -116,7 +116,7 @@ export function readAgain() {
  * @param {() => Promise<T>} how
  * @param {number} every
  * @returns {{data: T | null, error: Problem | null}} */
-export function useRead(key, how, every = 2000) {
+export function useCachedRead(key, how, every = 2000) {
     const [, draw] = useState({});
     useEffect(() => {
         const callback = () => draw({});
@@ -127,7 +127,7 @@ export function useRead(key, how, every = 2000) {
         sources.set(key, source);
         source.every = every;
         source.shown.add(callback);
-        if (!source.busy && Date.now() - source.at >= every) void refresh(source);
+        if (!source.busy && Date.now() - source.at >= every) void refreshSource(source);
         draw({});
         return () => void source.shown.delete(callback);
     }, [key, every]);
@@ -141,7 +141,7 @@ export function useRead(key, how, every = 2000) {
  * @returns {{data: any, error: Problem | null}}
  */
 export const useGet = (where, params = {}, every) =>
-    useRead(`${where}?${JSON.stringify(params)}`, () => get(where, params), every);
+    useCachedRead(`${where}?${JSON.stringify(params)}`, () => get(where, params), every);
 
 // ---- the pulse ----
 
@@ -149,7 +149,7 @@ let busyUntil = 0;
 let lateTimer = 0;
 let askedAt = 0;              // since when pollStats() is waited for
 let lostAfter = 4 * LOST_MS;  // then the line may be lost; one that is new can only be slow
-/** @type {ReturnType<typeof listen> | null} */
+/** @type {ReturnType<typeof listenToStream> | null} */
 let stream = null;
 
 /** The latest figures of each broker, by shard. @type {Map<number, {stats: Stats, at: number}>} */
@@ -183,38 +183,38 @@ function mergeStats(newest) {
 }
 
 /** @param {Stats | null} stats of one broker; null: this token does not see them */
-function onPulse(stats) {
+function onBrokerStats(stats) {
     const before = stats && brokers.get(stats.shard)?.stats;
-    if (stats) setClock(stats.time);
+    if (stats) syncToBrokerClock(stats.time);
     if (!stats || stats.running || !before || stats.commits !== before.commits)
         busyUntil = Date.now() + FADE_MS;
-    store.heard = now();
+    store.heard = brokerNow();
     store.live = true;
     clearTimeout(lateTimer);
-    lateTimer = setTimeout(() => { store.live = false; notify(); },
+    lateTimer = setTimeout(() => { store.live = false; notifyWatchers(); },
         stream?.open() ? LATE_MS : SILENT_MS);
     const all = stats && mergeStats(stats);
     if (!store.held) store.stats = all;
     const { cut, away } = store;
     store.cut = false;
     store.away = 0;
-    if (cut) tryAgain();  // others may still wait on lines that were lost
-    else if (away || (before && before.epoch !== stats.epoch)) readAgain();
+    if (cut) abortAndRefresh();  // others may still wait on lines that were lost
+    else if (away || (before && before.epoch !== stats.epoch)) refreshAll();
     if (!store.session) void loadSession();
     if (Date.now() < busyUntil || store.missing)
         for (const source of sources.values()) source.stale ||= source.error?.status !== 403;
     refreshStale();
-    notify();
+    notifyWatchers();
 }
 
 hooks.missing = shards => {
     if (shards === store.missing) return;
     store.missing = shards;
-    readAgain();
-    notify();
+    refreshAll();
+    notifyWatchers();
 };
 
-const isSilent = () => now() - store.heard > SILENT_MS;
+const areStatsOverdue = () => brokerNow() - store.heard > SILENT_MS;
 
 /** Asks for the statistics, and notes if the broker does not answer. */
 export async function pollStats() {
@@ -222,27 +222,27 @@ export async function pollStats() {
     askedAt = Date.now();
     try {
         const { session } = store;
-        const what = !session || seesAll() ? "stats" : session.queues.length ? "queues"
+        const what = !session || isUnrestricted() ? "stats" : session.queues.length ? "queues"
             : "schedules";
         const answer = await get(what, what === "stats" ? { all: true } : {}).catch(error => {
             if (what === "stats" && error.status === 403) return null;
             throw error;
         });
         const stats = what === "stats" ? answer : null;
-        for (const one of stats ?? [null]) onPulse(one);
+        for (const one of stats ?? [null]) onBrokerStats(one);
         // A stream that is alive brings them each second.
         if (stats && stream && stream.silent() > 2 * lostAfter) restartStreams();
     } catch (error) {
-        if (error instanceof Problem && error.status === 401) lock();
+        if (error instanceof Problem && error.status === 401) requireSignIn();
         else if (error instanceof Problem && error.status === 404 && store.session?.user)
             location.reload();  // the user has signed out of the application around the page
-        else if (isSilent()) {
+        else if (areStatsOverdue()) {
             store.fault = error instanceof Problem && error.status === 502 && error.code
                 ? error.message : "";
             // A proxy's error has no code of muster's.
             store.cut = error instanceof Problem && ["", "no_server"].includes(error.code);
-            store.away ||= store.heard || now();
-            notify();
+            store.away ||= store.heard || brokerNow();
+            notifyWatchers();
         }
     }
     // The next one has twice the time that this one took, given up or not: the line may be slow.
@@ -251,41 +251,41 @@ export async function pollStats() {
 }
 
 /** Asks for everything anew. */
-export function tryAgain() {
+export function abortAndRefresh() {
     abortReads();
-    setTimeout(() => { void pollStats(); readAgain(); });  // after what was given up has ended
+    setTimeout(() => { void pollStats(); refreshAll(); });  // after what was given up has ended
 }
 
-function lock() {
+function requireSignIn() {
     store.locked = true;
     store.away = 0;
     store.cut = false;
     stream?.close();
-    notify();
+    notifyWatchers();
 }
 
 /** @param {any} event */
 function onEvent(event) {
-    if (event.topic === "broker.stats") onPulse(event);
+    if (event.topic === "broker.stats") onBrokerStats(event);
     else if (event.topic.startsWith("worker."))
         store.events = [event, ...store.events].slice(0, EVENTS_MAX);
 }
 
 let polls = 0;
 
-function tick() {
+function pollStatsIfNeeded() {
     if (document.hidden || store.locked) return;
-    if (askedAt && Date.now() - askedAt > lostAfter) tryAgain();
-    else if (isSilent() || (!stream?.open() && ++polls % 2)) void pollStats();
+    if (askedAt && Date.now() - askedAt > lostAfter) abortAndRefresh();
+    else if (areStatsOverdue() || (!stream?.open() && ++polls % 2)) void pollStats();
 }
 
 /** The session's role determines which buttons there are. */
 async function loadSession() {
     try {
         store.session = await get("session");
-        notify();
+        notifyWatchers();
     } catch (error) {
-        if (error instanceof Problem && error.status === 401) lock();
+        if (error instanceof Problem && error.status === 401) requireSignIn();
     }
 }
 
@@ -294,14 +294,14 @@ export const sessionLoaded = loadSession();
 export async function startStore() {
     await sessionLoaded;
     if (store.locked) return;
-    if (!store.session || seesAll())
-        stream = listen("events?topic=broker.stats&topic=worker",
-            { message: onEvent, gap: readAgain });
+    if (!store.session || isUnrestricted())
+        stream = listenToStream("events?topic=broker.stats&topic=worker",
+            { message: onEvent, gap: refreshAll });
     void pollStats();
-    setInterval(tick, 1000);
+    setInterval(pollStatsIfNeeded, 1000);
     document.addEventListener("visibilitychange", () => {
         if (document.hidden) return;
-        readAgain();
+        refreshAll();
         void loadSession();  // the token may have got another role
     });
 }
@@ -310,17 +310,17 @@ export async function startStore() {
 
 /** Whether the token is for all queues and schedules. Others may not ask about brokers and
  * workers, and each refusal would be logged. */
-export const seesAll = () => store.session !== null && !store.session.queues.length &&
+export const isUnrestricted = () => store.session !== null && !store.session.queues.length &&
     !store.session.schedules.length;
 
-export function togglePause() {
-    store.held = store.held ? 0 : store.heard || now();
-    notify();
-    if (!store.held) readAgain();
+export function toggleLiveUpdates() {
+    store.held = store.held ? 0 : store.heard || brokerNow();
+    notifyWatchers();
+    if (!store.held) refreshAll();
 }
 
 /** @param {"submit" | "operate"} what */
-export function may(what) {
+export function hasRole(what) {
     const role = store.session?.role;
     return role === "operate" || (what === "submit" && role === "submit");
 }

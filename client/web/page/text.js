@@ -8,14 +8,15 @@ export const DAY = 24 * HOUR;
 // Without Intl: its first use would hold up the first screen longer than all else on it.
 
 /** Formats a whole number: "12,345". @param {number} number */
-export const count = number => String(number).replace(/\B(?=(\d{3})+$)/g, ",");
+export const formatCount = number => String(number).replace(/\B(?=(\d{3})+$)/g, ",");
 
 /** Formats a rate per second. @param {number} number */
-export const rate = number => number >= 100 ? count(Math.round(number)) : number.toFixed(1);
+export const formatRate = number =>
+    number >= 100 ? formatCount(Math.round(number)) : number.toFixed(1);
 
 /** "1 job", "2 jobs". @param {number} number @param {string} one @param {string} [many] */
-export const counted = (number, one, many = `${one}s`) =>
-    `${count(number)} ${number === 1 ? one : many}`;
+export const pluralize = (number, one, many = `${one}s`) =>
+    `${formatCount(number)} ${number === 1 ? one : many}`;
 
 /** Splits a duration into number and unit: ["4.3", "min"]. @param {number} ms */
 export function durationParts(ms) {
@@ -29,20 +30,20 @@ export function durationParts(ms) {
 }
 
 /** Formats a duration: "4.3 min". @param {number} ms */
-export const span = ms => durationParts(ms).join(" ");
+export const formatDuration = ms => durationParts(ms).join(" ");
 
 /** "14,650 of 20,000 rows", "14,650 rows" or "73 %". @param {Progress | null} progress */
-export function howFar(progress) {
+export function formatProgress(progress) {
     if (!progress) return "";
     const { done, total, percent, text } = progress;
-    const figure = total ? `${count(done ?? 0)} of ${count(total)}`
+    const figure = total ? `${formatCount(done ?? 0)} of ${formatCount(total)}`
         : typeof percent === "number" ? `${Math.round(percent)} %`
-        : typeof done === "number" ? count(done) : "";
+        : typeof done === "number" ? formatCount(done) : "";
     return [figure, text].filter(Boolean).join(" ");
 }
 
 /** Whether a text has all of these words. @param {string} text @param {string} words */
-export function matches(text, words) {
+export function hasAllWords(text, words) {
     const all = text.toLowerCase();
     return words.toLowerCase().split(/\s+/).every(word => all.includes(word));
 }
@@ -56,10 +57,10 @@ try {
     clock.utc = localStorage.getItem("muster-utc") === "1";
 } catch { /* storage is forbidden: then it is asked for each time */ }
 
-export const now = () => Date.now() + clock.ahead;
+export const brokerNow = () => Date.now() + clock.ahead;
 
-/** Adjusts now() to the broker's time. @param {string} time */
-export function setClock(time) {
+/** Adjusts brokerNow() to the broker's time. @param {string} time */
+export function syncToBrokerClock(time) {
     const ahead = Date.parse(time) - Date.now();
     if (Math.abs(ahead - clock.ahead) > SECOND) clock.ahead = ahead;
 }
@@ -85,41 +86,43 @@ function toDisplayZone(time) {
 }
 
 /** Formats a date: "2026-12-22". @param {string | number} time */
-export const day = time => toDisplayZone(time).toISOString().slice(0, 10);
+export const formatDate = time => toDisplayZone(time).toISOString().slice(0, 10);
 
 /** @param {string | number} time */
-export const weekday = time => WEEKDAYS[toDisplayZone(time).getUTCDay()];
+export const formatWeekday = time => WEEKDAYS[toDisplayZone(time).getUTCDay()];
 
 /** @param {string | number} time */
 export const dayOfMonth = time => String(toDisplayZone(time).getUTCDate());
 
 /** "22 Dec". @param {string | number} time */
-const dayOfYear = time => `${dayOfMonth(time)} ${MONTHS[toDisplayZone(time).getUTCMonth()]}`;
+const formatDayMonth = time => `${dayOfMonth(time)} ${MONTHS[toDisplayZone(time).getUTCMonth()]}`;
 
 /** "14:06". @param {string | number} time */
-export const minutes = time => toDisplayZone(time).toISOString().slice(11, 16);
+export const formatHhMm = time => toDisplayZone(time).toISOString().slice(11, 16);
 
 /** "14:06:32". @param {string | number} time */
-export const seconds = time => toDisplayZone(time).toISOString().slice(11, 19);
+export const formatHhMmSs = time => toDisplayZone(time).toISOString().slice(11, 19);
 
 /** "14:06:32" today, "Thu 14:06" in the days around it, else "2 Dec 14:06", with the year if it is
  * more than half a year away.
  * @param {string | number} time @param {boolean} [short] without seconds */
-export function when(time, short = false) {
+export function formatTime(time, short = false) {
     const at = typeof time === "number" ? time : Date.parse(time);
-    if (day(at) === day(now())) return short ? minutes(at) : seconds(at);
-    const near = Math.abs(at - now()) < 6 * DAY;
-    const date = near ? weekday(at) : dayOfYear(at);
-    const year = Math.abs(at - now()) > 183 * DAY ? ` ${toDisplayZone(at).getUTCFullYear()}` : "";
-    return `${date}${year} ${minutes(at)}`;
+    if (formatDate(at) === formatDate(brokerNow()))
+        return short ? formatHhMm(at) : formatHhMmSs(at);
+    const near = Math.abs(at - brokerNow()) < 6 * DAY;
+    const date = near ? formatWeekday(at) : formatDayMonth(at);
+    const year = Math.abs(at - brokerNow()) > 183 * DAY
+        ? ` ${toDisplayZone(at).getUTCFullYear()}` : "";
+    return `${date}${year} ${formatHhMm(at)}`;
 }
 
 /** To be compared with logs: "14:06:32" today, else "Tue 22 Dec 14:06:32". @param {string} time */
-export const exactTime = time => day(time) === day(now()) ? seconds(time)
-    : `${weekday(time)} ${dayOfYear(time)} ${seconds(time)}`;
+export const formatExactTime = time => formatDate(time) === formatDate(brokerNow())
+    ? formatHhMmSs(time) : `${formatWeekday(time)} ${formatDayMonth(time)} ${formatHhMmSs(time)}`;
 
 /** "Local time, UTC+5:30" */
-export function zoneName() {
+export function timeZoneLabel() {
     const offset = -new Date().getTimezoneOffset(), far = Math.abs(offset), rest = far % 60;
     return clock.utc ? "UTC" : `Local time, UTC${offset < 0 ? "−" : "+"}${Math.floor(far / 60)}${
         rest ? `:${rest}` : ""}`;
@@ -135,13 +138,13 @@ const STEPS = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 1
  * @param {number} ms
  * @param {number} [last]
  * @param {number} [least] */
-export function axis(ms, last = now(), least = MINUTE) {
+export function makeTimeAxis(ms, last = brokerNow(), least = MINUTE) {
     const step = STEPS.find(one => one >= least && one * 5 >= ms) ?? Math.ceil(ms / 5 / DAY) * DAY;
     const shift = clock.utc || step < HOUR ? 0 : new Date().getTimezoneOffset() * MINUTE;
     const end = (Math.floor((last - shift) / step) + 1) * step + shift;
     const begin = end - 6 * step;
-    const date = (/** @type {number} */ time) => `${weekday(time)} ${dayOfMonth(time)}`;
-    const label = step >= DAY ? date : step >= MINUTE ? minutes : seconds;
+    const date = (/** @type {number} */ time) => `${formatWeekday(time)} ${dayOfMonth(time)}`;
+    const label = step >= DAY ? date : step >= MINUTE ? formatHhMm : formatHhMmSs;
     return {
         begin, end, step,
         labels: Array.from({ length: 6 }, (_, part) => label(begin + part * step)),

@@ -15,7 +15,7 @@ function applyTheme(theme) {
 }
 
 /** Switches the theme, and stores it unless it is the system's. */
-export function changeTheme() {
+export function toggleDarkMode() {
     const wanted = isDark() ? "light" : "dark";
     const own = (wanted === "dark") !== dark.matches ? wanted : null;
     applyTheme(own);

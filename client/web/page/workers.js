@@ -1,12 +1,14 @@
 // The page of workers: what each one runs, and how busy it was. If there are many, those with
 // problems come first, and the others are grouped by host.
 
-import { get, getNewestJobs, path, post } from "./api.js";
-import { Act, Command, Filter, Head, html, visible, Waiting } from "./parts.js";
-import { BusyChart, lanesOf, Legend, mergeBusy } from "./roster.js";
-import { link, route } from "./router.js";
-import { useGet, useRead } from "./store.js";
-import { axis, count, counted, describeVersion, howFar, matches, now, span, when } from "./text.js";
+import { apiPath, get, getNewestJobs, post } from "./api.js";
+import { ActionButton, CopyableCommand, FilterField, LoadingOrError, PageHeading, escapeControls,
+    html } from "./parts.js";
+import { BusyChart, Legend, laneCountForSlots, sumWorkerActivity } from "./roster.js";
+import { currentRoute, viewUrl } from "./router.js";
+import { useCachedRead, useGet } from "./store.js";
+import { brokerNow, describeVersion, formatCount, formatDuration, formatProgress, formatTime,
+    hasAllWords, makeTimeAxis, pluralize } from "./text.js";
 import { useState } from "./vendor/hooks.js";
 
 const SHOWN_MS = 25 * 60000;
@@ -19,7 +21,7 @@ const GONE = 20;      // lost workers shown
 /** @typedef {import("./roster.js").Piece} Piece */
 /** @typedef {import("./roster.js").Busy} Busy */
 /** @typedef {import("./roster.js").Mark} Mark */
-/** @typedef {ReturnType<typeof axis>} Axis */
+/** @typedef {ReturnType<typeof makeTimeAxis>} Axis */
 
 // ---- reading ----
 
@@ -31,7 +33,7 @@ async function readRunningJobs() {
     const begin = Date.now();
     if (begin < kept.until) return kept.jobs;
     const { jobs } = await get("jobs", { state: "running", limit: 1000 })
-        .catch(error => error.away ? kept : Promise.reject(error));
+        .catch(error => error.isUnreachable ? kept : Promise.reject(error));
     const took = Date.now() - begin;
     return Object.assign(kept, { jobs, until: Date.now() + Math.min(20 * took, 60000) }).jobs;
 }
@@ -71,18 +73,18 @@ const MARKS = /** @type {Record<string, string>} */ ({
  *             marks: Mark[], runs: Piece[]}} Row */
 
 /** @param {Worker} worker @param {boolean} fails */
-const stateOf = (worker, fails) => worker.drained ? "draining"
+const workerDisplayState = (worker, fails) => worker.drained ? "draining"
     : worker.failing.length || fails ? "failed" : worker.state;
 
 /**
  * @param {Worker[]} workers @param {WorkersHistory | null} past
  * @param {Awaited<ReturnType<typeof readRecentRuns>> | null} known @returns {Row[]}
  */
-function buildRows(workers, past, known) {
+function buildWorkerRows(workers, past, known) {
     const names = new Map(workers.map(one => [one.name, 0]));
     for (const { name } of workers) names.set(name, (names.get(name) ?? 0) + 1);
     const kept = new Map((past?.workers ?? []).map(one => [one.session, one]));
-    const step = (past?.step_s ?? 10) * 1000, begin = Date.parse(past?.from ?? "") || now();
+    const step = (past?.step_s ?? 10) * 1000, begin = Date.parse(past?.from ?? "") || brokerNow();
     const marks = (/** @type {string} */ name) => (past?.events ?? [])
         .filter(event => event.worker === name && MARKS[event.topic])
         .map(event => ({ time: Date.parse(event.time), state: MARKS[event.topic], text: "" }));
@@ -99,23 +101,25 @@ function buildRows(workers, past, known) {
             null);
         const lasting = running.map((_, at) =>
             Math.max(kept.get(session)?.long[at] ?? 0, ...before.map(one => one.long[at] ?? 0)));
-        return { slots, begin, step, running, lasting, long: [], fails, lanes: lanesOf(slots) };
+        return { slots, begin, step, running, lasting, long: [], fails,
+            lanes: laneCountForSlots(slots) };
     };
     const here = workers.map(worker => {
         const { name, host, session, slots } = worker;
         const fails = known?.fails.get(name) ?? Infinity, runs = known?.runs.get(name) ?? [];
-        return { name, host, worker, runs, marks: marks(name), state: stateOf(worker,
+        return { name, host, worker, runs, marks: marks(name), state: workerDisplayState(worker,
             fails < Infinity), busy: { ...busy(name, session, slots, fails), long: runs } };
     });
     /** @type {Map<string, Row>} */
     const lost = new Map();
     for (const event of past?.events ?? []) {
         const { worker: name, time } = event;
-        if (event.topic !== "worker.lost" || names.has(name) || Date.parse(time) < now() - SHOWN_MS)
+        if (event.topic !== "worker.lost" || names.has(name) ||
+            Date.parse(time) < brokerNow() - SHOWN_MS)
             continue;
         const last = (past?.workers ?? []).find(one => one.name === name);
         const had = last?.running.filter(one => one !== null).pop();
-        const text = `lost${had ? ` with ${counted(had, "job")}` : ""} at`;
+        const text = `lost${had ? ` with ${pluralize(had, "job")}` : ""} at`;
         lost.set(name, { name, host: last?.host ?? "", state: "lost", worker: null, runs: [],
             marks: [{ time: Date.parse(time), state: "lost", text }],
             busy: busy(name, last?.session ?? "", last?.slots ?? 1, Infinity) });
@@ -131,12 +135,13 @@ function RunningKinds({ row: { runs, state, worker } }) {
     const kinds = new Map(runs.map(piece => [piece.kind, /** @type {Piece[]} */ ([])]));
     for (const piece of runs) kinds.get(piece.kind)?.push(piece);
     const words = [...kinds].slice(0, 3).map(([kind, some], i) => {
-        const lasts = now() - some[0].begin;
-        const more = some.length > 1 ? ` ${count(some.length)}` : lasts > 60000
-            ? ` ${span(lasts)}` : "";
-        return html`${i ? ", " : ""}<a href=${link("job", { id: some[0].job })}>${kind}</a>${more}`;
+        const lasts = brokerNow() - some[0].begin;
+        const more = some.length > 1 ? ` ${formatCount(some.length)}` : lasts > 60000
+            ? ` ${formatDuration(lasts)}` : "";
+        return html`${i ? ", " : ""}<a href=${viewUrl("job", { id: some[0].job })}>${
+            kind}</a>${more}`;
     });
-    return html`${words}${kinds.size > 3 && `, ${counted(kinds.size - 3, "other kind")}`}${
+    return html`${words}${kinds.size > 3 && `, ${pluralize(kinds.size - 3, "other kind")}`}${
         state === "failed" && !worker?.failing.length && html`${words.length ? ", " : ""}all fail`}
         ${worker?.failing.slice(0, 3).map(fault => html`<div data-state="failed"
             title=${fault.message ?? fault.code}>cannot start ${fault.kind}</div>`)}`;
@@ -145,48 +150,52 @@ function RunningKinds({ row: { runs, state, worker } }) {
 /** @param {{worker: Worker, class?: string}} $ */
 function DrainButton({ worker: { session, drained, running }, class: look = "quiet" }) {
     const act = drained ? "resume" : "drain";
-    return html`${drained && html`<small>${running ? `${counted(running, "job")} left` : "idle"}
-        </small> `}<${Act} class=${look} key=${act} label=${drained ? "Resume" : "Drain"}
-        run=${() => post(path("workers", session, act))} />`;
+    return html`${drained && html`<small>${running ? `${pluralize(running, "job")} left` : "idle"}
+        </small> `}<${ActionButton} class=${look} key=${act} label=${drained ? "Resume" : "Drain"}
+        run=${() => post(apiPath("workers", session, act))} />`;
 }
 
 /** @param {{job: Job}} $ */
 const SlotRow = ({ job }) => html`<tr>
-    <th scope="row" data-state="running"><a href=${link("job", { id: job.id })}>${job.kind}</a></th>
-    <td><small>since ${when(job.started_at ?? now())}</small></td>
-    <td class="n">${span(now() - Date.parse(job.started_at ?? ""))}</td>
+    <th scope="row" data-state="running"><a href=${viewUrl("job", { id: job.id })}>${
+        job.kind}</a></th>
+    <td><small>since ${formatTime(job.started_at ?? brokerNow())}</small></td>
+    <td class="n">${formatDuration(brokerNow() - Date.parse(job.started_at ?? ""))}</td>
     <td class="fill">${typeof job.progress?.percent === "number" && html`<progress max="100"
         value=${job.progress.percent} aria-label="How far it is"></progress>`}</td>
-    <td><small>${howFar(job.progress)}</small></td></tr>`;
+    <td><small>${formatProgress(job.progress)}</small></td></tr>`;
 
 /** Shows the job in each of a worker's slots, and what the worker handles.
  * @param {{worker: Worker}} $ */
 function WorkerDetails({ worker }) {
     const ids = worker.jobs.slice(0, SLOTS);
-    const { data } = useRead(`slots ${worker.session}`, () => get("workers").then(async all => {
-        const now = /** @type {Worker | undefined} */ (
-            all.find((/** @type {Worker} */ one) => one.session === worker.session));
-        const found = await Promise.allSettled((now?.jobs ?? []).slice(0, SLOTS)
-            .map(id => get(path("jobs", id))));
-        return found.flatMap(one => one.status === "fulfilled" && one.value.state === "running"
-            ? [one.value] : []);
-    }), 2000);
+    const { data } = useCachedRead(`slots ${worker.session}`, () =>
+        get("workers").then(async all => {
+            const now = /** @type {Worker | undefined} */ (
+                all.find((/** @type {Worker} */ one) => one.session === worker.session));
+            const found = await Promise.allSettled((now?.jobs ?? []).slice(0, SLOTS)
+                .map(id => get(apiPath("jobs", id))));
+            return found.flatMap(one => one.status === "fulfilled" && one.value.state === "running"
+                ? [one.value] : []);
+        }), 2000);
     const jobs = /** @type {Job[]} */ (data ?? []), free = worker.slots - worker.running;
     return html`<p class="narrow"><${DrainButton} worker=${worker} class="" /></p>
         ${worker.failing.map(fault => html`<p data-state="failed">It can't start ${fault.kind}
-            since ${when(fault.since, true)}: ${visible(fault.message ?? fault.code)}</p>`)}
+            since ${formatTime(fault.since, true)}: ${
+            escapeControls(fault.message ?? fault.code)}</p>`)}
         <table class="stack"><tbody>${jobs.map(job =>
             html`<${SlotRow} key=${job.id} job=${job} />`)}</tbody></table>
-        <p>${ids.length < worker.running && html`<small>${count(worker.running - ids.length)} more
-            running. </small>`}${free > 0 && `${counted(free, "free slot")}. `}
-        <small>${worker.kinds.length > 0 && `It handles ${listWords(worker.kinds)}${
-            worker.queues.length > 0 ? ` from ${listWords(worker.queues)}` : ""}. `}Process ${
+        <p>${ids.length < worker.running &&
+            html`<small>${formatCount(worker.running - ids.length)} more
+            running. </small>`}${free > 0 && `${pluralize(free, "free slot")}. `}
+        <small>${worker.kinds.length > 0 && `It handles ${abbreviateList(worker.kinds)}${
+            worker.queues.length > 0 ? ` from ${abbreviateList(worker.queues)}` : ""}. `}Process ${
             worker.pid} on ${worker.host}${worker.version ? `, version ${describeVersion(worker)}`
             : ""}.</small></p>`;
 }
 
 /** @param {string[]} words */
-const listWords = words => words.length > 6
+const abbreviateList = words => words.length > 6
     ? `${words.slice(0, 5).join(", ")} and ${words.length - 5} more` : words.join(", ");
 
 /** @param {{row: Row, time: Axis}} $ */
@@ -198,7 +207,8 @@ function WorkerRow({ row, time }) {
         <th scope="row" data-state=${state}>${worker ? html`<button class="name"
             aria-expanded=${open} onClick=${() => setOpen(!open)}>${name}</button>` : name}${" "}
             <small>${host}${text}</small></th>
-        <td class="n">${worker && `${count(worker.running)} of ${count(worker.slots)}`}</td>
+        <td class="n">${
+            worker && `${formatCount(worker.running)} of ${formatCount(worker.slots)}`}</td>
         <td class="time"><${BusyChart} busy=${row.busy} marks=${row.marks} time=${time} /></td>
         <td class="mid"><${RunningKinds} row=${row} /></td>
         <td class="mid"><small>${worker && describeVersion(worker)}</small></td>
@@ -221,11 +231,12 @@ function HostRow({ host, rows, time }) {
     return html`<tr>
         <th scope="row" data-state="alive"><button class="name" aria-expanded=${open}
             onClick=${() => setOpen(!open)}>${host}</button>${" "}
-            <small>${counted(rows.length, "worker")}</small></th>
-        <td class="n">${count(sum(one => one.running))} of ${count(sum(one => one.slots))}</td>
-        <td class="time"><${BusyChart} busy=${mergeBusy(rows.map(row => row.busy))}
+            <small>${pluralize(rows.length, "worker")}</small></th>
+        <td class="n">${
+            formatCount(sum(one => one.running))} of ${formatCount(sum(one => one.slots))}</td>
+        <td class="time"><${BusyChart} busy=${sumWorkerActivity(rows.map(row => row.busy))}
             time=${time} /></td>
-        <td class="mid">${busiest.map(([kind, number]) => `${kind} ${count(number)}`)
+        <td class="mid">${busiest.map(([kind, number]) => `${kind} ${formatCount(number)}`)
             .join(", ")}</td>
         <td class="mid" colspan="2"></td></tr>
         ${open && rows.map(row => html`<${WorkerRow} key=${row.worker?.session ?? row.name}
@@ -233,7 +244,7 @@ function HostRow({ host, rows, time }) {
 }
 
 /** @param {Row} row @param {string} words */
-const matchesFilter = ({ name, host, state, worker }, words) => matches([name, host, state,
+const matchesFilter = ({ name, host, state, worker }, words) => hasAllWords([name, host, state,
     worker?.session, worker?.version, worker?.commit, ...worker?.queues ?? [],
     ...worker?.kinds ?? []].join(" "), words);
 
@@ -247,7 +258,7 @@ const WorkersTable = ({ time, title, children }) => html`<table class="stack"><t
 const WORST = ["lost", "failed", "suspect", "draining"];
 
 /** @param {{rows: Row[], time: Axis}} $ */
-function Hosts({ rows, time }) {
+function WorkersByHost({ rows, time }) {
     const bad = WORST.flatMap(state => rows.filter(row => row.state === state));
     const good = rows.filter(row => !bad.includes(row));
     /** @type {Map<string, Row[]>} */
@@ -257,7 +268,8 @@ function Hosts({ rows, time }) {
     return html`${bad.length > 0 && html`<${WorkersTable} time=${time} title="Needs attention">
             ${shown.map(row => html`<${WorkerRow} key=${row.worker?.session ?? row.name}
                 row=${row} time=${time} />`)}<//>
-        ${bad.length > shown.length && html`<p><small>${count(bad.length - shown.length)} more:
+        ${bad.length > shown.length && html`<p><small>${
+            formatCount(bad.length - shown.length)} more:
             filter by state to see them.</small></p>`}
         <div class="head"><h2>Other workers, by host</h2></div>`}
         <${WorkersTable} time=${time} title="Host">${[...hosts].map(([host, some]) =>
@@ -266,36 +278,38 @@ function Hosts({ rows, time }) {
 
 /** @param {number} here @param {number} lost */
 function workersTitle(here, lost) {
-    const text = here ? `${counted(here, "worker")} connected` : "No workers connected";
-    return lost ? `${text}, ${count(lost)} lost` : text;
+    const text = here ? `${pluralize(here, "worker")} connected` : "No workers connected";
+    return lost ? `${text}, ${formatCount(lost)} lost` : text;
 }
 
-export function Workers() {
+export function WorkersPage() {
     const { data: workers, error } = useGet("workers");
     const { data: past } = useGet("workers/history", {}, 10000);
-    const { data: known } = useRead("runs", readRecentRuns, 5000);
-    const typed = route().params.get("q") ?? "", words = typed.trim();
-    if (!workers) return html`<${Waiting} title="Workers" error=${error} />`;
-    const time = axis(SHOWN_MS), order = new Intl.Collator("en", { numeric: true });
-    const all = buildRows(workers, past, known).sort((a, b) => order.compare(a.name, b.name));
+    const { data: known } = useCachedRead("runs", readRecentRuns, 5000);
+    const typed = currentRoute().params.get("q") ?? "", words = typed.trim();
+    if (!workers) return html`<${LoadingOrError} title="Workers" error=${error} />`;
+    const time = makeTimeAxis(SHOWN_MS), order = new Intl.Collator("en", { numeric: true });
+    const all = buildWorkerRows(workers, past, known).sort((a, b) => order.compare(a.name, b.name));
     const lost = all.filter(row => !row.worker);
     const rows = all.filter(row => matchesFilter(row, words) && lost.indexOf(row) < GONE);
     const sum = (/** @type {(one: Worker) => number} */ what) =>
         workers.reduce((/** @type {number} */ total, /** @type {Worker} */ one) =>
             total + what(one), 0);
     const since = Date.parse(past?.from ?? "") || 0;
-    const busy = count(sum(one => one.running)), slots = counted(sum(one => one.slots), "slot");
-    return html`<${Head} title=${workersTitle(workers.length, lost.length)}>
+    const busy = formatCount(sum(one => one.running)),
+        slots = pluralize(sum(one => one.slots), "slot");
+    return html`<${PageHeading} title=${workersTitle(workers.length, lost.length)}>
             <small>${workers.length > 0 && `${busy} of ${slots} busy`}</small><//>
         ${!workers.length && html`<p>Jobs wait until you start one, with a command for each
-            kind of job:</p><${Command} text="muster-worker --exec 'word.count=wc -w'" />`}
-        ${(all.length > 20 || words) && html`<${Filter} view="workers" value=${typed}
+            kind of job:</p><${CopyableCommand} text="muster-worker --exec 'word.count=wc -w'" />`}
+        ${(all.length > 20 || words) && html`<${FilterField} view="workers" value=${typed}
             by="name, host, state, kind, queue or version" />`}
-        ${rows.length > MANY && html`<${Hosts} rows=${rows} time=${time} />`}
+        ${rows.length > MANY && html`<${WorkersByHost} rows=${rows} time=${time} />`}
         ${rows.length > 0 && rows.length <= MANY && html`<${WorkersTable} time=${time}>
             ${rows.map(row => html`<${WorkerRow} key=${row.worker?.session ?? row.name} row=${row}
                 time=${time} />`)}<//>`}
-        ${all.length > 0 && !rows.length && html`<p>None of ${counted(all.length, "worker")} matches
+        ${all.length > 0 && !rows.length &&
+            html`<p>None of ${pluralize(all.length, "worker")} matches
             ${" "}<q>${words}</q>.</p>`}
         ${rows.length > 0 && html`<${Legend} since=${since > time.begin ? since : null} />`}`;
 }
