@@ -68,7 +68,7 @@ static int on_signal(zloop_t *loop, zmq_pollitem_t *item, void *user)
     if (read(item->fd, &info, sizeof info) != (ssize_t)sizeof info)
         return 0;
     if (info.ssi_signo == SIGHUP) {
-        admission_reload(w);
+        admission_reload_tokens(w);
         return run_http(w);
     }
     if (w->ending) /* a second signal ends it immediately */
@@ -76,7 +76,7 @@ static int on_signal(zloop_t *loop, zmq_pollitem_t *item, void *user)
     notify_state("STOPPING=1");
     w->ending = true;
     w->end_ms = clock_ms() + END_MS;
-    http_quiesce(w->http);
+    http_stop_listening(w->http);
     pending_end(w, false);
     return run_http(w);
 }
@@ -89,7 +89,7 @@ static int on_feed_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
     return run_http(w);
 }
 
-static void watch_feed(struct web *w, zmq_pollitem_t *item, bool on)
+static void set_feed_poller(struct web *w, zmq_pollitem_t *item, bool on)
 {
     if (on)
         (void)zloop_poller(w->loop, item, on_feed_readable, w);
@@ -106,7 +106,7 @@ static int on_fast_timer(zloop_t *loop, int timer, void *user)
     w->hurry_ms = 0;
     if (now_ms < until_ms)
         w->hurry(w, until_ms);
-    pending_tick(w, now_ms);
+    pending_expire_overdue(w, now_ms);
     return run_http(w);
 }
 
@@ -124,7 +124,7 @@ static void requests_tick(struct web *w, uint64_t now_ms)
         log_line("warn", "%s", warning);
     notify_alive(now_ms);
     submit_queue_retry(w); /* a broker may be available again */
-    pending_tick(w, now_ms);
+    pending_expire_overdue(w, now_ms);
     http_tick(w->http, now_ms);
     admission_end_revoked(w);
 }
@@ -164,7 +164,7 @@ static int init_loop(struct web *w, int signal_fd)
     w->loop = zloop_new();
     w->turn_timer = -1;
     w->hurry = start_fast_timer;
-    w->watch_feed = watch_feed;
+    w->watch_feed = set_feed_poller;
     if (!w->loop)
         return MUSTER_ENOMEM;
     zloop_set_nonstop(w->loop, true); /* we handle signals ourselves */

@@ -35,7 +35,7 @@ static void raise_open_file_limit(struct options *o)
     }
 }
 
-static int open_client(struct web *w, char *why, size_t why_size)
+static int open_broker_client(struct web *w, char *why, size_t why_size)
 {
     const struct options *o = &w->options;
     struct muster_client_options options = {
@@ -49,7 +49,7 @@ static int open_client(struct web *w, char *why, size_t why_size)
     return muster_client_new(&options, &w->client, why, why_size);
 }
 
-static int open_http(struct web *w, char *why, size_t why_size)
+static int open_http_server(struct web *w, char *why, size_t why_size)
 {
     struct http_options options = {
         .listen = w->options.listen,
@@ -61,7 +61,7 @@ static int open_http(struct web *w, char *why, size_t why_size)
         .handle = routes_handle,
         .refuse = routes_refuse,
         .end = routes_end,
-        .may_listen = admission_may_listen,
+        .may_listen = admission_check_listen_address,
     };
     return http_new(&options, &w->http, why, why_size);
 }
@@ -85,11 +85,11 @@ int main(int argc, char **argv)
     raise_open_file_limit(&web.options);
     if (web.options.key || web.options.tokens)
         (void)prctl(PR_SET_DUMPABLE, 0); /* a core dump would contain the secret key */
-    int error = admission_begin(&web, why, sizeof why);
+    int error = admission_load_tokens(&web, why, sizeof why);
     bool wrong_tokens = error != 0;
     error = error ? error : zones_new(&web.zones, NULL);
-    error = error ? error : open_http(&web, why, sizeof why);
-    error = error ? error : open_client(&web, why, sizeof why);
+    error = error ? error : open_http_server(&web, why, sizeof why);
+    error = error ? error : open_broker_client(&web, why, sizeof why);
     error = error ? error : web_run(&web, signal_fd, why, sizeof why);
     if (error)
         fprintf(stderr, "muster-web: %s\n", *why ? why : err_text(error));

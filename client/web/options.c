@@ -54,7 +54,7 @@ static const struct program program = {"muster-web", about, &table, set_option, 
 
 /* The keys are read again when the client is created. Checking them here reports a mistake as a
  * usage error. */
-static void check_keys(const struct options *o)
+static void check_curve_keys(const struct options *o)
 {
     struct curve_client curve;
     char why[512];
@@ -66,7 +66,7 @@ static void check_keys(const struct options *o)
 
 /* Exits if the base path is invalid. Removes its trailing slash, since all paths appended to it
  * start with one. */
-static void check_base_path(struct options *o)
+static void normalize_base_path(struct options *o)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~/";
@@ -88,8 +88,8 @@ void options_read(int argc, char **argv, struct options *ret)
         program_refuse(&program, "out of memory");
     (void)program_options_read(&program, argc, argv, ret, &checked);
     options_fini(&checked);
-    check_base_path(ret);
-    check_keys(ret);
+    normalize_base_path(ret);
+    check_curve_keys(ret);
 }
 
 char *options_data_dir(const struct options *o)

@@ -61,7 +61,7 @@ static const char *const views[] = {
 
 /* Returns the embedded file for a path such as "/page/HASH/main.js", or NULL if the name or the
  * hash does not match. */
-static const struct page_file *find_file(const char *path)
+static const struct page_file *find_embedded_file(const char *path)
 {
     const size_t folder = strlen(FOLDER), name = folder + VERSION_BYTES + 1;
     if (strncmp(path, FOLDER, folder) != 0 || strlen(path) < name || path[name - 1] != '/' ||
@@ -89,7 +89,7 @@ static bool accepts_gzip(const struct request *r)
 /* Browsers can cache the files forever, since other versions have a different path. */
 static void serve_file(struct request *r)
 {
-    const struct page_file *file = find_file(r->path);
+    const struct page_file *file = find_embedded_file(r->path);
     bool gzip = accepts_gzip(r);
     const char *begin = gzip ? file->gzip_begin : file->begin;
     const char *end = gzip ? file->gzip_end : file->end;
@@ -117,7 +117,7 @@ static void add_preload_headers(struct request *r)
 #include "client/web/page/files.def"
 }
 
-static void serve_view(struct request *r)
+static void serve_index_html(struct request *r)
 {
     http_answer_text(r, 200, "text/html; charset=utf-8",
                      slice_of(page_index_begin, (size_t)(page_index_end - page_index_begin)));
@@ -133,10 +133,10 @@ static void redirect_to_slash(struct request *r)
     add_location_header(r, "/");
 }
 
-const struct api_route *page_route(const char *path)
+const struct api_route *page_find_route(const char *path)
 {
     static const struct api_route view = {
-        .method = "GET", .path = "/", .right = RIGHT_ANYONE, .handle = serve_view};
+        .method = "GET", .path = "/", .right = RIGHT_ANYONE, .handle = serve_index_html};
     static const struct api_route file = {
         .method = "GET", .path = FOLDER, .right = RIGHT_ANYONE, .handle = serve_file};
     static const struct api_route slash = {
@@ -146,5 +146,5 @@ const struct api_route *page_route(const char *path)
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++)
         if (strcmp(path, views[i]) == 0)
             return &view;
-    return find_file(path) ? &file : NULL;
+    return find_embedded_file(path) ? &file : NULL;
 }

@@ -5,6 +5,6 @@
 #include "client/web/routes.h"
 
 /* Returns the route that serves this path; NULL if it is not part of the page. */
-const struct api_route *page_route(const char *path);
+const struct api_route *page_find_route(const char *path);
 
 #endif

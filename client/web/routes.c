@@ -73,7 +73,7 @@ static int extract_path_name(struct request *r, struct slice name)
         return 0;
     text[name.len] = '\0';
     r->name = text;
-    int error = query_decode(text, false);
+    int error = query_percent_decode(text, false);
     while ((text = strchr(text, '~')))
         *text = '/';
     return error;
@@ -92,11 +92,11 @@ static void answer_preflight(struct request *r)
 
 /* Sets r->route. Returns false after answering the request itself, with an error or as a
  * preflight. */
-static bool find_route(struct request *r)
+static bool find_route_or_answer(struct request *r)
 {
     char allow[128] = "";
     strip_base_path(r);
-    r->route = method_matches("GET", r->method) ? page_route(r->path) : NULL;
+    r->route = method_matches("GET", r->method) ? page_find_route(r->path) : NULL;
     if (r->route)
         return true;
     for (size_t i = 0; i < route_count; i++) {
@@ -220,7 +220,7 @@ static void on_scope_job_reply(struct request *r, int error, muster_reply_t *rep
     struct slice job = field_first_entry(reply);
     error = error || job.len ? error : MUSTER_EPROTO;
     if (!job.len && r->route->handle == web_job_events && problem_status(error) >= 503)
-        follow_auth_wait(r); /* browsers do not reconnect after a refusal */
+        follow_auth_wait_begin(r); /* browsers do not reconnect after a refusal */
     else if (!job.len)
         answer_broker_error(r, error, reply, "");
     else if (token_scope_require_job(r, job, reply))
@@ -236,7 +236,7 @@ static bool broker_checks_queues(const struct api_route *route)
 static void on_scope_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
-    if (schedule_read(r, error, reply, &status))
+    if (schedule_parse_reply(r, error, reply, &status))
         r->route->handle(r);
 }
 
@@ -246,8 +246,8 @@ void routes_begin(struct request *r)
 {
     if (r->web->ending)
         answer_problem(r, MUSTER_ESHUTDOWN, "%s", "");
-    else if (find_route(r) && admission_check(r) && check_params(r) && check_content_encoding(r) &&
-             r->route->body == ROUTE_UPLOAD)
+    else if (find_route_or_answer(r) && admission_check(r) && check_params(r) &&
+             check_content_encoding(r) && r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);
 }
 
@@ -259,14 +259,14 @@ void routes_handle(struct request *r)
     if (r->route->right == RIGHT_READ)
         pending_note_missing_shards(r);
     if (limited && route_has_prefix(r, "/v1/jobs/") && !broker_checks_queues(r->route)) {
-        if (!param_path_id(r, &id))
+        if (!param_parse_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);
         pending_ask(r, &a, on_scope_job_reply);
     } else if (limited && route_has_prefix(r, "/v1/schedules/") &&
                r->route->right != RIGHT_SCHEDULE) { /* a PUT may create the schedule */
-        if (param_path_name(r, "a schedule's name"))
-            schedule_ask(r, on_scope_schedule_reply);
+        if (param_check_path_name(r, "a schedule's name"))
+            schedule_ask_by_path(r, on_scope_schedule_reply);
     } else {
         r->route->handle(r);
     }
@@ -274,7 +274,7 @@ void routes_handle(struct request *r)
 
 void routes_end(struct request *r)
 {
-    audit_end(r);
+    audit_record_status(r);
     buf_fini(&r->missing_shards);
     grant_release(&r->grant);
 }

@@ -76,7 +76,7 @@ static void answer_partial_result(struct request *r, int error)
 
 static void send_next_request(struct request *r);
 
-static void add_dry_run_time(void *times, const struct occurrence *o, const char *was)
+static void append_dry_run_time(void *times, const struct occurrence *o, const char *was)
 {
     (void)json_array_append_new(times, backfill_time_json(o, was));
 }
@@ -126,7 +126,7 @@ static void send_next_request(struct request *r)
 
 /* Shortens the period to TIMES_MAX times, and records the first time after them as the start of the
  * next call. */
-static void limit_period(struct backfill_call *f)
+static void cap_backfill_period(struct backfill_call *f)
 {
     struct occurrence o;
     int64_t at = f->run.work.at;
@@ -144,14 +144,14 @@ static void on_schedule_reply(struct request *r, int error, muster_reply_t *repl
 {
     struct backfill_call *f = r->state;
     struct schedule_status status;
-    if (!schedule_read(r, error, reply, &status))
+    if (!schedule_parse_reply(r, error, reply, &status))
         return;
     if (!status.planned) {
         answer_problem(r, MUSTER_EINVAL, "%s: %s", r->name, status.why);
         return;
     }
     backfill_begin(&f->run, &status, f->from_ms, f->until_ms);
-    limit_period(f);
+    cap_backfill_period(f);
     send_next_request(r);
 }
 
@@ -159,9 +159,9 @@ void web_backfill(struct request *r)
 {
     struct backfill_call parsed = {
         .until_ms = UINT64_MAX,
-        .run = {.overlap = OVERLAP_ALLOW, .on_time = add_dry_run_time, .pages_max = TIMES_MAX}};
+        .run = {.overlap = OVERLAP_ALLOW, .on_time = append_dry_run_time, .pages_max = TIMES_MAX}};
     const char *overlap = http_param(r, "overlap");
-    if (!param_path_name(r, "a schedule's name") || !param_time(r, "from", &parsed.from_ms) ||
+    if (!param_check_path_name(r, "a schedule's name") || !param_time(r, "from", &parsed.from_ms) ||
         !param_time(r, "until", &parsed.until_ms) || !param_flag(r, "dry_run", &parsed.run.dry_run))
         return;
     if (!http_param(r, "from") || parsed.from_ms > parsed.until_ms) {
@@ -187,5 +187,5 @@ void web_backfill(struct request *r)
     f->pause.over = answer_partial_result;
     r->state = f;
     r->on_end = backfill_call_free;
-    schedule_ask(r, on_schedule_reply);
+    schedule_ask_by_path(r, on_schedule_reply);
 }

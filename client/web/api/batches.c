@@ -60,7 +60,7 @@ static void ask_list_page(struct request *r, const char *after)
 {
     const char *name;
     uint64_t limit = LIST_DEFAULT;
-    if (!param_batch(r, "name", &name) || !param_number(r, "limit", 1, LIST_MAX, &limit))
+    if (!param_batch_pattern(r, "name", &name) || !param_number(r, "limit", 1, LIST_MAX, &limit))
         return;
     const struct msg_batches filter = {.name = slice_str(name),
                                        .after = slice_str(after),
@@ -123,7 +123,7 @@ static void batch_wait_free(struct request *r)
 void web_batch(struct request *r)
 {
     uint64_t wait_ms = 0;
-    if (!param_path_name(r, "a batch's name") ||
+    if (!param_check_path_name(r, "a batch's name") ||
         !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct batch_wait *w = malloc(sizeof *w);
@@ -139,10 +139,10 @@ void web_batch(struct request *r)
 
 /* ---- the results of a batch ---- */
 
-static bool param_after(struct request *r, uint64_t *ret)
+static bool parse_after_param(struct request *r, uint64_t *ret)
 {
     const char *text = http_param(r, "after");
-    return !text || param_id(r, "after", text, ret);
+    return !text || param_parse_job_id(r, "after", text, ret);
 }
 
 static void ask_results_page(struct request *r, uint64_t after);
@@ -156,7 +156,7 @@ static void on_results_reply(struct request *r, int error, muster_reply_t *reply
     }
     struct id_page page = {.shown = field_id(token_scope_last_entry(r, reply_body(reply))),
                            .examined = reply->after};
-    if (!param_after(r, &page.from))
+    if (!parse_after_param(r, &page.from))
         return;
     uint64_t cursor = token_scope_next_cursor(r, &page);
     muster_id_format(cursor, next);
@@ -178,12 +178,12 @@ static void ask_results_page(struct request *r, uint64_t after)
 static void on_results_batch_reply(struct request *r, int error, muster_reply_t *reply)
 {
     uint64_t after = 0;
-    if (token_scope_require_batch(r, error, reply) && param_after(r, &after))
+    if (token_scope_require_batch(r, error, reply) && parse_after_param(r, &after))
         ask_results_page(r, after);
 }
 
 void web_batch_results(struct request *r)
 {
-    if (param_path_name(r, "a batch's name"))
+    if (param_check_path_name(r, "a batch's name"))
         ask_one_batch(r, on_results_batch_reply);
 }

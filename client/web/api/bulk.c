@@ -191,7 +191,7 @@ static bool prepare_next_result_line(struct bulk *b)
 
 /* Copies result lines into the HTTP stream. A line that does not fit into `max` bytes is continued
  * in the next call. */
-static long fill_answer(struct request *r, char *to, size_t max)
+static long stream_result_lines(struct request *r, char *to, size_t max)
 {
     struct bulk *b = r->state;
     size_t used = 0;
@@ -245,7 +245,7 @@ static void record_batch_number(struct bulk *b, struct entry *e, const struct ne
 
 /* Jobs with flow options, such as a group or a batch, go to the lowest shard. Once one is refused
  * because that shard is away, so are the later ones, which must not overtake it. */
-static int check_shard(struct bulk *b, const struct new_job *job)
+static int check_shard_available(struct bulk *b, const struct new_job *job)
 {
     if (job->options.flow && b->lowest_away)
         return MUSTER_ESHARD_AWAY;
@@ -260,7 +260,7 @@ static int check_shard(struct bulk *b, const struct new_job *job)
 static int submit_line_job(struct bulk *b, struct slice text)
 {
     struct ndjson_line *line = &b->web->line;
-    const struct new_job template = submit_template(b->request);
+    const struct new_job template = submit_job_template(b->request);
     char why[512] = "", key[KEY_MAX_BYTES + 1];
     line->alone = false;
     int error = ndjson_parse(line, (const char *)text.data, text.len, &template, why, sizeof why);
@@ -271,7 +271,7 @@ static int submit_line_job(struct bulk *b, struct slice text)
         error = MUSTER_EDENIED;
     if (!error) {
         add_idempotency_key(b, &line->job, key);
-        error = check_shard(b, &line->job);
+        error = check_shard_available(b, &line->job);
     }
     if (!error)
         error = job_batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
@@ -383,7 +383,7 @@ static void finish_upload(struct bulk *b)
     if ((b->line.len || b->long_line) && !process_buffered_line(b))
         return;
     b->answering = true;
-    http_stream(b->request, "application/x-ndjson", fill_answer);
+    http_stream(b->request, "application/x-ndjson", stream_result_lines);
 }
 
 /* Answers with an error, and returns true, if the first bytes show that the body is not one job per
@@ -418,7 +418,7 @@ static size_t on_body(struct request *r, struct slice part)
     return process_lines(b, part);
 }
 
-static void resume_request(struct bulk *b)
+static void resume_upload(struct bulk *b)
 {
     if (b->complete && !b->answering)
         finish_upload(b);
@@ -433,7 +433,7 @@ static bool retry_buffered_line(struct queued_submit *waiting)
         return false;
     list_remove(&b->queued.link);
     b->progress_ms = clock_ms();
-    resume_request(b);
+    resume_upload(b);
     return true;
 }
 
@@ -463,7 +463,7 @@ static void on_timeout(struct pending *p, int error)
     list_remove(&b->queued.link);
     buf_reset(&b->line);
     b->long_line = false;
-    resume_request(b);
+    resume_upload(b);
 }
 
 static void on_request_end(struct request *r)
@@ -495,7 +495,7 @@ void web_bulk(struct request *r)
         answer_problem(r, MUSTER_EBUSY, "too many uploads of jobs are under way");
         return;
     }
-    if (!submit_parse_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
+    if (!submit_parse_idempotency_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
         !param_flag(r, "temporary_key", &b->temporary_keys) ||
         !param_flag(r, "watch_tokens", &b->watch_tokens)) {
         free(b);

@@ -98,7 +98,7 @@ struct failure_info {
 
 /* Returns the job's last failed attempt, or an empty slice if none is kept. That need not be its
  * last attempt, since it may have been snoozed or lost afterwards. */
-static struct slice last_failure(struct slice job)
+static struct slice last_failed_attempt(struct slice job)
 {
     struct field_list attempts = field_entries_of(field_value(job, "attempts"));
     struct slice found = SLICE_EMPTY;
@@ -110,7 +110,8 @@ static struct slice last_failure(struct slice job)
 
 static struct failure_info failure_info_of(struct slice job)
 {
-    struct slice failure = field_job_state(job) == JOB_PARKED ? SLICE_EMPTY : last_failure(job);
+    struct slice failure =
+        field_job_state(job) == JOB_PARKED ? SLICE_EMPTY : last_failed_attempt(job);
     struct slice error = failure.len ? failure : field_value(job, "error");
     uint64_t finished_ms =
         failure.len ? field_time_ms(failure, "ended_at") : field_time_ms(job, "finished_at");
@@ -320,8 +321,8 @@ static struct time_axis choose_time_axis(const struct error_groups *g)
 
 /* Writes the IDs of the newest jobs. If there is only one group, writes all IDs, and the newest
  * jobs in full. */
-static void write_jobs(const struct error_groups *g, const struct group *one,
-                       struct map_writer *map)
+static void write_group_jobs(const struct error_groups *g, const struct group *one,
+                             struct map_writer *map)
 {
     char text[JOB_ID_TEXT_BYTES];
     uint32_t newest = one->count < NEWEST_MAX ? one->count : NEWEST_MAX;
@@ -354,7 +355,7 @@ static void write_group(const struct error_groups *g, const struct group *one,
     wire_array(put_key(&map, "times"), t->bars);
     for (uint32_t i = 0; i < t->bars; i++)
         wire_uint(out, counts[one->index * t->bars + i]);
-    write_jobs(g, one, &map);
+    write_group_jobs(g, one, &map);
     wire_map_end(&map);
 }
 

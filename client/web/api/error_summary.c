@@ -58,7 +58,7 @@ static void answer_groups(struct request *r, bool more)
     buf_fini(&out);
 }
 
-static void ask_page(struct request *r);
+static void ask_failed_jobs_page(struct request *r);
 
 static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
 {
@@ -89,12 +89,12 @@ static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
     bool more = muster_reply_more(reply, &l->page.examined);
     bool advanced = token_scope_next_cursor(r, &l->page) != l->page.from;
     if (more && l->left && (l->pages || !advanced))
-        ask_page(r);
+        ask_failed_jobs_page(r);
     else
         answer_groups(r, more);
 }
 
-static void ask_page(struct request *r)
+static void ask_failed_jobs_page(struct request *r)
 {
     struct error_scan *l = r->state;
     if (l->pages > 0)
@@ -106,7 +106,7 @@ static void ask_page(struct request *r)
 
 /* Parses ?group=, which has 16 hexadecimal digits as in the answer. Returns false after answering
  * with an error. */
-static bool param_group(struct request *r, uint64_t *ret)
+static bool parse_group_param(struct request *r, uint64_t *ret)
 {
     const char *text = http_param(r, "group");
     if (!text)
@@ -122,9 +122,9 @@ void web_errors(struct request *r)
 {
     struct error_scan l = {.page = {.from = UINT64_MAX, .falling = true}, .left = SCAN_DEFAULT};
     uint64_t group = 0;
-    if (!param_filter(r, &l.filter) || !param_time(r, "since", &l.search.since_ms) ||
-        !param_group(r, &group) || !param_number(r, "look", 1, SCAN_MAX, &l.left) ||
-        !param_before(r, &l.page.from) || !param_failing(r, &l.search.failing))
+    if (!param_job_filter(r, &l.filter) || !param_time(r, "since", &l.search.since_ms) ||
+        !parse_group_param(r, &group) || !param_number(r, "look", 1, SCAN_MAX, &l.left) ||
+        !param_parse_before(r, &l.page.from) || !param_failing_flag(r, &l.search.failing))
         return;
     l.page.examined = l.page.from;
     l.filter.state = l.search.failing ? NULL : "parked";
@@ -143,5 +143,5 @@ void web_errors(struct request *r)
     *kept = l;
     r->state = kept;
     r->on_end = error_scan_free;
-    ask_page(r);
+    ask_failed_jobs_page(r);
 }

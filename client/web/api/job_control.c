@@ -41,7 +41,7 @@ static void on_cancel_reply(struct request *r, int error, muster_reply_t *reply)
 void web_cancel(struct request *r)
 {
     uint64_t id;
-    if (!param_path_id(r, &id))
+    if (!param_parse_path_id(r, &id))
         return;
     struct ask a = ask_cancel(&id, 1);
     pending_ask(r, &a, on_cancel_reply);
@@ -49,7 +49,7 @@ void web_cancel(struct request *r)
 
 /* Returns the bit set of states that mean success after a retry or run-now. The set is empty if the
  * broker did not change the job. */
-static unsigned success_states_of(const muster_reply_t *reply)
+static unsigned retry_success_states(const muster_reply_t *reply)
 {
     bool changed = field_bool(field_first_entry(reply), "changed", true);
     return changed ? 1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING : 0;
@@ -57,13 +57,14 @@ static unsigned success_states_of(const muster_reply_t *reply)
 
 static void on_run_now_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_order_result(r, error, reply, success_states_of(reply), "it does not wait for a time");
+    answer_order_result(r, error, reply, retry_success_states(reply),
+                        "it does not wait for a time");
 }
 
 void web_run_now(struct request *r)
 {
     uint64_t id;
-    if (!param_path_id(r, &id))
+    if (!param_parse_path_id(r, &id))
         return;
     struct ask a = ask_parked(MUSTER_PARKED_RUN_DELAYED, &id, 1);
     pending_ask(r, &a, on_run_now_reply);
@@ -71,7 +72,7 @@ void web_run_now(struct request *r)
 
 static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_order_result(r, error, reply, success_states_of(reply),
+    answer_order_result(r, error, reply, retry_success_states(reply),
                         "it has not failed, or it has expired");
 }
 
@@ -89,7 +90,7 @@ void web_retry(struct request *r)
 {
     uint64_t id;
     enum muster_parked_action action;
-    if (!param_path_id(r, &id) || !parse_retry_action(r, &action))
+    if (!param_parse_path_id(r, &id) || !parse_retry_action(r, &action))
         return;
     struct ask a = ask_parked(action, &id, 1);
     pending_ask(r, &a, on_retry_reply);
@@ -112,7 +113,7 @@ static void on_delete_reply(struct request *r, int error, muster_reply_t *reply)
 
 /* Deletes the job that the broker has just returned. Parked and finished jobs need different
  * requests, which is why the job was read first. */
-static void on_job_to_delete(struct request *r, int error, muster_reply_t *reply)
+static void delete_fetched_job(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = field_first_entry(reply);
     uint64_t id;
@@ -120,7 +121,7 @@ static void on_job_to_delete(struct request *r, int error, muster_reply_t *reply
         answer_order_result(r, error, reply, 0, "only parked and finished jobs can be deleted");
         return;
     }
-    if (!param_path_id(r, &id))
+    if (!param_parse_path_id(r, &id))
         return;
     struct ask a = field_job_state(job) == JOB_PARKED ? ask_parked(MUSTER_PARKED_DELETE, &id, 1)
                                                       : ask_delete(&id, 1, NULL);
@@ -130,10 +131,10 @@ static void on_job_to_delete(struct request *r, int error, muster_reply_t *reply
 void web_delete(struct request *r)
 {
     uint64_t id;
-    if (!param_path_id(r, &id))
+    if (!param_parse_path_id(r, &id))
         return;
     struct ask a = ask_get(&id, 1);
-    pending_ask(r, &a, on_job_to_delete);
+    pending_ask(r, &a, delete_fetched_job);
 }
 
 /* ---- all that match ---- */
@@ -154,12 +155,12 @@ static void filter_order_free(struct request *r)
     r->state = NULL;
 }
 
-static void answer_count(struct request *r)
+static void answer_changed_count(struct request *r)
 {
     const struct filter_order *o = r->state;
     struct buf text;
     buf_init(&text, 128);
-    (void)buf_printf(&text, "{\"%s\":%" PRIu64, order_count_name(o->action), o->count);
+    (void)buf_printf(&text, "{\"%s\":%" PRIu64, order_count_json_key(o->action), o->count);
     if (!o->action)
         (void)buf_printf(&text, ",\"running\":%" PRIu64, o->running);
     (void)buf_printf(&text, "}\n");
@@ -196,7 +197,7 @@ static void on_slice_reply(struct request *r, int error, muster_reply_t *reply)
     else if (r->skipped)
         answer_order_incomplete(r, r->skipped, NULL, o->count, o->action);
     else
-        answer_count(r);
+        answer_changed_count(r);
 }
 
 static void send_next_slice(struct request *r, const muster_reply_t *before)
@@ -221,10 +222,10 @@ static void start_filter_order(struct request *r, enum muster_parked_action acti
     struct muster_filter filter = {0};
     const char *group_key, *batch;
     bool all = false;
-    if (job_control_by_id(r, action))
+    if (try_order_by_ids(r, action))
         return;
-    if (!param_filter(r, &filter) || !param_flag(r, "all", &all) ||
-        !param_key(r, "group_key", &group_key) || !param_batch(r, "batch", &batch))
+    if (!param_job_filter(r, &filter) || !param_flag(r, "all", &all) ||
+        !param_key(r, "group_key", &group_key) || !param_batch_pattern(r, "batch", &batch))
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
         answer_problem(r, MUSTER_EINVAL,
@@ -253,7 +254,7 @@ void web_cancel_all(struct request *r)
 
 /* With state=parked, jobs that wait for their next attempt stay as they are. Returns false after
  * answering. */
-static bool parse_retry_state(struct request *r, enum muster_parked_action *action)
+static bool apply_retry_state_param(struct request *r, enum muster_parked_action *action)
 {
     const char *state = http_param(r, "state");
     if (!state)
@@ -269,7 +270,7 @@ static bool parse_retry_state(struct request *r, enum muster_parked_action *acti
 void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
-    if (parse_retry_action(r, &action) && parse_retry_state(r, &action))
+    if (parse_retry_action(r, &action) && apply_retry_state_param(r, &action))
         start_filter_order(r, action);
 }
 
@@ -280,7 +281,7 @@ void web_delete_all(struct request *r)
 
 /* ---- queues ---- */
 
-static void answer_queue_paused(struct request *r, int error, const muster_reply_t *reply,
+static void answer_pause_result(struct request *r, int error, const muster_reply_t *reply,
                                 bool paused)
 {
     struct buf text;
@@ -296,7 +297,7 @@ static void answer_queue_paused(struct request *r, int error, const muster_reply
 
 static void on_pause_rest_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_queue_paused(r, error ? error : r->skipped, reply, true);
+    answer_pause_result(r, error ? error : r->skipped, reply, true);
 }
 
 static void on_pause_reply(struct request *r, int error, muster_reply_t *reply)
@@ -306,17 +307,17 @@ static void on_pause_reply(struct request *r, int error, muster_reply_t *reply)
     if (reply && reply->partial)
         pending_ask(r, &rest, on_pause_rest_reply);
     else
-        answer_queue_paused(r, error, reply, true);
+        answer_pause_result(r, error, reply, true);
 }
 
 static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_queue_paused(r, error, reply, false);
+    answer_pause_result(r, error, reply, false);
 }
 
 void web_pause(struct request *r)
 {
-    if (!param_path_name(r, "a queue's name"))
+    if (!param_check_path_name(r, "a queue's name"))
         return;
     struct ask a = ask_pause(r->name, true);
     pending_ask(r, &a, on_pause_reply);
@@ -324,7 +325,7 @@ void web_pause(struct request *r)
 
 void web_resume(struct request *r)
 {
-    if (!param_path_name(r, "a queue's name"))
+    if (!param_check_path_name(r, "a queue's name"))
         return;
     struct ask a = ask_pause(r->name, false);
     pending_ask(r, &a, on_resume_reply);

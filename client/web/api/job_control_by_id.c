@@ -48,7 +48,7 @@ static bool has_id(const struct id_order *c, uint64_t id)
 
 /* Reads one ID of the body, and adds it unless it is a duplicate. Returns false after answering
  * with an error. */
-static bool parse_id(struct request *r, struct id_order *c, struct wire_reader *from)
+static bool parse_and_add_id(struct request *r, struct id_order *c, struct wire_reader *from)
 {
     char text[256];
     uint64_t id;
@@ -58,7 +58,7 @@ static bool parse_id(struct request *r, struct id_order *c, struct wire_reader *
         return false;
     }
     (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(token.bytes));
-    if (!param_id(r, "each of ids", text, &id))
+    if (!param_parse_job_id(r, "each of ids", text, &id))
         return false;
     if (!has_id(c, id))
         c->ids[c->count++] = id;
@@ -77,14 +77,14 @@ static bool parse_ids(struct request *r, struct id_order *c, struct slice body)
         return false;
     }
     for (uint32_t i = 0; i < ids.count; i++)
-        if (!parse_id(r, c, &from))
+        if (!parse_and_add_id(r, c, &from))
             return false;
     return true;
 }
 
 /* Parses the body's IDs into a new struct id_order in r->state. Returns false after answering with
  * an error. */
-static bool parse_body(struct request *r)
+static bool parse_ids_body(struct request *r)
 {
     char why[256] = "";
     struct buf body;
@@ -128,7 +128,7 @@ static void add_state_refusal(struct id_order *c, uint64_t id, struct slice job)
     add_refusal(c, id, MUSTER_ESTATE, text);
 }
 
-const char *order_count_name(enum muster_parked_action action)
+const char *order_count_json_key(enum muster_parked_action action)
 {
     return !action ? "cancelled" : action == MUSTER_PARKED_DELETE ? "deleted" : "retried";
 }
@@ -141,7 +141,7 @@ static void answer_counts(struct request *r)
     struct buf map;
     buf_init(&map, TEXT_MAX);
     struct map_writer answer = wire_map_begin(&map);
-    put_number(&answer, order_count_name(c->action), c->done);
+    put_number(&answer, order_count_json_key(c->action), c->done);
     if (!c->action)
         put_number(&answer, "running", c->running);
     wire_array(put_key(&answer, "refused"), c->refused_count);
@@ -159,7 +159,7 @@ void answer_order_incomplete(struct request *r, int error, const muster_reply_t 
 {
     char about[128];
     (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", count,
-                   order_count_name(action));
+                   order_count_json_key(action));
     answer_broker_error(r, error, reply, about);
 }
 
@@ -231,7 +231,7 @@ static bool job_exists_in_scope(const struct request *r, struct slice job,
 
 /* Refuses the jobs that are missing, out of the token's scope, or in the wrong state for a delete,
  * and sends the order for the others. */
-static void on_lookup_reply(struct request *r, int error, muster_reply_t *reply)
+static void filter_jobs_and_send_order(struct request *r, int error, muster_reply_t *reply)
 {
     struct id_order *c = r->state;
     struct field_list jobs = field_list_of(reply);
@@ -262,7 +262,7 @@ static struct id_order *parse_order(struct request *r, enum muster_parked_action
         answer_problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
         return NULL;
     }
-    if (!parse_body(r))
+    if (!parse_ids_body(r))
         return NULL;
     struct id_order *c = r->state;
     audit_set_jobs(r, c->ids, c->count);
@@ -270,7 +270,7 @@ static struct id_order *parse_order(struct request *r, enum muster_parked_action
     return c;
 }
 
-bool job_control_by_id(struct request *r, enum muster_parked_action action)
+bool try_order_by_ids(struct request *r, enum muster_parked_action action)
 {
     if (!r->body.len)
         return false;
@@ -279,7 +279,7 @@ bool job_control_by_id(struct request *r, enum muster_parked_action action)
         return true;
     struct ask a = ask_get(c->ids, c->count);
     if (action == MUSTER_PARKED_DELETE || !grant_is_unrestricted(&r->grant))
-        pending_ask(r, &a, on_lookup_reply);
+        pending_ask(r, &a, filter_jobs_and_send_order);
     else
         send_order(r);
     return true;
@@ -378,7 +378,7 @@ static void on_export_reply(struct request *r, int error, muster_reply_t *reply)
 
 void web_export(struct request *r)
 {
-    if (!parse_body(r))
+    if (!parse_ids_body(r))
         return;
     struct id_order *c = r->state;
     struct ask a = ask_get(c->ids, c->count);

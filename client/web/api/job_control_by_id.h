@@ -8,10 +8,10 @@
 /* Handles the request if it has a body. The answer has the number of jobs that were retried or
  * deleted (`action`) or cancelled (0), and the refused ones. Returns false if there is no body;
  * then the parameters select the jobs. */
-bool job_control_by_id(struct request *r, enum muster_parked_action action);
+bool try_order_by_ids(struct request *r, enum muster_parked_action action);
 /* Returns the key of the count in an order's answer: "retried", "deleted", or "cancelled" for
  * action 0. */
-const char *order_count_name(enum muster_parked_action action);
+const char *order_count_json_key(enum muster_parked_action action);
 /* Answers with an error for an order that stopped after `count` jobs. Those stay changed, and the
  * client can repeat the order for the rest. */
 void answer_order_incomplete(struct request *r, int error, const muster_reply_t *reply,

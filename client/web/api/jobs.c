@@ -44,7 +44,7 @@ static void on_job_reply(struct request *r, int error, muster_reply_t *reply)
 static void on_wait_reply(struct request *r, int error, muster_reply_t *reply)
 {
     uint64_t id;
-    if (error != MUSTER_ETIMEOUT || reply || !param_path_id(r, &id)) {
+    if (error != MUSTER_ETIMEOUT || reply || !param_parse_path_id(r, &id)) {
         on_job_reply(r, error, reply);
         return;
     }
@@ -57,7 +57,7 @@ static void on_wait_reply(struct request *r, int error, muster_reply_t *reply)
 void web_job(struct request *r)
 {
     uint64_t id, wait_ms = 0;
-    if (!param_path_id(r, &id) || !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
+    if (!param_parse_path_id(r, &id) || !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct ask a = wait_ms ? ask_wait(&id, 1, wait_ms) : ask_get(&id, 1);
     pending_ask(r, &a, wait_ms ? on_wait_reply : on_job_reply);
@@ -65,12 +65,13 @@ void web_job(struct request *r)
 
 /* ---- the list of jobs ---- */
 
-static bool param_cursor(struct request *r, struct id_page *ret)
+static bool parse_cursor_params(struct request *r, struct id_page *ret)
 {
     const char *after = http_param(r, "after");
     uint64_t before = UINT64_MAX;
     *ret = (struct id_page){.falling = !after};
-    if ((after && !param_id(r, "after", after, &ret->from)) || !param_before(r, &before))
+    if ((after && !param_parse_job_id(r, "after", after, &ret->from)) ||
+        !param_parse_before(r, &before))
         return false;
     if (after && http_param(r, "before")) {
         answer_problem(r, MUSTER_EINVAL, "use either before or after, not both");
@@ -82,7 +83,7 @@ static bool param_cursor(struct request *r, struct id_page *ret)
 
 /* {"jobs": [...], "next": ID, "looked_to": TIME}: `next` continues the list as `before` or `after`,
  * or is null; `looked_to` is its time, up to which the jobs were examined. */
-static void answer_page(struct request *r, const muster_reply_t *reply, uint64_t cursor)
+static void answer_jobs_page(struct request *r, const muster_reply_t *reply, uint64_t cursor)
 {
     char next[MUSTER_ID_TEXT_BYTES], time[TIME_TEXT_BYTES];
     struct buf out;
@@ -98,7 +99,7 @@ static void answer_page(struct request *r, const muster_reply_t *reply, uint64_t
     buf_fini(&out);
 }
 
-static void ask_page(struct request *r, uint64_t from, bool falling);
+static void ask_jobs_page(struct request *r, uint64_t from, bool falling);
 
 static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
 {
@@ -107,19 +108,19 @@ static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
         answer_broker_error(r, error, reply, "");
         return;
     }
-    if (!param_cursor(r, &page))
+    if (!parse_cursor_params(r, &page))
         return;
     page.examined = reply->after;
     if (!grant_is_unrestricted(&r->grant))
         page.shown = field_id(token_scope_last_entry(r, reply_body(reply)));
     uint64_t cursor = token_scope_next_cursor(r, &page);
     if (reply->more && cursor == page.from && cursor != page.examined)
-        ask_page(r, page.examined, page.falling);
+        ask_jobs_page(r, page.examined, page.falling);
     else
-        answer_page(r, reply, cursor);
+        answer_jobs_page(r, reply, cursor);
 }
 
-static bool param_search(struct request *r, struct client_search *ret)
+static bool parse_search_params(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {
@@ -133,27 +134,28 @@ static bool param_search(struct request *r, struct client_search *ret)
         ret->within = &r->grant.token->queues;
     ret->no_values = r->web->options.hide != NULL; /* a search could reveal hidden values */
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
-           param_flag(r, "ended", &ret->ended) && param_failing(r, &ret->failing) &&
-           param_batch(r, "batch", &ret->batch) && param_key(r, "group_key", &ret->group_key) &&
+           param_flag(r, "ended", &ret->ended) && param_failing_flag(r, &ret->failing) &&
+           param_batch_pattern(r, "batch", &ret->batch) &&
+           param_key(r, "group_key", &ret->group_key) &&
            param_key(r, "unique_key", &ret->unique_key) &&
            param_key(r, "idempotency_key", &ret->key);
 }
 
-/* Like param_filter(), but also accepts state=failed, which exists only for lists. */
-static bool param_list_filter(struct request *r, struct muster_filter *ret)
+/* Like param_job_filter(), but also accepts state=failed, which exists only for lists. */
+static bool parse_list_filter_params(struct request *r, struct muster_filter *ret)
 {
     ret->state = http_param(r, "state");
     if (!ret->state || strcmp(ret->state, "failed") != 0)
-        return param_filter(r, ret);
+        return param_job_filter(r, ret);
     return param_name(r, "queue", &ret->queue) && param_name(r, "kind", &ret->kind);
 }
 
-static void ask_page(struct request *r, uint64_t from, bool falling)
+static void ask_jobs_page(struct request *r, uint64_t from, bool falling)
 {
     struct muster_filter filter = {.after = falling ? 0 : from};
     struct client_search search = {0};
     uint64_t limit = LIST_DEFAULT;
-    if (!param_list_filter(r, &filter) || !param_search(r, &search) ||
+    if (!parse_list_filter_params(r, &filter) || !parse_search_params(r, &search) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit))
         return;
     filter.limit = (uint32_t)limit;
@@ -165,6 +167,6 @@ static void ask_page(struct request *r, uint64_t from, bool falling)
 void web_jobs(struct request *r)
 {
     struct id_page page;
-    if (param_cursor(r, &page))
-        ask_page(r, page.from, page.falling);
+    if (parse_cursor_params(r, &page))
+        ask_jobs_page(r, page.from, page.falling);
 }

@@ -22,7 +22,7 @@ void web_limits(struct request *r)
 
 /* Checks the limit and the token's scope, and sends the limit to the broker. The client gets the
  * limit as it is afterwards. */
-static void send_limit(struct request *r, const struct limit_texts *limit)
+static void check_and_send_limit(struct request *r, const struct limit_texts *limit)
 {
     char why[LIMIT_WHY_SIZE];
     struct msg_limit_set set;
@@ -36,7 +36,7 @@ static void send_limit(struct request *r, const struct limit_texts *limit)
     if (!allowed)
         return;
     struct ask a = ask_limit_set(&set);
-    pending_ask(r, &a, answer_body);
+    pending_ask(r, &a, answer_reply_body);
 }
 
 void web_limit_unset(struct request *r)
@@ -46,7 +46,7 @@ void web_limit_unset(struct request *r)
                                 .group_key = http_param(r, "group_key"),
                                 .settings = {"none", "none", "none", "none", "none"}};
     if (param_flag(r, "each_group", &limit.each_group))
-        send_limit(r, &limit);
+        check_and_send_limit(r, &limit);
 }
 
 /* Stores one key of the body in `to` as text; the text of a number goes into `numbers`. Returns
@@ -105,7 +105,7 @@ static void set_limit_from_json(struct request *r, json_t *body)
                                numbers))
             return;
     audit_set_body(r, body);
-    send_limit(r, &limit);
+    check_and_send_limit(r, &limit);
 }
 
 void web_limit_set(struct request *r)
@@ -142,7 +142,7 @@ void web_groups(struct request *r)
     const char *group_key, *after;
     bool limited = false;
     uint64_t limit = LIST_DEFAULT;
-    if (!param_path_name(r, "a queue's name") || !param_key(r, "group_key", &group_key) ||
+    if (!param_check_path_name(r, "a queue's name") || !param_key(r, "group_key", &group_key) ||
         !param_key(r, "after", &after) || !param_flag(r, "limited", &limited) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit))
         return;

@@ -13,7 +13,7 @@
 
 #define PAGE_MAX  ((size_t)1 << 30)
 #define TEXT_TYPE "text/plain; version=0.0.4; charset=utf-8"
-#define LATE_MS   250 /* pending_tick() may be this much late */
+#define LATE_MS   250 /* pending_expire_overdue() may be this much late */
 
 struct scrape {
     struct pending pending;
@@ -47,7 +47,7 @@ static int write_metrics_page(const struct scrape *s, struct buf *page)
         reports[i].name = brokers_endpoint_at(w->client, i);
     buf_init(&overdue, 64);
     if (schedules)
-        overdue_check_page(&w->overdue, w->zones, schedules, &overdue);
+        overdue_scan_and_report(&w->overdue, w->zones, schedules, &overdue);
     reports[0].bodies[METRICS_SCHEDULES] = buf_slice(&overdue);
     int error = metrics_write(page, reports, s->brokers);
     buf_fini(&overdue);
@@ -106,7 +106,7 @@ static size_t count_answerable_questions(muster_client_t *client, size_t broker)
 
 /* Sends one broker the questions for the metrics. A broker that does not answer is reported as
  * down. */
-static void ask_broker(struct scrape *s, size_t broker)
+static void ask_broker_for_metrics(struct scrape *s, size_t broker)
 {
     const struct web *w = s->pending.request->web;
     struct msg schedules = {.type = MSG_SCHEDULES, .schedules = w->overdue.cursor.at};
@@ -159,7 +159,7 @@ void web_metrics(struct request *r)
     pending_add(&s->pending, r, 0);
     apply_scrape_timeout(s);
     for (size_t i = 0; i < s->brokers; i++)
-        ask_broker(s, i);
+        ask_broker_for_metrics(s, i);
     if (s->unanswered == 0) {
         pending_remove(&s->pending);
         answer_scrape(s);

@@ -91,8 +91,8 @@ static void put_label(struct buf *out, const char *name, struct slice value)
     put_string(out, "\"");
 }
 
-static void begin_line(struct page *p, const struct metric *m, const char *suffix,
-                       const struct group *g)
+static void begin_sample_line(struct page *p, const struct metric *m, const char *suffix,
+                              const struct group *g)
 {
     put_string(p->out, m->name);
     put_string(p->out, suffix);
@@ -100,7 +100,7 @@ static void begin_line(struct page *p, const struct metric *m, const char *suffi
     (void)buf_append(p->out, g->labels.data, g->labels.len);
 }
 
-static void end_line(struct page *p, double value)
+static void end_line_with_value(struct page *p, double value)
 {
     bool whole = value >= 0 && value < 1e15 && value == (double)(uint64_t)value;
     if (whole)
@@ -109,14 +109,15 @@ static void end_line(struct page *p, double value)
         (void)buf_printf(p->out, "} %.12g\n", value);
 }
 
-static void put_line(struct page *p, const struct metric *m, const struct group *g, double value)
+static void put_sample_line(struct page *p, const struct metric *m, const struct group *g,
+                            double value)
 {
-    begin_line(p, m, "", g);
+    begin_sample_line(p, m, "", g);
     if (*m->labels) {
         put_string(p->out, ",");
         put_string(p->out, m->labels);
     }
-    end_line(p, value);
+    end_line_with_value(p, value);
 }
 
 /* ---- values ---- */
@@ -174,11 +175,11 @@ static bool number_at(struct slice map, const char *where, double *ret)
 
 static void write_up(struct page *p, const struct metric *m, const struct group *g)
 {
-    put_line(p, m, g, g->list->map.len > 0 ? 1 : 0);
+    put_sample_line(p, m, g, g->list->map.len > 0 ? 1 : 0);
 }
 
-static void write_scaled(struct page *p, const struct metric *m, const struct group *g,
-                         double divisor)
+static void write_scaled_sum(struct page *p, const struct metric *m, const struct group *g,
+                             double divisor)
 {
     double sum = 0, value;
     bool known = false;
@@ -189,17 +190,17 @@ static void write_scaled(struct page *p, const struct metric *m, const struct gr
         known = true;
     }
     if (known)
-        put_line(p, m, g, sum);
+        put_sample_line(p, m, g, sum);
 }
 
 static void write_number(struct page *p, const struct metric *m, const struct group *g)
 {
-    write_scaled(p, m, g, 1);
+    write_scaled_sum(p, m, g, 1);
 }
 
 static void write_millis(struct page *p, const struct metric *m, const struct group *g)
 {
-    write_scaled(p, m, g, 1000);
+    write_scaled_sum(p, m, g, 1000);
 }
 
 /* Writes the age of the oldest job that waits only for a worker. An older broker does not report
@@ -209,7 +210,7 @@ static void write_waiting(struct page *p, const struct metric *m, const struct g
     double age;
     struct slice queue = g->list->map;
     if (number_at(queue, m->where, &age) || number_at(queue, "oldest_ready_s", &age))
-        put_line(p, m, g, field_bool(queue, "paused", false) ? 0 : age);
+        put_sample_line(p, m, g, field_bool(queue, "paused", false) ? 0 : age);
 }
 
 static void write_build_info(struct page *p, const struct metric *m, const struct group *g)
@@ -218,31 +219,31 @@ static void write_build_info(struct page *p, const struct metric *m, const struc
     struct slice commit = field_text(g->list->map, "commit");
     if (!version.len)
         return;
-    begin_line(p, m, "", g);
+    begin_sample_line(p, m, "", g);
     put_string(p->out, ",");
     put_label(p->out, "version", version);
     if (commit.len) { /* brokers before 0.2.0 report none */
         put_string(p->out, ",");
         put_label(p->out, "commit", commit);
     }
-    end_line(p, 1);
+    end_line_with_value(p, 1);
 }
 
 static void write_length(struct page *p, const struct metric *m, const struct group *g)
 {
     struct field_list entries = field_entries_of(find_by_path(g->list->map, m->where));
     if (entries.left.data)
-        put_line(p, m, g, entries.count);
+        put_sample_line(p, m, g, entries.count);
 }
 
 static void write_reasons(struct page *p, const struct metric *m, const struct group *g)
 {
     struct field_list reasons = field_entries_of(find_by_path(g->list->map, m->where));
     for (struct slice reason; field_list_next(&reasons, &reason);) {
-        begin_line(p, m, "", g);
+        begin_sample_line(p, m, "", g);
         put_string(p->out, ",");
         put_label(p->out, m->labels, field_text(reason, "code"));
-        end_line(p, 1);
+        end_line_with_value(p, 1);
     }
 }
 
@@ -261,17 +262,17 @@ static void write_histogram(struct page *p, const struct metric *m, const struct
         if (wire_read(&r, &pair) || pair.kind != WIRE_ARRAY || pair.count != 2 ||
             !read_number(&r, &bound) || !read_number(&r, &up_to))
             break;
-        begin_line(p, m, "_bucket", g);
+        begin_sample_line(p, m, "_bucket", g);
         (void)buf_printf(p->out, ",le=\"%.12g\"", bound);
-        end_line(p, up_to);
+        end_line_with_value(p, up_to);
     }
-    begin_line(p, m, "_bucket", g);
+    begin_sample_line(p, m, "_bucket", g);
     put_string(p->out, ",le=\"+Inf\"");
-    end_line(p, count);
-    begin_line(p, m, "_sum", g);
-    end_line(p, sum);
-    begin_line(p, m, "_count", g);
-    end_line(p, count);
+    end_line_with_value(p, count);
+    begin_sample_line(p, m, "_sum", g);
+    end_line_with_value(p, sum);
+    begin_sample_line(p, m, "_count", g);
+    end_line_with_value(p, count);
 }
 
 /* Writes how many entries of the array have the text m->labels under the key m->where, such as the
@@ -285,10 +286,10 @@ static void write_tally(struct page *p, const struct metric *m, const struct gro
     for (struct slice each; field_list_next(&entries, &each);)
         if (slice_is(field_text(each, m->where), m->labels))
             count++;
-    begin_line(p, m, "", g);
+    begin_sample_line(p, m, "", g);
     put_string(p->out, ",");
     put_label(p->out, m->where, slice_str(m->labels));
-    end_line(p, (double)count);
+    end_line_with_value(p, (double)count);
 }
 
 /* Writes a worker's busy slots. A worker may hold more jobs than it has slots; those are
@@ -299,7 +300,7 @@ static void write_busy(struct page *p, const struct metric *m, const struct grou
     for (size_t i = 0; i < g->count; i++)
         if (number_at(g->list[i].map, m->where, &has) && number_at(g->list[i].map, "slots", &slots))
             sum += has < slots ? has : slots;
-    put_line(p, m, g, sum);
+    put_sample_line(p, m, g, sum);
 }
 
 static void write_failing(struct page *p, const struct metric *m, const struct group *g)
@@ -311,7 +312,7 @@ static void write_failing(struct page *p, const struct metric *m, const struct g
             if (field_text(kind, "retry_at").len > 0)
                 count++;
     }
-    put_line(p, m, g, count);
+    put_sample_line(p, m, g, count);
 }
 
 /* Writes a value of each limit of a queue or kind. Limits that apply to each group separately are
@@ -322,7 +323,7 @@ static void write_limit(struct page *p, const struct metric *m, const struct gro
     for (const struct entry *e = g->list; e < g->list + g->count; e++)
         if (e->name.len && !field_bool(e->map, "each_group", false) &&
             number_at(e->map, m->where, &value))
-            put_line(p, m, g, value);
+            put_sample_line(p, m, g, value);
 }
 
 static const struct metric metrics[] = {
@@ -341,8 +342,8 @@ static int compare_by_name(const void *a, const void *b)
     return order ? order : (x->name.len > y->name.len) - (x->name.len < y->name.len);
 }
 
-static void put_labels(struct page *p, const struct metrics_broker *b, enum subject of,
-                       struct entries *e)
+static void format_entry_labels(struct page *p, const struct metrics_broker *b, enum subject of,
+                                struct entries *e)
 {
     for (size_t i = 0; i < e->count; i++) {
         struct entry *entry = &e->list[i];
@@ -377,7 +378,7 @@ static int collect_entries(struct page *p, const struct metrics_broker *b, enum 
         e->name = field_text(e->map, subjects[of].key);
     }
     qsort(ret->list, ret->count, sizeof *ret->list, compare_by_name);
-    put_labels(p, b, of, ret);
+    format_entry_labels(p, b, of, ret);
     return p->labels.error;
 }
 

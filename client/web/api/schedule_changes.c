@@ -47,7 +47,7 @@ static json_t *keys_as_array(json_t *set)
     return list;
 }
 
-static void answer_done(struct request *r)
+static void answer_change_result(struct request *r)
 {
     const struct change *c = r->state;
     if (!*r->name)
@@ -96,7 +96,7 @@ static void send_next_change(struct request *r, int error, muster_reply_t *reply
         m.schedule_act.names = (struct strs){.items = names, .count = count};
         m.schedule_act.source = slice_str(c->source);
     } else {
-        answer_done(r);
+        answer_change_result(r);
         return;
     }
     struct ask a = ask_first(&m);
@@ -105,7 +105,7 @@ static void send_next_change(struct request *r, int error, muster_reply_t *reply
 
 /* Checks the size of the args and refuses an accidental empty set, and then sends the first
  * change. */
-static void begin_writing(struct request *r)
+static void check_and_send_changes(struct request *r)
 {
     struct change *c = r->state;
     uint32_t most = broker_max_payload(r);
@@ -133,7 +133,7 @@ static void begin_writing(struct request *r)
 /* Refuses the change if it would overwrite a schedule of another source or queue, and collects the
  * source's schedules that are to be deleted. For a token that is limited to some queues, schedules
  * of other queues do not exist, except that their names are taken. */
-static int check_stored_schedule(void *request, const struct schedule_status *status)
+static int reconcile_stored_schedule(void *request, const struct schedule_status *status)
 {
     struct request *r = request;
     struct change *c = r->state;
@@ -158,18 +158,18 @@ static int check_stored_schedule(void *request, const struct schedule_status *st
     return MUSTER_EOWNED;
 }
 
-static void on_broker_restart(void *request)
+static void clear_obsolete_names(void *request)
 {
     const struct change *c = ((struct request *)request)->state;
     (void)json_object_clear(c->obsolete);
 }
 
-static void ask_stored(struct request *r);
+static void ask_stored_schedules(struct request *r);
 
 static void on_stored_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct change *c = r->state;
-    const struct schedules_reader reader = {check_stored_schedule, on_broker_restart, r};
+    const struct schedules_reader reader = {reconcile_stored_schedule, clear_obsolete_names, r};
     bool is_new = error == MUSTER_ENOTFOUND;
     error = error ? error : schedules_page_read(reply, r->web->zones, &reader, &c->cursor);
     if (error == MUSTER_EOWNED)
@@ -180,13 +180,13 @@ static void on_stored_reply(struct request *r, int error, muster_reply_t *reply)
     else if (error && !is_new)
         answer_broker_error(r, error, reply, "");
     else if (!is_new && muster_reply_more(reply, NULL))
-        ask_stored(r);
+        ask_stored_schedules(r);
     else
-        begin_writing(r);
+        check_and_send_changes(r);
 }
 
 /* Asks for the schedule in the path, or for the next page of all. */
-static void ask_stored(struct request *r)
+static void ask_stored_schedules(struct request *r)
 {
     const struct change *c = r->state;
     struct msg m = {.type = MSG_SCHEDULES, .schedules = c->cursor.at};
@@ -197,7 +197,7 @@ static void ask_stored(struct request *r)
 
 /* ---- the request; a function that returns false has answered it ---- */
 
-static bool add_entry(struct request *r, struct slice name, struct slice object)
+static bool parse_schedule_entry(struct request *r, struct slice name, struct slice object)
 {
     struct change *c = r->state;
     char why[ENTRY_WHY_SIZE] = "";
@@ -215,14 +215,14 @@ static bool add_entry(struct request *r, struct slice name, struct slice object)
     return !error;
 }
 
-static bool add_entries(struct request *r, struct slice set)
+static bool parse_schedule_entries(struct request *r, struct slice set)
 {
     struct field_list pairs = field_pairs_of(set);
     bool valid = pairs.left.data;
     if (!valid)
         answer_problem(r, MUSTER_EINVAL, "the body must be an object of names and their schedules");
     for (struct slice name, object; valid && field_pair_next(&pairs, &name, &object);)
-        valid = add_entry(r, name, object);
+        valid = parse_schedule_entry(r, name, object);
     return valid;
 }
 
@@ -236,18 +236,20 @@ static bool parse_body(struct request *r)
     int error = json_to_msgpack((const char *)r->body.data, r->body.len, &packed, why, sizeof why);
     if (error)
         answer_problem(r, error, "the body is not JSON: %s", r->body.len ? why : "it is empty");
-    bool valid = !error && (*r->name ? add_entry(r, slice_str(r->name), buf_slice(&packed))
-                                     : add_entries(r, buf_slice(&packed)));
+    bool valid =
+        !error && (*r->name ? parse_schedule_entry(r, slice_str(r->name), buf_slice(&packed))
+                            : parse_schedule_entries(r, buf_slice(&packed)));
     buf_fini(&packed);
     return valid;
 }
 
 /* Checks the name and the source, and sets up r->state. A sync has no default source, since it
  * would delete the schedules that were put one by one. */
-static bool begin_change(struct request *r)
+static bool init_change_state(struct request *r)
 {
     const char *source;
-    if ((*r->name && !param_path_name(r, "a schedule's name")) || !param_name(r, "source", &source))
+    if ((*r->name && !param_check_path_name(r, "a schedule's name")) ||
+        !param_name(r, "source", &source))
         return false;
     if (source ? !source_is_application(source) : !*r->name) {
         answer_problem(r, MUSTER_EINVAL, "source must be app or app/NAME, such as app/shop");
@@ -270,8 +272,8 @@ static bool begin_change(struct request *r)
 
 void web_schedule_put(struct request *r)
 {
-    if (begin_change(r) && parse_body(r))
-        ask_stored(r);
+    if (init_change_state(r) && parse_body(r))
+        ask_stored_schedules(r);
 }
 
 void web_schedules_sync(struct request *r)
@@ -281,6 +283,6 @@ void web_schedules_sync(struct request *r)
 
 void web_schedule_delete(struct request *r)
 {
-    if (begin_change(r))
-        ask_stored(r);
+    if (init_change_state(r))
+        ask_stored_schedules(r);
 }

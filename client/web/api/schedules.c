@@ -38,8 +38,8 @@ bool schedule_is_in_scope(const struct request *r, const struct schedule_status 
                                   status->readable ? status->definition.queue : SLICE_EMPTY);
 }
 
-bool schedule_read(struct request *r, int error, const muster_reply_t *reply,
-                   struct schedule_status *ret)
+bool schedule_parse_reply(struct request *r, int error, const muster_reply_t *reply,
+                          struct schedule_status *ret)
 {
     struct schedules_answer answer;
     if (!error && (schedules_answer_read(reply_body(reply), &answer) ||
@@ -68,11 +68,11 @@ static json_t *redacted_schedule_json(const struct schedule_status *status, unsi
 static void on_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
-    if (schedule_read(r, error, reply, &status))
+    if (schedule_parse_reply(r, error, reply, &status))
         answer_json(r, redacted_schedule_json(&status, UPCOMING_TIMES));
 }
 
-void schedule_ask(struct request *r, pending_reply_fn *then)
+void schedule_ask_by_path(struct request *r, pending_reply_fn *then)
 {
     struct msg m = {.type = MSG_SCHEDULES};
     m.schedules.name = slice_str(r->name);
@@ -82,8 +82,8 @@ void schedule_ask(struct request *r, pending_reply_fn *then)
 
 void web_schedule(struct request *r)
 {
-    if (param_path_name(r, "a schedule's name"))
-        schedule_ask(r, on_schedule_reply);
+    if (param_check_path_name(r, "a schedule's name"))
+        schedule_ask_by_path(r, on_schedule_reply);
 }
 
 /* ---- the list of schedules ---- */
@@ -147,7 +147,7 @@ static void clear_listing(void *request)
     (void)json_object_clear(l->object);
 }
 
-static void ask_page(struct request *r);
+static void ask_schedules_page(struct request *r);
 
 static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
 {
@@ -162,12 +162,12 @@ static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
     if (error)
         answer_broker_error(r, error, NULL, "");
     else if (muster_reply_more(reply, NULL))
-        ask_page(r);
+        ask_schedules_page(r);
     else
         answer_sorted_list(r);
 }
 
-static void ask_page(struct request *r)
+static void ask_schedules_page(struct request *r)
 {
     const struct listing *l = r->state;
     struct msg m = {.type = MSG_SCHEDULES, .schedules = l->cursor.at};
@@ -188,7 +188,7 @@ void web_schedules(struct request *r)
     l->object = object;
     r->state = l;
     r->on_end = listing_free;
-    ask_page(r);
+    ask_schedules_page(r);
 }
 
 /* ---- past runs ---- */
@@ -217,7 +217,7 @@ static void on_runs_reply(struct request *r, int error, muster_reply_t *reply)
 void web_runs(struct request *r)
 {
     uint64_t from_ms = 0, before_ms = 0, limit = RUNS_LIMIT;
-    if (!param_path_name(r, "a schedule's name") ||
+    if (!param_check_path_name(r, "a schedule's name") ||
         !param_number(r, "limit", 1, LIST_MAX, &limit) || !param_time(r, "before", &before_ms) ||
         !param_time(r, "from", &from_ms))
         return;
@@ -249,7 +249,7 @@ static void on_ledger_reply(struct request *r, int error, muster_reply_t *reply)
         continue_trigger(r, trigger_on_ledger_row(&t->trigger, field_first_entry(reply)));
 }
 
-static void ask_ledger(struct request *r)
+static void ask_trigger_ledger_row(struct request *r)
 {
     const struct manual_run *t = r->state;
     uint64_t nominal_ms = t->trigger.nominal_ms;
@@ -277,7 +277,7 @@ static void continue_trigger(struct request *r, enum trigger_step step)
         retry_delay_wait(&t->pause, r);
         break;
     case TRIGGER_READ_LEDGER:
-        ask_ledger(r);
+        ask_trigger_ledger_row(r);
         break;
     case TRIGGER_FULL:
         answer_problem(r, MUSTER_EFULL, "the broker has no room for the job");
@@ -309,7 +309,7 @@ static void send_fire(struct request *r, int error, muster_reply_t *reply)
 {
     struct manual_run *t = r->state;
     struct schedule_status status;
-    if (!schedule_read(r, error, reply, &status))
+    if (!schedule_parse_reply(r, error, reply, &status))
         return;
     if (!t->trigger.nominal_ms && r->web->triggered_ms < status.now_ms + TRIGGERED_AHEAD_MS)
         t->trigger.after_ms = r->web->triggered_ms;
@@ -321,7 +321,7 @@ static void send_fire(struct request *r, int error, muster_reply_t *reply)
 
 static void attempt_trigger(struct request *r)
 {
-    schedule_ask(r, send_fire);
+    schedule_ask_by_path(r, send_fire);
 }
 
 static void answer_trigger_postponed(struct request *r, int error)
@@ -332,7 +332,7 @@ static void answer_trigger_postponed(struct request *r, int error)
 
 void web_trigger(struct request *r)
 {
-    if (!param_path_name(r, "a schedule's name"))
+    if (!param_check_path_name(r, "a schedule's name"))
         return;
     if (http_header(r, "Idempotency-Key")) {
         answer_problem(
@@ -382,11 +382,12 @@ static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
     answer_pause_result(r, error, reply, false);
 }
 
-static void send_action(struct request *r, enum schedule_action action, pending_reply_fn *then)
+static void send_schedule_action(struct request *r, enum schedule_action action,
+                                 pending_reply_fn *then)
 {
     struct slice name = slice_str(r->name);
     struct msg m = {.type = MSG_SCHEDULE_ACT};
-    if (!param_path_name(r, "a schedule's name"))
+    if (!param_check_path_name(r, "a schedule's name"))
         return;
     m.schedule_act.action = action;
     m.schedule_act.names = (struct strs){.items = &name, .count = 1};
@@ -396,10 +397,10 @@ static void send_action(struct request *r, enum schedule_action action, pending_
 
 void web_schedule_pause(struct request *r)
 {
-    send_action(r, SCHEDULE_PAUSE, on_pause_reply);
+    send_schedule_action(r, SCHEDULE_PAUSE, on_pause_reply);
 }
 
 void web_schedule_resume(struct request *r)
 {
-    send_action(r, SCHEDULE_RESUME, on_resume_reply);
+    send_schedule_action(r, SCHEDULE_RESUME, on_resume_reply);
 }

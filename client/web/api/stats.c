@@ -42,8 +42,8 @@ void web_info(struct request *r)
     buf_fini(&out);
 }
 
-static int merge_stats(const struct merge *how, muster_reply_t *const *replies, size_t count,
-                       muster_reply_t **ret)
+static int collect_stats_in_array(const struct merge *how, muster_reply_t *const *replies,
+                                  size_t count, muster_reply_t **ret)
 {
     int error = merge_first(how, replies, count, ret);
     if (error)
@@ -61,8 +61,8 @@ static void answer_all_stats(struct request *r, int error, muster_reply_t *reply
 {
     muster_reply_t *list = NULL;
     if (!error && !field_list_of(reply).count)
-        error = merge_stats(NULL, &reply, 1, &list);
-    answer_body(r, error, list ? list : reply);
+        error = collect_stats_in_array(NULL, &reply, 1, &list);
+    answer_reply_body(r, error, list ? list : reply);
     muster_reply_destroy(&list);
 }
 
@@ -73,8 +73,8 @@ void web_stats(struct request *r)
         return;
     struct ask a = ask_stats();
     a.whom = all ? ASK_CONNECTED : ASK_ANY;
-    a.how.by = merge_stats;
-    pending_ask(r, &a, all ? answer_all_stats : answer_body);
+    a.how.by = collect_stats_in_array;
+    pending_ask(r, &a, all ? answer_all_stats : answer_reply_body);
 }
 
 void web_queues(struct request *r)
@@ -88,25 +88,25 @@ void web_workers(struct request *r)
     if (!token_scope_require_all_queues(r, "workers are"))
         return;
     struct ask a = ask_workers();
-    pending_ask(r, &a, answer_body);
+    pending_ask(r, &a, answer_reply_body);
 }
 
 /* Drains or resumes the workers with the path's name. The answer lists them, since several may have
  * that name. */
-static void set_drained(struct request *r, bool drained)
+static void set_workers_drained(struct request *r, bool drained)
 {
     if (!token_scope_require_all_queues(r, "workers are"))
         return;
     struct ask a = ask_drain(r->name, drained);
-    pending_ask(r, &a, answer_body);
+    pending_ask(r, &a, answer_reply_body);
 }
 
 void web_drain(struct request *r)
 {
-    set_drained(r, true);
+    set_workers_drained(r, true);
 }
 
 void web_worker_resume(struct request *r)
 {
-    set_drained(r, false);
+    set_workers_drained(r, false);
 }

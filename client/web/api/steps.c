@@ -48,7 +48,7 @@ static struct wire_token body_field(const struct body *b, const char *key)
     return field_token(buf_slice(&b->packed), key);
 }
 
-static bool is_listed(struct slice key, const char *keys)
+static bool is_key_in_list(struct slice key, const char *keys)
 {
     for (struct slice one; item_take(&keys, &one);)
         if (slice_eq(one, key))
@@ -58,14 +58,14 @@ static bool is_listed(struct slice key, const char *keys)
 
 /* Checks that `object` is an object with no other keys than `keys`, which are separated by
  * commas. */
-static bool check_keys(const struct body *b, const char *what, struct slice object,
-                       const char *keys)
+static bool check_allowed_keys(const struct body *b, const char *what, struct slice object,
+                               const char *keys)
 {
     struct field_list pairs = field_pairs_of(object);
     if (!pairs.left.data)
         return refuse_body(b, "%s must be a JSON object with the keys %s", what, keys);
     for (struct slice key, value; field_pair_next(&pairs, &key, &value);)
-        if (!is_listed(key, keys))
+        if (!is_key_in_list(key, keys))
             return refuse_body(b, "%s has the unknown key \"%.*s\"; there are: %s", what,
                                key.len < 100 ? (int)key.len : 100, (const char *)key.data, keys);
     return true;
@@ -74,7 +74,7 @@ static bool check_keys(const struct body *b, const char *what, struct slice obje
 /* Parses the body as an object with these keys. JSON that needs a repair, such as a broken
  * character, is parsed too, so that its refusal can name the step. Only a body that reports an
  * error is accepted after a repair: a broken character in its message must not park the job. */
-static bool parse_object(struct body *b, const char *keys)
+static bool parse_body_object(struct body *b, const char *keys)
 {
     char why[256] = "";
     struct slice text = b->request->body;
@@ -89,17 +89,17 @@ static bool parse_object(struct body *b, const char *keys)
     b->name = step_name_valid(name) ? name : SLICE_EMPTY;
     if (error || (*why && body_field(b, "error").kind == WIRE_NIL))
         return refuse_body(b, "not JSON: %s", why);
-    return check_keys(b, "the body", buf_slice(&b->packed), keys);
+    return check_allowed_keys(b, "the body", buf_slice(&b->packed), keys);
 }
 
-static bool check_name(const struct body *b)
+static bool check_step_name(const struct body *b)
 {
     return b->name.len || refuse_body(b, "name must be a string of " STEP_NAME_RULE);
 }
 
 /* Parses the body's "token", which has the form ID.RUN, and checks that the ID is the job in the
  * path. */
-static bool parse_token(const struct body *b, uint64_t *ret_run)
+static bool parse_run_token(const struct body *b, uint64_t *ret_run)
 {
     char text[JOB_ID_TEXT_BYTES + 16], *end;
     uint64_t id;
@@ -129,7 +129,7 @@ static bool parse_choice(const struct body *b, const char *key, const char *cons
 
 /* Parses an optional number of milliseconds. A fraction is rounded up, so that no wait ends
  * early. */
-static bool parse_ms(const struct body *b, const char *key, uint64_t *ret)
+static bool parse_ms_field(const struct body *b, const char *key, uint64_t *ret)
 {
     if (body_field(b, key).kind == WIRE_NIL)
         return true;
@@ -152,12 +152,12 @@ static struct slice truncate_utf8(struct slice text, size_t most, struct buf *to
     return kept;
 }
 
-static bool parse_error(struct body *b, struct slice *ret_code, struct slice *ret_message)
+static bool parse_error_field(struct body *b, struct slice *ret_code, struct slice *ret_message)
 {
     struct slice error = field_value(buf_slice(&b->packed), "error");
     if (body_field(b, "error").kind == WIRE_NIL)
         return true;
-    if (!check_keys(b, "error", error, "code,message"))
+    if (!check_allowed_keys(b, "error", error, "code,message"))
         return false;
     enum wire_kind message = field_token(error, "message").kind;
     if (!field_text(error, "code").len || (message != WIRE_STR && message != WIRE_NIL))
@@ -171,24 +171,24 @@ static bool parse_error(struct body *b, struct slice *ret_code, struct slice *re
 
 /* ---- bodies as messages ---- */
 
-static bool parse_replay(struct body *b, struct msg *m)
+static bool parse_replay_body(struct body *b, struct msg *m)
 {
     *m = (struct msg){.type = MSG_STEPS, .steps.id = b->id};
-    return parse_object(b, "token") && parse_token(b, &m->steps.run);
+    return parse_body_object(b, "token") && parse_run_token(b, &m->steps.run);
 }
 
-static bool parse_step(struct body *b, struct msg *m)
+static bool parse_step_body(struct body *b, struct msg *m)
 {
     *m = (struct msg){.type = MSG_STEP, .step.id = b->id};
     struct msg_step *s = &m->step;
-    if (!parse_object(b, "token,name,type,state,result,error,timeout_ms,took_ms") ||
-        !check_name(b) || !parse_token(b, &s->run) ||
+    if (!parse_body_object(b, "token,name,type,state,result,error,timeout_ms,took_ms") ||
+        !check_step_name(b) || !parse_run_token(b, &s->run) ||
         !parse_choice(b, "type", step_type_names, STEP_TYPE_COUNT, "run, sleep, wait or call",
                       &s->type) ||
         !parse_choice(b, "state", step_state_names, STEP_TIMEOUT, "open, done or failed",
                       &s->state) ||
-        !parse_ms(b, "timeout_ms", &s->timeout_ms) || !parse_ms(b, "took_ms", &s->took_ms) ||
-        !parse_error(b, &s->code, &s->message))
+        !parse_ms_field(b, "timeout_ms", &s->timeout_ms) ||
+        !parse_ms_field(b, "took_ms", &s->took_ms) || !parse_error_field(b, &s->code, &s->message))
         return false;
     s->name = b->name;
     if (body_field(b, "timeout_ms").kind != WIRE_NIL)
@@ -211,12 +211,12 @@ static void audit_signal_name(const struct body *b)
     json_decref(shown);
 }
 
-static bool parse_signal(struct body *b, struct msg *m)
+static bool parse_signal_body(struct body *b, struct msg *m)
 {
     *m = (struct msg){.type = MSG_SIGNAL, .signal.id = b->id};
     struct msg_signal *s = &m->signal;
-    if (!parse_object(b, "name,value,error,origin") || !check_name(b) ||
-        !parse_error(b, &s->code, &s->message))
+    if (!parse_body_object(b, "name,value,error,origin") || !check_step_name(b) ||
+        !parse_error_field(b, &s->code, &s->message))
         return false;
     if (s->code.len && body_field(b, "value").kind != WIRE_NIL)
         return refuse_body(b, "a signal has either a value or an error, not both");
@@ -240,7 +240,7 @@ static void forward_to_broker(struct request *r, bool (*parse)(struct body *b, s
     buf_init(&b.packed, r->body.len * 3 + 64); /* 1e1 has nine bytes as msgpack */
     buf_init(&b.code, 4 * CODE_MAX_BYTES);     /* a NUL becomes three bytes */
     buf_init(&b.message, 4 * MESSAGE_MAX_BYTES);
-    if (param_path_id(r, &b.id) && parse(&b, &m)) {
+    if (param_parse_path_id(r, &b.id) && parse(&b, &m)) {
         struct ask a =
             ask_steps(&m, grant_is_unrestricted(&r->grant) ? NULL : &r->grant.token->queues);
         pending_ask(r, &a, then);
@@ -252,8 +252,8 @@ static void forward_to_broker(struct request *r, bool (*parse)(struct body *b, s
 
 /* Answers with the reply's body between `before` and `after`. --hide does not apply, since the job
  * computes with these values. */
-static void answer_unmasked(struct request *r, int error, const muster_reply_t *reply,
-                            const char *before, const char *after)
+static void answer_unredacted(struct request *r, int error, const muster_reply_t *reply,
+                              const char *before, const char *after)
 {
     struct buf text;
     if (error) {
@@ -271,12 +271,12 @@ static void answer_unmasked(struct request *r, int error, const muster_reply_t *
 
 static void answer_steps(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_unmasked(r, error, reply, "{\"steps\":", "}");
+    answer_unredacted(r, error, reply, "{\"steps\":", "}");
 }
 
 static void answer_step(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_unmasked(r, error, reply, "", "");
+    answer_unredacted(r, error, reply, "", "");
 }
 
 static void answer_signal(struct request *r, int error, muster_reply_t *reply)
@@ -284,20 +284,20 @@ static void answer_signal(struct request *r, int error, muster_reply_t *reply)
     if (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)
         answer_no_job(r, error);
     else
-        answer_body(r, error, reply);
+        answer_reply_body(r, error, reply);
 }
 
 void web_replay(struct request *r)
 {
-    forward_to_broker(r, parse_replay, answer_steps);
+    forward_to_broker(r, parse_replay_body, answer_steps);
 }
 
 void web_step(struct request *r)
 {
-    forward_to_broker(r, parse_step, answer_step);
+    forward_to_broker(r, parse_step_body, answer_step);
 }
 
 void web_signal(struct request *r)
 {
-    forward_to_broker(r, parse_signal, answer_signal);
+    forward_to_broker(r, parse_signal_body, answer_signal);
 }

@@ -31,7 +31,7 @@ static void submit_free(struct submit *s)
     free(s);
 }
 
-static void add_job_location(struct request *r, uint64_t job)
+static void add_job_location_header(struct request *r, uint64_t job)
 {
     char id[MUSTER_ID_TEXT_BYTES], path[MUSTER_ID_TEXT_BYTES + 16];
     muster_id_format(job, id);
@@ -44,7 +44,7 @@ static void answer_refused(struct request *r, const struct muster_ack *ack)
     answer_problem(r, ack->error, "%s%s", ack->text ? ack->text : "",
                    ack->error == MUSTER_ESHARD_AWAY ? "; the job was not stored" : "");
     if (ack->error == MUSTER_ECONFLICT && ack->id)
-        add_job_location(r, ack->id);
+        add_job_location_header(r, ack->id);
 }
 
 uint64_t submit_batch_number(const struct request *r, const struct new_job *job)
@@ -78,7 +78,7 @@ static void answer_stored(struct request *r, const struct submit *s, const struc
     (void)buf_printf(&text, "{\"id\":\"%s\",\"kind\":\"%s\",\"queue\":\"%s\",\"duplicate\":%s%s}\n",
                      id, s->kind, s->queue, ack->duplicate ? "true" : "false", watch);
     http_answer(r, ack->duplicate ? 200 : 201, "application/json", &text);
-    add_job_location(r, ack->id);
+    add_job_location_header(r, ack->id);
 }
 
 static void on_ack(void *user, const struct muster_ack *ack)
@@ -136,7 +136,7 @@ int submit_timeout_cause(const struct web *w)
     return away ? MUSTER_ENOBROKER : status.error ? status.error : MUSTER_ETIMEOUT;
 }
 
-struct new_job submit_template(const struct request *r)
+struct new_job submit_job_template(const struct request *r)
 {
     struct new_job job = {.options = job_options_none};
     const char *trace = http_header(r, "traceparent");
@@ -146,7 +146,7 @@ struct new_job submit_template(const struct request *r)
     return job;
 }
 
-bool submit_parse_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
+bool submit_parse_idempotency_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1])
 {
     struct job_options any = job_options_none;
     char why[JOB_OPTION_WHY_SIZE];
@@ -180,7 +180,7 @@ static bool apply_idempotency_key(struct request *r, struct ndjson_line *line)
     struct job_options *options = &line->job.options;
     const struct job_value *own = &options->values[JOB_OPTION_idempotency_key];
     char given[KEY_MAX_BYTES + 1], why[JOB_OPTION_WHY_SIZE];
-    if (!submit_parse_key(r, KEY_MAX_BYTES, given))
+    if (!submit_parse_idempotency_key(r, KEY_MAX_BYTES, given))
         return false;
     if (!*given || (own->text && slice_is(slice_of(own->text, own->number), given)))
         return true;
@@ -225,7 +225,7 @@ static bool send_job(struct submit *s, struct new_job *job)
 static bool parse_job(struct request *r)
 {
     struct ndjson_line *line = &r->web->line;
-    const struct new_job template = submit_template(r);
+    const struct new_job template = submit_job_template(r);
     char why[512];
     line->alone = true;
     if (!r->body.len)

@@ -25,10 +25,10 @@ int submit_timeout_cause(const struct web *w);
 /* Reads the header Idempotency-Key; "" if there is none. It should be a quoted string
  * (draft-ietf-httpapi-idempotency-key-header), but many clients omit the quotes. Returns false
  * after answering: it is empty, not UTF-8, or has more than `most` bytes. */
-bool submit_parse_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
+bool submit_parse_idempotency_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
 /* Returns a job with only the trace context of the request. Ignores an invalid one, as required by
  * W3C Trace Context. Borrows from the request. */
-struct new_job submit_template(const struct request *r);
+struct new_job submit_job_template(const struct request *r);
 /* Returns the number that identifies the job's batch in a watch token, or 0 if the job has no
  * batch. */
 uint64_t submit_batch_number(const struct request *r, const struct new_job *job);

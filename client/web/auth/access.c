@@ -33,8 +33,8 @@ static const char *least_role_name(enum right right)
 /* How the requester has identified itself. */
 enum credential { CREDENTIAL_NONE, CREDENTIAL_HEADER, CREDENTIAL_URL, CREDENTIAL_COOKIE };
 
-__attribute__((format(printf, 3, 4))) static bool deny(struct access_verdict *v, unsigned status,
-                                                       const char *format, ...)
+__attribute__((format(printf, 3, 4))) static bool
+deny_request(struct access_verdict *v, unsigned status, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -48,7 +48,7 @@ __attribute__((format(printf, 3, 4))) static bool deny(struct access_verdict *v,
 
 /* ---- authentication ---- */
 
-static bool is_https(const struct access_rules *rules)
+static bool is_public_url_https(const struct access_rules *rules)
 {
     return rules->public_url && strncasecmp(rules->public_url, "https:", 6) == 0;
 }
@@ -64,7 +64,8 @@ void access_cookie_name(const struct access_rules *rules, struct slice host,
                    rules->base_path ? rules->base_path : "");
     /* Browsers only accept cookies named __Host- over HTTPS, and only for this exact host. */
     (void)snprintf(ret, ACCESS_NAME_BYTES, "%smuster_session_%08x",
-                   is_https(rules) ? "__Host-" : "", (unsigned)hash_bytes(slice_str(place)));
+                   is_public_url_https(rules) ? "__Host-" : "",
+                   (unsigned)hash_bytes(slice_str(place)));
 }
 
 static struct slice cookie_value(struct slice cookies, const char *name)
@@ -105,14 +106,15 @@ static bool authenticate_signed_token(const struct access_rules *rules, enum sig
     const char *what = kind == SIGNED_TOKEN_WATCH ? "token" : "session";
     v->any_origin = kind == SIGNED_TOKEN_WATCH; /* also lets the page read why it is refused */
     if (!signer && rules->open)
-        return deny(v, 401,
-                    "this %s is not known: it was damaged, or muster web was started again since; "
-                    "with --tokens or --data it would last",
-                    what);
+        return deny_request(
+            v, 401,
+            "this %s is not known: it was damaged, or muster web was started again since; "
+            "with --tokens or --data it would last",
+            what);
     if (!signer || (kind == SIGNED_TOKEN_WATCH) != (content.job != 0))
-        return deny(v, 401, "this %s is not known: it was damaged, or revoked", what);
+        return deny_request(v, 401, "this %s is not known: it was damaged, or revoked", what);
     if (content.until_unix <= now_unix)
-        return deny(v, 401, "this %s has expired; get a new one", what);
+        return deny_request(v, 401, "this %s has expired; get a new one", what);
     v->grant = (struct grant){token_hold(signer), content.job, content.until_unix};
     return true;
 }
@@ -121,14 +123,14 @@ static bool authenticate_header(const struct access_rules *rules, struct slice t
                                 uint64_t now_unix, struct access_verdict *v)
 {
     if (!strip_bearer_prefix(&text))
-        return deny(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
+        return deny_request(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
     struct token *token = tokens_find(rules->tokens, text);
     if (!token && text.len == SIGNED_TOKEN_TEXT_BYTES - 1)
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
     if (!token)
-        return deny(v, 401,
-                    "this token is not known: it begins with " TOKEN_PREFIX
-                    ", and its hash has to be in the file of tokens");
+        return deny_request(v, 401,
+                            "this token is not known: it begins with " TOKEN_PREFIX
+                            ", and its hash has to be in the file of tokens");
     v->grant.token = token_hold(token);
     return true;
 }
@@ -149,9 +151,9 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
         return authenticate_header(rules, r->authorization, now_unix, v);
     case CREDENTIAL_URL:
         if (token_has_prefix(r->token))
-            return deny(v, 401,
-                        "addresses are written into logs: only a watch token may stand "
-                        "there, others in \"Authorization: Bearer TOKEN\"");
+            return deny_request(v, 401,
+                                "addresses are written into logs: only a watch token may stand "
+                                "there, others in \"Authorization: Bearer TOKEN\"");
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
     case CREDENTIAL_COOKIE:
         return authenticate_signed_token(rules, SIGNED_TOKEN_SESSION, session, now_unix, v);
@@ -159,11 +161,12 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
         break;
     }
     v->challenge = CHALLENGE;
-    return deny(v, 401,
-                "a token is missing: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or "
-                "send \"Authorization: Bearer TOKEN\"; `muster web token NAME --role %s` "
-                "makes one",
-                least_role_name(r->right));
+    return deny_request(
+        v, 401,
+        "a token is missing: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or "
+        "send \"Authorization: Bearer TOKEN\"; `muster web token NAME --role %s` "
+        "makes one",
+        least_role_name(r->right));
 }
 
 /* ---- which page the request comes from ---- */
@@ -175,21 +178,22 @@ static bool check_same_origin(const struct access_rules *rules, const struct acc
 {
     bool same = slice_is(r->fetch_site, "same-origin") || slice_is(r->fetch_site, "none");
     if (r->fetch_site.len && !same)
-        return deny(v, 403, "pages of other sites cannot change anything here");
+        return deny_request(v, 403, "pages of other sites cannot change anything here");
     if (!r->origin.len && !r->fetch_site.len && credential == CREDENTIAL_COOKIE)
-        return deny(v, 403,
-                    "with a cookie, the Origin header is required; programs should send "
-                    "\"Authorization: Bearer TOKEN\"");
+        return deny_request(v, 403,
+                            "with a cookie, the Origin header is required; programs should send "
+                            "\"Authorization: Bearer TOKEN\"");
     /* A page that hides its address with a referrer policy sends no Origin, or "null". */
     if (!r->origin.len || (same && slice_is(r->origin, "null")))
         return true;
     if (origin_matches_host(r->origin, r->host) ||
         (rules->public_url && origin_matches_url(r->origin, rules->public_url)))
         return true;
-    return deny(v, 403,
-                "pages of %.*s cannot change anything here; if that is the address of muster web "
-                "behind a proxy, set it with --public-url",
-                (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data);
+    return deny_request(
+        v, 403,
+        "pages of %.*s cannot change anything here; if that is the address of muster web "
+        "behind a proxy, set it with --public-url",
+        (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data);
 }
 
 /* ---- authorization ---- */
@@ -198,26 +202,27 @@ static bool check_role(const struct access_request *r, struct access_verdict *v)
 {
     const struct token *token = v->grant.token;
     if (v->grant.job && !rights[r->right].watch)
-        return deny(v, 403,
-                    "a watch token allows only reading one job and its events, or one batch");
+        return deny_request(
+            v, 403, "a watch token allows only reading one job and its events, or one batch");
     if (v->grant.job &&
         v->grant.job != (r->batch.len ? signed_token_batch_number(token, r->batch) : r->job))
-        return deny(v, 403, "this watch token is for another job or batch");
+        return deny_request(v, 403, "this watch token is for another job or batch");
     if (v->grant.job)
         return true;
     if (r->right == RIGHT_SCHEDULE && !access_is_whole(&token->schedules))
-        return deny(v, 403, "the token %s is limited by --schedule, so it cannot change schedules",
-                    token->name);
+        return deny_request(v, 403,
+                            "the token %s is limited by --schedule, so it cannot change schedules",
+                            token->name);
     if (rights[r->right].roles[token->role] ||
         (r->right == RIGHT_SCHEDULE && token->manages_schedules))
         return true;
     if (r->right == RIGHT_SCHEDULE)
-        return deny(v, 403,
-                    "the token %s has the role %s, and this needs operate, or a token from "
-                    "`muster web token NAME --role submit --manage-schedules`",
-                    token->name, web_role_names[token->role]);
-    return deny(v, 403, "the token %s has the role %s, and this needs %s", token->name,
-                web_role_names[token->role], least_role_name(r->right));
+        return deny_request(v, 403,
+                            "the token %s has the role %s, and this needs operate, or a token from "
+                            "`muster web token NAME --role submit --manage-schedules`",
+                            token->name, web_role_names[token->role]);
+    return deny_request(v, 403, "the token %s has the role %s, and this needs %s", token->name,
+                        web_role_names[token->role], least_role_name(r->right));
 }
 
 static const char *first_pattern(const struct access *access, int *ret_len)
@@ -234,28 +239,29 @@ static bool check_scope(const struct access_request *r, struct access_verdict *v
         return true;
     if (r->about != ABOUT_SCHEDULES && !access_is_whole(&token->schedules)) {
         const char *first = first_pattern(&token->schedules, &len);
-        return deny(v, 403, "the token %s is for schedules alone (%.*s%s)", token->name, len, first,
-                    token->schedules.count > 1 ? " ..." : "");
+        return deny_request(v, 403, "the token %s is for schedules alone (%.*s%s)", token->name,
+                            len, first, token->schedules.count > 1 ? " ..." : "");
     }
     if (r->schedule.len && !access_covers(&token->schedules, r->schedule))
-        return deny(v, 403, "the token %s is not for the schedule %.*s", token->name,
-                    SLICE_FMT(r->schedule));
+        return deny_request(v, 403, "the token %s is not for the schedule %.*s", token->name,
+                            SLICE_FMT(r->schedule));
     if (r->queue.len && !access_covers(&token->queues, r->queue))
-        return deny(v, 403, "the token %s is not for the queue %.*s", token->name,
-                    SLICE_FMT(r->queue));
+        return deny_request(v, 403, "the token %s is not for the queue %.*s", token->name,
+                            SLICE_FMT(r->queue));
     return true;
 }
 
-static bool check_request(const struct access_rules *rules, const struct access_request *r,
-                          uint64_t now_unix, struct access_verdict *v)
+static bool authorize_request(const struct access_rules *rules, const struct access_request *r,
+                              uint64_t now_unix, struct access_verdict *v)
 {
     enum credential credential = CREDENTIAL_NONE;
     if (rules->open && !host_is_loopback(r->host))
-        return deny(v, 421,
-                    "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
-                    "[::1], not as \"%.*s\"",
-                    (int)(r->host.len < 100 ? r->host.len : 100),
-                    r->host.len ? (const char *)r->host.data : "");
+        return deny_request(
+            v, 421,
+            "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
+            "[::1], not as \"%.*s\"",
+            (int)(r->host.len < 100 ? r->host.len : 100),
+            r->host.len ? (const char *)r->host.data : "");
     if (rules->open && !r->token.len) {
         size_t cursor = 0;
         v->grant.token = token_hold(strmap_next(&rules->tokens->by_name, &cursor));
@@ -271,7 +277,7 @@ void access_decide(const struct access_rules *rules, const struct access_request
                    uint64_t now_unix, struct access_verdict *ret)
 {
     *ret = (struct access_verdict){0};
-    if (!check_request(rules, r, now_unix, ret))
+    if (!authorize_request(rules, r, now_unix, ret))
         grant_release(&ret->grant);
 }
 
@@ -291,7 +297,7 @@ void access_format_cookie(const struct access_rules *rules, struct slice host,
     access_cookie_name(rules, host, name);
     (void)snprintf(ret, ACCESS_COOKIE_BYTES,
                    "%s=%s; Path=/; Max-Age=%llu; HttpOnly; SameSite=Strict%s", name, value, left,
-                   is_https(rules) ? "; Secure" : "");
+                   is_public_url_https(rules) ? "; Secure" : "");
 }
 
 /* ---- at the start ---- */

@@ -101,7 +101,7 @@ struct reader {
     struct strmap by_hash;
 };
 
-static int parse_scope(struct access_file *f, struct slice line, struct token *token)
+static int parse_token_scope(struct access_file *f, struct slice line, struct token *token)
 {
     struct patterns queues = {.count = 0}, schedules = {.count = 0};
     const size_t before = strlen(SCHEDULE);
@@ -126,7 +126,7 @@ static int parse_scope(struct access_file *f, struct slice line, struct token *t
     return error ? error : access_set(&token->schedules, schedules.each, schedules.count);
 }
 
-static int parse_token(struct reader *r, struct slice line, struct token *token)
+static int parse_token_line(struct reader *r, struct slice line, struct token *token)
 {
     struct access_file *f = &r->file;
     struct slice name = word_take(&line), role = word_take(&line), hash = word_take(&line);
@@ -157,7 +157,7 @@ static int parse_token(struct reader *r, struct slice line, struct token *token)
     if (r->tokens->by_name.count == TOKENS_MAX)
         return access_file_refuse(f, "more than %d tokens", TOKENS_MAX);
     derive_signing_key(token);
-    return parse_scope(f, line, token);
+    return parse_token_scope(f, line, token);
 }
 
 static int add_token_from_line(struct reader *r, struct slice line)
@@ -166,7 +166,7 @@ static int add_token_from_line(struct reader *r, struct slice line)
     if (!token)
         return MUSTER_ENOMEM;
     token->refs = 1;
-    int error = parse_token(r, line, token);
+    int error = parse_token_line(r, line, token);
     if (!error)
         error = strmap_put(&r->by_hash, slice_of(token->hash, sizeof token->hash), token);
     if (!error)
@@ -176,7 +176,7 @@ static int add_token_from_line(struct reader *r, struct slice line)
     return error;
 }
 
-static int check_file_mode(struct access_file *f)
+static int check_file_is_private(struct access_file *f)
 {
     struct stat info;
     if (stat(f->path, &info) || !(info.st_mode & S_IRWXO))
@@ -194,7 +194,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
     struct slice line;
     int error = access_file_open(&r.file, path, why, why_size);
     if (!error)
-        error = check_file_mode(&r.file);
+        error = check_file_is_private(&r.file);
     if (!r.tokens || sodium_init() < 0)
         error = MUSTER_ENOMEM;
     while (!error && access_file_next(&r.file, &line, &error))

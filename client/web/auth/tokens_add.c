@@ -27,7 +27,7 @@ struct file_update {
     size_t why_size;
 };
 
-static int report_errno(struct file_update *a, const char *what, const char *path)
+static int format_errno_message(struct file_update *a, const char *what, const char *path)
 {
     (void)snprintf(a->why, a->why_size, "cannot %s %s: %s", what, path, strerror(errno));
     return MUSTER_EIO;
@@ -41,7 +41,7 @@ static int open_and_lock(struct file_update *a)
         struct stat now;
         a->fd = open(a->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (a->fd < 0 || flock(a->fd, LOCK_EX) || fstat(a->fd, &a->info))
-            return report_errno(a, "open", a->path);
+            return format_errno_message(a, "open", a->path);
         if (stat(a->path, &now) == 0 && now.st_ino == a->info.st_ino &&
             now.st_dev == a->info.st_dev)
             return 0;
@@ -77,7 +77,7 @@ static int write_new_file(struct file_update *a, struct slice text)
     (void)unlink(a->new_path); /* left by a process that was killed */
     int fd = open(a->new_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
-        return report_errno(a, "write", a->new_path);
+        return format_errno_message(a, "write", a->new_path);
     bool done =
         fchown(fd, a->info.st_uid, a->info.st_gid) == 0 && fchmod(fd, a->info.st_mode & 0770) == 0;
     while (done && text.len) {
@@ -87,9 +87,9 @@ static int write_new_file(struct file_update *a, struct slice text)
             text = slice_of(text.data + wrote, text.len - (size_t)wrote);
     }
     done = done && fsync(fd) == 0;
-    int error = done ? 0 : report_errno(a, "write", a->new_path);
+    int error = done ? 0 : format_errno_message(a, "write", a->new_path);
     if (close(fd) && !error)
-        error = report_errno(a, "write", a->new_path);
+        error = format_errno_message(a, "write", a->new_path);
     return error;
 }
 
@@ -101,13 +101,13 @@ static int sync_directory(struct file_update *a)
         slash[slash == a->new_path ? 1 : 0] = '\0'; /* the root keeps its slash */
     const char *folder = slash ? a->new_path : ".";
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int error = fd < 0 || fsync(fd) ? report_errno(a, "sync", folder) : 0;
+    int error = fd < 0 || fsync(fd) ? format_errno_message(a, "sync", folder) : 0;
     if (fd >= 0)
         (void)close(fd);
     return error;
 }
 
-static int replace_file(struct file_update *a, const struct token *token)
+static int rewrite_file_with_token(struct file_update *a, const struct token *token)
 {
     struct buf text;
     buf_init(&text, FILE_MAX_BYTES);
@@ -117,7 +117,7 @@ static int replace_file(struct file_update *a, const struct token *token)
     else
         error = write_new_file(a, buf_slice(&text));
     if (!error && rename(a->new_path, a->path))
-        error = report_errno(a, "replace", a->path);
+        error = format_errno_message(a, "replace", a->path);
     if (error)
         (void)unlink(a->new_path);
     buf_fini(&text);
@@ -141,7 +141,7 @@ int tokens_add(const char *path, const struct token *token, char *why, size_t wh
         error = MUSTER_EINUSE;
     }
     if (!error)
-        error = replace_file(&a, token);
+        error = rewrite_file_with_token(&a, token);
     if (a.fd >= 0)
         (void)close(a.fd);
     tokens_free(&existing);

@@ -40,7 +40,7 @@ static struct events *events_of(const struct reader *r)
 
 /* Whether the reader's token may see an event of this queue. Events without a queue need an
  * unrestricted token. */
-static bool may_see(const struct reader *r, struct slice queue)
+static bool may_see_queue(const struct reader *r, struct slice queue)
 {
     const struct grant *g = &r->stream.request->grant;
     return queue.len ? grant_reaches(g, queue) : grant_is_unrestricted(g);
@@ -65,7 +65,7 @@ static void put_gap_event(struct reader *r)
 }
 
 /* Finds the next record for this reader. */
-static bool next_record(struct reader *r, struct ring_record *ret)
+static bool next_matching_record(struct reader *r, struct ring_record *ret)
 {
     enum ring_found found = RING_END;
     while (r->place != NOWHERE) {
@@ -73,7 +73,7 @@ static bool next_record(struct reader *r, struct ring_record *ret)
         if (found != RING_RECORD)
             break;
         r->number = ret->number;
-        if (ret->text.len && topics_want(&r->topics, ret->topic) && may_see(r, ret->queue))
+        if (ret->text.len && topics_want(&r->topics, ret->topic) && may_see_queue(r, ret->queue))
             return true;
     }
     r->place = NOWHERE;
@@ -86,7 +86,7 @@ static bool put_next_event(struct stream *s)
 {
     struct reader *r = CONTAINER_OF(s, struct reader, stream);
     struct ring_record record;
-    if (!r->gap && next_record(r, &record)) {
+    if (!r->gap && next_matching_record(r, &record)) {
         put_event_id(r);
         stream_put(s, record.text);
         return true;
@@ -112,7 +112,7 @@ static void on_event(struct feed_listener *l, const struct ring_record *record, 
 {
     struct reader *r = CONTAINER_OF(l, struct reader, listener);
     if (r->place != NOWHERE || !list_empty(&r->link) || !topics_want(&r->topics, record->topic) ||
-        !may_see(r, record->queue))
+        !may_see_queue(r, record->queue))
         return;
     r->place = place;
     stream_wake(&r->stream);
@@ -143,7 +143,7 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
     struct events *e = user;
     struct field_list items = field_entries_of(events->items);
     struct buf text;
-    bool readers = feed_has_readers(e->feed);
+    bool readers = feed_event_has_readers(e->feed);
     buf_init(&text, TEXT_MAX_BYTES);
     if (events->elided) {
         (void)buf_printf(&text,
@@ -325,7 +325,7 @@ void events_tick(struct web *w, uint64_t now_ms)
         if (now_ms >= r->begin_ms)
             begin_stream(r);
     }
-    stream_tick(&e->streams, now_ms);
+    stream_wake_idle_or_expired(&e->streams, now_ms);
 }
 
 /* Adds an empty record and returns its number, so that IDs from before a gap differ from those
@@ -364,7 +364,7 @@ void events_end(struct web *w)
     w->events = NULL;
     LIST_FOREACH_SAFE (it, &e->waiting)
         list_remove(it);
-    follow_auth_wait_end(e);
+    follow_auth_wait_cancel_all(e);
     LIST_FOREACH_SAFE (it, &e->streams) {
         CONTAINER_OF(it, struct stream, link)->ended = true;
         list_remove(it);

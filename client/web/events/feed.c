@@ -234,8 +234,8 @@ static void on_events(struct broker_feed *l, struct slice topic, const struct ms
         f->options.on_events(f->options.user, topic, events);
 }
 
-/* Dispatches a message of the feed. Listeners learn of a gap only after check_watches() has started
- * a new sync round, and that has succeeded. */
+/* Dispatches a message of the feed. Listeners learn of a gap only after resync_watches() has
+ * started a new sync round, and that has succeeded. */
 static bool on_message(void *user, struct slice topic, const struct msg *message)
 {
     struct broker_feed *l = user;
@@ -290,7 +290,7 @@ static void update_pollers(struct broker_feed *l)
         w->watch_feed(w, &l->items[i], true);
 }
 
-static void disconnect(struct broker_feed *l, uint64_t now_ms)
+static void disconnect_feed(struct broker_feed *l, uint64_t now_ms)
 {
     conn_close(&l->conn, 0);
     l->reopen_ms = now_ms + RETRY_MS;
@@ -331,7 +331,7 @@ static void on_disconnected(struct broker_feed *l, uint64_t now_ms)
     else if (trouble != l->last_trouble && trouble != CONN_BROKEN)
         log_line("warn", "no events yet: the feed at %s: %s", l->endpoint, l->conn.why);
     l->last_trouble = trouble;
-    disconnect(l, now_ms);
+    disconnect_feed(l, now_ms);
     if (trouble == CONN_DENIED)
         l->reopen_ms = now_ms + REFUSED_MS;
 }
@@ -350,7 +350,7 @@ static void advance_connection(struct broker_feed *l, uint64_t now_ms)
 
 /* Starts a sync round for each watch that has missed messages. Returns false if the broker is
  * silent and needs a new connection. */
-static bool check_watches(struct broker_feed *l, uint64_t now_ms)
+static bool resync_watches(struct broker_feed *l, uint64_t now_ms)
 {
     bool responsive = true;
     LIST_FOREACH (it, &l->feed->watches) {
@@ -377,15 +377,15 @@ void feed_tick(struct feed *f, uint64_t now_ms)
         bool wanted = !list_empty(&f->watches), open = l->reopen_ms == UINT64_MAX;
         if (wanted && !open && now_ms >= l->reopen_ms)
             connect_to_feed(l, now_ms);
-        else if (open && (!wanted || (l->conn.up && !check_watches(l, now_ms))))
-            disconnect(l, now_ms);
+        else if (open && (!wanted || (l->conn.up && !resync_watches(l, now_ms))))
+            disconnect_feed(l, now_ms);
         advance_connection(l, now_ms);
     }
 }
 
 /* ---- the interface ---- */
 
-bool feed_has_readers(const struct feed *f)
+bool feed_event_has_readers(const struct feed *f)
 {
     LIST_FOREACH (it, &f->watches) {
         struct feed_watch *w = CONTAINER_OF(it, struct feed_watch, link);
@@ -472,7 +472,7 @@ void feed_free(struct feed **feed)
     LIST_FOREACH_SAFE (it, &f->watches)
         watch_free(f, CONTAINER_OF(it, struct feed_watch, link));
     for (size_t i = 0; f->brokers && i < f->broker_count; i++) {
-        disconnect(&f->brokers[i], 0);
+        disconnect_feed(&f->brokers[i], 0);
         update_pollers(&f->brokers[i]);
         conn_fini(&f->brokers[i].conn, 0);
     }

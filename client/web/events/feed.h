@@ -65,7 +65,7 @@ int feed_listen(struct feed *f, const struct topics *topics,
 void feed_unlisten(struct feed_listener *l);
 /* For feed_options.on_events: whether any current or recent listener with on_event would want the
  * message. */
-bool feed_has_readers(const struct feed *f);
+bool feed_event_has_readers(const struct feed *f);
 /* Calls on_event of the listeners of each watch to which the current message is new. */
 void feed_notify_listeners(struct feed *f, const struct ring_record *record, uint64_t place);
 /* Whether at least one broker is connected, and no event of connected ones is missed. */

@@ -27,7 +27,7 @@ static struct auth_wait *auth_wait_of(struct stream *s)
     return CONTAINER_OF(s, struct auth_wait, stream);
 }
 
-static bool put_absent_events(struct stream *s)
+static bool put_missing_job_events(struct stream *s)
 {
     const struct auth_wait *u = auth_wait_of(s);
     struct buf text;
@@ -42,7 +42,7 @@ static bool put_absent_events(struct stream *s)
     return true;
 }
 
-static void stop_asking(struct auth_wait *u)
+static void cancel_job_question(struct auth_wait *u)
 {
     if (u->question)
         (void)client_stop_asking(u->stream.request->web->client, u->question);
@@ -51,7 +51,7 @@ static void stop_asking(struct auth_wait *u)
 
 static void auth_wait_free(struct auth_wait *u)
 {
-    stop_asking(u);
+    cancel_job_question(u);
     list_remove(&u->link);
     stream_fini(&u->stream);
     free(u);
@@ -87,7 +87,7 @@ void follow_auth_wait_tick(struct events *e, uint64_t now_ms)
         struct auth_wait *u = CONTAINER_OF(it, struct auth_wait, link);
         if (now_ms < u->ask_ms)
             continue;
-        stop_asking(u);
+        cancel_job_question(u);
         struct ask a = ask_get(&u->id, 1);
         if (client_ask_async(e->web->client, &a, on_job_reply, u, &u->question))
             u->question = NULL;
@@ -95,15 +95,15 @@ void follow_auth_wait_tick(struct events *e, uint64_t now_ms)
     }
 }
 
-void follow_auth_wait_end(struct events *e)
+void follow_auth_wait_cancel_all(struct events *e)
 {
     LIST_FOREACH_SAFE (it, &e->unknown) {
-        stop_asking(CONTAINER_OF(it, struct auth_wait, link));
+        cancel_job_question(CONTAINER_OF(it, struct auth_wait, link));
         list_remove(it);
     }
 }
 
-void follow_auth_wait(struct request *r)
+void follow_auth_wait_begin(struct request *r)
 {
     uint64_t id;
     bool logs, brief;
@@ -114,7 +114,7 @@ void follow_auth_wait(struct request *r)
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    stream_init(&u->stream, r, put_absent_events);
+    stream_init(&u->stream, r, put_missing_job_events);
     r->on_end = on_request_end;
     u->id = id;
     u->logs = logs;

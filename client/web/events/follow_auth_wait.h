@@ -6,10 +6,10 @@
 #include "client/web/events/events.h"
 
 /* Starts the stream as usual, or answers an invalid request. */
-void follow_auth_wait(struct request *r);
+void follow_auth_wait_begin(struct request *r);
 /* Asks the broker again for the job of each waiting stream whose retry is due. */
 void follow_auth_wait_tick(struct events *e, uint64_t now_ms);
 /* Cancels the questions of all waiting streams. Call it before the client's handle is destroyed. */
-void follow_auth_wait_end(struct events *e);
+void follow_auth_wait_cancel_all(struct events *e);
 
 #endif

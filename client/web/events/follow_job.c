@@ -143,7 +143,7 @@ static void on_log_text(void *user)
 /* ---- the job's state ---- */
 
 /* Stores the job's state if it has changed. Takes ownership of the memory of `texts`. */
-static void set_state(struct follow *f, struct job_texts *texts, bool ended)
+static void store_job_state(struct follow *f, struct job_texts *texts, bool ended)
 {
     f->ended = ended;
     if (slice_eq(buf_slice(&f->state.whole), buf_slice(&texts->whole))) {
@@ -239,7 +239,7 @@ static void on_job_found(struct follow *f, struct slice job)
         refuse_waiting_followers(f, MUSTER_EPROTO);
         return;
     }
-    set_state(f, &texts, state >= JOB_COMPLETED && state < JOB_STATE_COUNT);
+    store_job_state(f, &texts, state >= JOB_COMPLETED && state < JOB_STATE_COUNT);
     subscribe_to_queue(f, field_text(job, "queue"));
     begin_waiting_streams(f);
     wake_followers(f);
@@ -258,7 +258,7 @@ static void on_job_unavailable(struct follow *f, int error)
     job_json_absent(f->id, f->last, &texts.whole);
     job_json_absent(f->id, f->last, &texts.limited);
     job_json_absent(f->id, f->last, &texts.watched);
-    set_state(f, &texts, true);
+    store_job_state(f, &texts, true);
     wake_followers(f);
 }
 
@@ -325,7 +325,7 @@ static void send_state_queries(struct follows *all)
     }
 }
 
-static void refresh_job(struct follow *f)
+static void request_job_refresh(struct follow *f)
 {
     f->refreshed_ms = clock_ms();
     if (list_empty(&f->link))
@@ -338,7 +338,7 @@ static void refresh_job(struct follow *f)
 
 static void on_live(struct feed_listener *l)
 {
-    refresh_job(CONTAINER_OF(l, struct follow, listener));
+    request_job_refresh(CONTAINER_OF(l, struct follow, listener));
 }
 
 static void on_progress(struct follow *f, struct slice item)
@@ -365,7 +365,7 @@ void follows_on_event(struct follows *all, struct slice topic, struct slice item
         (void)snprintf(f->last, sizeof f->last, "%.*s",
                        (int)(dot ? (size_t)(dot - word) : topic.len - 4), (const char *)word);
     }
-    refresh_job(f);
+    request_job_refresh(f);
 }
 
 void follows_refresh_all(struct follows *all)
@@ -374,7 +374,7 @@ void follows_refresh_all(struct follows *all)
     uint64_t id;
     struct follow *f;
     while ((f = idmap_next(&all->jobs, &cursor, &id)))
-        refresh_job(f);
+        request_job_refresh(f);
 }
 
 /* ---- followers come and go ---- */
@@ -460,7 +460,7 @@ static struct follower *follower_new(struct request *r, uint64_t id, bool logs)
 bool follow_parse_params(struct request *r, uint64_t *ret_id, bool *ret_logs, bool *ret_brief)
 {
     *ret_logs = *ret_brief = false;
-    if (!param_path_id(r, ret_id) || !param_flag(r, "log", ret_logs) ||
+    if (!param_parse_path_id(r, ret_id) || !param_flag(r, "log", ret_logs) ||
         !param_flag(r, "brief", ret_brief))
         return false;
     if (*ret_logs && r->grant.job) {
@@ -482,7 +482,7 @@ void web_job_events(struct request *r)
         return;
     }
     follower->stream.brief = brief;
-    refresh_job(follower->of);
+    request_job_refresh(follower->of);
 }
 
 bool follow_take_over_stream(struct stream *begun, uint64_t id, bool logs)
@@ -492,7 +492,7 @@ bool follow_take_over_stream(struct stream *begun, uint64_t id, bool logs)
         return false;
     stream_take_over(&follower->stream, begun);
     follower->answered = true;
-    refresh_job(follower->of);
+    request_job_refresh(follower->of);
     return true;
 }
 
@@ -518,7 +518,7 @@ void follows_tick(struct follows *all, uint64_t now_ms)
     }
     while ((f = idmap_next(&all->jobs, &cursor, &id))) {
         if (is_poll_due(f, now_ms))
-            refresh_job(f);
+            request_job_refresh(f);
         LIST_FOREACH (it, &f->followers) {
             struct follower *follower = CONTAINER_OF(it, struct follower, link);
             if (follower->logs && follower->answered && !follower->stream.ended)

@@ -22,7 +22,7 @@ static bool is_streamed_field(struct slice key, struct slice value)
     return value.len <= RESULT_MAX;
 }
 
-static int format_job(struct slice job, bool some_queues, struct buf *out)
+static int format_streamed_job(struct slice job, bool some_queues, struct buf *out)
 {
     struct field_list pairs = field_pairs_of(job);
     struct slice key, value;
@@ -44,7 +44,7 @@ static int format_watched_job(struct slice job, struct buf *out)
     struct buf part;
     buf_init(&part, job.len + 256);
     token_scope_write_watched_job(job, &part);
-    int error = format_job(buf_slice(&part), false, out);
+    int error = format_streamed_job(buf_slice(&part), false, out);
     buf_fini(&part);
     return error;
 }
@@ -65,8 +65,8 @@ void job_texts_fini(struct job_texts *texts)
 
 int job_texts_format(struct slice job, struct job_texts *texts)
 {
-    int error = format_job(job, false, &texts->whole);
-    error = error ? error : format_job(job, true, &texts->limited);
+    int error = format_streamed_job(job, false, &texts->whole);
+    error = error ? error : format_streamed_job(job, true, &texts->limited);
     return error ? error : format_watched_job(job, &texts->watched);
 }
 

@@ -47,7 +47,7 @@ static void drop_oldest(struct ring *r)
 }
 
 /* Drops records until this many bytes are free after the end. */
-static void make_room(struct ring *r, size_t bytes)
+static void drop_until_free(struct ring *r, size_t bytes)
 {
     while (r->end + bytes - r->begin > r->size)
         drop_oldest(r);
@@ -59,7 +59,7 @@ static void wrap_if_needed(struct ring *r, size_t bytes)
     size_t left = r->size - r->end % r->size;
     if (left >= bytes)
         return;
-    make_room(r, left);
+    drop_until_free(r, left);
     header_at(r, r->end)->bytes = (uint32_t)left;
     header_at(r, r->end)->text = FILLER;
     r->end += left;
@@ -87,7 +87,7 @@ int ring_add(struct ring *r, struct ring_record *record)
         return MUSTER_ETOOBIG;
     }
     wrap_if_needed(r, bytes);
-    make_room(r, bytes);
+    drop_until_free(r, bytes);
     struct record_header *h = header_at(r, r->end);
     *h = (struct record_header){.bytes = (uint32_t)bytes,
                                 .text = (uint32_t)record->text.len,

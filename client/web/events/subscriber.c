@@ -41,12 +41,12 @@ void subscriber_tick(struct subscriber *s, struct web *w)
     if (!s->listens)
         s->listens = feed_listen(feed, &topics, &s->listener) == 0;
     if (s->listens && feed_is_refused(feed)) { /* or the feed would keep reconnecting */
-        subscriber_end(s);
+        subscriber_unlisten(s);
         s->refused = true;
     }
 }
 
-void subscriber_end(struct subscriber *s)
+void subscriber_unlisten(struct subscriber *s)
 {
     feed_unlisten(&s->listener);
     s->listens = false;

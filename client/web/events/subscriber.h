@@ -20,6 +20,6 @@ void subscriber_init(struct subscriber *s, const char *word);
 /* Call regularly: starts listening once there is a feed, and stops if it refuses this server's
  * key. */
 void subscriber_tick(struct subscriber *s, struct web *w);
-void subscriber_end(struct subscriber *s);
+void subscriber_unlisten(struct subscriber *s);
 
 #endif

@@ -30,7 +30,7 @@ void calendar_fini(struct calendar *c)
     strmap_fini(&c->entries);
 }
 
-void calendar_forget(struct calendar *c, struct calendar_entry *e)
+void calendar_remove_entry(struct calendar *c, struct calendar_entry *e)
 {
     (void)strmap_remove(&c->entries, slice_str(e->name));
     entry_free(e);
@@ -144,7 +144,8 @@ static bool parse_verdict(struct slice row, enum fire_verdict *ret)
     return false;
 }
 
-static int count_in_one_slot(struct calendar_entry *e, struct slice row, enum fire_verdict verdict)
+static int count_verdict_in_slot(struct calendar_entry *e, struct slice row,
+                                 enum fire_verdict verdict)
 {
     struct calendar_cell *cell = find_or_add_cell(e, field_number(row, "nominal"));
     uint64_t amount = field_number(row, "count");
@@ -193,7 +194,7 @@ int calendar_count_row(struct calendar_entry *e, struct slice row)
         return 0;
     bool spread = verdict == VERDICT_MISSED && amount && amount <= MANY_MAX && e->planned &&
                   field_number(row, "first");
-    return spread ? spread_missed_times(e, row) : count_in_one_slot(e, row, verdict);
+    return spread ? spread_missed_times(e, row) : count_verdict_in_slot(e, row, verdict);
 }
 
 /* ---- output ---- */

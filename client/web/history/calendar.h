@@ -52,7 +52,7 @@ void calendar_fini(struct calendar *c);
 /* Finds the entry of a schedule; with `make`, creates a missing one. Returns NULL if there is none,
  * or no room for it. */
 struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, bool make);
-void calendar_forget(struct calendar *c, struct calendar_entry *e);
+void calendar_remove_entry(struct calendar *c, struct calendar_entry *e);
 
 /* Replaces the entry's cells with a copy of saved ones. Returns 0 or MUSTER_ENOMEM. */
 int calendar_load_cells(struct calendar_entry *e, const void *cells,

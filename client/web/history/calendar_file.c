@@ -67,7 +67,7 @@ static bool read_file(const char *path, struct buf *ret)
     return valid;
 }
 
-static bool parse_record(struct calendar *c, struct slice *left, bool first_format)
+static bool load_schedule_record(struct calendar *c, struct slice *left, bool first_format)
 {
     struct record record;
     if (left->len < sizeof record)
@@ -103,7 +103,7 @@ void calendar_load(struct calendar *c, const char *path)
             memcpy(&check, all.data + all.len - sizeof check, sizeof check);
         if (valid && check == crc32c(0, all.data, all.len - sizeof check)) {
             all = slice_of(all.data + MAGIC_LEN, all.len - MAGIC_LEN - sizeof check);
-            while (all.len && parse_record(c, &all, first_format))
+            while (all.len && load_schedule_record(c, &all, first_format))
                 ;
         } else {
             log_line("warn", "%s is damaged, or of another version: a new one begins", path);

@@ -95,7 +95,7 @@ static void answer_waiters(struct calendar_sampler *s, int error)
 
 /* ---- reading ---- */
 
-static void on_reading_failed(struct calendar_sampler *s, int error)
+static void on_refresh_failed(struct calendar_sampler *s, int error)
 {
     s->next_ms = clock_ms() + RETRY_MS;
     answer_waiters(s, error);
@@ -109,7 +109,7 @@ static void save_calendar(struct calendar_sampler *s)
 
 /* Ends a successful reading: drops old counts and schedules that are no longer listed, saves if
  * that is due, and answers the waiting requests. */
-static void finish_reading(struct calendar_sampler *s)
+static void finish_calendar_refresh(struct calendar_sampler *s)
 {
     struct calendar_entry *gone;
     do {
@@ -117,7 +117,7 @@ static void finish_reading(struct calendar_sampler *s)
         while ((gone = strmap_next(&s->calendar.entries, &cursor)) && gone->listed == s->reading)
             calendar_trim(gone, s->now_ms);
         if (gone)
-            calendar_forget(&s->calendar, gone);
+            calendar_remove_entry(&s->calendar, gone);
     } while (gone);
     s->done_ms = clock_ms();
     s->next_ms = s->done_ms + INTERVAL_MS;
@@ -143,7 +143,7 @@ static void read_next_ledger(struct calendar_sampler *s)
            (s->entry->listed != s->reading || s->entry->begin_ms == UINT64_MAX))
         ;
     if (!s->entry) {
-        finish_reading(s);
+        finish_calendar_refresh(s);
         return;
     }
     calendar_clear_from(s->entry, s->entry->begin_ms);
@@ -186,7 +186,7 @@ static void on_ledger_reply(void *state, int error, muster_reply_t *reply)
     }
     if (error && error != MUSTER_ENOTFOUND) { /* ENOTFOUND: the schedule was deleted */
         s->entry->whole_ms = 0;
-        on_reading_failed(s, error);
+        on_refresh_failed(s, error);
     } else if (more && --s->pages) {
         ask_ledger(s);
     } else {
@@ -273,7 +273,7 @@ static void on_schedules_reply(void *state, int error, muster_reply_t *reply)
     const struct schedules_reader reader = {.take = on_schedule, .user = s};
     error = error ? error : schedules_page_read(reply, s->sampler.web->zones, &reader, &s->cursor);
     if (error) {
-        on_reading_failed(s, error);
+        on_refresh_failed(s, error);
         return;
     }
     s->now_ms = s->cursor.now_ms;
@@ -283,7 +283,7 @@ static void on_schedules_reply(void *state, int error, muster_reply_t *reply)
         read_next_ledger(s);
 }
 
-static void begin_reading(struct calendar_sampler *s)
+static void begin_calendar_refresh(struct calendar_sampler *s)
 {
     s->cursor = (struct schedules_cursor){0};
     s->entry = NULL;
@@ -293,7 +293,7 @@ static void begin_reading(struct calendar_sampler *s)
 
 /* Manual runs and runs for past times do not change the list of schedules, so these events are the
  * only sign of them. */
-static void on_event(struct subscriber *e, const json_t *event)
+static void on_schedule_event(struct subscriber *e, const json_t *event)
 {
     struct calendar_sampler *s = CONTAINER_OF(e, struct calendar_sampler, sampler.subscriber);
     const char *name = json_string_value(json_object_get(event, "schedule"));
@@ -304,7 +304,7 @@ static void on_event(struct subscriber *e, const json_t *event)
         one->changed_ms = nominal_ms;
 }
 
-static void on_missed(struct subscriber *e)
+static void on_events_missed(struct subscriber *e)
 {
     struct calendar_sampler *s = CONTAINER_OF(e, struct calendar_sampler, sampler.subscriber);
     size_t cursor = 0;
@@ -334,16 +334,16 @@ void web_calendar(struct request *r)
     r->on_end = waiter_free;
     list_push_back(&s->waiting, &w->link);
     if (!s->sampler.question)
-        begin_reading(s);
+        begin_calendar_refresh(s);
 }
 
 /* ---- with the loop ---- */
 
-static void poll_calendar(void *state)
+static void refresh_calendar_if_due(void *state)
 {
     struct calendar_sampler *s = state;
     if (clock_ms() >= s->next_ms)
-        begin_reading(s);
+        begin_calendar_refresh(s);
 }
 
 static int init_sampler(void *state)
@@ -375,9 +375,9 @@ const struct sampler_type calendar_sampler_type = {
     .size = sizeof(struct calendar_sampler),
     .every_ms = WEB_TICK_MS,
     .topics = "schedule.",
-    .on_event = on_event,
-    .on_missed = on_missed,
+    .on_event = on_schedule_event,
+    .on_missed = on_events_missed,
     .init = init_sampler,
-    .poll = poll_calendar,
+    .poll = refresh_calendar_if_due,
     .fini = fini_sampler,
 };

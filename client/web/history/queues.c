@@ -41,15 +41,15 @@ void queue_history_fini(struct queue_history *h)
 /* ---- columns ---- */
 
 /* Whether a figure counts jobs; the others are durations. */
-static bool is_job_count(int figure)
+static bool figure_counts_jobs(int figure)
 {
     return figure <= QUEUE_HISTORY_failed || figure == QUEUE_HISTORY_blocked;
 }
 
-static bool is_busy(const struct queue_history_cell *cell)
+static bool cell_has_jobs(const struct queue_history_cell *cell)
 {
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
-        if (is_job_count(i) && cell->figures[i] > 0)
+        if (figure_counts_jobs(i) && cell->figures[i] > 0)
             return true;
     return false;
 }
@@ -106,7 +106,7 @@ int queue_history_rebuild_index(struct queue_history *h)
         for (uint32_t i = 0; i < span->steps; i++) {
             const struct queue_history_row *row = &h->rows[span->first + i];
             for (uint32_t c = 0; c < row->used; c++)
-                if (is_busy(&row->cells[c]) && h->busy_s[c] < row->step * span->step_s)
+                if (cell_has_jobs(&row->cells[c]) && h->busy_s[c] < row->step * span->step_s)
                     h->busy_s[c] = row->step * span->step_s;
         }
     }
@@ -150,7 +150,7 @@ static float weighted_mean(float a, float a_weight, float b, float b_weight)
     return weights > 0 ? (a * a_weight + b * b_weight) / weights : (a + b) / 2;
 }
 
-static float larger(float a, float b)
+static float max_float(float a, float b)
 {
     return a > b ? a : b;
 }
@@ -163,10 +163,10 @@ static void merge_cell(struct queue_history_cell *to, const struct queue_history
         float *a = &to->figures[i], b = from->figures[i];
         if (isnan(*a) || isnan(b))
             *a = isnan(*a) ? b : *a;
-        else if (is_job_count(i))
+        else if (figure_counts_jobs(i))
             *a += b;
         else
-            *a = folds[i] == MIDDLE ? weighted_mean(*a, weight, b, more) : larger(*a, b);
+            *a = folds[i] == MIDDLE ? weighted_mean(*a, weight, b, more) : max_float(*a, b);
     }
 }
 
@@ -175,7 +175,7 @@ void queue_history_add(struct queue_history *h, struct slice queue,
 {
     const struct queue_history_column *column = strmap_get(&h->names, queue);
     struct queue_history_row *row = current_row(h, FINE);
-    bool busy = is_busy(cell);
+    bool busy = cell_has_jobs(cell);
     if (!column && !busy)
         return;
     uint32_t at = column ? (uint32_t)(column - h->columns) : assign_column(h, queue);
@@ -222,7 +222,7 @@ static int compare_floats(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static float fold_values(float *values, uint32_t count, enum fold how)
+static float aggregate_values(float *values, uint32_t count, enum fold how)
 {
     float sum = 0, most = 0;
     if (count == 0)
@@ -233,7 +233,7 @@ static float fold_values(float *values, uint32_t count, enum fold how)
     }
     for (uint32_t i = 0; i < count; i++) {
         sum += values[i];
-        most = larger(most, values[i]);
+        most = max_float(most, values[i]);
     }
     return how == MEAN ? sum / (float)count : most;
 }
@@ -254,5 +254,5 @@ float queue_history_value_at(const struct queue_history *h, const struct queue_h
         if (!isnan(value))
             values[count++] = value;
     }
-    return fold_values(values, count, folds[figure]);
+    return aggregate_values(values, count, folds[figure]);
 }

@@ -144,8 +144,8 @@ static bool read_column(const struct queue_history_file *f, struct queue_history
 
 /* Reads one section of a row, and returns false if it is damaged. The first section determines the
  * row's step; figures that a later section lacks for that step become NAN. */
-static bool read_row(const struct queue_history_file *f, struct queue_history_row *row,
-                     const struct section *s, size_t at)
+static bool read_row_section(const struct queue_history_file *f, struct queue_history_row *row,
+                             const struct section *s, size_t at)
 {
     struct stored_row stored;
     bool hole = !read_at(f, &stored, ROW_HEAD, at) || (!stored.step && !stored.check);
@@ -171,7 +171,7 @@ static void read_columns_and_rows(const struct queue_history_file *f, struct que
             damaged++;
     for (size_t i = 0; i < QUEUE_HISTORY_STEPS; i++)
         for (const struct section *s = sections; s < sections + SECTIONS; s++)
-            if (!read_row(f, &h->rows[i], s, row_offset(s, i)))
+            if (!read_row_section(f, &h->rows[i], s, row_offset(s, i)))
                 damaged++;
     if (damaged)
         log_line("warn", "%s: %zu parts are damaged and left out", f->path, damaged);

@@ -142,7 +142,7 @@ static void put_decimal(struct buf *out, float value)
     (void)buf_append(out, text + at, sizeof text - at);
 }
 
-static void put_points(struct answer *a, uint32_t column, enum queue_history_figure figure)
+static void put_figure_series(struct answer *a, uint32_t column, enum queue_history_figure figure)
 {
     for (uint32_t i = 0; i < a->view.points; i++) {
         (void)buf_append(&a->text, i ? "," : "[", 1);
@@ -165,7 +165,7 @@ static void put_figures(struct answer *a, uint32_t column, bool comma)
             (void)buf_printf(&a->text, "%s\"%s\":%s", comma ? "," : "", key, *part ? "{" : "");
         if (*part)
             (void)buf_printf(&a->text, "%s\"%s\":", first ? "" : ",", part);
-        put_points(a, column, (enum queue_history_figure)i);
+        put_figure_series(a, column, (enum queue_history_figure)i);
         if (last && *part)
             (void)buf_append(&a->text, "}", 1);
         comma = true;
@@ -197,7 +197,7 @@ static bool has_unlisted_queues(const struct answer *a)
     return false;
 }
 
-static void write_answer(struct answer *a, const struct request *r)
+static void write_history_json(struct answer *a, const struct request *r)
 {
     char begin[TIME_TEXT_BYTES];
     time_format(a->view.begin_s * 1000, begin);
@@ -256,7 +256,7 @@ void web_history(struct request *r)
                            queue_history_view_of(h, span, clock_wall_ms() / 1000, (uint32_t)points),
                        .figure = figure || http_param(r, "queue") ? figure : figure_keys[0].key};
     buf_init(&a.text, TEXT_MAX);
-    write_answer(&a, r);
+    write_history_json(&a, r);
     if (a.text.error)
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
     else

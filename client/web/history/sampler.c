@@ -66,7 +66,7 @@ void samplers_end(struct web *w)
         struct sampler *s = w->samplers[i];
         if (s->question)
             (void)client_stop_asking(w->client, s->question);
-        subscriber_end(&s->subscriber);
+        subscriber_unlisten(&s->subscriber);
         types[i]->fini(s);
         free(s);
         w->samplers[i] = NULL;

@@ -19,7 +19,7 @@ struct worker_sampler {
 
 /* ---- how busy workers are ---- */
 
-static uint32_t read_count(struct slice map, const char *key)
+static uint32_t read_count_field(struct slice map, const char *key)
 {
     uint64_t number = field_number(map, key);
     return number < WORKER_HISTORY_ABSENT ? (uint32_t)number : 0;
@@ -27,7 +27,7 @@ static uint32_t read_count(struct slice map, const char *key)
 
 static struct worker_history_jobs read_running_jobs(struct slice worker)
 {
-    struct worker_history_jobs jobs = {.running = read_count(worker, "running")};
+    struct worker_history_jobs jobs = {.running = read_count_field(worker, "running")};
     struct field_list ids = field_entries_of(field_value(worker, "jobs"));
     for (struct slice id; jobs.count < WORKER_HISTORY_IDS && field_list_next(&ids, &id);)
         jobs.ids[jobs.count++] = hash_bytes(id);
@@ -44,7 +44,7 @@ static void on_workers_reply(void *state, int error, muster_reply_t *reply)
     for (struct slice worker; field_list_next(&workers, &worker);) {
         const struct worker_history_jobs jobs = read_running_jobs(worker);
         worker_history_add(&s->history, field_text(worker, "session"), field_text(worker, "name"),
-                           field_text(worker, "host"), read_count(worker, "slots"), &jobs);
+                           field_text(worker, "host"), read_count_field(worker, "slots"), &jobs);
     }
 }
 
@@ -65,7 +65,7 @@ static void copy_event_field(char *to, size_t size, const json_t *event, const c
     (void)snprintf(to, size, "%s", json_text(event, key));
 }
 
-static void on_event(struct subscriber *e, const json_t *event)
+static void record_worker_event(struct subscriber *e, const json_t *event)
 {
     struct worker_sampler *s = CONTAINER_OF(e, struct worker_sampler, sampler.subscriber);
     const char *time = json_string_value(json_object_get(event, "time"));
@@ -94,7 +94,7 @@ const struct sampler_type worker_sampler_type = {
     .size = sizeof(struct worker_sampler),
     .every_ms = 1000,
     .topics = "worker.",
-    .on_event = on_event, /* no on_missed: the samples cover gaps */
+    .on_event = record_worker_event, /* no on_missed: the samples cover gaps */
     .init = init_sampler,
     .poll = poll_workers,
     .fini = fini_sampler,

@@ -34,7 +34,7 @@ bool connection_is_abandoned(const struct connection *p)
            info.tcpi_state != TCP_ESTABLISHED && info.tcpi_last_data_recv >= STALE_MS;
 }
 
-void connections_make_room(struct list *peers)
+void connections_close_oldest_idle(struct list *peers)
 {
     LIST_FOREACH (it, peers) {
         struct connection *p = CONTAINER_OF(it, struct connection, link);
@@ -70,7 +70,7 @@ static bool has_client_closed(const struct connection *p)
            recv(p->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
 }
 
-void connections_tick(struct list *peers, uint64_t idle_ms, uint64_t now_ms)
+void connections_close_stalled(struct list *peers, uint64_t idle_ms, uint64_t now_ms)
 {
     LIST_FOREACH (it, peers) {
         const struct connection *p = CONTAINER_OF(it, struct connection, link);

@@ -28,8 +28,8 @@ void connection_hang_up(const struct connection *p);
 /* Whether the client has hung up while its request was waiting to be read. */
 bool connection_is_abandoned(const struct connection *p);
 /* Closes the connection that has been idle for longest, if there is one. */
-void connections_make_room(struct list *peers);
+void connections_close_oldest_idle(struct list *peers);
 /* Closes connections that are slow, gone, or silent for more than `idle_ms`. */
-void connections_tick(struct list *peers, uint64_t idle_ms, uint64_t now_ms);
+void connections_close_stalled(struct list *peers, uint64_t idle_ms, uint64_t now_ms);
 
 #endif

@@ -79,7 +79,7 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
         /* Make room before the new connection joins the list, so that it is not closed itself. */
         h->connection_count++;
         if (h->connection_count + SPARE > h->options.max_connections)
-            connections_make_room(&h->peers);
+            connections_close_oldest_idle(&h->peers);
         connection_set_phase(&h->peers, p, CONNECTION_WAITS);
     } else if (p) {
         if (p->unread)
@@ -93,8 +93,8 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
 
 void http_tick(struct http *h, uint64_t now_ms)
 {
-    connections_tick(&h->peers, h->options.idle_ms, now_ms);
-    linger_tick(&h->linger, now_ms);
+    connections_close_stalled(&h->peers, h->options.idle_ms, now_ms);
+    linger_close_expired(&h->linger, now_ms);
 }
 
 /* ---- a request comes and goes ---- */
@@ -258,7 +258,7 @@ void http_wake(struct request *r)
     MHD_resume_connection(e->connection);
 }
 
-static ssize_t on_fill(void *user, uint64_t at, char *to, size_t max)
+static ssize_t fill_stream_response(void *user, uint64_t at, char *to, size_t max)
 {
     struct exchange *e = user;
     (void)at;
@@ -276,9 +276,9 @@ void http_stream(struct request *r, const char *type, http_fill_fn *fill)
     e->fill = fill;
     if (r->endless)
         e->http->open--;
-    set_response(
-        r, MHD_HTTP_OK, type,
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK, on_fill, e, NULL));
+    set_response(r, MHD_HTTP_OK, type,
+                 MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK,
+                                                   fill_stream_response, e, NULL));
     /* Some versions of the library send the last chunk even after HEAD. This turns chunks off. */
     if (e->response && strcmp(r->method, "HEAD") == 0)
         (void)MHD_set_response_options(e->response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
@@ -318,8 +318,8 @@ static bool must_answer_before_body(const struct exchange *e)
 
 /* Removes the blanks after a header's value, which older versions of the library leave. The value
  * is in the connection's buffer, so it can be shortened in place. */
-static enum MHD_Result trim_header(void *user, enum MHD_ValueKind kind, const char *name,
-                                   const char *value)
+static enum MHD_Result trim_header_value(void *user, enum MHD_ValueKind kind, const char *name,
+                                         const char *value)
 {
     (void)user;
     (void)kind;
@@ -335,7 +335,7 @@ static enum MHD_Result on_headers(struct exchange *e, const char *method)
     e->begun = true;
     e->http->open++;
     r->method = method;
-    (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header, NULL);
+    (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header_value, NULL);
     r->body_size = announced_body_size(e);
     if (query_parse(query_split_host(e->text, &e->host), r))
         refuse_request(e, MUSTER_EINVAL);
@@ -483,7 +483,7 @@ int http_new(const struct http_options *options, struct http **ret, char *why, s
     return error;
 }
 
-void http_quiesce(struct http *h)
+void http_stop_listening(struct http *h)
 {
     if (h->listener < 0)
         return;
@@ -499,7 +499,7 @@ void http_free(struct http **http)
         return;
     *http = NULL;
     h->ending = true;
-    http_quiesce(h);
+    http_stop_listening(h);
     LIST_FOREACH (it, &h->exchanges) {
         struct exchange *e = CONTAINER_OF(it, struct exchange, link);
         connection_hang_up(e->peer);
@@ -529,7 +529,7 @@ int http_linger_fd(const struct http *h)
 bool http_run(struct http *h)
 {
     unsigned long long wait_ms = 0;
-    linger_run(&h->linger);
+    linger_drain_sockets(&h->linger);
     for (int i = 0; i < TURNS_MAX; i++) {
         (void)MHD_run(h->daemon);
         if (MHD_get_timeout(h->daemon, &wait_ms) != MHD_YES || wait_ms > 0)

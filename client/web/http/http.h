@@ -85,7 +85,7 @@ void http_tick(struct http *h, uint64_t now_ms);
 /* Ends the endless streams for which `is_valid` returns false. */
 void http_end_revoked_streams(struct http *h, bool (*is_valid)(const struct request *r));
 /* Stops accepting connections. Requests in progress are still served. */
-void http_quiesce(struct http *h);
+void http_stop_listening(struct http *h);
 /* Number of requests without a complete answer, not counting endless streams. */
 size_t http_open_request_count(const struct http *h);
 

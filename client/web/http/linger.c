@@ -39,7 +39,7 @@ int linger_init(struct lingering *l)
 
 void linger_fini(struct lingering *l)
 {
-    linger_tick(l, UINT64_MAX);
+    linger_close_expired(l, UINT64_MAX);
     if (l->fd >= 0)
         (void)close(l->fd);
 }
@@ -65,7 +65,7 @@ void linger_add(struct lingering *l, int fd)
     l->count++;
 }
 
-void linger_run(struct lingering *l)
+void linger_drain_sockets(struct lingering *l)
 {
     struct epoll_event events[EVENTS];
     int count = l->count ? epoll_wait(l->fd, events, EVENTS, 0) : 0;
@@ -77,7 +77,7 @@ void linger_run(struct lingering *l)
     }
 }
 
-void linger_tick(struct lingering *l, uint64_t now_ms)
+void linger_close_expired(struct lingering *l, uint64_t now_ms)
 {
     LIST_FOREACH_SAFE (it, &l->clients) {
         struct client *c = CONTAINER_OF(it, struct client, link);

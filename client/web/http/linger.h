@@ -13,7 +13,7 @@
 struct lingering {
     struct list clients; /* oldest first */
     size_t count;
-    int fd; /* readable when linger_run() has something to do */
+    int fd; /* readable when linger_drain_sockets() has something to do */
 };
 
 /* Returns 0, or MUSTER_EIO if there are too many open files. */
@@ -23,8 +23,8 @@ void linger_fini(struct lingering *l);
  * `fd`. */
 void linger_add(struct lingering *l, int fd);
 /* Reads and drops what clients have sent, and closes the connections that have ended. */
-void linger_run(struct lingering *l);
+void linger_drain_sockets(struct lingering *l);
 /* Closes the connections that have been drained for long enough. */
-void linger_tick(struct lingering *l, uint64_t now_ms);
+void linger_close_expired(struct lingering *l, uint64_t now_ms);
 
 #endif

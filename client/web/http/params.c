@@ -14,38 +14,39 @@
 
 #define DIGITS_MAX 19
 
-static bool refuse_value(struct request *r, const char *what, const char *text, const char *rule)
+static bool answer_invalid_param(struct request *r, const char *what, const char *text,
+                                 const char *rule)
 {
     answer_problem(r, MUSTER_EINVAL, "%s is %s, not \"%.200s\"", what, rule, text);
     return false;
 }
 
-bool param_id(struct request *r, const char *what, const char *text, uint64_t *ret)
+bool param_parse_job_id(struct request *r, const char *what, const char *text, uint64_t *ret)
 {
     return !muster_id_parse(text, ret) ||
-           refuse_value(r, what, text, "a job's id: 13 letters and digits");
+           answer_invalid_param(r, what, text, "a job's id: 13 letters and digits");
 }
 
 /* An ID of 0 becomes 1, since 0 would make the broker list the oldest jobs first. */
-bool param_before(struct request *r, uint64_t *ret)
+bool param_parse_before(struct request *r, uint64_t *ret)
 {
     const char *text = http_param(r, "before");
     if (!text)
         return true;
-    bool valid = param_id(r, "before", text, ret);
+    bool valid = param_parse_job_id(r, "before", text, ret);
     if (*ret == 0)
         *ret = 1;
     return valid;
 }
 
-bool param_path_id(struct request *r, uint64_t *ret)
+bool param_parse_path_id(struct request *r, uint64_t *ret)
 {
-    return param_id(r, "the path's ID", r->name, ret);
+    return param_parse_job_id(r, "the path's ID", r->name, ret);
 }
 
-bool param_path_name(struct request *r, const char *what)
+bool param_check_path_name(struct request *r, const char *what)
 {
-    return name_valid(slice_str(r->name)) || refuse_value(r, what, r->name, NAME_RULE);
+    return name_valid(slice_str(r->name)) || answer_invalid_param(r, what, r->name, NAME_RULE);
 }
 
 bool param_number(struct request *r, const char *name, uint64_t least, uint64_t most, uint64_t *ret)
@@ -74,7 +75,7 @@ bool param_flag(struct request *r, const char *name, bool *ret)
     if (switch_read(slice_str(text), ret))
         return true;
     *ret = strcmp(text, "1") == 0;
-    return *ret || strcmp(text, "0") == 0 || refuse_value(r, name, text, "true or false");
+    return *ret || strcmp(text, "0") == 0 || answer_invalid_param(r, name, text, "true or false");
 }
 
 bool param_duration(struct request *r, const char *name, uint64_t most_ms, uint64_t *ret_ms)
@@ -93,20 +94,20 @@ bool param_time(struct request *r, const char *name, uint64_t *ret_unix_ms)
 {
     const char *text = http_param(r, name);
     return !text || !time_parse(text, ret_unix_ms) ||
-           refuse_value(r, name, text, "a time such as 2026-11-22T09:15:00Z");
+           answer_invalid_param(r, name, text, "a time such as 2026-11-22T09:15:00Z");
 }
 
 bool param_name(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
-    return !*ret || name_valid(slice_str(*ret)) || refuse_value(r, name, *ret, NAME_RULE);
+    return !*ret || name_valid(slice_str(*ret)) || answer_invalid_param(r, name, *ret, NAME_RULE);
 }
 
-bool param_batch(struct request *r, const char *name, const char **ret)
+bool param_batch_pattern(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
     return !*ret || (**ret && access_pattern_valid(slice_str(*ret))) ||
-           refuse_value(r, name, *ret, NAME_RULE ", and may end with *");
+           answer_invalid_param(r, name, *ret, NAME_RULE ", and may end with *");
 }
 
 bool param_key(struct request *r, const char *name, const char **ret)
@@ -118,7 +119,7 @@ bool param_key(struct request *r, const char *name, const char **ret)
     return !fault;
 }
 
-bool param_failing(struct request *r, uint32_t *ret)
+bool param_failing_flag(struct request *r, uint32_t *ret)
 {
     bool failing = false;
     bool valid = param_flag(r, "failing", &failing);
@@ -126,12 +127,12 @@ bool param_failing(struct request *r, uint32_t *ret)
     return valid;
 }
 
-bool param_filter(struct request *r, struct muster_filter *ret)
+bool param_job_filter(struct request *r, struct muster_filter *ret)
 {
     enum job_state state;
     ret->state = http_param(r, "state");
     if (ret->state && job_state_parse(slice_str(ret->state), &state))
-        return refuse_value(
+        return answer_invalid_param(
             r, "state", ret->state,
             "scheduled, ready, running, completed, cancelled, expired or parked (failed "
             "for good)");

@@ -5,7 +5,7 @@
 
 #include "proto/base/text/text.h"
 
-int query_decode(char *text, bool plus)
+int query_percent_decode(char *text, bool plus)
 {
     char *to = text;
     for (const char *at = text; *at; at++) {
@@ -51,7 +51,7 @@ int query_parse(char *text, struct request *r)
             *value++ = '\0';
         if (*at && r->param_count == HTTP_PARAMS_MAX)
             return MUSTER_EINVAL;
-        if (query_decode(at, true) || (value && query_decode(value, true)))
+        if (query_percent_decode(at, true) || (value && query_percent_decode(value, true)))
             return MUSTER_EINVAL;
         if (*at)
             r->params[r->param_count++] = (struct http_param){at, value ? value : ""};

@@ -8,7 +8,7 @@
  * MUSTER_EINVAL: a % without two digits, a NUL, or too many parameters. */
 int query_parse(char *text, struct request *r) MUSTER_MUSTCHECK;
 /* Decodes %XX in place, and + as a space if `plus` is set. MUSTER_EINVAL as above. */
-int query_decode(char *text, bool plus) MUSTER_MUSTCHECK;
+int query_percent_decode(char *text, bool plus) MUSTER_MUSTCHECK;
 /* If `text` is an absolute URL, splits it in place: sets *ret_host, and returns the path with its
  * parameters. Returns any other text as it is. */
 char *query_split_host(char *text, const char **ret_host);

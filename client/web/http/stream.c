@@ -114,7 +114,7 @@ void stream_wake(struct stream *s)
     http_wake(s->request);
 }
 
-void stream_tick(struct list *streams, uint64_t now_ms)
+void stream_wake_idle_or_expired(struct list *streams, uint64_t now_ms)
 {
     LIST_FOREACH (it, streams) {
         struct stream *s = CONTAINER_OF(it, struct stream, link);

@@ -5,7 +5,7 @@
 #include "client/web/http/http.h"
 
 struct stream {
-    struct list link; /* in the list for stream_tick() */
+    struct list link; /* in the list for stream_wake_idle_or_expired() */
     struct request *request;
     /* Adds the next event with stream_put(). Returns false if there is none now. */
     bool (*next)(struct stream *s);
@@ -36,6 +36,6 @@ void stream_print(struct stream *s, const char *format, ...) __attribute__((form
 void stream_wake(struct stream *s);
 /* Wakes streams that have sent nothing for 15 s: next() may send something, otherwise a comment is
  * sent. This is necessary to notice lost clients. Ends brief ones. */
-void stream_tick(struct list *streams, uint64_t now_ms);
+void stream_wake_idle_or_expired(struct list *streams, uint64_t now_ms);
 
 #endif

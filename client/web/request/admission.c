@@ -22,7 +22,7 @@ static uint64_t now_unix(void)
 
 /* ---- the tokens ---- */
 
-int admission_begin(struct web *w, char *why, size_t why_size)
+int admission_load_tokens(struct web *w, char *why, size_t why_size)
 {
     const struct options *o = &w->options;
     w->rules = (struct access_rules){
@@ -37,7 +37,7 @@ int admission_begin(struct web *w, char *why, size_t why_size)
     return error;
 }
 
-void admission_reload(struct web *w)
+void admission_reload_tokens(struct web *w)
 {
     struct tokens *newer;
     char why[700];
@@ -65,7 +65,8 @@ void admission_end_revoked(struct web *w)
     pending_end_revoked(w);
 }
 
-int admission_may_listen(void *web, const struct sockaddr *address, char *why, size_t why_size)
+int admission_check_listen_address(void *web, const struct sockaddr *address, char *why,
+                                   size_t why_size)
 {
     struct web *w = web;
     return access_check_listen_address(&w->rules, address, why, why_size);
@@ -143,7 +144,7 @@ static void log_order(struct request *r)
         (one && !consume_log_quota(&token->orders, grant_name(&r->grant))))
         return;
     format_order(r, order);
-    audit_add(r);
+    audit_record_order(r);
     log_line("info", "audit: order token=%s%s order=\"%s\"", grant_name(&r->grant),
              format_user_field(r, user), order);
 }
@@ -157,7 +158,7 @@ static struct slice header_slice(const struct request *r, const char *name)
 
 /* Sets the queue, schedule, batch or job that the request is about, from its path and
  * parameters. */
-static void find_subject(const struct request *r, struct access_request *ret)
+static void set_access_subject(const struct request *r, struct access_request *ret)
 {
     ret->queue = slice_str(http_param(r, "queue"));
     if (route_has_prefix(r, "/v1/schedules") || route_has_prefix(r, "/v1/calendar")) {
@@ -184,7 +185,7 @@ static bool parse_user_header(struct request *r)
     if (!encoded)
         return true;
     if ((size_t)snprintf(text, sizeof text, "%s", encoded) < sizeof text &&
-        !query_decode(text, false) && strlen(text) < sizeof r->user &&
+        !query_percent_decode(text, false) && strlen(text) < sizeof r->user &&
         utf8_is_text(slice_str(text))) {
         for (size_t i = 0; text[i]; i++)
             r->user[i] = (unsigned char)text[i] < ' ' ? ' ' : text[i];
@@ -209,7 +210,7 @@ bool admission_check(struct request *r)
         .right = r->route->right,
     };
     struct access_verdict verdict;
-    find_subject(r, &request);
+    set_access_subject(r, &request);
     access_decide(&r->web->rules, &request, now_unix(), &verdict);
     r->grant = verdict.grant;
     r->any_origin = verdict.any_origin;

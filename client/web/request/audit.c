@@ -36,7 +36,7 @@ static struct {
     size_t open;
 } audit; /* only used by one thread */
 
-void audit_add(const struct request *r)
+void audit_record_order(const struct request *r)
 {
     struct order *o = &audit.orders[audit.count++ % ORDERS_MAX];
     size_t used = 0;
@@ -85,7 +85,7 @@ void audit_set_body(const struct request *r, const json_t *body)
     buf_fini(&text);
 }
 
-void audit_end(const struct request *r)
+void audit_record_status(const struct request *r)
 {
     struct order *o = find_open_order(r);
     if (!o)

@@ -31,7 +31,7 @@ void pending_remove(struct pending *p)
     list_remove(&p->link);
 }
 
-void pending_tick(struct web *w, uint64_t now_ms)
+void pending_expire_overdue(struct web *w, uint64_t now_ms)
 {
     LIST_FOREACH_SAFE (it, &w->pending) {
         struct pending *p = CONTAINER_OF(it, struct pending, link);
@@ -83,14 +83,14 @@ struct pending_question {
 };
 
 /* Whether a message of this type changes something at the broker. */
-static bool is_order(unsigned type)
+static bool is_order_message(unsigned type)
 {
     return type == MSG_CANCEL || type == MSG_PARKED || type == MSG_DELETE || type == MSG_PAUSE ||
            type == MSG_LIMIT_SET || type == MSG_SCHEDULE_PUT || type == MSG_SCHEDULE_ACT ||
            type == MSG_SIGNAL;
 }
 
-static struct turns *turns_for(struct web *w, const struct ask *a)
+static struct turns *turns_for_question(struct web *w, const struct ask *a)
 {
     enum msg_type type = a->request.type;
     if (type == MSG_LIST || type == MSG_BATCH_RESULTS)
@@ -136,8 +136,8 @@ static int send_question(struct pending_question *a, const struct ask *question)
     return error;
 }
 
-/* Sends waiting questions while there are free turns. If one cannot be sent, pending_tick() reports
- * the error. */
+/* Sends waiting questions while there are free turns. If one cannot be sent,
+ * pending_expire_overdue() reports the error. */
 static void start_waiting_questions(struct web *w, struct turns *t)
 {
     while (t && !list_empty(&t->waiting) && has_free_turn(w, t)) {
@@ -193,10 +193,10 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
     int error = allowed ? MUSTER_ENOMEM : MUSTER_EDENIED;
     if (a) {
         a->then = then;
-        a->is_order = is_order(question->request.type);
+        a->is_order = is_order_message(question->request.type);
         a->pending.late = on_timeout;
         a->pending.request = r;
-        a->turns = turns_for(r->web, question);
+        a->turns = turns_for_question(r->web, question);
         list_init(&a->link);
         error = has_free_turn(r->web, a->turns) ? send_question(a, question) : 0;
     }
@@ -287,7 +287,7 @@ void answer_json(struct request *r, json_t *tree)
     json_decref(tree);
 }
 
-void answer_body(struct request *r, int error, muster_reply_t *reply)
+void answer_reply_body(struct request *r, int error, muster_reply_t *reply)
 {
     if (error)
         answer_broker_error(r, error, reply, "");

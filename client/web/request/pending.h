@@ -27,7 +27,7 @@ struct pending {
 void pending_add(struct pending *p, struct request *r, uint64_t more_ms);
 void pending_remove(struct pending *p);
 /* Calls `late` for each wait whose deadline has passed. */
-void pending_tick(struct web *w, uint64_t now_ms);
+void pending_expire_overdue(struct web *w, uint64_t now_ms);
 /* Ends waits with MUSTER_ESHUTDOWN: the held ones, as after SIGTERM, or `all` before the program
  * exits. */
 void pending_end(struct web *w, bool all);
@@ -58,7 +58,7 @@ void answer_msgpack(struct request *r, unsigned status, struct slice value);
 /* Answers with JSON, and takes the reference to it; NULL: out of memory. */
 void answer_json(struct request *r, json_t *tree);
 /* A pending_reply_fn that answers with the reply's body as JSON, or with the error. */
-void answer_body(struct request *r, int error, muster_reply_t *reply);
+void answer_reply_body(struct request *r, int error, muster_reply_t *reply);
 /* Answers with a page of a list: {KEY: entries, "next": NEXT}. `entries` is a msgpack array. The
  * client passes `next` as `after` to continue; it is NULL on the last page. */
 void answer_list_page(struct request *r, const char *key, struct slice entries, const char *next);

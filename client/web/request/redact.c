@@ -21,7 +21,7 @@ struct copy {
     bool some_queues; /* the reader's token is limited */
 };
 
-static bool is_hidden(struct slice key)
+static bool is_hidden_key(struct slice key)
 {
     struct slice one;
     for (const char *keys = hidden_keys; item_take(&keys, &one);)
@@ -41,7 +41,7 @@ static bool is_user_data_key(struct slice key)
 /* Copies a job's `waits` without the ID of the job that holds its kind, which may be in a queue
  * that the reader cannot see. The ID is in `job`, and in the text "kind K is held until T by job
  * ID; ...". */
-static int copy_waits_without_job(struct copy *c)
+static int redact_holding_job(struct copy *c)
 {
     struct slice waits;
     char text[1024];
@@ -66,9 +66,9 @@ static int copy_waits_without_job(struct copy *c)
     return 0;
 }
 
-static int copy_value(struct copy *c, bool in_user_data);
+static int copy_redacted_value(struct copy *c, bool in_user_data);
 
-static int copy_pair(struct copy *c, bool in_user_data)
+static int copy_redacted_pair(struct copy *c, bool in_user_data)
 {
     struct wire_reader ahead = c->from;
     struct wire_token key;
@@ -77,16 +77,16 @@ static int copy_pair(struct copy *c, bool in_user_data)
         return MUSTER_EPROTO;
     wire_raw(c->to, bytes);
     if (key.kind != WIRE_STR)
-        return copy_value(c, in_user_data);
+        return copy_redacted_value(c, in_user_data);
     if (c->some_queues && !in_user_data && slice_is(key.bytes, "waits"))
-        return copy_waits_without_job(c);
-    if (!in_user_data || !is_hidden(key.bytes))
-        return copy_value(c, in_user_data || is_user_data_key(key.bytes));
+        return redact_holding_job(c);
+    if (!in_user_data || !is_hidden_key(key.bytes))
+        return copy_redacted_value(c, in_user_data || is_user_data_key(key.bytes));
     wire_cstr(c->to, REDACT_TEXT);
     return wire_skip(&c->from, NULL);
 }
 
-static int copy_value(struct copy *c, bool in_user_data)
+static int copy_redacted_value(struct copy *c, bool in_user_data)
 {
     struct wire_reader ahead = c->from;
     struct wire_token token;
@@ -106,7 +106,8 @@ static int copy_value(struct copy *c, bool in_user_data)
     else
         wire_map(c->to, token.count);
     for (uint32_t i = 0; i < token.count && !error; i++)
-        error = token.kind == WIRE_ARRAY ? copy_value(c, in_user_data) : copy_pair(c, in_user_data);
+        error = token.kind == WIRE_ARRAY ? copy_redacted_value(c, in_user_data)
+                                         : copy_redacted_pair(c, in_user_data);
     return error;
 }
 
@@ -120,7 +121,7 @@ int redact_for_reader(struct slice value, bool some_queues, struct buf *out)
         return error;
     buf_init(&shown, value.len * sizeof REDACT_TEXT + 16); /* one-byte values become longer */
     struct copy copy = {{value}, &shown, some_queues};
-    error = copy_value(&copy, false);
+    error = copy_redacted_value(&copy, false);
     error = error ? error : shown.error;
     error = error ? error : msgpack_to_json(buf_slice(&shown), out);
     buf_fini(&shown);
@@ -142,7 +143,7 @@ int redact_in_args(json_t *args)
         return 0;
     json_object_foreach(args, key, value)
     {
-        if (!is_hidden(slice_str(key)))
+        if (!is_hidden_key(slice_str(key)))
             error = error ? error : redact_in_args(value);
         else if (json_object_set_new(args, key, json_string(REDACT_TEXT)))
             error = MUSTER_ENOMEM;

@@ -85,7 +85,7 @@ bool token_scope_allows_submit(const struct request *r, const struct new_job *jo
 
 /* ---- lists ---- */
 
-static bool next_in_scope(const struct request *r, struct field_list *from, struct slice *ret)
+static bool next_entry_in_scope(const struct request *r, struct field_list *from, struct slice *ret)
 {
     while (field_list_next(from, ret))
         if (grant_reaches(&r->grant, field_text(*ret, "queue")))
@@ -102,10 +102,10 @@ void token_scope_filter_list(const struct request *r, struct slice array, struct
         wire_raw(to, array);
         return;
     }
-    while (next_in_scope(r, &counted, &entry))
+    while (next_entry_in_scope(r, &counted, &entry))
         count++;
     wire_array(to, count);
-    while (next_in_scope(r, &copied, &entry))
+    while (next_entry_in_scope(r, &copied, &entry))
         wire_raw(to, entry);
 }
 
@@ -113,7 +113,7 @@ struct slice token_scope_last_entry(const struct request *r, struct slice array)
 {
     struct field_list entries = field_entries_of(array);
     struct slice last = SLICE_EMPTY;
-    for (struct slice entry; next_in_scope(r, &entries, &entry);)
+    for (struct slice entry; next_entry_in_scope(r, &entries, &entry);)
         last = entry;
     return last;
 }
@@ -137,7 +137,7 @@ void token_scope_answer_list(struct request *r, int error, muster_reply_t *reply
     struct slice all = reply_body(reply);
     struct buf list;
     if (error || grant_is_unrestricted(&r->grant)) {
-        answer_body(r, error, reply);
+        answer_reply_body(r, error, reply);
         return;
     }
     buf_init(&list, all.len + 8);
