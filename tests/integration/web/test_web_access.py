@@ -23,7 +23,7 @@ class Roles(TokenCase):
     settings = {"heartbeat": "20s", "lease": "60s"}  # A frozen broker must not count as dead.
     flags = ("--timeout=50s",)
 
-    def request_as(self, path, who):
+    def path_and_headers_for(self, path, who):
         """Returns the (path, headers) with which `who` calls this path."""
         if who in ROLES:
             return path, self.by(who)
@@ -36,7 +36,8 @@ class Roles(TokenCase):
         for method, path, right, params in sample_requests():
             for who in ("anyone", "watch", *ROLES):
                 with self.subTest(f"{method} {path} by {who}"):
-                    status, headers, text = self.first(method, *self.request_as(path, who))
+                    status, headers, text = self.first(
+                        method, *self.path_and_headers_for(path, who))
                     if who == "watch" and right == "ANYONE":
                         self.assertEqual(status, 400, "there is no such parameter")
                     elif who in table[right]:
@@ -62,20 +63,20 @@ class Roles(TokenCase):
         whole = self.file.read_text()
         lines = [line for line in whole.splitlines(True) if not line.startswith("read ")]
 
-        def reload(text, said):
+        def reload_tokens(text, said):
             before = self.web.log().count(said)
             self.file.write_text(text)
             self.web.signal(signal.SIGHUP)
             wait_for(lambda: self.web.log().count(said) > before, said)
 
         self.get("/v1/session", **self.by("read"))
-        reload(whole + "nonsense\n", f"{self.file}:7: nonsense: the role is missing")
+        reload_tokens(whole + "nonsense\n", f"{self.file}:7: nonsense: the role is missing")
         self.get("/v1/session", **self.by("read"))
-        reload("".join(lines), "tokens reloaded: 2")
+        reload_tokens("".join(lines), "tokens reloaded: 2")
         self.get("/v1/session", 401, **self.by("read"))
         self.get("/v1/session", **self.by("submit"))
 
-    def revoke(self, name):
+    def revoke_token(self, name):
         lines = self.file.read_text().splitlines(True)
         self.file.write_text("".join(line for line in lines if not line.startswith(f"{name} ")))
         self.web.signal(signal.SIGHUP)
@@ -91,7 +92,7 @@ class Roles(TokenCase):
                           f"Authorization: Bearer {self.tokens['submit']}\r\n"
                           f"Content-Length: {3 * len(line)}\r\n\r\n".encode() + line)
         self.get("/healthz")  # After this round trip, the first job has been sent.
-        self.revoke("submit")
+        self.revoke_token("submit")
         reader.wait_end()
         upload.sendall(2 * line)
         self.cluster.broker.signal(signal.SIGCONT)
@@ -108,7 +109,7 @@ class Roles(TokenCase):
         job = self.post("/v1/jobs", {"kind": "hold"}, 201, **self.by("submit"))["id"]
         self.connection.request("GET", f"/v1/jobs/{job}?wait=1m", headers=self.by("read"))
         self.first("GET", "/healthz")  # After this round trip, the request is waiting.
-        self.revoke("read")
+        self.revoke_token("read")
         self.cluster.open_gate()
         self.refused(Answer(self.connection.getresponse()), 403, "denied")
 
@@ -120,7 +121,7 @@ class Roles(TokenCase):
         self.cluster.broker.signal(signal.SIGSTOP)
         self.connection.request("POST", "/v1/jobs/cancel?all=true", headers=self.by("operate"))
         wait_for(lambda: "jobs/cancel?all=true" in self.web.log(), "it has begun")
-        self.revoke("operate")
+        self.revoke_token("operate")
         self.cluster.broker.signal(signal.SIGCONT)
         self.refused(Answer(self.connection.getresponse()), 403, "denied",
                      "repeat the call for the rest")

@@ -20,7 +20,7 @@ PAGE = pathlib.Path(__file__).resolve().parents[2] / "page"
 API = json.loads((SOURCE / "openapi.json").read_text(encoding="utf-8"))
 
 
-def operations():
+def openapi_operations():
     """Returns the calls of openapi.json as {operation ID: (method, path, operation object)}."""
     return {operation["operationId"]: (method.upper(), path, operation)
             for path, methods in API["paths"].items() for method, operation in methods.items()}
@@ -49,22 +49,22 @@ class Api(WebCase):
         self.called = set()
         self.resolver = jsonschema.RefResolver.from_schema(API)
 
-    def check(self, value, schema):
+    def assert_matches_schema(self, value, schema):
         jsonschema.Draft202012Validator(schema, resolver=self.resolver).validate(value)
 
-    def begin(self, path):
+    def read_stream_start(self, path):
         """Returns the answer of a stream, with only its first bytes as the body."""
         status, headers, body = self.first("GET", path)
         return Told(status, headers, body)
 
-    def call(self, operation, status, *, body=None, query="", endless=False, **path):
+    def call_checked(self, operation, status, *, body=None, query="", endless=False, **path):
         """Calls an operation, and checks the answer against the schema in openapi.json for its
         status."""
-        method, address, told = operations()[operation]
+        method, address, told = openapi_operations()[operation]
         for name, value in path.items():
             address = address.replace(f"{{{name}}}", value)
         address += query
-        answer = self.begin(address) if endless else self.ask(method, address, body)
+        answer = self.read_stream_start(address) if endless else self.ask(method, address, body)
         self.assertEqual(answer.status, status, answer)
         responses = told["responses"]
         said = resolve_refs(responses.get(str(status), responses["default"]))
@@ -73,14 +73,14 @@ class Api(WebCase):
         text = not answer.type.endswith("json")
         lines = answer.type == "application/x-ndjson"
         for value in answer.lines() if lines else [answer.body if text else answer.json()]:
-            self.check(value, schema)
+            self.assert_matches_schema(value, schema)
         self.called.add(operation)
         return answer if lines or text else answer.json()
 
     def test_file(self):
         """openapi.json and routes.def have the same calls with the same parameters."""
         told = {}
-        for operation, (method, path, about) in operations().items():
+        for operation, (method, path, about) in openapi_operations().items():
             names = [one["name"] for one in map(resolve_refs, about.get("parameters", ()))
                      if one["in"] == "query"]
             told[operation] = (method, path, sorted(names))
@@ -93,135 +93,143 @@ class Api(WebCase):
     def test_types(self):
         """Every object describes its properties, because code generators would otherwise make an
         empty record of it."""
-        def untyped(part, place):
+        def find_untyped_objects(part, place):
             if isinstance(part, dict) and "object" in part.get("type", ()) and not (
                     part.get("properties") or part.get("additionalProperties")):
                 yield place
             if isinstance(part, (dict, list)):
                 for key, value in part.items() if isinstance(part, dict) else enumerate(part):
-                    yield from untyped(value, f"{place}/{key}")
-        self.assertEqual(list(untyped(API, "#")), [])
+                    yield from find_untyped_objects(value, f"{place}/{key}")
+        self.assertEqual(list(find_untyped_objects(API, "#")), [])
         table = (SOURCE.parents[1] / "proto/model/job_options.def").read_text(encoding="utf-8")
         self.assertEqual(set(API["components"]["schemas"]["NewJob"]["properties"]),
                          {"kind", "args", *re.findall(r"^JOB_OPTION\((\w+),", table, re.M)})
 
     def test_calls(self):
-        job = self.call("submit", 201, body={"kind": "good", "args": {"n": 1}})["id"]
+        job = self.call_checked("submit", 201, body={"kind": "good", "args": {"n": 1}})["id"]
         once = {"kind": "good", "idempotency_key": "k"}
-        other = self.call("submit", 201, body=once)["id"]
-        self.call("submit", 200, body=once)
-        self.call("submit", 422, body={**once, "args": 2})
-        self.call("submit", 400, body={"kid": "good"})
-        self.assertEqual(self.call("job", 200, ID=job, query="?wait=30s")["result"], 5)
-        self.call("job", 400, ID="x")
-        self.call("jobs", 200, query="?limit=1&state=completed&kind=good&queue=default")
-        self.call("jobs", 200, query="?text=good&since=2026-01-01T00:00:00Z&ended=true&limit=1")
-        self.call("jobs", 400, query="?until=yesterday")
-        line, _ = self.call("bulk", 200, body='{"kind":"good"}\n{"kid":1}\n').lines()
+        other = self.call_checked("submit", 201, body=once)["id"]
+        self.call_checked("submit", 200, body=once)
+        self.call_checked("submit", 422, body={**once, "args": 2})
+        self.call_checked("submit", 400, body={"kid": "good"})
+        self.assertEqual(self.call_checked("job", 200, ID=job, query="?wait=30s")["result"], 5)
+        self.call_checked("job", 400, ID="x")
+        self.call_checked("jobs", 200, query="?limit=1&state=completed&kind=good&queue=default")
+        self.call_checked("jobs", 200,
+                          query="?text=good&since=2026-01-01T00:00:00Z&ended=true&limit=1")
+        self.call_checked("jobs", 400, query="?until=yesterday")
+        line, _ = self.call_checked("bulk", 200, body='{"kind":"good"}\n{"kid":1}\n').lines()
         # Wait for these jobs to end, so that the cancel below skips them.
         for one in (other, line["id"]):
-            self.call("job", 200, ID=one, query="?wait=30s")
+            self.call_checked("job", 200, ID=one, query="?wait=30s")
 
-        later = self.call("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
-        self.assertEqual(self.call("cancel", 200, ID=later)["state"], "cancelled")
-        self.call("cancel", 409, ID=job)
-        self.call("run_now", 409, ID=later)
-        later = self.call("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
-        self.assertTrue(self.call("run_now", 200, ID=later)["changed"])
-        self.assertEqual(self.call("job", 200, ID=later, query="?wait=30s")["state"], "completed")
-        bad = self.call("submit", 201, body={"kind": "bad", "max_attempts": 1})["id"]
-        self.assertEqual(self.call("job", 200, ID=bad, query="?wait=30s")["state"], "parked")
-        group = self.call("errors", 200)["groups"][0]["group"]
-        self.assertEqual(len(self.call("errors", 200, query=f"?group={group}")["groups"]), 1)
-        self.call("export", 200, body={"ids": [bad]})
+        later = self.call_checked("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
+        self.assertEqual(self.call_checked("cancel", 200, ID=later)["state"], "cancelled")
+        self.call_checked("cancel", 409, ID=job)
+        self.call_checked("run_now", 409, ID=later)
+        later = self.call_checked("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
+        self.assertTrue(self.call_checked("run_now", 200, ID=later)["changed"])
+        self.assertEqual(self.call_checked("job", 200, ID=later, query="?wait=30s")["state"],
+                         "completed")
+        bad = self.call_checked("submit", 201, body={"kind": "bad", "max_attempts": 1})["id"]
+        self.assertEqual(self.call_checked("job", 200, ID=bad, query="?wait=30s")["state"],
+                         "parked")
+        group = self.call_checked("errors", 200)["groups"][0]["group"]
+        self.assertEqual(len(
+            self.call_checked("errors", 200, query=f"?group={group}")["groups"]), 1)
+        self.call_checked("export", 200, body={"ids": [bad]})
         for operation in ("retry_all", "cancel_all", "delete_all"):
-            self.call(operation, 200, body={"ids": [job]})
-        self.assertEqual(self.call("retry", 200, ID=bad)["failures"], 0)
-        self.call("job", 200, ID=bad, query="?wait=30s")
-        self.assertEqual(self.call("retry_all", 200, query="?kind=bad"), {"retried": 1})
-        self.call("job", 200, ID=bad, query="?wait=30s")
-        self.assertEqual(self.call("delete", 200, ID=bad), {"id": bad, "deleted": True})
-        self.assertEqual(self.call("delete", 200, ID=later), {"id": later, "deleted": True})
-        self.call("delete", 410, ID=later)
-        self.call("delete_finished", 200, body={"ids": [later]})
-        self.call("delete_finished", 400, query="?text=nobody")
-        self.assertEqual(self.call("delete_all", 200, query="?all=true"), {"deleted": 0})
-        self.assertEqual(self.call("cancel_all", 200, query="?queue=default"),
+            self.call_checked(operation, 200, body={"ids": [job]})
+        self.assertEqual(self.call_checked("retry", 200, ID=bad)["failures"], 0)
+        self.call_checked("job", 200, ID=bad, query="?wait=30s")
+        self.assertEqual(self.call_checked("retry_all", 200, query="?kind=bad"), {"retried": 1})
+        self.call_checked("job", 200, ID=bad, query="?wait=30s")
+        self.assertEqual(self.call_checked("delete", 200, ID=bad), {"id": bad, "deleted": True})
+        self.assertEqual(self.call_checked("delete", 200, ID=later), {"id": later, "deleted": True})
+        self.call_checked("delete", 410, ID=later)
+        self.call_checked("delete_finished", 200, body={"ids": [later]})
+        self.call_checked("delete_finished", 400, query="?text=nobody")
+        self.assertEqual(self.call_checked("delete_all", 200, query="?all=true"), {"deleted": 0})
+        self.assertEqual(self.call_checked("cancel_all", 200, query="?queue=default"),
                          {"cancelled": 0, "running": 0})
 
-        self.call("submit", 201, body={"kind": "good", "batch": "a/b", "keep_result": True})
-        self.call("bulk", 200, body='{"kind":"good","batch":"a/b"}', query="?watch_tokens=true")
-        self.call("submit", 201, body={"kind": "none", "batch": "a/c", "after": ["a/b"]})
-        self.call("batch", 200, NAME="a%2Fb", query="?wait=30s")
-        self.assertTrue(self.call("batch", 200, NAME="a%2Fc")["held_by"])
-        self.assertTrue(self.call("batch_results", 200, NAME="a%2Fb")["results"])
-        self.assertTrue(self.call("batches", 200)["batches"])
-        self.assertTrue(self.call("jobs", 200, query="?batch=a/c")["jobs"])
+        self.call_checked("submit", 201, body={"kind": "good", "batch": "a/b", "keep_result": True})
+        self.call_checked("bulk", 200, body='{"kind":"good","batch":"a/b"}',
+                          query="?watch_tokens=true")
+        self.call_checked("submit", 201, body={"kind": "none", "batch": "a/c", "after": ["a/b"]})
+        self.call_checked("batch", 200, NAME="a%2Fb", query="?wait=30s")
+        self.assertTrue(self.call_checked("batch", 200, NAME="a%2Fc")["held_by"])
+        self.assertTrue(self.call_checked("batch_results", 200, NAME="a%2Fb")["results"])
+        self.assertTrue(self.call_checked("batches", 200)["batches"])
+        self.assertTrue(self.call_checked("jobs", 200, query="?batch=a/c")["jobs"])
 
-        held = self.call("submit", 201, body={"kind": "hold"})["id"]
+        held = self.call_checked("submit", 201, body={"kind": "hold"})["id"]
         self.wait_state(held, "running")
         run = {"token": f"{held}.1"}
-        self.call("step", 200, ID=held, body={**run, "name": "a", "type": "run", "state": "failed",
-                                              "error": {"code": "no"}})
-        self.call("step", 200, ID=held, body={**run, "name": "b", "type": "wait", "state": "open"})
-        self.call("signal", 200, ID=held, body={"name": "b"})
-        self.assertEqual(self.call("replay", 200, ID=held, body=run)["steps"],
-                         self.call("job", 200, ID=held)["steps"])
+        self.call_checked("step", 200, ID=held,
+                          body={**run, "name": "a", "type": "run", "state": "failed",
+                                "error": {"code": "no"}})
+        self.call_checked("step", 200, ID=held,
+                          body={**run, "name": "b", "type": "wait", "state": "open"})
+        self.call_checked("signal", 200, ID=held, body={"name": "b"})
+        self.assertEqual(self.call_checked("replay", 200, ID=held, body=run)["steps"],
+                         self.call_checked("job", 200, ID=held)["steps"])
         self.cluster.open_gate()
 
-        self.call("queues", 200)
-        self.call("history", 200)
-        self.call("history", 200, query="?queue=default&span=3d&points=60")
-        self.call("history", 400, query="?span=1w")
-        self.call("pause", 200, NAME="default")
-        self.call("resume", 200, NAME="default")
+        self.call_checked("queues", 200)
+        self.call_checked("history", 200)
+        self.call_checked("history", 200, query="?queue=default&span=3d&points=60")
+        self.call_checked("history", 400, query="?span=1w")
+        self.call_checked("pause", 200, NAME="default")
+        self.call_checked("resume", 200, NAME="default")
         limit = {"queue": "default", "each_group": True, "concurrency": 0, "rate": "5/s"}
-        self.call("limit_set", 200, body=limit)
-        self.call("submit", 201, body={"kind": "good", "group_key": "g", "unique_key": "u"})
-        self.assertTrue(self.call("jobs", 200, query="?group_key=g")["jobs"])
-        self.assertTrue(self.call("groups", 200, NAME="default")["groups"])
-        self.assertTrue(self.call("limits", 200))
-        self.call("limit_unset", 200, query="?queue=default&each_group=true")
-        self.call("workers", 200)
-        self.assertTrue(self.call("drain", 200, NAME="worker")[0]["drained"])
-        self.assertFalse(self.call("worker_resume", 200, NAME="worker")[0]["drained"])
-        self.call("drain", 404, NAME="nobody")
-        self.call("workers_history", 200)
-        self.call("stats", 200)
-        self.assertEqual(len(self.call("stats", 200, query="?all=true")), 1)
-        self.assertEqual(self.call("info", 200), {"max_payload": 262144})
-        self.call("orders", 200, query="?limit=3")
-        self.call("openapi", 200)
-        self.assertEqual(self.call("session", 200)["role"], "operate")
-        self.call("session_begin", 200)
-        self.call("session_end", 200)
-        self.assertEqual(self.call("session", 200)["role"], "operate")
-        self.call("session_begin", 200)
-        self.call("session_end", 200)
-        self.call("metrics", 200)
-        self.call("healthz", 200)
-        self.call("readyz", 200)
+        self.call_checked("limit_set", 200, body=limit)
+        self.call_checked("submit", 201, body={"kind": "good", "group_key": "g", "unique_key": "u"})
+        self.assertTrue(self.call_checked("jobs", 200, query="?group_key=g")["jobs"])
+        self.assertTrue(self.call_checked("groups", 200, NAME="default")["groups"])
+        self.assertTrue(self.call_checked("limits", 200))
+        self.call_checked("limit_unset", 200, query="?queue=default&each_group=true")
+        self.call_checked("workers", 200)
+        self.assertTrue(self.call_checked("drain", 200, NAME="worker")[0]["drained"])
+        self.assertFalse(self.call_checked("worker_resume", 200, NAME="worker")[0]["drained"])
+        self.call_checked("drain", 404, NAME="nobody")
+        self.call_checked("workers_history", 200)
+        self.call_checked("stats", 200)
+        self.assertEqual(len(self.call_checked("stats", 200, query="?all=true")), 1)
+        self.assertEqual(self.call_checked("info", 200), {"max_payload": 262144})
+        self.call_checked("orders", 200, query="?limit=3")
+        self.call_checked("openapi", 200)
+        self.assertEqual(self.call_checked("session", 200)["role"], "operate")
+        self.call_checked("session_begin", 200)
+        self.call_checked("session_end", 200)
+        self.assertEqual(self.call_checked("session", 200)["role"], "operate")
+        self.call_checked("session_begin", 200)
+        self.call_checked("session_end", 200)
+        self.call_checked("metrics", 200)
+        self.call_checked("healthz", 200)
+        self.call_checked("readyz", 200)
 
         self.muster("schedule", "put", "a/b", "--every", "1h", "--kind", "good")
-        self.assertEqual(self.call("schedules", 200)[0]["name"], "a/b")
-        self.assertEqual(self.call("schedule", 200, NAME="a%2Fb")["entry"].keys(),
+        self.assertEqual(self.call_checked("schedules", 200)[0]["name"], "a/b")
+        self.assertEqual(self.call_checked("schedule", 200, NAME="a%2Fb")["entry"].keys(),
                          API["components"]["schemas"]["ScheduleEntry"]["properties"].keys())
-        self.call("schedule", 404, NAME="b")
-        run = self.call("trigger", 201, NAME="a%2Fb")["job"]
-        self.assertEqual(self.call("runs", 200, NAME="a%2Fb")["runs"][0]["job"], run)
+        self.call_checked("schedule", 404, NAME="b")
+        run = self.call_checked("trigger", 201, NAME="a%2Fb")["job"]
+        self.assertEqual(self.call_checked("runs", 200, NAME="a%2Fb")["runs"][0]["job"], run)
         day = "?from=2026-01-01T00:00:00Z&until=2026-01-01T23:59:59Z"
-        told = self.call("backfill", 200, NAME="a%2Fb", query=f"{day}&dry_run=true")
+        told = self.call_checked("backfill", 200, NAME="a%2Fb", query=f"{day}&dry_run=true")
         self.assertEqual(told["would_fire"], 24)
-        self.assertEqual(self.call("backfill", 200, NAME="a%2Fb", query=day)["fired"], 24)
-        self.call("calendar", 200, query="?timezone=UTC")
-        self.assertTrue(self.call("schedule_pause", 200, NAME="a%2Fb")["paused"])
-        self.assertFalse(self.call("schedule_resume", 200, NAME="a%2Fb")["paused"])
+        self.assertEqual(self.call_checked("backfill", 200, NAME="a%2Fb", query=day)["fired"], 24)
+        self.call_checked("calendar", 200, query="?timezone=UTC")
+        self.assertTrue(self.call_checked("schedule_pause", 200, NAME="a%2Fb")["paused"])
+        self.assertFalse(self.call_checked("schedule_resume", 200, NAME="a%2Fb")["paused"])
         entry = {"every": "1h", "kind": "good"}
-        self.assertEqual(self.call("schedule_put", 200, NAME="c", body=entry)["source"], "app")
-        self.call("schedule_delete", 200, NAME="c")
-        self.call("schedules_sync", 200, query="?source=app/shop", body={"c": entry})
-        self.assertIn("event: end\n", self.call("job_events", 200, ID=job).body)
-        self.assertIn("retry: ", self.call("events", 200, endless=True).body)
+        self.assertEqual(self.call_checked("schedule_put", 200, NAME="c", body=entry)["source"],
+                         "app")
+        self.call_checked("schedule_delete", 200, NAME="c")
+        self.call_checked("schedules_sync", 200, query="?source=app/shop", body={"c": entry})
+        self.assertIn("event: end\n", self.call_checked("job_events", 200, ID=job).body)
+        self.assertIn("retry: ", self.call_checked("events", 200, endless=True).body)
         self.assertEqual(self.called, {row[0] for row in routes()}, "each call has its line here")
 
 
@@ -247,7 +255,7 @@ class ByCurl(Api):
         response.begin()
         return Answer(response)
 
-    def begin(self, path):
+    def read_stream_start(self, path):
         with subprocess.Popen(self.curl_command(self.url + path),
                               stdout=subprocess.PIPE) as running:
             head = b"".join(iter(running.stdout.readline, b"\r\n"))
@@ -277,7 +285,7 @@ class ByFetch(Api):
         self.assertEqual(self.browser.wait(120), 0, self.browser.log())
         super().tearDown()
 
-    def fetch(self, path, begun=False, origin="here", **options):
+    def fetch_in_browser(self, path, begun=False, origin="here", **options):
         """Calls fetch() in the browser, and returns what the page gets. A refused request gives
         only "refused"."""
         line = json.dumps({"from": origin, "path": path, "options": options, "begun": begun})
@@ -293,15 +301,16 @@ class ByFetch(Api):
 
     def ask(self, method, path, body=None, **_):
         body = json.dumps(body) if isinstance(body, dict) else body
-        return self.to_answer(self.fetch(path, method=method, **({"body": body} if body else {})))
+        return self.to_answer(
+            self.fetch_in_browser(path, method=method, **({"body": body} if body else {})))
 
-    def begin(self, path):
-        return self.to_answer(self.fetch(path, begun=True))
+    def read_stream_start(self, path):
+        return self.to_answer(self.fetch_in_browser(path, begun=True))
 
     def test_another_site(self):
         """Another site's pages can read and change nothing, except a job whose watch token they
         have."""
-        made = self.call("submit", 201, body={"kind": "none"})
+        made = self.call_checked("submit", 201, body={"kind": "none"})
         job = f"/v1/jobs/{made['id']}"
         for path, options in (("/v1/jobs", {}), (job, {}), (f"{job}/events", {}),
                               ("/v1/jobs", {"method": "POST", "body": '{"kind":"good"}'}),
@@ -309,14 +318,14 @@ class ByFetch(Api):
                               ("/v1/session", {"method": "DELETE"})):
             for more in {}, {"mode": "no-cors"}:
                 with self.subTest(path=path, **options, **more):
-                    answer = self.fetch(path, origin="elsewhere", **options, **more)
+                    answer = self.fetch_in_browser(path, origin="elsewhere", **options, **more)
                     # The request was sent, but the page cannot read its answer.
                     if "refused" not in answer:
                         self.assertEqual((answer["status"], answer["body"]), (0, ""))
-        [only] = self.call("jobs", 200)["jobs"]
+        [only] = self.call_checked("jobs", 200)["jobs"]
         self.assertEqual((only["id"], only["state"]), (made["id"], "ready"))
         self.assertIn(f'audit: refused order="POST {job}/cancel"', self.web.log())
-        answer = self.fetch(f"{job}?token={made['watch_token']}", origin="elsewhere")
+        answer = self.fetch_in_browser(f"{job}?token={made['watch_token']}", origin="elsewhere")
         self.assertEqual(json.loads(answer["body"])["state"], "ready")
 
 

@@ -21,7 +21,7 @@ MESSAGE = "connection refused: <img src=x onerror=hacked=1>"
 class Files(WebCase):
     """Tests the static files that a browser loads."""
 
-    def fetch(self, path):
+    def get_gzipped(self, path):
         connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
         self.addCleanup(connection.close)
         connection.request("GET", path, headers={"Accept-Encoding": "gzip"})
@@ -31,19 +31,19 @@ class Files(WebCase):
     def test_files(self):
         """Every view is the same document. The files that it names exist, are gzipped, and may be
         cached."""
-        answer, index = self.fetch("/")
+        answer, index = self.get_gzipped("/")
         self.assertIn("default-src 'none'; script-src 'self'", answer.headers[POLICY])
         self.assertNotIn(b"<script>", index)
         table = (SOURCE / "files.def").read_text(encoding="utf-8")
         for view in re.findall(r'^PAGE_VIEW\("(.+)"\)', table, re.M):
-            self.assertEqual(self.fetch(f"{view}?q=state:parked")[1], index, view)
+            self.assertEqual(self.get_gzipped(f"{view}?q=state:parked")[1], index, view)
         first = set(re.findall(r'"page/\w+/([^"]+)"', index.decode()))
         files = re.findall(r'^PAGE_FILE\(\w+, "(.+)",', table, re.M)
         self.assertLess(first, set(files))
         folder = re.search(r"page/\w+/", index.decode()).group()
         bytes_sent = len(index)
         for file in files:
-            answer, body = self.fetch(f"/{folder}{file}")
+            answer, body = self.get_gzipped(f"/{folder}{file}")
             self.assertEqual((answer.status, answer.headers["Content-Encoding"]), (200, "gzip"))
             self.assertIn("immutable", answer.headers["Cache-Control"])
             self.assertEqual(gzip.decompress(body), (SOURCE / file).read_bytes())
@@ -75,7 +75,7 @@ class Browser(WebCase):
     kinds = {"mail.send": f"mkdir tried && {{ echo '{MESSAGE}' >&2; exit 1; }}; "
                           "echo '\"sent after all\"'"}
 
-    def browse(self, script, *words):
+    def run_browser_script(self, script, *words):
         done = subprocess.run(["node", PAGE / script, self.url, *words], capture_output=True,
                               text=True, timeout=300, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -84,7 +84,7 @@ class Browser(WebCase):
         """An operator finds a failed job, sees why it failed, and retries it. HTML in the job's
         data is shown as text."""
         self.submit("mail.send", '{"body": "<script>hacked = 1</script>"}', "--max-attempts", "1")
-        self.browse("failed_job.js", MESSAGE)
+        self.run_browser_script("failed_job.js", MESSAGE)
 
 
 if __name__ == "__main__":

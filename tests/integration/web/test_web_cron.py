@@ -20,7 +20,7 @@ SECRET = "s3cret"
 class Application(http.server.BaseHTTPRequestHandler):
     """A typical cron route: it checks the secret, and then does its work."""
 
-    def answer(self):
+    def record_and_answer(self):
         calls = self.server.calls
         calls.append(self)
         size = int(self.headers.get("Content-Length", 0))
@@ -36,7 +36,7 @@ class Application(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text.encode())
 
-    do_GET = do_POST = answer
+    do_GET = do_POST = record_and_answer
 
     def log_message(self, *_):
         pass
@@ -72,7 +72,7 @@ class Cron(WebCase):
         self.cluster.start_muster("scheduler", "scheduler", file).wait_ready(
             "^muster scheduler: ready")
 
-    def call(self, args, **more):
+    def submit_cron_call(self, args, **more):
         return self.submit("cron.call", json.dumps(args), "--backoff=fixed:20ms", **more)
 
     def test_on_schedule(self):
@@ -81,10 +81,10 @@ class Cron(WebCase):
         self.start_example_scheduler(**{'cron: "0 7 * * mon-fri"': "every: 1s",
                                         "timezone: Europe/Berlin": "priority: 5"})
 
-        def fired():
+        def fired_runs():
             runs = self.json("schedule", "history", "digest")
             return [run for run in runs if run["verdict"] == "fired"]
-        run = wait_for(fired, "a run")[-1]
+        run = wait_for(fired_runs, "a run")[-1]
         job = self.wait_state(run["job"], "completed")
         self.assertEqual((job["result"]["status"], job["result"]["answer"]), (200, {"calls": 3}))
         self.assertEqual([attempt["outcome"] for attempt in job["attempts"]],
@@ -102,15 +102,15 @@ class Cron(WebCase):
         target."""
         self.application.faults = [(404, ""), (302, "")]
         for code in (404, 302):
-            job = self.wait_state(self.call({"path": "/gone"}), "parked")
+            job = self.wait_state(self.submit_cron_call({"path": "/gone"}), "parked")
             self.assertIn(f"/gone: {code} ", job["error"]["message"])
         self.assertEqual({call.path for call in self.application.calls}, {"/gone"})
         for args in ({}, {"path": "http://elsewhere/"}, "/gone"):
-            job = self.wait_state(self.call(args), "parked")
+            job = self.wait_state(self.submit_cron_call(args), "parked")
             self.assertIn('a "path" that begins with /', job["error"]["message"])
 
     def test_a_body(self):
-        job = self.call({"path": "/x", "method": "POST", "body": {"n": 1}})
+        job = self.submit_cron_call({"path": "/x", "method": "POST", "body": {"n": 1}})
         self.wait_state(job, "completed")
         [call] = self.application.calls
         self.assertEqual((call.command, call.sent), ("POST", '{"n": 1}'))
@@ -119,17 +119,17 @@ class Cron(WebCase):
     def test_from_elsewhere(self):
         self.start_example_scheduler()
 
-        def trigger(name):
+        def run_trigger_script(name):
             return subprocess.run(
                 [EXAMPLE / "trigger.sh", name], capture_output=True, text=True, check=False,
                 env={"PATH": "/usr/bin:/bin", "MUSTER_URL": self.url, "MUSTER_WEB_TOKEN": "t"})
-        done = trigger("digest")
+        done = run_trigger_script("digest")
         self.assertEqual(done.returncode, 0, done)
         job = json.loads(done.stdout)["job"]
         self.assertEqual(self.wait_state(job, "completed")["result"]["answer"], {"calls": 1})
         [run] = self.json("schedule", "history", "digest")
         self.assertEqual((run["reason"], run["job"]), ("trigger", job))
-        done = trigger("no/such")
+        done = run_trigger_script("no/such")
         self.assertEqual((done.returncode, json.loads(done.stdout)["detail"]),
                          (22, "no such schedule: no/such"))
 

@@ -47,7 +47,7 @@ class Alone(WebCase):
 
 
 class Requests(Alone):
-    def exchange(self, line, *headers, body=""):
+    def send_raw_request(self, line, *headers, body=""):
         """Sends a raw request, reads until the server closes, and returns (head, body)."""
         head = "".join(f"{header}\r\n" for header in (f"{line} HTTP/1.1", *headers))
         peer = self.raw(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
@@ -55,8 +55,9 @@ class Requests(Alone):
         head, _, body = answer.partition(b"\r\n\r\n")
         return head.decode(), body
 
-    def status(self, line, *headers, host="localhost", body=""):
-        head, _ = self.exchange(line, f"Host: {host}", "Connection: close", *headers, body=body)
+    def raw_status(self, line, *headers, host="localhost", body=""):
+        head, _ = self.send_raw_request(line, f"Host: {host}", "Connection: close", *headers,
+                                        body=body)
         return int(head.split()[1])
 
     def test_first_lines_and_headers(self):
@@ -68,16 +69,17 @@ class Requests(Alone):
                 ("/v1/jobs", "localhost \t", 200),
                 ("/v1/jobs?ended=True", "localhost", 200),
                 ("/v1/jobs?ended=tru", "localhost", 400)):
-            self.assertEqual(self.status(f"GET {target}", host=host), status, target)
+            self.assertEqual(self.raw_status(f"GET {target}", host=host), status, target)
         for first, again in (('"a"', '"a" '), ("b", "b\t"), ("c\\d", '"c\\\\d"'),
                              ('e"f', '"e\\"f"'), ("g\\h", '"g\\h"')):
-            statuses = [self.status("POST /v1/jobs", f"Idempotency-Key: {key}", body=JOB)
+            statuses = [self.raw_status("POST /v1/jobs", f"Idempotency-Key: {key}", body=JOB)
                         for key in (first, again)]
             self.assertEqual(statuses, [201, 200], again)
 
         job = self.post("/v1/jobs", JOB, 201)["id"]
         for path in ("/v1/events", f"/v1/jobs/{job}/events"):
-            head, body = self.exchange(f"HEAD {path}", "Host: localhost", "Connection: close")
+            head, body = self.send_raw_request(f"HEAD {path}", "Host: localhost",
+                                               "Connection: close")
             self.assertIn("text/event-stream", head)
             self.assertIn("Cache-Control: no-transform", head)
             self.assertEqual(body, b"")
@@ -91,8 +93,8 @@ class Requests(Alone):
         file = "/" + re.search(r"page/\w+/page.css", self.get("/").body)[0]
         for accepted, packed in (("gzip", True), ("br, GZIP;q=0.5", True), ("identity", False),
                                  ("gzip; q=0.0, br", False), ("", False)):
-            head, body = self.exchange(f"GET {file}", "Host: localhost", "Connection: close",
-                                       f"Accept-Encoding: {accepted}")
+            head, body = self.send_raw_request(f"GET {file}", "Host: localhost",
+                                               "Connection: close", f"Accept-Encoding: {accepted}")
             self.assertEqual("Content-Encoding: gzip" in head, packed, accepted)
             self.assertIn("Vary: Accept-Encoding", head)
             self.assertIn(b"progress {", gzip.decompress(body) if packed else body)
@@ -200,15 +202,15 @@ class Streams(Alone):
         script.write_text(WRITER)
         self.cluster.start_worker(kinds={"write": f"exec {sys.executable} {script}"})
 
-        def write(text, *ends):
+        def submit_write_job(text, *ends):
             return self.post("/v1/jobs", {"kind": "write", "args": [text, *ends]}, 201)["id"]
 
-        def read(job):
+        def follow_log(job):
             reader = Reader(self, f"/v1/jobs/{job}/events?log=true")
             return reader, lambda: "".join(part["text"] for part in reader.of("log"))
 
-        job = write("a😀b😀", 2, 9, 10)
-        reader, text = read(job)
+        job = submit_write_job("a😀b😀", 2, 9, 10)
+        reader, text = follow_log(job)
         for end, shown in ((2, "a"), (9, "a😀b"), (10, "a😀b😀")):
             self.cluster.open_gate(f"to-{end}")
             wait_for(lambda: text() == shown, lambda: f"{shown}, not {text()}", 10)
@@ -216,9 +218,9 @@ class Streams(Alone):
 
         # Only 65,536 bytes are kept, so the log is cut in the middle of a character.
         self.cluster.open_gate("to-90000")
-        job = write("€" * 30000, 90000)
+        job = submit_write_job("€" * 30000, 90000)
         attempt = self.get(f"/v1/jobs/{job}?wait=30s")["attempts"][0]
-        reader, text = read(job)
+        reader, text = follow_log(job)
         reader.wait_end()
         for log in (attempt["log"], text(), self.muster("logs", job, "--follow").out.strip()):
             self.assertEqual((set(log), len(log)), ({"€"}, 65536 // 3))

@@ -211,13 +211,13 @@ class Page(PageCase, Case):
             "mail.send": "cat", "image.resize": "echo vips: not found >&2; exit 65"})
         self.muster("workers", "drain", "worker")
         self.make_parked_jobs("image.resize", 1, 2)
-        self.browse("errors.js", steps={"fail": self.fail_for_an_hour})
+        self.browse("errors.js", steps={"fail": self.make_failing_jobs})
         self.assertEqual(self.get("/v1/stats")["failing"], 6)
         listed = self.muster("list", "--failing", "--json").out
         self.assertEqual(listed.count('"crm.sync"'), 6)
         self.assertRegex(self.muster("queues").out, r"FAILING +PARKED")
 
-    def fail_for_an_hour(self):
+    def make_failing_jobs(self):
         """Makes six jobs fail with attempts left: four with a 503 and two with a 401."""
         self.cluster.start_worker(name="worker-3", queues=["import"], kinds={
             "crm.sync": 'read -r n; echo "CRM answered $((n / 10)) for user $((n % 10))" >&2; '

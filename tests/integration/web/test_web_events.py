@@ -38,13 +38,13 @@ def count_topics(reader):
 class EventsCase(WebCase):
     kinds = KINDS
 
-    def read(self, path, last_id=None):
+    def open_event_reader(self, path, last_id=None):
         return Reader(self, path, last_id)
 
     def follow_job(self, job, log=False, last_id=None):
-        return self.read(f"/v1/jobs/{job}/events{'?log=1' if log else ''}", last_id)
+        return self.open_event_reader(f"/v1/jobs/{job}/events{'?log=1' if log else ''}", last_id)
 
-    def check_ids(self, reader):
+    def assert_ids_resumable(self, reader):
         """Checks that a reader who resumes from any of the event IDs would miss no text of the
         log."""
         place = (0, 0)
@@ -54,18 +54,18 @@ class EventsCase(WebCase):
             if event.type != "end":
                 place = tuple(int(part) for part in event.id.split("-"))
 
-    def status(self, path, last_id=""):
+    def stream_status(self, path, last_id=""):
         """Returns the HTTP status of a stream that is refused, or that ends by itself."""
         return self.ask("GET", path, Last_Event_ID=last_id).status
 
     def submit_paused(self, *words):
         """Submits a job to a paused queue, so that it can be followed before it starts, however
-        slow the machine is. resume() starts it."""
+        slow the machine is. resume_default_queue() starts it."""
         self.submit("never")  # A queue exists only once it has had a job.
         self.json("pause", "default")
         return self.submit(*words)
 
-    def resume(self):
+    def resume_default_queue(self):
         self.json("resume", "default")
 
     def restart_web(self):
@@ -79,7 +79,7 @@ class Job(EventsCase):
         reader, silent = self.follow_job(job, log=True), self.follow_job(job)
         for one in (reader, silent):
             one.wait(lambda r: r.of("state"))
-        self.resume()
+        self.resume_default_queue()
         reader.wait(lambda r: r.of("progress") and r.of("progress")[-1]["done"] == 3)
         self.assertEqual(reader.of("progress")[-1]["percent"], 100)
         self.assertEqual(reader.of("progress")[-1]["text"], "pages")
@@ -92,7 +92,7 @@ class Job(EventsCase):
         self.assertEqual("".join(part["text"] for part in reader.of("log")),
                          "page 1\npage 2\npage 3\nlast page: Käse\n")
         self.assertEqual({part["missed"] for part in reader.of("log")}, {0})
-        self.check_ids(reader)
+        self.assert_ids_resumable(reader)
         for one in (reader, silent):
             self.assertEqual(one.events[-1].type, "end")
             [end] = one.of("end")
@@ -104,8 +104,8 @@ class Job(EventsCase):
         again = self.follow_job(job)
         again.wait_end()
         self.assertEqual([event.type for event in again.events], ["state", "end"])
-        self.assertEqual(self.status(f"/v1/jobs/{job}/events", again.last_id), 204)
-        self.assertEqual(self.status(f"/v1/jobs/{job}/events", reader.last_id), 204)
+        self.assertEqual(self.stream_status(f"/v1/jobs/{job}/events", again.last_id), 204)
+        self.assertEqual(self.stream_status(f"/v1/jobs/{job}/events", reader.last_id), 204)
 
     def test_other_ends(self):
         bad = self.submit("bad")
@@ -128,7 +128,7 @@ class Job(EventsCase):
         job = self.submit_paused("twice", "--backoff", "fixed:1s")
         reader = self.follow_job(job, log=True)
         reader.wait(lambda r: r.of("state"))
-        self.resume()
+        self.resume_default_queue()
         reader.wait_end()
         self.assertEqual(reader.of("end")[0]["state"], "completed")
         text = {}
@@ -137,12 +137,12 @@ class Job(EventsCase):
         for attempt, lines in text.items():
             self.assertIn(f"attempt {attempt}\n", lines)
         self.assertEqual(set(text), {1, 2})
-        self.check_ids(reader)
+        self.assert_ids_resumable(reader)
 
     def test_refused(self):
-        self.assertEqual(self.status("/v1/jobs/x/events"), 400)
-        self.assertEqual(self.status(f"/v1/jobs/{wire.id_text(1 << 40)}/events"), 404)
-        self.assertEqual(self.status(f"/v1/jobs/{self.submit('work')}/events?logs=1"), 400)
+        self.assertEqual(self.stream_status("/v1/jobs/x/events"), 400)
+        self.assertEqual(self.stream_status(f"/v1/jobs/{wire.id_text(1 << 40)}/events"), 404)
+        self.assertEqual(self.stream_status(f"/v1/jobs/{self.submit('work')}/events?logs=1"), 400)
 
     def test_broker_killed_and_back(self):
         job = self.submit("gate")
@@ -178,8 +178,8 @@ class Job(EventsCase):
 class All(EventsCase):
     def test_topics(self):
         self.cluster.start_worker(name="other", kinds=KINDS, queues=["mail"])
-        everything = self.read("/v1/events")
-        some = self.read("/v1/events?topic=job.completed&topic=queue.paused.mail")
+        everything = self.open_event_reader("/v1/events")
+        some = self.open_event_reader("/v1/events?topic=job.completed&topic=queue.paused.mail")
         self.json("submit", "work", "--wait")
         self.json("submit", "work", "--wait", "--queue", "mail")
         self.json("pause", "mail")
@@ -191,38 +191,39 @@ class All(EventsCase):
                              set(count_topics(everything)))
         self.refused(self.ask("GET", "/v1/events?topic=job.complete&topic=jobs.failed"), 400,
                      "invalid", "jobs.failed", "did you mean \"job.failed")
-        self.assertEqual(self.status("/v1/events?topic=broker.beat"), 400)
+        self.assertEqual(self.stream_status("/v1/events?topic=broker.beat"), 400)
 
     def test_last_event_id(self):
-        reader = self.read("/v1/events?topic=job.submitted")
+        reader = self.open_event_reader("/v1/events?topic=job.submitted")
         jobs = [self.submit("never") for _ in range(3)]
         reader.wait(lambda r: len(r.events) == 3)
         reader.close()
         jobs += [self.submit("never") for _ in range(5)]
-        again = self.read("/v1/events?topic=job.submitted", reader.last_id)
+        again = self.open_event_reader("/v1/events?topic=job.submitted", reader.last_id)
         jobs.append(self.submit("never"))
         again.wait(lambda r: len(r.events) == 6)
         self.assertEqual([data["id"] for data in reader.of("message") + again.of("message")], jobs)
         # muster web did not receive other topics while nobody subscribed to them, so there is a
         # gap.
-        other = self.read("/v1/events?topic=queue.paused", reader.last_id)
+        other = self.open_event_reader("/v1/events?topic=queue.paused", reader.last_id)
         other.wait(lambda r: r.of("gap"))
         for invented in ("x", f"{reader.last_id}0", "-", "0" * 500):
-            self.read("/v1/events?topic=job.submitted", invented).wait(lambda r: r.of("gap"))
+            self.open_event_reader("/v1/events?topic=job.submitted", invented).wait(
+                lambda r: r.of("gap"))
 
     def test_web_restarted(self):
-        reader = self.read("/v1/events?topic=job.submitted")
+        reader = self.open_event_reader("/v1/events?topic=job.submitted")
         self.submit("never")
         reader.wait(lambda r: r.events)
         self.restart_web()
-        again = self.read("/v1/events?topic=job.submitted", reader.last_id)
+        again = self.open_event_reader("/v1/events?topic=job.submitted", reader.last_id)
         again.wait(lambda r: r.events)
         self.assertEqual([event.type for event in again.events], ["gap"])
         job = self.submit("never")
         again.wait(lambda r: [data["id"] for data in r.of("message")] == [job])
 
     def test_broker_killed_and_back(self):
-        reader = self.read("/v1/events?topic=job")
+        reader = self.open_event_reader("/v1/events?topic=job")
         self.submit("never")
         reader.wait(lambda r: r.events)
         self.cluster.restart_broker()
@@ -232,7 +233,7 @@ class All(EventsCase):
         self.assertEqual(len(reader.of("gap")), 1)
 
     def test_connection_is_kept(self):
-        reader = self.read("/v1/events?topic=queue")
+        reader = self.open_event_reader("/v1/events?topic=queue")
         reader.wait(lambda r: r.comments or r.last_id, 40)
 
 
@@ -249,7 +250,7 @@ class Two(EventsCase):
         return cluster
 
     def test_both(self):
-        reader = self.read("/v1/events?topic=job.submitted")
+        reader = self.open_event_reader("/v1/events?topic=job.submitted")
         jobs = [wire.id_text(cluster.client().submit("never")[0])
                 for cluster in (self.cluster, self.other)]
         reader.wait(lambda r: sorted(data["id"] for data in r.of("message")) == sorted(jobs))
@@ -271,7 +272,7 @@ class Crowd(EventsCase):
 
     flags = ("--events-memory=1MiB",)
 
-    def raw(self, path="/v1/events?topic=job.submitted"):
+    def open_raw_stream(self, path="/v1/events?topic=job.submitted"):
         """Opens an event stream on a plain socket, which the test may leave unread."""
         quiet = socket.socket()
         quiet.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -281,7 +282,8 @@ class Crowd(EventsCase):
         return quiet
 
     def test_slow_reader(self):
-        slow, quick = self.raw(), self.read("/v1/events?topic=job.submitted")
+        slow = self.open_raw_stream()
+        quick = self.open_event_reader("/v1/events?topic=job.submitted")
         client = self.cluster.client()
         # Long names fill the buffers with fewer than 20,000 events. A fast machine could make more
         # than that in a second, and readers would then get only a count.
@@ -301,9 +303,9 @@ class Crowd(EventsCase):
 
     def test_two_hundred_readers(self):
         """A quarter of the readers never read, and some disconnect. The others get every event."""
-        quiet = [self.raw() for _ in range(50)]
-        readers = [self.raw() for _ in range(140)]
-        for leaver in [self.raw() for _ in range(10)]:
+        quiet = [self.open_raw_stream() for _ in range(50)]
+        readers = [self.open_raw_stream() for _ in range(140)]
+        for leaver in [self.open_raw_stream() for _ in range(10)]:
             leaver.recv(100)
             leaver.close()
         for one in readers:
@@ -311,11 +313,12 @@ class Crowd(EventsCase):
         texts = {one: b"" for one in readers}
 
         def read_until(done):
-            def step():
+            def receive_and_check():
                 for one in select.select(readers, [], [], 0.1)[0]:
                     texts[one] += one.recv(1 << 20)
                 return done()
-            wait_for(step, lambda: f"{collections.Counter(map(len, texts.values()))}", 60)
+            wait_for(receive_and_check,
+                     lambda: f"{collections.Counter(map(len, texts.values()))}", 60)
         read_until(lambda: all(b"retry" in text for text in texts.values()))
         client = self.cluster.client()
         jobs = []
@@ -326,7 +329,7 @@ class Crowd(EventsCase):
         for text in texts.values():
             self.assertEqual(text.count(b'"job.submitted.default"'), len(jobs))
             self.assertNotIn(b"event: gap", text)
-        self.assertEqual(self.status("/healthz"), 200)
+        self.assertEqual(self.stream_status("/healthz"), 200)
         for one in quiet:
             one.close()
 
@@ -360,7 +363,7 @@ class PageCase(WebCase):
                                       {"MUSTER_WEB": self.url, "PORT": "0"}, **here)
         self.page = self.app.wait_ready(r"^(http:.*)/$")[1]
 
-    def run_page(self, job=""):
+    def run_page_script(self, job=""):
         """Runs the page's script, and returns the [text, link] that the page shows at the end."""
         if not shutil.which("node"):
             self.skipTest("there is no node")
@@ -385,17 +388,18 @@ class ExportPage(PageCase):
         with self.assertRaises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"{self.page}/files/none.csv")
         self.assertEqual(refused.exception.code, 404)
-        self.assertEqual(self.run_page(job), ["", url])
+        self.assertEqual(self.run_page_script(job), ["", url])
 
     def test_no_longer_kept(self):
-        self.assertEqual(self.run_page("0" * 13), ["This export is no longer available.", ""])
+        self.assertEqual(self.run_page_script("0" * 13),
+                         ["This export is no longer available.", ""])
 
     def test_broker_away(self):
         self.cluster.broker.kill()
-        self.assertEqual(self.run_page(),
+        self.assertEqual(self.run_page_script(),
                          ["The export could not be started. Please try again.", ""])
         self.web.kill()
-        self.assertEqual(self.run_page(),
+        self.assertEqual(self.run_page_script(),
                          ["The export could not be started. Please try again.", ""])
         self.assertNotIn("Traceback", self.app.log())
 
@@ -404,7 +408,7 @@ class FailedExport(PageCase):
     export = "echo 'progress 300/500 300 of 500 customers' >&3; exit 65"
 
     def test_page(self):
-        self.assertEqual(self.run_page(), ["The export failed.", ""])
+        self.assertEqual(self.run_page_script(), ["The export failed.", ""])
 
 
 class WithKeys(KeyCase):

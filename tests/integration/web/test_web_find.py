@@ -44,15 +44,15 @@ class Keys(WebCase):
     def test_unique_key(self):
         key = {"queue": "default", "kind": "hold", "unique_key": "order 17/é"}
 
-        def submit(**more):
+        def submit_with_key(**more):
             return self.post("/v1/jobs", {**key, **more}, 201)["id"]
 
         self.assertEqual(self.search_ids(**key), [])
-        elsewhere = submit(queue="other", group_key="g")
-        first = submit()
+        elsewhere = submit_with_key(queue="other", group_key="g")
+        first = submit_with_key()
         self.wait_state(first, "running")
         self.assertEqual(self.search_ids(**key, state="running"), [first])
-        second = submit(delay="1h")
+        second = submit_with_key(delay="1h")
         self.assertEqual(self.search_ids(**key), [second])
         for other in {"kind": "good"}, {"unique_key": "order"}, {"state": "running"}, {
                 "after": second}:
@@ -93,7 +93,7 @@ class Field(PageCase):
         self.muster("submit", "--file=-", stdin='{"kind": "none", "delay": "1h"}\n' * 249)
         self.wait_state(self.submit("bad", "--max-attempts", "1"), "parked")
         self.wait_state(job, "completed")
-        self.browse("find.js", job, steps={"submit more": self.more})
+        self.browse("find.js", job, steps={"submit more": self.submit_and_check_fields})
 
     def assert_finds(self, jobs, **filters):
         """Asserts that these filters find exactly `jobs`, both over HTTP and with `muster list`."""
@@ -102,7 +102,7 @@ class Field(PageCase):
         found = self.json("list", *(f"--{name}={value}" for name, value in filters.items()))
         self.assertEqual({one["id"] for one in found}, set(jobs), filters)
 
-    def more(self):
+    def submit_and_check_fields(self):
         twice = ("--max-attempts", "2", "--backoff", "fixed:1ms")
         other = self.submit("bad", '"region:eu-west group:acme"', *twice)
         ada = self.submit("bad", '{"userId": 17}', *twice)

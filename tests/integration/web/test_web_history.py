@@ -68,12 +68,12 @@ class History(WebCase):
         self.assertNotIn(str(self.data), self.web.log())
 
     def test_files_of_the_second_release(self):
-        self.check_files_of(SECOND)
+        self.check_files_of_release(SECOND)
 
     def test_files_of_the_third_release(self):
-        self.check_files_of(THIRD)
+        self.check_files_of_release(THIRD)
 
-    def check_files_of(self, commit):
+    def check_files_of_release(self, commit):
         self.submit("nobody", "--queue", "mail")
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "10m")
         start, end = (datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=hours)
@@ -135,11 +135,11 @@ class Reach(TokenCase):
         self.submit("nobody", "--queue", "shop.mail")
         self.submit("nobody", "--queue", "bank")
 
-        def told(name, query=""):
+        def history_queue_names(name, query=""):
             answer = self.get(f"/v1/history{query}", **self.by(name))
             return {one["queue"] for one in answer["queues"]}
-        wait_for(lambda: told("read") == {"shop.mail", "bank"}, "a sample")
-        self.assertEqual(told("shop"), {"shop.mail"})
+        wait_for(lambda: history_queue_names("read") == {"shop.mail", "bank"}, "a sample")
+        self.assertEqual(history_queue_names("shop"), {"shop.mail"})
         self.refused(self.ask("GET", "/v1/history?queue=bank", **self.by("shop")), 403, "denied")
 
 

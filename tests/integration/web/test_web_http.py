@@ -110,7 +110,7 @@ class Slow(WebCase):
         begun = time.monotonic()
         peer = self.raw(text)
 
-        def gone():
+        def drip_and_check_closed():
             try:
                 if drip:
                     peer.sendall(b"x")
@@ -120,7 +120,7 @@ class Slow(WebCase):
                 return False
             except OSError:
                 return True
-        wait_for(gone, "it is closed")
+        wait_for(drip_and_check_closed, "it is closed")
         return time.monotonic() - begun
 
     def test_slow_clients(self):
@@ -237,7 +237,7 @@ class Plain(WebCase):
         self.connection.request("POST", "/v1/jobs/bulk", '{"kind":"none"}\n')
         response = self.connection.getresponse()
         self.web.signal(signal.SIGTERM)
-        wait_for(self.is_closed, "the signal has come")
+        wait_for(self.refuses_connections, "the signal has come")
         self.cluster.broker.signal(signal.SIGCONT)
         [line] = Answer(response).lines()
         self.assertEqual(self.show(line["id"])["state"], "ready")
@@ -266,7 +266,7 @@ class Plain(WebCase):
         self.connection.request("POST", "/v1/jobs", '{"kind":"none"}')
         self.first("GET", "/healthz")
         self.web.signal(signal.SIGTERM)
-        wait_for(self.is_closed, "the signal has come")
+        wait_for(self.refuses_connections, "the signal has come")
         self.web.signal(signal.SIGTERM)
         answer = Answer(self.connection.getresponse())
         self.assert_consistent_outcome(answer, answer.json()["code"], answer.json()["detail"])
@@ -283,7 +283,7 @@ class Plain(WebCase):
             self.assertEqual((answer.status, "Retry-After" in answer.headers),
                              (504, False) if left else (503, True))
 
-    def is_closed(self):
+    def refuses_connections(self):
         try:
             self.raw()
         except (ConnectionRefusedError, ConnectionResetError):
@@ -381,13 +381,13 @@ class Large(WebCase):
             # Otherwise ASan holds on to freed memory.
             "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1"})
 
-        def read(_):
+        def get_jobs_status(_):
             connection = http.client.HTTPConnection(self.host, self.port, timeout=300)
             connection.request("GET", "/v1/jobs")
             with contextlib.closing(connection):
                 return Answer(connection.getresponse()).status
         with concurrent.futures.ThreadPoolExecutor(60) as pool:
-            statuses = set(pool.map(read, range(60)))
+            statuses = set(pool.map(get_jobs_status, range(60)))
         self.assertIn(200, statuses)
         self.assertLessEqual(statuses, {200, 503, 504})
         status = pathlib.Path(f"/proc/{self.web.pid}/status").read_text()

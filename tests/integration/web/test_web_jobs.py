@@ -87,12 +87,12 @@ class Submit(WebCase):
 
     def test_pages(self):
         ids = [self.post("/v1/jobs", {"kind": "none"}, 201)["id"] for _ in range(5)]
-        self.assertEqual(self.all_pages("before"), ids[::-1])
-        self.assertEqual(self.all_pages("after", ids[0]), ids[1:])
+        self.assertEqual(self.page_through_job_ids("before"), ids[::-1])
+        self.assertEqual(self.page_through_job_ids("after", ids[0]), ids[1:])
         self.refused(self.ask("GET", f"/v1/jobs?before={ids[0]}&after={ids[0]}"), 400, "invalid",
                      "not both")
 
-    def all_pages(self, way, cursor=""):
+    def page_through_job_ids(self, way, cursor=""):
         """Returns the IDs of all jobs, fetched in pages of two."""
         seen = []
         while cursor is not None:

@@ -135,13 +135,13 @@ class Calls(TokenCase):
         other = self.post_job(group_key="b")
         self.assertIn('muster_jobs{queue="default",state="blocked"} 2', self.metric_lines())
 
-        def groups(**query):
+        def get_group_keys(**query):
             page = self.get(f"/v1/queues/default/groups?{urlencode(query)}")
             return [group["group_key"] for group in page["groups"]], page["next"]
-        self.assertEqual(groups(limit=1), ([ODD], ODD))
-        self.assertEqual(groups(after=ODD), (["b"], None))
-        self.assertEqual(groups(limited="true"), ([ODD], None))
-        self.assertEqual(groups(group_key="b"), (["b"], None))
+        self.assertEqual(get_group_keys(limit=1), ([ODD], ODD))
+        self.assertEqual(get_group_keys(after=ODD), (["b"], None))
+        self.assertEqual(get_group_keys(limited="true"), ([ODD], None))
+        self.assertEqual(get_group_keys(group_key="b"), (["b"], None))
         for path in ("queues/default/groups?limit=0", "queues/q%20q/groups", "jobs?group_key=",
                      f"queues/default/groups?after={'g' * 300}", f"jobs?group_key={'g' * 300}"):
             self.get(f"/v1/{path}", 400)
@@ -155,7 +155,7 @@ class Calls(TokenCase):
         self.assertEqual(self.post(f"/v1/jobs/cancel?{query}")["cancelled"], 1)
         self.assertTrue(self.get(f"/v1/jobs/{other}")["blocked"])
         self.delete_limit(queue="default", group_key=ODD)
-        self.assertEqual(groups(), (["b"], None))
+        self.assertEqual(get_group_keys(), (["b"], None))
 
     def test_retry_and_delete_a_group(self):
         jobs = [self.post_job(kind="bad", max_attempts=1, **group)
@@ -170,11 +170,12 @@ class Calls(TokenCase):
 
 class Page(PageCase):
     def test_page(self):
-        def job(**told):
+        def post_job(**told):
             return self.post("/v1/jobs", {"kind": "good", **told}, 201)["id"]
-        failed = job(kind="bad", group_key=ODD, ordered=True, max_attempts=1, unique_key="doc:42")
-        behind = job(group_key=ODD, ordered=True)
-        job(delay="1h")
+        failed = post_job(kind="bad", group_key=ODD, ordered=True, max_attempts=1,
+                          unique_key="doc:42")
+        behind = post_job(group_key=ODD, ordered=True)
+        post_job(delay="1h")
         self.wait_state(failed, "parked")
         for limit in {"each_group": True, "concurrency": 0}, {"group_key": ODD, "concurrency": 1}:
             self.expect(200, self.ask("PUT", "/v1/limits", {"queue": "default", **limit}))

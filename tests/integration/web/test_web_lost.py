@@ -22,11 +22,12 @@ class Lost(PageCase):
         for job in (deleted, other, tried):
             self.wait_state(job, "parked")
 
-        def delete(job):
+        def delete_once_parked(job):
             self.wait_state(job, "parked")
             self.post(f"/v1/jobs/{job}/delete")
-        self.browse("gone.js", deleted, steps={"delete the job": lambda: delete(deleted),
-                                               "delete the tried one": lambda: delete(tried)})
+        self.browse("gone.js", deleted, steps={
+            "delete the job": lambda: delete_once_parked(deleted),
+            "delete the tried one": lambda: delete_once_parked(tried)})
 
 
 if __name__ == "__main__":

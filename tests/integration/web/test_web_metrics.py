@@ -30,7 +30,7 @@ def skip_without(*programs):
     return unittest.skipIf(missing, f"needs {', '.join(missing)} (Debian: prometheus)")
 
 
-def promtool(*words, **more):
+def run_promtool(*words, **more):
     done = subprocess.run(["promtool", *words], capture_output=True, text=True, check=False,
                           timeout=120, cwd=EXAMPLE, **more)
     return done.returncode, done.stdout + done.stderr
@@ -62,7 +62,7 @@ class Page(WebCase):
 
 @unittest.skipUnless(parse, "needs python3-prometheus-client")
 class Figures(Page):
-    def samples(self):
+    def scrape_samples(self):
         """Returns the metrics as {(name, label values except the broker's): value}."""
         found = {}
         for family in parse(self.get_metrics_text()):
@@ -78,7 +78,7 @@ class Figures(Page):
         self.run_sample_jobs()
         job = self.submit("bad", "--backoff", "fixed:1h")
         wait_for(lambda: self.json("show", job)["failures"], "it has failed")
-        told, stats = self.samples(), self.json("stats")
+        told, stats = self.scrape_samples(), self.json("stats")
         for queue in self.json("queues"):
             name = queue["queue"]
             for state in ("ready", "running", "scheduled", "parked"):
@@ -111,11 +111,12 @@ class Figures(Page):
 
     def test_schedules_that_nobody_judges(self):
         """While no scheduler runs, muster_schedule_owed_seconds grows."""
-        self.assertEqual(self.samples()["muster_schedule_owed_seconds",], 0)
+        self.assertEqual(self.scrape_samples()["muster_schedule_owed_seconds",], 0)
         self.muster("schedule", "put", "nightly", "--every", "1s", "--kind", "good")
-        wait_for(lambda: self.samples()["muster_schedule_owed_seconds",] > 1, "a run is owed")
+        wait_for(lambda: self.scrape_samples()["muster_schedule_owed_seconds",] > 1,
+                 "a run is owed")
         self.muster("schedule", "pause", "nightly")
-        self.assertEqual(self.samples()["muster_schedule_owed_seconds",], 0)
+        self.assertEqual(self.scrape_samples()["muster_schedule_owed_seconds",], 0)
 
     def test_a_broker_is_away(self):
         """The metrics report a missing broker: at once if there is no connection, and after a
@@ -127,25 +128,25 @@ class Figures(Page):
         first = self.cluster.endpoints["frontend"]
         self.start_web("--timeout=60s", broker=f"{first},{other}")
 
-        def up():
+        def scrape_up_values():
             page = self.get_metrics_text(X_Prometheus_Scrape_Timeout_Seconds="2")
             told = dict(re.findall(r'^muster_up{broker="(.+)"} (.)$', page, re.M))
             return [int(told[broker]) for broker in (first, other)]
-        wait_for(lambda: up() == [1, 1], "both answer")
+        wait_for(lambda: scrape_up_values() == [1, 1], "both answer")
         second.signal(signal.SIGSTOP)
         begun = quiet_time()
-        self.assertEqual(up(), [1, 0])
+        self.assertEqual(scrape_up_values(), [1, 0])
         self.assertLess(quiet_time() - begun, 2)
         second.kill()
         self.cluster.broker.stop()
-        wait_for(lambda: up() == [0, 0], "none answers")
+        wait_for(lambda: scrape_up_values() == [0, 0], "none answers")
 
 
 @skip_without("promtool")
 class Promtool(Page):
     def test_page(self):
         self.run_sample_jobs()
-        status, said = promtool("check", "metrics", input=self.get_metrics_text())
+        status, said = run_promtool("check", "metrics", input=self.get_metrics_text())
         self.assertEqual((status, said), (0, ""))
         self.cluster.open_gate()
 
@@ -155,7 +156,7 @@ class Examples(unittest.TestCase):
     def test_files(self):
         for words in (("check", "config", "prometheus.yml"), ("check", "rules", "alerts.yml"),
                       ("test", "rules", "alerts_test.yml")):
-            status, said = promtool(*words)
+            status, said = run_promtool(*words)
             self.assertEqual(status, 0, said)
 
     def test_each_alert_has_a_test(self):
@@ -207,7 +208,7 @@ class Prometheus(Page):
         return [one["value"][1] for one in found if not math.isnan(float(one["value"][1]))]
 
     @staticmethod
-    def queries():
+    def dashboard_queries():
         """Yields the dashboard's (panel, expression), with Grafana's variables set to all brokers,
         all queues and 20 s."""
         board = json.loads((EXAMPLE / "board.json").read_text())
@@ -222,21 +223,21 @@ class Prometheus(Page):
         for _ in range(3):  # After three failures, the host is known to lack the program.
             self.submit("lacking")
 
-        def asked(query):
+        def submit_and_query(query):
             """Submits a job before each query, because a rate needs a counter that changes."""
             self.post("/v1/jobs", {"kind": "good", "queue": "a/b"}, 201)
             return self.query_values(query)
-        for title, query in self.queries():
+        for title, query in self.dashboard_queries():
             if not query.startswith(self.TROUBLE):
-                wait_for(lambda query=query: asked(query), f"{title}: {query}")
+                wait_for(lambda query=query: submit_and_query(query), f"{title}: {query}")
         parked = 'muster_jobs{queue="a/b",state="parked"}'
         self.assertEqual(self.query_values(parked), [str(self.json("queues")[0]["parked"])])
 
-        def rules():
+        def get_alert_rules():
             return self.ask_prometheus("rules")["groups"][0]["rules"]
-        wait_for(lambda: "MusterJobsParked" in [rule["name"] for rule in rules()
-                                                if rule["state"] == "firing"], rules)
-        self.assertEqual({rule["health"] for rule in rules()}, {"ok"}, rules())
+        wait_for(lambda: "MusterJobsParked" in [rule["name"] for rule in get_alert_rules()
+                                                if rule["state"] == "firing"], get_alert_rules)
+        self.assertEqual({rule["health"] for rule in get_alert_rules()}, {"ok"}, get_alert_rules())
         self.cluster.open_gate()
 
 

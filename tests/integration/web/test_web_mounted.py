@@ -33,33 +33,33 @@ class Calls(TokenCase):
             self.refused(self.ask("GET", "/v1/session", **self.by("read"), Muster_User=wrong),
                          400, "invalid", "Muster-User")
 
-    def read_briefly(self, job, events, until):
+    def poll_brief_streams(self, job, events, until):
         """Reads short streams into `events`, reconnecting as a browser does, until an event
         satisfies `until`."""
-        def again():
+        def read_one_stream():
             reader = Reader(self, f"/v1/jobs/{job}/events?log=true&brief=true", self.last_id,
                             self.by("read"))
             reader.wait_end()
             self.last_id = reader.last_id
             events.extend(reader.events)
             return any(map(until, reader.events))
-        wait_for(again, lambda: f"the event; there are {events}")
+        wait_for(read_one_stream, lambda: f"the event; there are {events}")
         return "".join(event.data["text"] for event in events if event.type == "log")
 
     def test_brief_streams_lose_and_repeat_nothing(self):
         job, events, self.last_id = self.submit("steps"), [], None
-        self.assertEqual(self.read_briefly(job, events, lambda one: one.type == "log"),
+        self.assertEqual(self.poll_brief_streams(job, events, lambda one: one.type == "log"),
                          "first step\n")
         self.cluster.open_gate()
         self.cluster.open_gate("last")
-        self.assertEqual(self.read_briefly(job, events, lambda one: one.type == "end"),
+        self.assertEqual(self.poll_brief_streams(job, events, lambda one: one.type == "end"),
                          "first step\nsecond step\n")
 
         # Attempts without a log have no event that would advance the reader's position.
         job = self.submit("late", "--max-attempts", "3", "--backoff", "fixed:1ms")
         self.wait_state(job, "parked")
         self.last_id = None
-        self.assertEqual(self.read_briefly(job, [], lambda one: one.type == "end"), "third\n")
+        self.assertEqual(self.poll_brief_streams(job, [], lambda one: one.type == "end"), "third\n")
 
 
 class Page(TokenCase, PageCase):

@@ -44,11 +44,11 @@ class PageCase(WebCase):
              "export": """echo 'progress 50/100' >&3; sleep 1; echo '{"url": "/files/1.csv"}'""",
              "bad": "exit 65"}
 
-    def example(self, name):
+    def example_text(self, name):
         text = dict(EXAMPLE.findall(PAGE.read_text()))[name]
         return text.replace("127.0.0.1:7680", f"{self.host}:{self.port}")
 
-    def command(self, *words, **variables):
+    def run_command(self, *words, **variables):
         """Runs a command that must succeed, and returns its output."""
         done = subprocess.run(
             [str(word) for word in words], capture_output=True, text=True, timeout=60, check=False,
@@ -59,7 +59,8 @@ class PageCase(WebCase):
         return done.stdout
 
     def run_shell_example(self, name, **variables):
-        return self.command("bash", "-euo", "pipefail", "-c", self.example(name), **variables)
+        return self.run_command("bash", "-euo", "pipefail", "-c", self.example_text(name),
+                                **variables)
 
 
 class Examples(PageCase):
@@ -79,8 +80,8 @@ class Examples(PageCase):
     @unittest.skipUnless(shutil.which("php"), "PHP is not installed")
     def test_php(self):
         script = self.cluster.folder / "submit.php"
-        script.write_text(self.example("php"))
-        job = self.command("php", script).strip()
+        script.write_text(self.example_text("php"))
+        job = self.run_command("php", script).strip()
         self.assertEqual(self.wait_state(job, "completed")["result"], 6)
 
     def test_error(self):
@@ -138,15 +139,15 @@ class Examples(PageCase):
         if not shutil.which("node"):
             self.skipTest("there is no node")
         script = self.cluster.folder / "page.mjs"
-        script.write_text(BROWSER + self.example("page"))
+        script.write_text(BROWSER + self.example_text("page"))
 
-        def shown(job):
-            return json.loads(self.command("node", script, json.dumps(job)))
+        def render_job_in_page(job):
+            return json.loads(self.run_command("node", script, json.dumps(job)))
         job = self.post("/v1/jobs", {"kind": "export"}, 201)
-        self.assertEqual(shown(job), [50, "ready: /files/1.csv"])
-        self.assertEqual(shown(self.post("/v1/jobs", {"kind": "bad"}, 201)),
+        self.assertEqual(render_job_in_page(job), [50, "ready: /files/1.csv"])
+        self.assertEqual(render_job_in_page(self.post("/v1/jobs", {"kind": "bad"}, 201)),
                          [None, "the export failed"])
-        self.assertEqual(shown({**job, "id": "0" * 13}),
+        self.assertEqual(render_job_in_page({**job, "id": "0" * 13}),
                          [None, "the export is no longer available"])
 
 
@@ -176,12 +177,12 @@ class Proxies(PageCase):
         self.cluster.start(name, [program, *words], {"HOME": str(folder)})
         self.path = folder / "proxy.sock"
 
-        def answers():
+        def is_proxy_healthy():
             try:
                 return self.request_through_proxy("GET", f"{self.base}/healthz").status == 200
             except OSError:
                 return False
-        wait_for(answers, f"{name} serves")
+        wait_for(is_proxy_healthy, f"{name} serves")
 
     def connect(self, host="127.0.0.1"):
         connection = Unix(self.path, host)
@@ -193,7 +194,7 @@ class Proxies(PageCase):
         connection.request(method, path, body, headers)
         return Answer(connection.getresponse())
 
-    def check(self):
+    def check_refusal_and_events(self):
         """Checks that the proxy refuses outside requests without tokens, and that events arrive
         while the job runs."""
         self.refused(self.request_through_proxy("GET", "/v1/queues", host="jobs.example.org"), 421,
@@ -225,47 +226,50 @@ class Proxies(PageCase):
                          "--config", folder / "proxy.conf")
 
     def test_nginx(self):
-        self.start_nginx(self.example("nginx"))
-        self.check()
+        self.start_nginx(self.example_text("nginx"))
+        self.check_refusal_and_events()
 
     def test_caddy(self):
-        self.start_caddy(self.example("caddy"))
-        self.check()
+        self.start_caddy(self.example_text("caddy"))
+        self.check_refusal_and_events()
 
-    def start_under_a_path(self):
+    def start_web_under_path(self):
         """Starts muster web under a base path, with the flags from the manual. Returns a token."""
         flags = re.search(r"`muster web (--tokens [^`]* --base-path (\S+))`", PAGE.read_text())
-        token = self.command("muster", "web", "token", "ann", "--role=operate", "--tokens=tokens")
+        token = self.run_command("muster", "web", "token", "ann", "--role=operate",
+                                 "--tokens=tokens")
         self.start_web(*flags[1].split())
         self.base = flags[2]
         return token.strip()
 
-    def check_names(self, token):
+    def check_slashes_in_names(self, token):
         """Checks that names keep their slashes through the proxy, and that Location leads to the
         job."""
-        def through(method, path, body=None):
+        def request_with_token(method, path, body=None):
             return self.request_through_proxy(method, path, body, "example.org",
                                               Authorization=f"Bearer {token}")
         for queue in ("shop/mail", "a//b/../c"):
-            job = through("POST", f"{self.base}/v1/jobs", json.dumps({"kind": "k", "queue": queue}))
+            job = request_with_token("POST", f"{self.base}/v1/jobs",
+                                     json.dumps({"kind": "k", "queue": queue}))
             path = f"{self.base}/v1/queues/{queue.replace('/', '%2F')}/pause"
-            self.assertEqual(self.expect(200, through("POST", path)),
+            self.assertEqual(self.expect(200, request_with_token("POST", path)),
                              {"queue": queue, "paused": True})
-        self.assertEqual(through("GET", job.headers["Location"]).json()["id"], job.json()["id"])
-        self.assertRegex(through("GET", self.base).headers["Location"], f"{self.base}/$")
+        self.assertEqual(request_with_token("GET", job.headers["Location"]).json()["id"],
+                         job.json()["id"])
+        self.assertRegex(request_with_token("GET", self.base).headers["Location"], f"{self.base}/$")
 
     def test_caddy_under_a_path(self):
-        token = self.start_under_a_path()
-        self.start_caddy(self.example("caddy_path"))
-        self.check_names(token)
+        token = self.start_web_under_path()
+        self.start_caddy(self.example_text("caddy_path"))
+        self.check_slashes_in_names(token)
 
     def test_nginx_under_a_path(self):
-        token = self.start_under_a_path()
-        self.start_nginx(re.sub(r"location / {\n.*\n", self.example("nginx_path"),
-                                self.example("nginx")))
-        self.check_names(token)
+        token = self.start_web_under_path()
+        self.start_nginx(re.sub(r"location / {\n.*\n", self.example_text("nginx_path"),
+                                self.example_text("nginx")))
+        self.check_slashes_in_names(token)
         InBrowser.setUpClass()  # This skips the rest if there is no browser.
-        self.command("node", FOLDER / "manual.js", self.path, self.example("feed"), token)
+        self.run_command("node", FOLDER / "manual.js", self.path, self.example_text("feed"), token)
 
 
 if __name__ == "__main__":

@@ -19,30 +19,31 @@ class Page(TokenCase, PageCase):
         job.write("charge", result={"paid": "<b>12</b>"})
         job.wait_at("cool-off", "sleep", timeout_ms=WEEK_MS)
 
-        def go_on(name, step_type, **more):
+        def advance_to_step(name, step_type, **more):
             job.next_run()
             job.wait_at(name, step_type, **more)
 
         def approve_elsewhere():
             self.post(f"/v1/jobs/{job.id}/signals", {"name": "approved", "value": "first"})
-            go_on("paid", "wait")
+            advance_to_step("paid", "wait")
 
-        def call():
-            go_on("ship", "call")
+        def advance_to_call_step():
+            advance_to_step("ship", "call")
             steps = self.get(f"/v1/jobs/{job.id}")["steps"]
             self.post("/v1/jobs", {"kind": "none", "batch": f"{job.id}/{steps[-1]['origin']}"}, 201)
 
-        def park():
+        def park_at_mail_step():
             self.post(f"/v1/jobs/{job.id}/signals", {"name": "ship", "value": []})
             job.next_run()
             job.write("mail", state="open", error={"code": "E", "message": "no such address"})
             job.end_run(wire.PARKED, code="E", message="no such address")
 
         self.browse("steps.js", job.id, *self.tokens.values(), steps={
-            "wait for the approval": lambda: go_on("approved", "wait", timeout_ms=WEEK_MS),
+            "wait for the approval": lambda: advance_to_step("approved", "wait",
+                                                             timeout_ms=WEEK_MS),
             "approve elsewhere": approve_elsewhere,
-            "wait for the address": lambda: go_on("address", "wait"),
-            "call": call, "park": park})
+            "wait for the address": lambda: advance_to_step("address", "wait"),
+            "call": advance_to_call_step, "park": park_at_mail_step})
         self.assertNotIn("steps", self.get(f"/v1/jobs/{job.id}"))
 
     def test_a_thousand_steps(self):

@@ -19,7 +19,7 @@ def to_iso_time(unix_s):
 
 
 class Backfill(WebCase):
-    def put(self, name, *words):
+    def put_schedule(self, name, *words):
         self.muster("schedule", "put", name, "--kind", "good", *words)
 
     def post_backfill(self, name, first, last, status=200, **more):
@@ -30,7 +30,7 @@ class Backfill(WebCase):
     def test_what_would_run_then_runs(self):
         """A dry run lists the times that a backfill then fires, and repeating the backfill fires
         nothing twice."""
-        self.put("tick", "--every", "1m")
+        self.put_schedule("tick", "--every", "1m")
         first = int(time.time()) // 60 * 60 - 3600
         told = self.post_backfill("tick", first, first + 240, dry_run="true")
         self.assertEqual([one["utc"] for one in told["times"]],
@@ -50,7 +50,7 @@ class Backfill(WebCase):
 
     def test_the_limit(self):
         """One call fires at most 1,000 times, and its `next` says where to continue."""
-        self.put("tick", "--every", "1s")
+        self.put_schedule("tick", "--every", "1s")
         first = int(time.time()) - 7200
         told = self.post_backfill("tick", first, first + 2499, dry_run="true")
         self.assertEqual((told["would_fire"], told["next"]), (1000, to_iso_time(first + 1000)))
@@ -71,7 +71,7 @@ class Backfill(WebCase):
 
     def test_summer_time(self):
         """The preview marks both daylight saving changes, and gives the local times."""
-        self.put("night", "--cron", "30 2 * * *", "--timezone", "Europe/Berlin")
+        self.put_schedule("night", "--cron", "30 2 * * *", "--timezone", "Europe/Berlin")
         query = "from=2026-03-28T12:00:00Z&until=2026-03-30T12:00:00Z&dry_run=true"
         told = self.post(f"/v1/schedules/night/backfill?{query}")["times"]
         self.assertEqual([(one["utc"], one["local"], one["dst"]) for one in told], [
@@ -79,7 +79,7 @@ class Backfill(WebCase):
             ("2026-03-30T00:30:00Z", "2026-03-30T02:30:00+02:00", None)])
 
     def test_what_is_refused(self):
-        self.put("tick", "--every", "1m")
+        self.put_schedule("tick", "--every", "1m")
         path = "/v1/schedules/tick/backfill"
         for query, word in (("", "from"), ("from=yesterday", "from"),
                             ("from=2026-01-02T00:00:00Z&until=2026-01-01T00:00:00Z", "until"),
@@ -120,7 +120,7 @@ class Busy(schedule_broker.Answers):
 class PutOff(Case):
     broker_first = False
 
-    def trigger(self, *flags):
+    def start_web_and_trigger(self, *flags):
         web = self.cluster.start("web", [bin_folder() / "muster-web", "--listen=127.0.0.1:*",
                                          f"--broker={self.broker.endpoint}", *flags])
         _, host, port = web.wait_ready(READY).groups()
@@ -139,13 +139,13 @@ class PutOff(Case):
         """muster web asks a busy broker again after pauses, until the timeout."""
         self.broker.planned = [[schedule_broker.LATER]] * 6
         begin = time.monotonic()
-        self.assertEqual(self.trigger("--timeout=30s").status, 201)
+        self.assertEqual(self.start_web_and_trigger("--timeout=30s").status, 201)
         self.assertGreater(time.monotonic() - begin, 0.3)
         self.assertEqual(len({fire.nominals_ms[0] for fire, _ in self.broker.fires}), 1)
 
     def test_for_too_long(self):
         self.broker.planned = [[schedule_broker.LATER]] * 1000
-        answer = self.trigger("--timeout=2s")
+        answer = self.start_web_and_trigger("--timeout=2s")
         self.assertEqual((answer.status, answer.json()["code"]), (503, "busy"))
         self.assertLess(len(self.broker.fires), 20)
 
@@ -168,11 +168,11 @@ class Calendar(WebCase):
         yesterday = (today - datetime.timedelta(days=1)).strftime("%Y-%m-%d")
         today = today.strftime("%Y-%m-%d")
 
-        def counted(timezone):
+        def days_once_counted(timezone):
             days, _ = self.calendar_days("tick", timezone)
             return sum(days.values()) >= 4 and days
-        self.assertEqual(wait_for(lambda: counted("UTC"), "the runs")[yesterday], 4)
-        days = counted("Asia/Kolkata")  # UTC+5:30
+        self.assertEqual(wait_for(lambda: days_once_counted("UTC"), "the runs")[yesterday], 4)
+        days = days_once_counted("Asia/Kolkata")  # UTC+5:30
         self.assertGreaterEqual(days[today], 4)
         self.assertNotIn(yesterday, days)
         # The last minutes of a day have no run due.
@@ -192,18 +192,18 @@ class Workers(WebCase):
         self.submit("hold")
         wait_for(lambda: self.get("/v1/workers")[0]["running"] == 1, "the job runs")
 
-        def busy():
+        def find_busy_worker():
             workers = self.get("/v1/workers/history")["workers"]
             return workers and workers[0]["running"][-1] == 1 and workers[0]
-        told = wait_for(busy, "a sample")
+        told = wait_for(find_busy_worker, "a sample")
         self.assertEqual((told["name"], told["slots"]), ("worker", 4))
         self.post("/v1/workers/worker/drain")
         next(one for one in self.cluster.programs if one.name == "worker").kill()
 
-        def lost():
+        def events_once_lost():
             events = self.get("/v1/workers/history")["events"]
             return any(event["topic"] == "worker.lost" for event in events) and events
-        events = wait_for(lost, "it is lost")
+        events = wait_for(events_once_lost, "it is lost")
         self.assertIn("worker.draining", [event["topic"] for event in events])
         self.assertEqual({event["worker"] for event in events}, {"worker"})
         self.assertEqual([one["name"] for one in self.get("/v1/workers/history")["workers"]],
@@ -215,18 +215,19 @@ class Workers(WebCase):
         for _ in range(3):
             self.submit("other")
 
-        def failing():
+        def find_failing_event():
             events = self.get("/v1/workers/history")["events"]
             return next((one for one in events if one["topic"] == "worker.failing"), None)
-        self.assertIn(f"{missing}: not found", wait_for(failing, "its reason")["text"])
+        self.assertIn(f"{missing}: not found", wait_for(find_failing_event, "its reason")["text"])
 
         self.cluster.start_worker(name="spare", kinds={"rare": "true"}).kill()
 
-        def codes():
+        def lost_codes_by_worker():
             events = self.get("/v1/workers/history")["events"]
             found = {one["worker"]: one["code"] for one in events if one["topic"] == "worker.lost"}
             return "spare" in found and found
-        self.assertEqual(wait_for(codes, "the spare one is lost"), {"worker": "", "spare": "idle"})
+        self.assertEqual(wait_for(lost_codes_by_worker, "the spare one is lost"),
+                         {"worker": "", "spare": "idle"})
 
 
 class Page(PageCase):
@@ -238,14 +239,14 @@ class Page(PageCase):
         and drains a worker."""
         self.muster("schedule", "put", "nightly", "--kind", "good", "--cron", "30 2 * * *",
                     "--timezone", "Europe/Berlin")
-        self.browse("recurring.js", steps={"trouble": self.run_into_trouble,
+        self.browse("recurring.js", steps={"trouble": self.trigger_stuck_runs,
                                            "resume": lambda: self.muster("resume", "reports")})
         self.assertRegex(self.muster("schedule", "history", "sync").out, r"fired .* failing\n")
         runs = self.get("/v1/schedules/nightly/runs")["runs"]
         self.assertEqual([run["reason"] for run in runs], ["trigger"] + ["backfill"] * 3)
         self.assertFalse(self.get("/v1/workers")[0]["drained"])
 
-    def run_into_trouble(self):
+    def trigger_stuck_runs(self):
         self.cluster.start_worker(name="other", queues=["reports", "crm"],
                                   kinds={"report": "true", "sync": "exit 1"})
         self.submit("report", "--queue", "reports")

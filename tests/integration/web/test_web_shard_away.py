@@ -13,7 +13,7 @@ def to_ndjson(jobs):
 
 
 class ShardAway(ShardsCase):
-    def all_stored(self):
+    def all_stored_args(self):
         return [args for shard in range(3) for args in self.stored(shard) if args != {}]
 
     def test_only_its_jobs_are_refused_and_never_stored(self):
@@ -39,7 +39,7 @@ class ShardAway(ShardsCase):
         self.start_shard(1)
         wait_for(lambda: self.ask("POST", "/v1/jobs", jobs[1]).status == 201, "it is back")
         self.assertEqual(self.stored(1).count(1), 1)
-        self.assertEqual(sorted(self.all_stored()),
+        self.assertEqual(sorted(self.all_stored_args()),
                          sorted(set(range(20000)) - {job["args"] for job in refused}))
 
     def test_groups_and_batches_need_the_lowest(self):

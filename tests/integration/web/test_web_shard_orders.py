@@ -29,7 +29,7 @@ class Orders(ShardsCase):
         self.start_web("--timeout=2s")
         wait_for(lambda: not self.ask("GET", "/v1/queues").headers["Muster-Missing-Shards"], "all")
 
-    def kill(self, shard):
+    def kill_shard(self, shard):
         self.brokers[shard].kill()
         wait_for(lambda: self.ask("GET", "/v1/history").headers["Muster-Missing-Shards"], "missed")
 
@@ -68,7 +68,7 @@ class Orders(ShardsCase):
         self.start_web_for_all_shards()
         for queue in "ab":
             self.submit("k", f"--queue={queue}", *self.at(1))
-        self.kill(0)
+        self.kill_shard(0)
         self.muster(*self.at(), "--timeout=2s", "pause", "a", status=4)
         self.assert_order_incomplete(0, "/v1/queues/b/pause")
         for queue in "ab":
@@ -80,7 +80,7 @@ class Orders(ShardsCase):
             self.fill_shard(0, kind, 3)
             self.fill_shard(2, kind, MANY)
         listed = [self.submit("c", *self.at(shard)) for shard in range(3)]
-        self.kill(1)
+        self.kill_shard(1)
         told = self.muster(*self.at(), "--timeout=2s", "cancel", "--kind=a", status=4)
         self.assertEqual(told.out, f"cancelled {MANY + 3} jobs\n")
         self.assertIn(self.listed(1), told.err)
@@ -100,7 +100,7 @@ class Orders(ShardsCase):
             self.fill_shard(2, kind, MANY if kind == "a" else 4)
         wait_for(lambda: self.queue_counts("parked", 1, 2) == [9, MANY + 8], "all are parked")
         worker.kill()
-        self.kill(0)
+        self.kill_shard(0)
         self.assert_order_incomplete(0, "/v1/jobs/delete?kind=a", f"{MANY + 3} deleted")
         self.assert_order_incomplete(0, "/v1/jobs/retry?kind=b", "7 retried")
         told = self.muster(*self.at(), "--timeout=2s", "--json", "retry", "--all", status=4)
@@ -131,7 +131,7 @@ class Orders(ShardsCase):
     def test_an_abandoned_submit_is_dropped(self):
         """The clients close only their sending side, so that they can see when the server is
         done."""
-        def send(path, args):
+        def send_raw_submit(path, args):
             address = urlsplit(self.url)
             body = json.dumps({"kind": "k", "args": args, "group_key": "g", "ordered": True})
             peer = socket.create_connection((address.hostname, address.port), 30)
@@ -143,8 +143,8 @@ class Orders(ShardsCase):
         self.start_web_for_all_shards()
         self.web.signal(signal.SIGSTOP)
         try:
-            gone = [send(path, "gone") for path in ("/v1/jobs", "/v1/jobs/bulk")]
-            patient = send("/v1/jobs", "patient")
+            gone = [send_raw_submit(path, "gone") for path in ("/v1/jobs", "/v1/jobs/bulk")]
+            patient = send_raw_submit("/v1/jobs", "patient")
             sent = time.monotonic()
             wait_for(lambda: time.monotonic() > sent + 1.1, "the requests are a second old")
             for peer in gone:

@@ -47,14 +47,14 @@ class Shards(WebCase):
         self.assertEqual(answer.status, 200, answer)
         return answer.headers[MISSING]
 
-    def kill(self, number):
+    def kill_shard(self, number):
         self.shards[number].broker.kill()
         wait_for(lambda: self.frontends[number] in (self.missing_shards_header() or ""),
                  "it is missed")
 
     def test_partial_answers(self):
         self.assertEqual({self.missing_shards_header(path) for path in PARTIAL}, {None})
-        self.kill(1)
+        self.kill_shard(1)
         self.assertEqual({self.missing_shards_header(path) for path in PARTIAL},
                          {f"{self.frontends[1]};shard=1"})
         self.assertEqual(len(self.get("/v1/jobs?queue=mail")["jobs"]), 4)
@@ -65,7 +65,7 @@ class Shards(WebCase):
         self.start_web()
         wait_for(lambda: self.missing_shards_header() == self.frontends[1],
                  "the others are connected")
-        self.kill(2)
+        self.kill_shard(2)
         self.assertEqual(self.missing_shards_header("jobs"),
                          f"{self.frontends[1]}, {self.frontends[2]};shard=2")
         self.assertEqual([one["shard"] for one in self.get("/v1/stats?all=true")], [0])
@@ -80,7 +80,7 @@ class Shards(WebCase):
         wait_for(lambda: not self.missing_shards_header() and [
             one["shard"] for one in self.get("/v1/stats?all=true")] == [0, 0, 2], "it is back")
         self.shards[1].broker.kill()
-        self.kill(2)
+        self.kill_shard(2)
         self.assertEqual(self.missing_shards_header(), f"{self.frontends[2]};shard=2")
 
     def test_json_keeps_its_rows(self):

@@ -36,22 +36,22 @@ class StepsCase(TokenCase):
     def setUp(self):
         super().setUp()
         self.worker = self.cluster.raw_worker(queues=["held", "shop"], credit=100)
-        self.made = self.start_job()
+        self.made = self.submit_and_start_job()
         self.job = self.made["id"]
 
-    def start_job(self, queue="held"):
+    def submit_and_start_job(self, queue="held"):
         made = self.post("/v1/jobs", {"kind": "k", "queue": queue}, 201, **self.by("submit"))
         self.assertEqual(self.worker.jobs(1), {wire.id_number(made["id"]): 1})
         return made
 
-    def send(self, route, body, who="submit", job=None):
+    def post_to_job(self, route, body, who="submit", job=None):
         return self.ask("POST", f"/v1/jobs/{job or self.job}/{route}", body, **self.by(who))
 
     def write_step(self, name, run=1, **step):
-        return self.send("steps", {"token": f"{self.job}.{run}", "name": name, **step})
+        return self.post_to_job("steps", {"token": f"{self.job}.{run}", "name": name, **step})
 
     def replay_steps(self, run=1):
-        return self.expect(200, self.send("replay", {"token": f"{self.job}.{run}"}))["steps"]
+        return self.expect(200, self.post_to_job("replay", {"token": f"{self.job}.{run}"}))["steps"]
 
     def end_run(self, outcome, **detail):
         packed = wire.nested("DETAIL", **detail)
@@ -66,9 +66,9 @@ class Steps(StepsCase):
                  '"deep":' + "[" * 30 + "]" * 30 + "}")
         body = f'{{"token":"{self.job}.1","name":"a","type":"run","state":"done","result":{value}}}'
         self.assertEqual(self.replay_steps(), [])
-        for answer in (self.send("steps", body.encode()),
+        for answer in (self.post_to_job("steps", body.encode()),
                        self.write_step("a", **DONE, result="second"),
-                       self.send("replay", {"token": f"{self.job}.1"}),
+                       self.post_to_job("replay", {"token": f"{self.job}.1"}),
                        self.ask("GET", f"/v1/jobs/{self.job}", **self.by("read"))):
             self.assertIn(f'"result":{value},', answer.body)
 
@@ -78,7 +78,7 @@ class Steps(StepsCase):
         # The second value would make the broker disconnect if muster web forwarded it.
         for value in largest + "x", largest * 8:
             for answer in (self.write_step("big", **DONE, result=value),
-                           self.send("signals", {"name": "big", "value": value})):
+                           self.post_to_job("signals", {"name": "big", "value": value})):
                 self.refused(answer, 413, "too_big", "step big: ", "262144 (max-payload)")
         for number in range(16):
             self.expect(200, self.write_step(f"s{number}", **DONE, result=largest))
@@ -97,26 +97,27 @@ class Steps(StepsCase):
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
         self.refused(self.write_step("late", **DONE), 409, "wrong_state")
         for duplicate in False, True:
-            self.assertEqual(self.expect(200, self.send("signals", {"name": "ok"})),
+            self.assertEqual(self.expect(200, self.post_to_job("signals", {"name": "ok"})),
                              {"duplicate": duplicate})
-        self.refused(self.send("signals", {"name": "ok", "value": 1}), 422, "key_conflict", "ok")
+        self.refused(self.post_to_job("signals", {"name": "ok", "value": 1}),
+                     422, "key_conflict", "ok")
         self.assertEqual(list(self.worker.jobs(1).values()), [2])
         self.assertIs(self.replay_steps(run=2)[0]["result"], True)
 
     def test_other_signals(self):
         error = {"code": "no", "message": "never"}
-        self.expect(200, self.send("signals", {"name": "nothing", "value": None}))
-        self.expect(200, self.send("signals", {"name": "bad", "error": error}))
+        self.expect(200, self.post_to_job("signals", {"name": "nothing", "value": None}))
+        self.expect(200, self.post_to_job("signals", {"name": "bad", "error": error}))
         self.expect(200, self.write_step("over", type="wait", state="open", timeout_ms=0))
-        self.refused(self.send("signals", {"name": "over"}), 409, "too_late", "step over: ")
+        self.refused(self.post_to_job("signals", {"name": "over"}), 409, "too_late", "step over: ")
         self.assertEqual([(step["state"], step["result"], step["error"])
                           for step in self.replay_steps()],
                          [("done", None, None), ("failed", None, error), ("timeout", None, None)])
         self.end_run(wire.COMPLETED)
-        self.refused(self.send("signals", {"name": "new"}), 409, "wrong_state")
+        self.refused(self.post_to_job("signals", {"name": "new"}), 409, "wrong_state")
 
     def test_bad_bodies(self):
-        other = self.start_job()["id"]
+        other = self.submit_and_start_job()["id"]
         good = {"token": f"{self.job}.1", "name": "pay", **DONE}
         tokens = (None, 1, self.job, f"{self.job}.", f"{self.job}.-1", f"{self.job}.1x",
                   f"{self.job}.{2**32 + 1}", f"{self.job}.1\0")
@@ -136,15 +137,15 @@ class Steps(StepsCase):
                 ({"state": "failed", "error": "x"}, "step pay: error must be a JSON object"),
                 ({"state": "failed", "error": {"message": "x"}}, "step pay: an error needs")):
             with self.subTest(change):
-                self.refused(self.send("steps", {**good, **change}), 400, "invalid", words)
+                self.refused(self.post_to_job("steps", {**good, **change}), 400, "invalid", words)
         for route in "replay", "steps", "signals":
             for body, words in ("", "JSON object"), ("[]", "JSON object"), ("{", "not JSON"):
-                self.refused(self.send(route, body), 400, "invalid", words)
-            self.refused(self.send(route, {}, job="x"), 400, "invalid")
+                self.refused(self.post_to_job(route, body), 400, "invalid", words)
+            self.refused(self.post_to_job(route, {}, job="x"), 400, "invalid")
         both = {"name": "pay", "value": 1, "error": {"code": "x"}}
-        self.refused(self.send("signals", both), 400, "invalid", "step pay: ", "not both")
+        self.refused(self.post_to_job("signals", both), 400, "invalid", "step pay: ", "not both")
         self.assertEqual(self.replay_steps(), [])
-        self.expect(200, self.send("steps", good))
+        self.expect(200, self.post_to_job("steps", good))
         self.refused(self.write_step("pay", type="wait", state="open"), 400, "invalid",
                      "step pay: ")
 
@@ -153,11 +154,11 @@ class Access(StepsCase):
     def test_hide_and_audit(self):
         secret = {"password": "sesame"}
         self.assertEqual(self.write_step("a", **DONE, result=secret).json()["result"], secret)
-        self.expect(200, self.send("signals", {"name": "b", "value": secret}))
+        self.expect(200, self.post_to_job("signals", {"name": "b", "value": secret}))
         self.assertEqual([step["result"] for step in self.replay_steps()], [secret] * 2)
         shown = self.get(f"/v1/jobs/{self.job}", **self.by("operate"))["steps"]
         self.assertEqual([step["result"] for step in shown], [{"password": "[hidden]"}] * 2)
-        self.refused(self.send("replay", {"token": f"{self.job}.1"}, "read"), 403, "denied")
+        self.refused(self.post_to_job("replay", {"token": f"{self.job}.1"}, "read"), 403, "denied")
         [order] = self.get("/v1/orders", **self.by("read"))
         self.assertEqual((order["what"], order["name"], json.loads(order["params"])),
                          ("signals", self.job, {"name": "b"}))
@@ -168,12 +169,12 @@ class Access(StepsCase):
         self.make_token("shop", "--role", "submit", "--queue", "sh*")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
-        own, deleted = self.start_job("shop")["id"], self.submit("none")
+        own, deleted = self.submit_and_start_job("shop")["id"], self.submit("none")
         self.muster("cancel", deleted)
         self.muster("delete", deleted)
         for route, body in ("replay", {}), ("steps", {"name": "a", **DONE}), ("signals", None):
-            answers = [self.send(route, {"name": "b"} if body is None
-                                 else {"token": f"{job}.1", **body}, "shop", job)
+            answers = [self.post_to_job(route, {"name": "b"} if body is None
+                                        else {"token": f"{job}.1", **body}, "shop", job)
                        for job in (own, self.job, deleted)]
             self.expect(200, answers[0])
             self.assertGreaterEqual(answers[1].status, 400)
@@ -218,7 +219,7 @@ class Dev(UpCase):
     def test_line_says_what_the_job_waits_for(self):
         self.save("app.py", APP)
         dev = self.start("dev", *ANY_PORT, *COMMAND)
-        job = self.send()
+        job = self.post_to_job()
         self.wait_printed(dev, rf" waiting +work: .*approved.*/job\?id={job}$")
 
 

@@ -24,7 +24,7 @@ class Tenants(TokenCase):
     def post_job(self, kind="none", **job):
         return self.post("/v1/jobs", {"kind": kind, **job}, 201, **self.all)["id"]
 
-    def pages(self, path, cursor, start=None):
+    def get_all_pages(self, path, cursor, start=None):
         """All pages of a list, as the token `shop` gets them."""
         pages = [self.get(f"{path}&{cursor}={start}" if start else path, **self.shop)]
         while pages[-1]["next"]:
@@ -35,7 +35,7 @@ class Tenants(TokenCase):
     def test_list_of_batches(self):
         for name in "a", "b", "c", "d", "e", "f":
             self.post_job(batch=name, queue="shop" if name in "be" else "default")
-        pages = self.pages("/v1/batches?limit=1", "after")
+        pages = self.get_all_pages("/v1/batches?limit=1", "after")
         self.assertEqual([one["name"] for page in pages for one in page["batches"]], ["b", "e"])
         self.assertLessEqual({page["next"] for page in pages}, {"b", "e", None})
 
@@ -46,7 +46,7 @@ class Tenants(TokenCase):
         self.assertIn("id", self.ask("POST", "/v1/jobs/bulk", body, **self.all).lines()[-1])
         own.append(self.post_job(queue="shop", delay="1h"))
         for cursor, start, expected in ("before", None, own[::-1]), ("after", "0" * 13, own):
-            pages = self.pages("/v1/jobs?state=scheduled", cursor, start)
+            pages = self.get_all_pages("/v1/jobs?state=scheduled", cursor, start)
             self.assertEqual([job["id"] for page in pages for job in page["jobs"]], expected)
             self.assertGreater(len(pages), 1)
             # A cursor must not be near another queue's ID, because that would reveal the ID.
@@ -71,7 +71,7 @@ class Tenants(TokenCase):
                 self.assertEqual((batch["failed_job"], batch["after"]), (None, ["first"]))
             self.assertEqual(listed[1]["failed_job"], own_failed)
             self.cluster.muster("cancel", failed, own_failed)
-        pages = self.pages("/v1/batches/own/results?limit=1", "after")
+        pages = self.get_all_pages("/v1/batches/own/results?limit=1", "after")
         self.assertEqual([one["id"] for page in pages for one in page["results"]], members[::3])
         self.assertFalse({page["next"] for page in pages} & set(members[1:3]))
 

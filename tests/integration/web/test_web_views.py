@@ -91,12 +91,12 @@ class Views(PageCase):
     def test_log(self):
         job = self.submit("twice", "--backoff", "fixed:10ms")
 
-        def end():
+        def finish_job():
             self.cluster.open_gate("second")
             self.wait_state(job, "completed")
         self.browse("log.js", job, steps={
             "end the first run": lambda: self.cluster.open_gate("first"),
-            "end the second run": end})
+            "end the second run": finish_job})
 
     def test_broker_away(self):
         job = self.submit("hold")
