@@ -111,14 +111,14 @@ class Checks:
                          ["completed", "parked", "completed"])
 
     def check_batches(self, client, prefix):
-        def refusal(**options):
+        def refusal_code(**options):
             return client.ask("submit", kind="echo", args=0, options=options)["thrown"]["code"]
         for kind, state, ends in cases.BATCHES:
             name = f"{prefix}/{kind}"
             client.submit("fail", {"times": 1}, batch=name, keep_result=True, **cases.SOON)
             client.submit(kind, {}, batch=name)
             self.assertFits(client.ask("batch", name=name), {"state": "open", "members": 2})
-            self.assertEqual(refusal(after=name, expect=3), "too_few_members")
+            self.assertEqual(refusal_code(after=name, expect=3), "too_few_members")
             for run_if, code in ends.items():
                 with self.subTest(kind, run_if=run_if):
                     own = f"{name}/{run_if}"
@@ -128,20 +128,20 @@ class Checks:
                                     else {"result": {"after": [name], "batch": own}})
             self.assertFits(client.ask("batch", name=name),
                             {"state": state, "pending": 0, "results": [2]})
-            self.assertEqual(refusal(batch=name), "batch_ended")
+            self.assertEqual(refusal_code(batch=name), "batch_ended")
         self.assertFits(client.ask("batch", name="none"), {"thrown": {"code": "not_found"}})
 
 
 class Scripted(Case, Checks):
     broker_first = False
 
-    def each(self, table, check):
+    def check_each_case(self, table, check):
         for (language, subject), (name, case) in itertools.product(SUBJECTS.items(), table.items()):
             with self.subTest(name, language=language):
                 check(subject, case)
 
     def test_channel(self):
-        self.each(cases.CHANNEL, self.check_channel)
+        self.check_each_case(cases.CHANNEL, self.check_channel)
 
     def check_channel(self, subject, steps):
         gate = self.cluster.folder / "gate"
@@ -162,14 +162,14 @@ class Scripted(Case, Checks):
             else:
                 said = worker.said.setdefault(step["expect"], {})
                 while not said.get("answered") and not fits(said, step["said"]):
-                    worker.take(worker.receive())
+                    worker.record_report(worker.receive())
                 self.assertFits(said, step["said"])
         worker.hang_up()
         self.assertEqual(worker.program.wait(), 0)
 
     def test_web(self):
         self.keys = set()
-        self.each(cases.WEB, self.check_web)
+        self.check_each_case(cases.WEB, self.check_web)
 
     def check_web(self, subject, case):
         web, dead = peers.Web(case["replies"]), peers.Web([])
@@ -223,10 +223,10 @@ class Real(WebCase, Checks):
             self.cluster.start_broker()
         super().start_web(*flags)
 
-    def client(self, subject):
+    def start_client(self, subject):
         return peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
 
-    def worker(self, subject, slots=20, flags=()):
+    def start_subject_worker(self, subject, slots=20, flags=()):
         command = self.cluster.worker_command(*flags, name="worker")
         command = [word for word in command if not str(word).startswith("--slots")]
         command.insert(1, f"--app=exec {shlex.quote(str(subject))} work {slots}")
@@ -234,15 +234,15 @@ class Real(WebCase, Checks):
         worker.wait_ready(WORKER_READY)
         return worker
 
-    def languages(self, slots=20, flags=()):
+    def each_language(self, slots=20, flags=()):
         """Yields (subject, its client) for each language, while `self.running` is that language's
         worker."""
         for subject in SUBJECTS.values():
-            self.running = self.worker(subject, slots, flags)
-            yield subject, self.client(subject)
+            self.running = self.start_subject_worker(subject, slots, flags)
+            yield subject, self.start_client(subject)
             self.assertEqual(self.running.stop(), 0)
 
-    def begun(self, client, kind, **args):
+    def start_gated_job(self, client, kind, **args):
         """Submits a job that waits for the gate, and returns it once it has begun."""
         self.gate.unlink(missing_ok=True)
         job = client.submit(kind, {"file": str(self.gate), **args})
@@ -250,9 +250,9 @@ class Real(WebCase, Checks):
         return job
 
     def test_each_language_submits_to_each(self):
-        for _, own in self.languages(slots=500):
+        for _, own in self.each_language(slots=500):
             for subject in SUBJECTS.values():
-                self.check_outcomes(self.client(subject))
+                self.check_outcomes(self.start_client(subject))
             self.check_results(own, f"results-{own.program.pid}")
             self.check_calls(own, f"key-{own.program.pid}")
             self.check_merges(own, f"key-{own.program.pid}")
@@ -260,33 +260,33 @@ class Real(WebCase, Checks):
             self.check_batches(own, f"batch-{own.program.pid}")
             self.check_options(own)
             self.check_full_queue(own, f"full-{own.program.pid}")
-            self.check_at_once(own, 500)
-            job = self.begun(own, "hold")
+            self.check_concurrent_jobs(own, 500)
+            job = self.start_gated_job(own, "hold")
             own.ask("cancel", id=job)
             self.assertFits(own.ask("wait", id=job), {"state": "cancelled", "failures": 0})
 
     def check_options(self, client):
         """Checks that each option has the same effect through the library as over HTTP."""
-        def shown(job):
+        def fetch_comparable(job):
             job = self.get(f"/v1/jobs/{job}")
             times = [job.pop(key) for key in ("created_at", "run_at", "expires_at")]
             return ({**job, "id": None, "waits": None},
                     [datetime.datetime.fromisoformat(t).timestamp() if t else 0 for t in times])
 
-        def over_http(**options):
+        def submit_over_http(**options):
             return self.ask("POST", "/v1/jobs", {"kind": "idle", "args": 1, **options}).json()["id"]
         client.ask("submit_many", kind="idle", args=[1] * 7, options={"batch": "full"})
         for key, _, kind, *_ in wire.JOB_OPTIONS:
             options = {key: cases.OPTION_VALUES[kind], **cases.BESIDE.get(key, {})}
             with self.subTest(**options):
                 job = client.submit("idle", 1, **options)
-                ours, our_times = shown(job)
+                ours, our_times = fetch_comparable(job)
                 # Otherwise the second job would wait for this one, or be merged with it.
                 if key != "idempotency_key":
                     client.ask("cancel", id=job)
-                second = over_http(**options)
+                second = submit_over_http(**options)
                 self.assertEqual(job == second, key == "idempotency_key")
-                theirs, their_times = shown(second)
+                theirs, their_times = fetch_comparable(second)
                 client.ask("cancel", id=second)
                 self.assertEqual(ours, theirs)
                 between_submits = their_times[0] - our_times[0]
@@ -304,7 +304,7 @@ class Real(WebCase, Checks):
                         [refused] * 2)
         client.ask("cancel", id=job)
 
-    def check_at_once(self, client, count):
+    def check_concurrent_jobs(self, client, count):
         jobs = client.ask("submit_many", kind="meet", args=[{"count": count}] * count)
         self.assertFits(client.ask("wait", id=jobs[0]["id"]), {"state": "completed"})
         wait_for(lambda: not any(one["running"] for one in self.get("/v1/queues")), "all ends")
@@ -312,10 +312,10 @@ class Real(WebCase, Checks):
                         [{"state": "completed", "failures": 0}] * count)
 
     def test_a_job_harms_no_neighbour(self):
-        for _, client in self.languages(flags=["--drain-timeout=100ms"]):
+        for _, client in self.each_language(flags=["--drain-timeout=100ms"]):
             for kind, args, options, wanted in cases.SUPERVISED:
                 with self.subTest(kind):
-                    neighbour = self.begun(client, "hold")
+                    neighbour = self.start_gated_job(client, "hold")
                     job = client.submit(kind, args, **options)
                     self.assertFits(client.ask("wait", id=job), wanted)
                     self.gate.touch()
@@ -325,32 +325,32 @@ class Real(WebCase, Checks):
     def test_drain(self):
         """When a worker drains, a job with a checkpoint continues elsewhere, and a job without one
         finishes."""
-        for subject, client in self.languages():
-            finishing = self.begun(client, "hold")
-            resuming = self.begun(client, "checkpoint", steps=3)
+        for subject, client in self.each_language():
+            finishing = self.start_gated_job(client, "hold")
+            resuming = self.start_gated_job(client, "checkpoint", steps=3)
             self.running.signal(signal.SIGTERM)
             self.assertFits(self.wait_state(resuming, "ready"), {"checkpoint": 1})
             self.gate.touch()
             self.assertEqual(self.running.wait(), 0)
             self.assertFits(client.ask("get", id=finishing),
                             {"attempts": [{"outcome": "completed"}]})
-            self.running = self.worker(subject)
+            self.running = self.start_subject_worker(subject)
             self.assertFits(client.ask("wait", id=resuming), {"result": 1, "failures": 0})
 
     def test_sigterm_to_every_process(self):
-        for subject, client in self.languages():
-            job = self.begun(client, "hold")
+        for subject, client in self.each_language():
+            job = self.start_gated_job(client, "hold")
             for pid in self.running.tree():
                 os.kill(pid, signal.SIGTERM)
             wait_for(lambda: "waiting up to" in self.running.log(), "the drain")
             self.gate.touch()
             self.assertEqual(self.running.wait(), 0)
             self.assertFits(client.ask("get", id=job), {"attempts": [{"outcome": "completed"}]})
-            self.running = self.worker(subject)
+            self.running = self.start_subject_worker(subject)
 
     # ---- kill -9 ----
 
-    def kill(self, victim, subject):
+    def kill_and_restart(self, victim, subject):
         if victim == "process":
             for pid, command in marked(self.cluster.marker):
                 if command.rstrip().endswith(" work 20"):
@@ -358,7 +358,7 @@ class Real(WebCase, Checks):
                     return
         elif victim == "worker":
             self.running.kill()
-            self.running = self.worker(subject)
+            self.running = self.start_subject_worker(subject)
         elif victim == "web":
             self.web.kill()
             self.start_web(*self.flags)
@@ -371,7 +371,7 @@ class Real(WebCase, Checks):
         seed = os.environ.get("MUSTER_SEED") or str(random.getrandbits(32))
         print(f"MUSTER_SEED={seed}")
         chance, sent = random.Random(seed), {}
-        for subject, client in self.languages():
+        for subject, client in self.each_language():
             victims = (["process", "worker", "web", "broker"] * KILLS)[:KILLS]
             chance.shuffle(victims)
             for victim in victims:
@@ -379,12 +379,12 @@ class Real(WebCase, Checks):
                 for _ in range(chance.randrange(1, 12)):
                     args = [{"ms": chance.randrange(10), "n": chance.getrandbits(48)}
                             for _ in range(chance.choice((1, 1, 10)))]
-                    calls[client.begin("submit_many", kind="sleep", args=args,
-                                       options=cases.SOON)] = args
+                    calls[client.send_command("submit_many", kind="sleep", args=args,
+                                              options=cases.SOON)] = args
                     time.sleep(0.002)  # The delays make the kill hit jobs at every stage.
-                self.kill(victim, subject)
+                self.kill_and_restart(victim, subject)
                 for call, args in calls.items():
-                    answers = client.answer(call)
+                    answers = client.await_answer(call)
                     self.assertFits(answers, [{"duplicate": False}] * len(args))
                     for answer, one in zip(answers, args):
                         self.assertIs(sent.setdefault(answer["id"], one), one)

@@ -19,7 +19,7 @@ def work_command(subject, slots, **settings):
     return [str(subject), "work", str(slots), json.dumps(settings)]
 
 
-def hooks(*pairs):
+def parse_hooks(*pairs):
     return [dict(zip(("start", "stop"), pair.split())) for pair in pairs]
 
 
@@ -49,43 +49,43 @@ class AppChecks(Checks):
 
     def check_failures(self, client, table):
         """Checks that a failure handler's job exists as soon as the failure does."""
-        def new_handlers():
+        def await_new_handlers():
             jobs = client.ask("list_jobs", options={"kind": "guarded:failed"})
             new = [job["id"] for job in jobs if job["id"] not in seen]
             seen.update(new)
             return [client.ask("wait", id=job) for job in new]
 
-        def ended(args, **options):
+        def run_to_end(args, **options):
             job = client.submit("guarded", args, on_failure="guarded:failed", **options)
             return job, client.ask("wait", id=job)
         seen = set()
-        new_handlers()
+        await_new_handlers()
         for args, options, state, failure in table:
             with self.subTest(**args, **options):
-                job, info = ended(args, **options)
+                job, info = run_to_end(args, **options)
                 self.assertFits(info, {"state": state})
                 if options.get("max_attempts") == 2:
                     self.assertFits(info["attempts"][0], {"message": "attempt 1"})
-                self.assertFits(new_handlers(), [
+                self.assertFits(await_new_handlers(), [
                     {"result": {"args": args, "failure": {"id": job, **failure}}}
                 ] if failure else [])
-        ended({"how": "park", "handler": "park"})
-        self.assertFits(new_handlers(), [{"state": "parked"}])
-        self.assertEqual(new_handlers(), [])
+        run_to_end({"how": "park", "handler": "park"})
+        self.assertFits(await_new_handlers(), [{"state": "parked"}])
+        self.assertEqual(await_new_handlers(), [])
 
     def check_lists(self, client):
-        def found(**options):
+        def list_job_ids(**options):
             return [job["id"] for job in client.ask("list_jobs", options=options)]
         jobs = [client.submit("remind", {"order": key}, queue="reports", unique_key=key,
                               unique_until="ended", delay="1h") for key in ("7", "é &8")]
-        self.assertEqual(found(job="remind", state="scheduled"), jobs[::-1])
-        self.assertEqual(found(job="remind", state="scheduled", limit=1), jobs[1:])
-        self.assertEqual(found(job="remind", unique_key="é &8"), jobs[1:])
+        self.assertEqual(list_job_ids(job="remind", state="scheduled"), jobs[::-1])
+        self.assertEqual(list_job_ids(job="remind", state="scheduled", limit=1), jobs[1:])
+        self.assertEqual(list_job_ids(job="remind", unique_key="é &8"), jobs[1:])
         queues = {queue["queue"]: queue for queue in client.ask("list_queues")}
         self.assertFits(queues, {"reports": {"scheduled": 2, "ready": 0, "paused": False}})
         for job in jobs:
             client.ask("cancel", id=job)
-        self.assertEqual(found(job="remind", unique_key="7"), [])
+        self.assertEqual(list_job_ids(job="remind", unique_key="7"), [])
 
 
 class Scripted(Case, AppChecks):
@@ -128,16 +128,16 @@ class Scripted(Case, AppChecks):
             self.assertIn("guarded:failed", worker.hello["kinds"])
             tokens = [f"{n:013}.1" for n in range(count)]
             for token in tokens:
-                worker.send(cases.run(token, "meet", {"count": count})["send"])
+                worker.send(cases.job_line(token, "meet", {"count": count})["send"])
             for _ in tokens:
-                worker.take(worker.receive())
+                worker.record_report(worker.receive())
             self.assertFits(worker.said, dict.fromkeys(tokens, {"ok": None}))
             worker.hang_up()
-        self.assertFails(peers.Worker(self.cluster,
-                                      work_command(subject, 1, queue_slots={"video": 0})),
-                         "video")
+        self.assertWorkerFails(peers.Worker(self.cluster,
+                                            work_command(subject, 1, queue_slots={"video": 0})),
+                               "video")
 
-    def assertFails(self, worker, word):
+    def assertWorkerFails(self, worker, word):
         self.assertEqual(worker.reader.read(), b"")
         self.assertNotEqual(worker.program.wait(), 0)
         self.assertIn(word, worker.program.log())
@@ -151,14 +151,15 @@ class Scripted(Case, AppChecks):
             with self.subTest(name):
                 file.write_text("")
                 worker = peers.Worker(self.cluster,
-                                      work_command(subject, 1, hooks=hooks(*pairs), file=str(file)))
+                                      work_command(subject, 1, hooks=parse_hooks(*pairs),
+                                                   file=str(file)))
                 if starts:
                     self.assertFits(worker.hello, {"hello": 1})
                     self.assertEqual(file.read_text(), "start 1\nstart 2\n")
                     worker.hang_up()
                     worker.program.wait()
                 else:
-                    self.assertFails(worker, "failed on purpose")
+                    self.assertWorkerFails(worker, "failed on purpose")
                 self.assertEqual(file.read_text().splitlines(), lines.split(","))
                 self.assertEqual("failed on purpose" in worker.program.log(), "throw" in name)
 
@@ -220,7 +221,7 @@ class Real(WebCase, AppChecks):
         self.cluster.start_broker()
         super().start_web(*flags)
 
-    def worker(self, name, app):
+    def start_app_worker(self, name, app):
         command = self.cluster.worker_command(name=name)
         command = [word for word in command if not str(word).startswith("--slots")]
         command.insert(1, f"--app=exec {shlex.join(app)}")
@@ -228,7 +229,7 @@ class Real(WebCase, AppChecks):
         worker.wait_ready(WORKER_READY)
         return worker
 
-    def stored(self):
+    def stored_schedules(self):
         return {one["name"]: one["entry"] for one in self.get("/v1/schedules")}
 
     def test_application(self):
@@ -236,11 +237,12 @@ class Real(WebCase, AppChecks):
         stopping = []
         for language, subject in SUBJECTS.items():
             file = self.cluster.folder / f"hooks-{language}"
-            worker = self.worker(language, work_command(subject, 1, queue_slots={"video": 1},
-                                                        hooks=hooks("return hang"), file=str(file)))
+            worker = self.start_app_worker(language, work_command(
+                subject, 1, queue_slots={"video": 1}, hooks=parse_hooks("return hang"),
+                file=str(file)))
             client = peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
             with self.subTest(language):
-                self.check_schedules(client, self.stored)
+                self.check_schedules(client, self.stored_schedules)
                 self.check_refused_schedules(client)
                 self.check_failures(client, cases.FAILURES + cases.SUPERVISED_FAILURES)
                 self.check_lists(client)
@@ -256,7 +258,7 @@ class Real(WebCase, AppChecks):
     def check_refused_schedules(self, client):
         client.ask("sync_schedules", name="other", entries={
             "theirs": {"job": "guarded", "every": "1000h", "args": {"how": "park"}}})
-        before = self.stored()
+        before = self.stored_schedules()
         self.assertFits(before, {"theirs": {"on_failure": "guarded:failed"}})
         for entry, word in cases.WRONG_ENTRIES:
             answer = client.ask("sync_schedules", name="other",
@@ -266,7 +268,7 @@ class Real(WebCase, AppChecks):
         for do in "put_schedule", "delete_schedule":
             self.assertFits(client.ask(do, name="theirs", entry=cases.YEARLY),
                             {"thrown": {"message": Has("app/other")}})
-        self.assertEqual(self.stored(), before)
+        self.assertEqual(self.stored_schedules(), before)
         client.ask("sync_schedules", name="other", entries={}, options={"allow_empty": True})
 
     def check_slots(self, client, gate):

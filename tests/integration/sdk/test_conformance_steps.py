@@ -12,7 +12,7 @@ from conformance import peers, scripts
 from conformance.cases import SOON, Has
 from conformance.proxy import Proxy
 from conformance.scripts import (PARK, THROW, Action, call, call_many, completed, first, hold, nap,
-                                 outcomes, refused, run, together, value, wait)
+                                 outcomes, misuse_outcome, run, together, value, wait)
 from lib.cluster import Case
 from lib.kills import KILLS, Kills
 from lib.main import main
@@ -40,13 +40,13 @@ class StepChecks(Checks):
         self.files[job] = file
         return job
 
-    def notes(self, job: str) -> list[str]:
+    def read_notes(self, job: str) -> list[str]:
         """Returns the lines that the job's script has logged, without the job's ID in the step
         keys."""
         return self.files[job].read_text().replace(f" {job}/", " ").splitlines()
 
-    def begun(self, job: str) -> list[str]:
-        return [line[6:] for line in self.notes(job) if line.startswith("begin ")]
+    def begun_steps(self, job: str) -> list[str]:
+        return [line[6:] for line in self.read_notes(job) if line.startswith("begin ")]
 
     def check_cases(self, client: peers.Client, table: dict[str, scripts.Case]) -> None:
         jobs = [self.start(client, *case.script, **case.options) for case in table.values()]
@@ -56,10 +56,10 @@ class StepChecks(Checks):
                 self.assertEqual(client.ask("signal", id=job, **case.signal), {"duplicate": False})
         for job, (name, case) in zip(jobs, table.items()):
             with self.subTest(name):
-                self.assertFits(self.ended(client, job), case.job)
-                self.assertEqual(self.begun(job), case.begun)
+                self.assertFits(self.wait_ended(client, job), case.job)
+                self.assertEqual(self.begun_steps(job), case.begun)
                 if case.caught is not None:
-                    self.assertEqual("caught" in self.notes(job), case.caught)
+                    self.assertEqual("caught" in self.read_notes(job), case.caught)
 
     def check_signals(self, client: peers.Client) -> None:
         """Checks that a signal's sender and the job always agree about whether the signal
@@ -68,7 +68,7 @@ class StepChecks(Checks):
             answer = client.ask("signal", id=job, name=name, **more)
             return answer.get("thrown", {}).get("code") or answer
         job = self.start(client, run("work"), wait("late", timeout="1ms"), PARK)
-        self.assertFits(self.ended(client, job), {"state": "parked"})
+        self.assertFits(self.wait_ended(client, job), {"state": "parked"})
         self.assertEqual(
             [send("late"), send("work"), send("early", value=[1]), send("early", value=[1]),
              send("early", value=[2]), send("")],
@@ -78,7 +78,7 @@ class StepChecks(Checks):
         job = self.start(client, wait("go"), nap("skipped", "7d"))
         send("skipped")
         send("go", value=1)
-        self.assertFits(self.ended(client, job), completed(1, None))
+        self.assertFits(self.wait_ended(client, job), completed(1, None))
         self.assertEqual([send("go", value=1), send("other")], [{"duplicate": True}, "wrong_state"])
         job = "7zzzzzzzzzzzz"
         self.assertEqual(send("go"), "not_found")
@@ -91,7 +91,7 @@ class Fake(StepChecks, Case):
         """Does nothing: the fake runs a job only when somebody waits for it, so a signal always
         comes first."""
 
-    def ended(self, client: peers.Client, job: str) -> Job:
+    def wait_ended(self, client: peers.Client, job: str) -> Job:
         return client.ask("wait", id=job)
 
     def test_fake(self) -> None:
@@ -101,9 +101,9 @@ class Fake(StepChecks, Case):
                 self.check_cases(client, scripts.CASES)
                 self.check_signals(client)
                 job = self.start(client, nap("week", "7d"), wait("approved", timeout="7d"))
-                self.assertFits(self.ended(client, job), completed(None, None))
+                self.assertFits(self.wait_ended(client, job), completed(None, None))
                 job = self.start(client, wait("never"))
-                self.assertIn("thrown", self.ended(client, job))
+                self.assertIn("thrown", self.wait_ended(client, job))
 
 
 class RealCase(StepChecks, WebCase):
@@ -131,7 +131,7 @@ class RealCase(StepChecks, WebCase):
     def connect(self, subject: pathlib.Path) -> peers.Client:
         return peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
 
-    def languages(self) -> Iterator[tuple[pathlib.Path, peers.Client]]:
+    def each_language(self) -> Iterator[tuple[pathlib.Path, peers.Client]]:
         """Yields each subject and its client, while its worker runs."""
         for language, subject in SUBJECTS.items():
             print(language, end=" ", flush=True)
@@ -149,12 +149,13 @@ class RealCase(StepChecks, WebCase):
         return self.get(f"/v1/jobs/{job}")
 
     def wait_until(self, job: str, condition: Any) -> None:
-        wait_for(lambda: condition(self.job(job)), lambda: f"{self.job(job)} {self.notes(job)}")
+        wait_for(lambda: condition(self.job(job)),
+                 lambda: f"{self.job(job)} {self.read_notes(job)}")
 
     def wait_asleep(self, job: str, reason: str = "signal") -> None:
         self.wait_until(job, lambda found: (found["waits"] or {}).get("reason") == reason)
 
-    def ended(self, client: peers.Client, job: str) -> Job:
+    def wait_ended(self, client: peers.Client, job: str) -> Job:
         # Wait over HTTP, because the library's wait has no timeout.
         self.get(f"/v1/jobs/{job}?wait=30s")
         return client.ask("get", id=job)
@@ -169,20 +170,20 @@ class RealCase(StepChecks, WebCase):
     def assert_no_repeat(self, job: str) -> None:
         """Asserts that no step's work began again after the step had returned."""
         returned = set()
-        for what, _, name in (line.partition(" ") for line in self.notes(job)):
-            self.assertFalse(what == "begin" and name in returned, f"{job}: {self.notes(job)}")
+        for what, _, name in (line.partition(" ") for line in self.read_notes(job)):
+            self.assertFalse(what == "begin" and name in returned, f"{job}: {self.read_notes(job)}")
             if what == "end":
                 returned.add(name)
 
 
 class Real(RealCase):
     def test_cases(self) -> None:
-        for _, client in self.languages():
+        for _, client in self.each_language():
             self.check_cases(client, scripts.CASES | scripts.REAL_CASES)
             self.check_signals(client)
 
     def test_edges(self) -> None:
-        for subject, client in self.languages():
+        for subject, client in self.each_language():
             for check in (self.check_parallel_steps, self.check_wait_beside_step,
                           self.check_woken_for_nothing, self.check_cancel, self.check_hidden,
                           self.check_parked_child, self.check_from_start,
@@ -191,24 +192,24 @@ class Real(RealCase):
                 with self.subTest(check.__name__):
                     check(client)
             self.start_worker(subject)
-            self.assertFits(self.ended(client, self.drained), completed(None, "next"))
-            self.assertEqual(self.begun(self.drained), ["slow", "next"])
+            self.assertFits(self.wait_ended(client, self.drained), completed(None, "next"))
+            self.assertEqual(self.begun_steps(self.drained), ["slow", "next"])
 
     def check_parallel_steps(self, client: peers.Client) -> None:
         """Checks that when one parallel step fails, the other still finishes and is stored."""
         job = self.start(client, together(run("slow", hold(self.gate)),
                                           run("flaky", first(1, THROW, value(2)))))
-        self.wait_until(job, lambda found: found.get("steps") and "slow" in self.begun(job))
+        self.wait_until(job, lambda found: found.get("steps") and "slow" in self.begun_steps(job))
         self.gate.touch()
-        self.assertFits(self.ended(client, job),
+        self.assertFits(self.wait_ended(client, job),
                         completed([None, 2], attempts=outcomes("failed", "completed")))
-        self.assertCountEqual(self.begun(job), ["slow", "flaky", "flaky"])
+        self.assertCountEqual(self.begun_steps(job), ["slow", "flaky", "flaky"])
 
     def check_wait_beside_step(self, client: peers.Client) -> None:
         job = self.start(client, together(run("step-a", hold(self.gate)), first(1, wait("step-b"))))
-        self.wait_until(job, lambda _: "first" in self.notes(job))
+        self.wait_until(job, lambda _: "first" in self.read_notes(job))
         self.gate.touch()
-        self.assertFits(self.ended(client, job), refused("step-"))
+        self.assertFits(self.wait_ended(client, job), misuse_outcome("step-"))
 
     def check_woken_for_nothing(self, client: peers.Client) -> None:
         """A run that finds its step still open waits again, and a signal still wakes the job."""
@@ -226,7 +227,7 @@ class Real(RealCase):
                         {"thrown": {"code": "key_conflict", "message": Has("step child")}})
         child, = self.child_jobs(job)
         self.muster("run-now", child["id"])
-        self.assertFits(self.ended(client, job), completed(None, True, 1, failures=0))
+        self.assertFits(self.wait_ended(client, job), completed(None, True, 1, failures=0))
 
     def check_cancel(self, client: peers.Client) -> None:
         asleep = self.start(client, first(1, wait("go")), run("never"))
@@ -235,8 +236,8 @@ class Real(RealCase):
         self.wait_until(busy, lambda found: found["progress"])
         for job, notes in (asleep, ["first"]), (busy, ["begin slow"]):
             client.ask("cancel", id=job)
-            self.assertFits(self.ended(client, job), {"state": "cancelled", "failures": 0})
-            self.assertEqual(self.notes(job), notes)
+            self.assertFits(self.wait_ended(client, job), {"state": "cancelled", "failures": 0})
+            self.assertEqual(self.read_notes(job), notes)
 
     def check_hidden(self, client: peers.Client) -> None:
         """Checks that --hide does not change the values that a handler gets. `muster show` hides
@@ -247,7 +248,7 @@ class Real(RealCase):
         self.assertFits(client.ask("signal", id=job, name="go", value="x" * 300_000),
                         {"thrown": {"code": "too_big", "message": Has("go")}})
         client.ask("signal", id=job, name="go", value=secret)
-        self.ended(client, job)
+        self.wait_ended(client, job)
         self.assertEqual(self.show(job)["result"], [secret, secret])
 
     def check_parked_child(self, client: peers.Client) -> None:
@@ -263,16 +264,17 @@ class Real(RealCase):
         self.muster("retry", child["id"])
         self.wait_state(child["id"], "completed")
         self.muster("run-now", collector["id"])
-        self.assertFits(self.ended(client, job), completed([7]))
+        self.assertFits(self.wait_ended(client, job), completed([7]))
 
     def check_from_start(self, client: peers.Client) -> None:
         """A retry keeps the steps, unless it is from the start."""
         job = self.start(client, run("work"), call("child", "echo", 1), first(2, PARK))
         for flags, count in ((), 1), (("--from-start",), 2):
-            self.assertFits(self.ended(client, job), {"state": "parked"})
+            self.assertFits(self.wait_ended(client, job), {"state": "parked"})
             self.muster("retry", *flags, job)
-            self.ended(client, job)
-            self.assertEqual((len(self.begun(job)), len(self.child_jobs(job))), (count, count))
+            self.wait_ended(client, job)
+            self.assertEqual((len(self.begun_steps(job)), len(self.child_jobs(job))),
+                             (count, count))
         self.assertFits(self.job(job), completed("work", 1, None))
 
     def check_outdated_collector(self, client: peers.Client) -> None:
@@ -281,13 +283,13 @@ class Real(RealCase):
         job = self.start(client, first(1, slow, first(3, PARK, slow)))  # the second run parks
         self.wait_asleep(job, "call")
         self.muster("run-now", job)
-        self.assertFits(self.ended(client, job), {"state": "parked"})
+        self.assertFits(self.wait_ended(client, job), {"state": "parked"})
         old, = self.child_jobs(job)
         outdated, = self.collectors(job)
         self.muster("retry", "--from-start", job)
         wait_for(lambda: len(self.collectors(job)) == 2, "the new call")
         self.muster("run-now", old["id"])
-        self.assertFits(self.ended(client, outdated["id"]), {"state": "completed"})
+        self.assertFits(self.wait_ended(client, outdated["id"]), {"state": "completed"})
         self.assertFits(self.job(job), {"steps": [{"name": "child", "state": "open"}]})
 
     def check_drain(self, client: peers.Client) -> None:
@@ -308,8 +310,9 @@ class Real(RealCase):
         for turn, subject in enumerate([*subjects, subjects[0]]):
             self.start_worker(subject, "--queue=default", f"--queue=turn{turn}")
             if previous:
-                self.assertFits(self.ended(client, previous), completed("work", scripts.VALUES))
-                self.assertEqual(self.begun(previous), ["work"])
+                self.assertFits(self.wait_ended(client, previous),
+                                completed("work", scripts.VALUES))
+                self.assertEqual(self.begun_steps(previous), ["work"])
             previous = self.start(client, run("work"),
                                   call_many("all", "echo", scripts.VALUES, queue=f"turn{turn + 1}"))
             self.wait_asleep(previous, "call")
@@ -318,7 +321,7 @@ class Real(RealCase):
     def test_a_collector_outlasts_the_limits_of_its_queue(self) -> None:
         self.muster("defaults", "set", "--queue=default", "--expires-in=1h", "--total-timeout=1h",
                     "--max-attempts=1")
-        for _, client in self.languages():
+        for _, client in self.each_language():
             job = self.start(client, call("child", "echo", 1, queue="unserved"))
             self.wait_asleep(job, "call")
             collector, = self.collectors(job)
@@ -327,7 +330,7 @@ class Real(RealCase):
 
     # ---- trouble at each write ----
 
-    def check_trouble(self, subject: pathlib.Path, trouble: Any, begun: list[str]) -> Job:
+    def check_cut_writes(self, subject: pathlib.Path, trouble: Any, begun: list[str]) -> Job:
         """Interrupts each write twice: once before muster has it, and once after."""
         proxy = Proxy(self.host, self.port, trouble)
         self.cluster.peers.append(proxy)
@@ -337,9 +340,9 @@ class Real(RealCase):
                          run("b"), max_attempts=100)
         self.wait_asleep(job)
         client.ask("signal", id=job, name="go")
-        ended = self.ended(client, job)
+        ended = self.wait_ended(client, job)
         self.assertFits(ended, completed("a", None, True, [1, 2], "b"))
-        self.assertEqual(self.begun(job), begun)
+        self.assertEqual(self.begun_steps(job), begun)
         self.assert_no_repeat(job)
         self.assertEqual((len(self.child_jobs(job)), len(self.collectors(job))), (2, 1))
         self.assertCountEqual([write for write, count in proxy.writes.items() if count > 1],
@@ -349,14 +352,14 @@ class Real(RealCase):
         proxy.replaced[b"small value"] = b"x" * 300_000
         proxy.trouble = None
         large = self.start(client, run("large", value("small value")))
-        self.assertFits(self.ended(client, large), refused("large"))
+        self.assertFits(self.wait_ended(client, large), misuse_outcome("large"))
         self.assertEqual(self.worker.stop(), 0)
         return ended
 
     def test_a_write_is_retried(self) -> None:
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
-                job = self.check_trouble(subject, lambda: None, ["a", "b"])
+                job = self.check_cut_writes(subject, lambda: None, ["a", "b"])
                 self.assertNotIn("failed", [attempt["outcome"] for attempt in job["attempts"]])
 
     def test_a_crash_before_and_after_each_write(self) -> None:
@@ -364,14 +367,14 @@ class Real(RealCase):
         self.muster("defaults", "set", "--queue=default", "--backoff=fixed:1ms")
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
-                self.check_trouble(subject, self.kill_handlers, ["a", "a", "b", "b"])
+                self.check_cut_writes(subject, self.kill_handlers, ["a", "a", "b", "b"])
 
 
 class StepKills(Kills):
     """A mixin for a RealCase. Each kill hits two new jobs, and the jobs that were just
     signalled."""
 
-    def kill(self, victim: str, subject: pathlib.Path) -> None:
+    def kill_and_restart(self, victim: str, subject: pathlib.Path) -> None:
         if victim == "handler":
             self.kill_handlers()
         elif victim == "worker":
@@ -394,29 +397,29 @@ class StepKills(Kills):
 
     def test_kills(self) -> None:
         self.muster("defaults", "set", "--queue=default", "--backoff=fixed:1ms")
-        for subject, client in self.languages():
+        for subject, client in self.each_language():
             results, unsignalled = {}, []
             victims = (["handler", "worker", "web", "broker"] * KILLS)[:KILLS]
             self.chance.shuffle(victims)
             for victim in victims:
                 new = dict(self.start_order(client) for _ in range(2))
                 results |= new
-                wait_for(lambda new=new: any(map(self.notes, new)), "a new job has begun")
+                wait_for(lambda new=new: any(map(self.read_notes, new)), "a new job has begun")
                 unsignalled += new
                 self.chance.shuffle(unsignalled)
-                sent = [client.begin("signal", id=job, name="go", value=job)
+                sent = [client.send_command("signal", id=job, name="go", value=job)
                         for job in unsignalled[2:]]
                 del unsignalled[2:]
                 for _ in range(self.chance.randrange(10)):
                     time.sleep(0.002)  # The delays make the kill hit jobs at every stage.
-                self.kill(victim, subject)
+                self.kill_and_restart(victim, subject)
                 for number in sent:
-                    self.assertIn("duplicate", client.answer(number))
+                    self.assertIn("duplicate", client.await_answer(number))
             for job in unsignalled:
                 client.ask("signal", id=job, name="go", value=job)
             cut = 0
             for job, result in results.items():
-                ended = self.ended(client, job)
+                ended = self.wait_ended(client, job)
                 cut += sum(one["outcome"] in ("lost", "failed") for one in ended["attempts"])
                 self.assertFits(ended, completed(*result))
                 self.assert_no_repeat(job)

@@ -44,7 +44,7 @@ class Django(unittest.TestCase):
         self.reader.instead["python "] = (f"env PYTHONPATH={shlex.quote(str(LIBRARY))} "
                                           f"{shlex.quote(str(PYTHON))} ")
 
-    def start(self, command):
+    def start_muster(self, command):
         self.reader.start(f"{command} --data data", "")
         program = self.reader.programs[-1]
         self.reader.run(f"export MUSTER_URL={program.wait_ready('ready url=(.*)')[1]}")
@@ -56,7 +56,7 @@ class Django(unittest.TestCase):
     def json(self, *words):
         return json.loads(self.reader.run(shlex.join(["muster", "--json", *words])))
 
-    def result(self, kind):
+    def run_job(self, kind):
         job = self.json("submit", kind, "--max-attempts=1", "--wait", "--timeout=60s")
         self.assertEqual(job.get("state"), "completed", job["error"])
         return job["result"]
@@ -67,7 +67,7 @@ class Django(unittest.TestCase):
             (self.reader.folder / "shop" / name).parent.mkdir(exist_ok=True)
             self.reader.save(f"shop/{name}", TRAP + text)
         self.reader.save("shop/broken.py", "import missing\n" + TASK)
-        self.start("python manage.py muster_work --up --slots 3")
+        self.start_muster("python manage.py muster_work --up --slots 3")
         self.reader.obey("python manage.py test --keepdb shop.test_offline </dev/null")
         self.reader.obey("python -m pytest --ds=settings --reuse-db shop/test_offline.py")
         self.assertEqual(self.json("list"), [])
@@ -92,20 +92,20 @@ DATABASES["ledger"] = {{"ENGINE": "django.db.backends.postgresql", "HOST": "{pos
 
     def test_one_slot_has_the_main_thread(self):
         self.copy_project()
-        self.start("python manage.py muster_work --up --slots 1")
+        self.start_muster("python manage.py muster_work --up --slots 1")
         for kind in "look", "alook", "look", "alook":
-            result = self.result(kind)
+            result = self.run_job(kind)
             self.assertEqual((result["main"], result["tenant"]), (True, None))
-        self.assertEqual(self.result("shop.process.fork"), [0, 3, 1, -15, -15])
+        self.assertEqual(self.run_job("shop.process.fork"), [0, 3, 1, -15, -15])
 
     def test_threads_forks_and_small_pools(self):
         self.copy_project("""
 for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_size": 5}}.items():
     DATABASES[alias] = {"OPTIONS": {"pool": pool}}""")
-        self.start("python manage.py muster_work --up --slots 5")
+        self.start_muster("python manage.py muster_work --up --slots 5")
         for kind in "look", "alook", "look", "alook":
-            self.assertIsNone(self.result(kind)["tenant"])
-        self.assertEqual(self.result("shop.process.fork"), [0, 3, 1, -15, -15])
+            self.assertIsNone(self.run_job(kind)["tenant"])
+        self.assertEqual(self.run_job("shop.process.fork"), [0, 3, 1, -15, -15])
         [job] = self.json("list", "--kind=shop.process.fork")
         self.assertNotIn("child", self.json("show", job["id"])["attempts"][0]["log"])
         log = self.reader.programs[-1].log()
@@ -116,10 +116,10 @@ for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_siz
         self.copy_project()
         self.reader.save("manage.py", "from gevent import monkey\nmonkey.patch_all()\n" +
                          (PROJECT / "manage.py").read_text())
-        self.start("python manage.py muster_work --up")
+        self.start_muster("python manage.py muster_work --up")
         waiting = self.json("submit", "ajob", '{"outcome": "cancel"}')["id"]
         wait_for(lambda: self.json("show", waiting)["progress"], "an async job runs")
-        self.assertEqual(self.result("look")["sql"], 7)
+        self.assertEqual(self.run_job("look")["sql"], 7)
         self.json("cancel", waiting)
 
     def test_gevent_patched_after_the_library_is_loaded(self):
@@ -130,8 +130,8 @@ import muster
 def nap():
     muster.current().sleep(0.01)
     return muster.prepare("other", {}).submit().duplicate""")
-        self.start("python -c 'from muster.cli import main; main()' up green")
-        self.assertEqual([self.result("nap") for _ in range(3)], [False] * 3)
+        self.start_muster("python -c 'from muster.cli import main; main()' up green")
+        self.assertEqual([self.run_job("nap") for _ in range(3)], [False] * 3)
 
     def test_sentry_gets_each_failure_once(self):
         sentry = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sentry)
@@ -145,7 +145,7 @@ sentry_sdk.init("http://key@127.0.0.1:{sentry.server_port}/1", shutdown_timeout=
                 disabled_integrations=[dedupe.DedupeIntegration],
                 _experiments={{"transport_compression_algo": "gzip"}})
 LOGGING = {{"version": 1}}  # disables the loggers that exist""")
-        self.start("python manage.py muster_work --up")
+        self.start_muster("python manage.py muster_work --up")
         failed = []
         for kind in "job", "ajob", "shop.process.end", "shop.process.aend":
             for outcome in ("fail", "park", "timeout", "snooze", "hold", "sleep", "discard",
@@ -168,33 +168,34 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         blocks = [text for page in ("moving/celery", "python")
                   for _, text in FENCED.findall((TOP / f"docs/{page}.md").read_text())]
 
-        def block(part):
+        def find_block(part):
             return next(text for text in blocks if part in text)
 
-        def done(task):
+        def wait_for_task(task):
             [job] = json.loads(self.reader.run(f"muster --json list --kind shop.tasks.{task}"))
             self.reader.obey(f"muster wait {job['id']} --timeout 60s")
             return json.loads(self.reader.run(f"muster --json show {job['id']}"))
         self.reader.obey("python -m django startproject mysite . && mkdir shop")
         with open(self.reader.folder / "mysite/settings.py", "a") as settings:
-            settings.write('INSTALLED_APPS += ["shop"]\n' + block("# settings.py"))
-            settings.write(block('"QUEUES"').splitlines()[-1])
-        self.reader.save("shop/tasks.py", block("# shop/tasks.py") + block("def welcome") +
-                         block("# shop/tasks.py, continued") + block("class Sentry") +
+            settings.write('INSTALLED_APPS += ["shop"]\n' + find_block("# settings.py"))
+            settings.write(find_block('"QUEUES"').splitlines()[-1])
+        self.reader.save("shop/tasks.py",
+                         find_block("# shop/tasks.py") + find_block("def welcome") +
+                         find_block("# shop/tasks.py, continued") + find_block("class Sentry") +
                          "resize_image = delete_carts = lambda *args: args\n")
         with open(self.reader.folder / "mysite/urls.py", "a") as urls:
-            urls.write(block("# urls.py"))
+            urls.write(find_block("# urls.py"))
         self.reader.save("shop/__init__.py", "")
         shutil.copy(PROJECT / "shop/test_page.py", self.reader.folder / "shop")
-        self.start(block("muster_work").strip())
-        code = "from shop.tasks import *\ncount_all(['a b', 'c'])\n" + block(".enqueue(")
-        code += block("sync_schedules")
+        self.start_muster(find_block("muster_work").strip())
+        code = "from shop.tasks import *\ncount_all(['a b', 'c'])\n" + find_block(".enqueue(")
+        code += find_block("sync_schedules")
         self.reader.obey(f"python manage.py shell --no-imports -c {shlex.quote(code)}")
-        job = done("resize")
+        job = wait_for_task("resize")
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
-        self.assertEqual(done("total")["result"], 3)
+        self.assertEqual(wait_for_task("total")["result"], 3)
         self.reader.obey("muster schedule trigger cleanup")
-        self.assertEqual(done("cleanup")["result"], [14])
+        self.assertEqual(wait_for_task("cleanup")["result"], [14])
         self.assertIn("welcomed 7 at attempt 1", self.reader.run(
             """muster submit shop.tasks.welcome '{"kwargs": {"user": 7}}' --queue mail --wait"""))
         self.reader.obey("python manage.py test shop.test_page </dev/null")

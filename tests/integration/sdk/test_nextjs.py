@@ -184,7 +184,7 @@ class Shop(unittest.TestCase):
         wait_for(lambda: self.newest_job("report.daily").get("state") == "completed", "the report")
 
 
-def install(shop):
+def install_example(shop):
     page.need_browser()
     tarballs = sdk.tarballs()
     shutil.copytree(sdk.TOP / "docs/examples/nextjs", shop, ignore=shutil.ignore_patterns(*LOCAL))
@@ -202,7 +202,7 @@ def install_and_test():
     with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:
         os.environ[INSTALLED] = f"{folder}/shop"
         try:
-            install(f"{folder}/shop")
+            install_example(f"{folder}/shop")
         except unittest.SkipTest as why:
             print(f"skipped: {why}")
             return 77

@@ -142,7 +142,7 @@ def skip_without_modules(*modules):
         raise unittest.SkipTest(f"{sys.executable} lacks {', '.join(missing)}")
 
 
-def install(folder, *what, system=False):
+def install_in_venv(folder, *what, system=False):
     """Installs packages into a new virtual environment without asking a registry, and returns its
     bin folder."""
     sdk.run(sys.executable, "-m", "venv", "--without-pip", *["--system-site-packages"] * system,
@@ -163,7 +163,7 @@ class Installed(Case):
         sdk.run("sh", LIBRARY / "pack.sh", cls.top, sdk.bundle())
         words = re.search("^pip install (.*)", PAGE, re.M)[1].split()
         cls.from_page = [cls.top if word.startswith("/path/to/") else word for word in words]
-        cls.bare = install(cls.top / "bare", *cls.from_page)
+        cls.bare = install_in_venv(cls.top / "bare", *cls.from_page)
         # This environment also sees Debian's packages, such as pytest and gunicorn.
         source = pathlib.Path(tempfile.mkdtemp(prefix="muster-git-"))
         cls.addClassCleanup(shutil.rmtree, source)
@@ -171,8 +171,9 @@ class Installed(Case):
         shutil.copy(TOP / "CMakeLists.txt", source)
         for words in ["init"], ["add", "."], ["commit", "--message=all"]:
             sdk.run("git", "-c", "user.name=a", "-c", "user.email=a@a.test", *words, cwd=source)
-        cls.full = install(cls.top / "full", "--no-build-isolation",
-                           f"git+file://{source}#subdirectory=client/sdk/python", system=True)
+        cls.full = install_in_venv(cls.top / "full", "--no-build-isolation",
+                                   f"git+file://{source}#subdirectory=client/sdk/python",
+                                   system=True)
 
     def setUp(self):
         super().setUp()
@@ -184,7 +185,7 @@ class Installed(Case):
         return self.cluster.start(pathlib.Path(command[0]).name, command, environment,
                                   cwd=self.project)
 
-    def python(self, *words, status=0):
+    def run_python(self, *words, status=0):
         program = self.start(self.full / "python", *words)
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.out()
@@ -194,14 +195,14 @@ class Installed(Case):
         self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
         return dev
 
-    def wait_word(self, word):
-        wait_for(lambda: self.python("-Bc", "import ours; print(ours.word.submit().result())")
+    def wait_for_result(self, word):
+        wait_for(lambda: self.run_python("-Bc", "import ours; print(ours.word.submit().result())")
                  == f"{word}\n", f"the {word} code runs")
 
     def check_reload(self):
-        self.wait_word("old")
+        self.wait_for_result("old")
         (self.project / "ours.py").write_text(OURS["ours.py"].replace("old", "new"))
-        self.wait_word("new")
+        self.wait_for_result("new")
 
     def test_first_example_with_the_programs_of_the_wheel(self):
         version = sdk.run(bin_folder() / "muster", "--version").split()[1]
@@ -232,9 +233,9 @@ class Installed(Case):
         wait_for(lambda: "SyntaxError" in dev.log(), "the import has failed")
         (package / "shared.py").write_text("WORD = 'old'")
         self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
-        self.wait_word("old")
+        self.wait_for_result("old")
         (package / "lazy.py").write_text("END = 'er'")
-        self.wait_word("older")
+        self.wait_for_result("older")
         dev.stop()
 
     def test_sigterm_lets_a_job_on_the_main_thread_finish(self):
@@ -254,8 +255,8 @@ class Installed(Case):
 
     def test_examples_from_git(self):
         dev = self.start_dev(self.full, *MODULES, "--processes=2", "--slots=1")
-        self.assertEqual(self.python("submit.py"), "Hello, Ada\n")
-        self.assertEqual(self.python("reader.py").splitlines(), [
+        self.assertEqual(self.run_python("submit.py"), "Hello, Ada\n")
+        self.assertEqual(self.run_python("reader.py").splitlines(), [
             "False scheduled cancelled", "Hello, Grace",
             "Size(width=8, height=6) 10002 {'url': '/exports/3.csv'}", "1 7",
             "INFO:root:greeting Grace", "2", "cancelled video 7: unknown codec", "5",
@@ -320,16 +321,18 @@ class Installed(Case):
         dev.stop()
 
     def test_submits_leave_the_loop_alone_and_share_requests(self):
-        self.assertEqual(self.python("loop.py"), "True True\n")
+        self.assertEqual(self.run_python("loop.py"), "True True\n")
 
     def test_units_and_the_fixture(self):
         skip_without_modules("pytest", "pydantic")
-        self.python("-Bm", "pytest", "-p", "no:cacheprovider", "test_jobs.py", LIBRARY / "tests")
+        self.run_python("-Bm", "pytest", "-p", "no:cacheprovider", "test_jobs.py",
+                        LIBRARY / "tests")
 
     def test_the_type_checker_finds_wrong_submits(self):
         skip_without_modules("mypy")
-        out = self.python("-m", "mypy", "--strict", "--implicit-reexport", "--cache-dir=/dev/null",
-                          "--enable-incomplete-feature=Unpack", "wrong.py", *FILES, status=1)
+        out = self.run_python("-m", "mypy", "--strict", "--implicit-reexport",
+                              "--cache-dir=/dev/null",
+                              "--enable-incomplete-feature=Unpack", "wrong.py", *FILES, status=1)
         self.assertEqual([line.split(": ")[0] for line in out.splitlines() if ": error" in line],
                          [f"wrong.py:{number}" for number, line
                           in enumerate(OURS["wrong.py"].splitlines(), 1) if "# wrong" in line], out)
@@ -340,7 +343,7 @@ class Installed(Case):
         postgres = Postgres()
         self.addCleanup(postgres.close)
         sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
-        self.assertEqual(self.python("transactions.py", postgres.folder), "k%s\n")
+        self.assertEqual(self.run_python("transactions.py", postgres.folder), "k%s\n")
         self.cluster.start_broker(store=postgres.address)
         wait_for(lambda: len(self.json("list")) == 3, "the committed jobs")
         self.assertEqual(self.json("list", "--kind=waiter")[0]["after"], ["null", "b"])

@@ -96,7 +96,7 @@ class Rails(Case):
         self.assertEqual((dev.out() + dev.log()).count(
             "6 jobs run at once, but the pool of the database primary has 5"), 1)
 
-    def result(self, kind: str) -> object:
+    def run_job(self, kind: str) -> object:
         body = json.dumps({"kind": kind, "max_attempts": 1}).encode()
         with urllib.request.urlopen(f"{self.url}/v1/jobs", body, timeout=40) as answer:
             job = json.load(answer)["id"]
@@ -109,12 +109,12 @@ class Rails(Case):
         source.write_text(working + "Misspelled\n")
         wait_for(lambda: "the previous version runs" in self.dev.out() + self.dev.log(),
                  "the failed start")
-        self.assertEqual(self.result("Shop::PlainJob"), ["old", True, None])
+        self.assertEqual(self.run_job("Shop::PlainJob"), ["old", True, None])
         source.write_text(working.replace('"old"', '"new"'))
-        self.assertEqual(self.result("Shop::PlainJob"), ["new", True, None])
+        self.assertEqual(self.run_job("Shop::PlainJob"), ["new", True, None])
         (self.app / "app/jobs/added_job.rb").write_text(
             "class AddedJob; include Muster::Job; def perform = 1; end\n")
-        self.assertEqual(self.result("AddedJob"), 1)
+        self.assertEqual(self.run_job("AddedJob"), 1)
 
     def test_debians_rails(self) -> None:
         self.run_cases(newer=False)

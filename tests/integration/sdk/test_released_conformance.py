@@ -16,7 +16,7 @@ SUPERVISION = "Real.test_a_job_harms_no_neighbour"
 
 
 class Conformance(unittest.TestCase):
-    def check(self, *tests: str, todays_libraries: bool, **environment: str) -> None:
+    def run_released_suite(self, *tests: str, todays_libraries: bool, **environment: str) -> None:
         programs = released(THIRD) / "build/bin" if todays_libraries else bin_folder()
         with tempfile.TemporaryDirectory(prefix="muster-released-") as folder:
             source = source_copy(THIRD, pathlib.Path(folder, "source"), todays_libraries)
@@ -29,18 +29,18 @@ class Conformance(unittest.TestCase):
         self.assertEqual(done.returncode, 0)
 
     def test_old_libraries_with_new_programs(self) -> None:
-        self.check(*JOBS, todays_libraries=False)
+        self.run_released_suite(*JOBS, todays_libraries=False)
 
     def test_old_libraries_under_new_supervision(self) -> None:
         """These cases wait for the end of a job that ignores a stop while another job runs. The
         current worker allows that for the drain timeout, so the timeout is short here."""
-        self.check(SUPERVISION, todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
+        self.run_released_suite(SUPERVISION, todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
 
     def test_new_libraries_with_old_programs(self) -> None:
-        self.check(*JOBS, SUPERVISION, todays_libraries=True)
+        self.run_released_suite(*JOBS, SUPERVISION, todays_libraries=True)
 
     def test_new_libraries_with_old_scripted_peers(self) -> None:
-        self.check("Scripted", todays_libraries=True)
+        self.run_released_suite("Scripted", todays_libraries=True)
 
 
 if __name__ == "__main__":

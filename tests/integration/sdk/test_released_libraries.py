@@ -41,7 +41,7 @@ class Upgrade(WebCase):
         return self.cluster.start(name, command, {"MUSTER_URL": self.url, **environment},
                                   cwd=self.app)
 
-    def output(self, command: list[Any], **environment: str) -> Any:
+    def run_for_json(self, command: list[Any], **environment: str) -> Any:
         """Runs a script, and returns its output parsed as JSON."""
         script = self.start("script", command, **environment)
         self.assertEqual(script.wait(), 0, script.log())
@@ -66,7 +66,7 @@ class Upgrade(WebCase):
 
     # ---- the libraries' own jobs ----
 
-    def subject(self, version: str, language: str) -> pathlib.Path:
+    def prepare_subject(self, version: str, language: str) -> pathlib.Path:
         place = self.cluster.folder / version
         place.mkdir()
         prepare = TREES[version] / "tests/integration/sdk/conformance" / language / "prepare"
@@ -77,23 +77,24 @@ class Upgrade(WebCase):
         return place / "subject"
 
     def check_subject(self, language: str) -> None:
-        def work(subject: pathlib.Path) -> Program:
+        def start_working(subject: pathlib.Path) -> Program:
             return self.start_app_worker([bin_folder() / "muster-worker",
                                           f"--app=exec {shlex.quote(str(subject))} work 4"])
-        first, second = (self.subject(version, language) for version in (self.first, self.second))
+        first, second = (self.prepare_subject(version, language)
+                         for version in (self.first, self.second))
         self.app, gate = self.cluster.folder, self.cluster.folder / "gate"
         client = peers.Client(self.cluster, [first, "client", "60s"], MUSTER_URL=self.url)
         waiting = client.submit("echo", cases.VALUES, delay="1h")
         failed = client.submit("fail", {"times": 1}, backoff="fixed:1h")
         snoozed = client.submit("snooze", {"delay": "1h"})
         drained = client.submit("checkpoint", {"steps": 3, "file": str(gate)})
-        worker = work(first)
+        worker = start_working(first)
         for job in failed, snoozed:
             self.wait_attempts(job, 1)
         wait_for(lambda: self.show(drained)["checkpoint"], "a checkpoint")
         self.assertEqual(worker.stop(), 0)
         gate.touch()
-        work(second)
+        start_working(second)
         self.assertEqual([self.run_now_and_wait(job)["result"]
                           for job in (waiting, failed, snoozed)],
                          [cases.VALUES, 2, "awake"])
@@ -128,16 +129,16 @@ class Upgrade(WebCase):
         first, second = (TREES[version] / "client/sdk/ruby"
                          for version in (self.first, self.second))
 
-        def work(library: pathlib.Path) -> Program:
+        def start_working(library: pathlib.Path) -> Program:
             return self.start_app_worker([library / "exe/muster", "work"],
                                          **{**environment, "RUBYLIB": str(library / "lib")})
         self.copy_application("rails")
-        echo, flaky, mail, plain = self.output(["ruby", "-I", first / "lib", "-e",
-                                                self.ENQUEUE_ACTIVE_JOBS])
-        worker = work(first)
+        echo, flaky, mail, plain = self.run_for_json(["ruby", "-I", first / "lib", "-e",
+                                                      self.ENQUEUE_ACTIVE_JOBS])
+        worker = start_working(first)
         self.wait_attempts(flaky, 1)
         self.assertEqual(worker.stop(), 0)
-        work(second)
+        start_working(second)
         arguments, named, *rest = self.run_now_and_wait(echo, "parked")["checkpoint"]
         self.assertEqual((arguments[:2], rest), (["Ada", "sym"], ["de", "Hawaii", echo]))
         self.assertRegex(arguments[2] + named, r'^{"a" ?=> ?1}{(:size=>|size: )2}$')
@@ -188,7 +189,7 @@ print(json.dumps([[result.return_value, [error.exception_class_path for error in
         with open(self.app / "shop/tasks.py", "a", encoding="utf-8") as tasks:
             tasks.write(self.RESUMING_TASK)
         # The jobs are keyed by the ID of their task result.
-        jobs = self.output([*shell, self.ENQUEUE_TASKS], **first)
+        jobs = self.run_for_json([*shell, self.ENQUEUE_TASKS], **first)
         _, resuming = jobs
         worker = self.start_app_worker([*manage, "muster_work"], **first)
         self.wait_attempts(jobs[resuming], 1)
@@ -196,7 +197,7 @@ print(json.dumps([[result.return_value, [error.exception_class_path for error in
         self.start_app_worker([*manage, "muster_work"], **second)
         for job in jobs.values():
             self.run_now_and_wait(job)
-        self.assertEqual(self.output([*shell, self.READ_RESULTS % list(jobs)], **second),
+        self.assertEqual(self.run_for_json([*shell, self.READ_RESULTS % list(jobs)], **second),
                          [[["ü", {"size": 2}], []],
                           [[{"page": 7}, resuming], ["shop.tasks.SoldOut"]]])
 

@@ -18,23 +18,23 @@ class WithOld(RealCase):
         return cluster
 
     def check_no_step_runs(self) -> None:
-        for _, client in self.languages():
+        for _, client in self.each_language():
             job = self.start(client, run("charge"), max_attempts=1)
-            self.assertFits(self.ended(client, job),
+            self.assertFits(self.wait_ended(client, job),
                             {"state": "parked", "error": {"message": Has("pgrade")}})
-            self.assertEqual(self.notes(job), [])
+            self.assertEqual(self.read_notes(job), [])
 
 
 class OldWorker(WithOld):
     old = "worker"
 
     def test_steps_work(self) -> None:
-        for _, client in self.languages():
+        for _, client in self.each_language():
             job = self.start(client, run("charge"), nap("nap"), wait("go"), call("ship", "echo", 1))
             self.wait_asleep(job)
             client.ask("signal", id=job, name="go")
-            self.assertFits(self.ended(client, job), completed("charge", None, True, 1))
-            self.assertEqual(self.begun(job), ["charge"])
+            self.assertFits(self.wait_ended(client, job), completed("charge", None, True, 1))
+            self.assertEqual(self.begun_steps(job), ["charge"])
 
 
 class OldWeb(WithOld):

@@ -117,15 +117,15 @@ class Page(Case):
         return self.cluster.start(f"ruby-{self.cluster.started}", command,
                                   self.variables | variables, cwd=self.project)
 
-    def output(self, *command, status=0, **variables):
+    def run_to_end(self, *command, status=0, **variables):
         program = self.start(*command, **variables)
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.log() if status else program.out()
 
-    def first_example(self):
+    def check_first_example(self):
         dev = self.start("bundle", "exec", "muster", "dev", "jobs.rb", "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
-        self.assertEqual(self.output("bundle", "exec", "ruby", "submit.rb", MUSTER_URL=url),
+        self.assertEqual(self.run_to_end("bundle", "exec", "ruby", "submit.rb", MUSTER_URL=url),
                          "Hello, Ada\n")
         wait_for(lambda: "the mail server is busy" in dev.out() + dev.log(), "the failure")
         self.assertEqual(dev.stop(), 0)
@@ -135,19 +135,19 @@ class Page(Case):
         sdk.run("sh", LIBRARY / "pack.sh", source / "build/packages", sdk.bundle())
         self.variables["MUSTER_BIN"] = ""
         install = INSTALL["gem"].replace("/path/to/muster", str(source))
-        self.output("sh", "-ec", install)
-        self.first_example()
+        self.run_to_end("sh", "-ec", install)
+        self.check_first_example()
 
         self.assertIn(INSTALL["gem"], (TOP / "docs/rails.md").read_text(encoding="utf-8"))
         (self.project / "Gemfile").write_text("")
         (self.project / "Gemfile.lock").write_text(
             "PLATFORMS\n  aarch64-linux\n  arm64-darwin\n  x86_64-linux\n")
-        self.output("sh", "-ec", f"rm -r vendor .gems\n{install}bundle exec muster --version")
+        self.run_to_end("sh", "-ec", f"rm -r vendor .gems\n{install}bundle exec muster --version")
 
         plain, = (gem for gem in source.rglob("*.gem") if "linux" not in gem.name)
         self.variables["GEM_HOME"] = str(source / "gems")
-        self.output("gem", "install", "--local", "--no-document", plain)
-        self.assertIn("programs are not installed", self.output(
+        self.run_to_end("gem", "install", "--local", "--no-document", plain)
+        self.assertIn("programs are not installed", self.run_to_end(
             shutil.which("ruby"), source / "gems/bin/muster", "work", "jobs.rb", status=1,
             PATH=str(source / "gems/bin")))
 
@@ -159,13 +159,13 @@ class Page(Case):
                 " -c commit.gpgsign=false commit -qm gem", cwd=source)
         (self.project / "Gemfile").write_text(
             INSTALL["git"].replace("/path/to/muster", str(source)))
-        self.output("bundle", "install")
-        self.first_example()
+        self.run_to_end("bundle", "install")
+        self.check_first_example()
 
     def test_examples(self):
         dev = self.start("ruby", LIBRARY / "exe/muster", "dev", "all.rb", "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
-        out = self.output(*RUBY, "reader.rb", MUSTER_URL=url)
+        out = self.run_to_end(*RUBY, "reader.rb", MUSTER_URL=url)
         self.assertEqual(out.splitlines()[:6], [
             '["scheduled", "cancelled", false]', '["/exports/2.csv", 12, "submitted at 20", Time]',
             "5252", "1", '"timeout"', "[80, [true, true, true]]"])
@@ -189,7 +189,7 @@ class Page(Case):
         ask = [*RUBY, "-rmuster", "-e", "print Muster.submit('word').result"]
         for word in "one", "two":
             shared.write_text(f'WORD = "{word}"\n')
-            wait_for(lambda word=word: self.output(*ask, MUSTER_URL=url) == word, word)
+            wait_for(lambda word=word: self.run_to_end(*ask, MUSTER_URL=url) == word, word)
         dev.stop()
 
     def test_forked_children_end_as_usual_and_leave_the_channel_alone(self):
@@ -207,10 +207,10 @@ class Page(Case):
     def test_work(self):
         self.cluster.start_broker()
         muster = ["ruby", LIBRARY / "exe/muster", "work"]
-        self.assertIn("there is no config/environment.rb", self.output(*muster, status=1))
+        self.assertIn("there is no config/environment.rb", self.run_to_end(*muster, status=1))
         (self.project / "typo.rb").write_text(FILES["jobs.rb"].replace("backoff", "backof"))
-        self.assertRegex(self.output(*muster[:2], "handle", "typo.rb", status=1,
-                                     RUBYLIB=str(LIBRARY / "lib")),
+        self.assertRegex(self.run_to_end(*muster[:2], "handle", "typo.rb", status=1,
+                                         RUBYLIB=str(LIBRARY / "lib")),
                          r"\Amuster: \S+/typo.rb:5: unknown option :backof; .*\n\Z")
         (self.project / "jobs.rb").rename(self.project / "my jobs.rb")
         options = [word for word in self.cluster.worker_command(name="ruby")[1:]
@@ -226,7 +226,7 @@ class Page(Case):
         self.addCleanup(postgres.close)
         sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
         script = self.project / "script.sql"
-        script.write_text(self.output(*RUBY, "transactions.rb"))
+        script.write_text(self.run_to_end(*RUBY, "transactions.rb"))
         sdk.run(f"{BINARIES}/psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", script, postgres.address)
         self.cluster.start_broker(store=postgres.address)
         wait_for(lambda: len(self.json("list")) == 5, "the committed jobs")

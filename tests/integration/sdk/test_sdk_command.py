@@ -56,7 +56,7 @@ export default job("sum", {
 }
 
 
-def job_file(expression, imports=""):
+def ask_job_source(expression, imports=""):
     """Returns the source of a job `ask` whose result is this expression."""
     return (f'import {{ job }} from "muster-jobs";\n{imports}\n'
             f'export const ask = job("ask", {{ maxAttempts: 1, run: async () => {expression} }});')
@@ -102,7 +102,7 @@ class Command(Case):
     def wait_output(self, program, text):
         wait_for(lambda: text in program.out() + program.log(), text)
 
-    def result(self, url, kind, args=None):
+    def run_job(self, url, kind, args=None):
         body = json.dumps({"kind": kind, "args": args}).encode()
         with urllib.request.urlopen(f"{url}/v1/jobs", body, timeout=40) as answer:
             job = json.load(answer)["id"]
@@ -125,7 +125,7 @@ class Command(Case):
         return {"MUSTER_CHANNEL": worker.wait_ready(r"listening channel=(\S+)")[1],
                 "MUSTER_CHANNEL_TOKEN": TOKEN}
 
-    def kill(self, program):
+    def kill_and_check_all_end(self, program):
         """Kills the npm wrapper with SIGKILL, and checks that all processes that it started end
         too."""
         program.kill()
@@ -197,13 +197,13 @@ class Command(Case):
                     "tsconfig.json": '{"compilerOptions": {"paths": {"@/*": ["./src/*"]}}}'})
         dev = self.start("dev", "--listen", "127.0.0.1:0", "jobs.ts", REAL="real")
         url = dev.wait_ready(READY)[1]
-        self.assertEqual(self.result(url, "say", list(VARIABLES)), [1, *VARIABLES.values()])
+        self.assertEqual(self.run_job(url, "say", list(VARIABLES)), [1, *VARIABLES.values()])
         self.write({"src/word.ts": "\nexport const word = ;"})
         self.wait_output(dev, "word.ts:2:")
         self.assertNotIn("esbuild", dev.out() + dev.log())
         self.write({".env.local": "B=new", "src/word.ts": "export const word = 2;"})
-        wait_for(lambda: self.result(url, "say", ["B"]) == [2, "new"], "the new code")
-        self.kill(dev)
+        wait_for(lambda: self.run_job(url, "say", ["B"]) == [2, "new"], "the new code")
+        self.kill_and_check_all_end(dev)
 
     def test_work_with_plain_javascript(self):
         self.cluster.start_broker()
@@ -240,13 +240,13 @@ class Command(Case):
         for word in ("1", "2"):
             self.write({"lib/word.mjs": f"export const word = {word};"})
             wait_for(lambda: self.muster("submit", "say", "--wait").out == f"{word}\n", word)
-        self.kill(laptop)
+        self.kill_and_check_all_end(laptop)
 
     def test_server_only(self):
         self.cluster.start_broker()
         self.write({"db.cjs": 'require("server-only");',
-                    "jobs.mjs": job_file('(await import("server-only"), 1)',
-                                         'import "server-only"; import "./db.cjs";')})
+                    "jobs.mjs": ask_job_source('(await import("server-only"), 1)',
+                                               'import "server-only"; import "./db.cjs";')})
         self.assertEqual(self.run_ask_job("jobs.mjs")[0], 1)
         self.link_packages("tsx")
         self.write({"package.json": '{"type": "module"}',
@@ -263,7 +263,7 @@ class Command(Case):
             "packages/package.json": '{"type": "module"}', "packages/shared.tsx": component,
             "app/tsconfig.json": '{"extends": "../base.json"}',
             "app/typed.tsx": component, "app/plain.jsx": component,
-            "app/jobs.ts": job_file(
+            "app/jobs.ts": ask_job_source(
                 "(await Promise.all([import('./typed'), import('./plain.jsx'), "
                 "import('../packages/shared')])).map(({ element }) => "
                 "[isValidElement(element), element.props.children[0].key])",
@@ -274,7 +274,7 @@ class Command(Case):
             "../base.json": '{"compilerOptions": {"jsx": "preserve", "jsxImportSource": "mine"}}',
             "node_modules/mine/index.js": "exports.createElement = (type) => 'my ' + type;",
             "node_modules/mine/jsx-runtime.js": "exports.Fragment = 'fragment';",
-            "jobs.tsx": job_file("[<p />, <></>]")})
+            "jobs.tsx": ask_job_source("[<p />, <></>]")})
         self.assertEqual(self.run_ask_job("jobs.tsx")[0], ["my p", "my fragment"])
 
     def test_decorator_metadata_needs_compiled_files(self):
@@ -284,7 +284,7 @@ class Command(Case):
             "node_modules/shared/tsconfig.json":
                 '{"compilerOptions": {"emitDecoratorMetadata": true, /* "x": 1 */},} // why',
             "off.json": '{"compilerOptions": {"emitDecoratorMetadata": false}}',
-            "jobs.ts": job_file("1"), "dist/jobs.mjs": job_file("1")})
+            "jobs.ts": ask_job_source("1"), "dist/jobs.mjs": ask_job_source("1")})
         for bases, file, warnings in ((["./off", "shared/tsconfig.json"], "jobs.ts", 1),
                                       (["shared", "./off.json"], "jobs.ts", 0),
                                       ("shared", "dist/jobs.mjs", 0)):
@@ -297,8 +297,8 @@ class Command(Case):
         self.cluster.start_broker()
         self.write({
             ".env": "".join(f"P{i}{text}\n" for i, text in enumerate(PASSWORDS)) + "Q=pa$sword",
-            "jobs.mjs": job_file(f"Array.from(Array({len(PASSWORDS)}), "
-                                 "(_, i) => process.env[`P${i}`])")})
+            "jobs.mjs": ask_job_source(f"Array.from(Array({len(PASSWORDS)}), "
+                                       "(_, i) => process.env[`P${i}`])")})
         with_dotenv, with_next = map(list, zip(*PASSWORDS.values()))
         values, log = self.run_ask_job("jobs.mjs")
         self.assertEqual(values, with_dotenv)
@@ -312,15 +312,15 @@ class Command(Case):
 
     def check_debugger(self, *options, **environment):
         """Returns the address of the handlers' debugger, and checks that a reload keeps it."""
-        def save(version):
-            self.write({"jobs.mjs": job_file(f"url() && [{version}, new URL(url()).host]",
-                                             'import { url } from "node:inspector";')})
-        save(1)
+        def save_version(version):
+            self.write({"jobs.mjs": ask_job_source(f"url() && [{version}, new URL(url()).host]",
+                                                   'import { url } from "node:inspector";')})
+        save_version(1)
         dev = self.start("dev", *options, "jobs.mjs", "--listen=127.0.0.1:0", **environment)
         url = dev.wait_ready(READY)[1]
-        version, address = self.result(url, "ask")
-        save(version + 1)
-        wait_for(lambda: self.result(url, "ask") == [2, address], "the new code's debugger")
+        version, address = self.run_job(url, "ask")
+        save_version(version + 1)
+        wait_for(lambda: self.run_job(url, "ask") == [2, address], "the new code's debugger")
         self.assertEqual(dev.stop(), 0)
         return address
 
@@ -362,14 +362,14 @@ class Command(Case):
                                    dev.log() + dev.out()), "the failure")
         self.write({"../packages/unbuilt/dist/a.js": "module.exports = 3;"})
         wait_for(lambda: total() == 7, "the package that was not built yet")
-        self.kill(dev)
+        self.kill_and_check_all_end(dev)
 
     def test_dev_reloads_for_every_imported_file(self):
         self.link_packages("tsx")
         self.enter_workspace()
         dev = self.start("dev", "jobs.mjs", "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
-        self.check_reloads(dev, lambda: self.result(url, "sum"))
+        self.check_reloads(dev, lambda: self.run_job(url, "sum"))
 
     def test_laptop_reloads_for_every_imported_file(self):
         self.enter_workspace()
@@ -384,7 +384,7 @@ class Command(Case):
 
     def test_sigterm_to_every_process_lets_jobs_finish(self):
         self.cluster.start_broker()
-        self.write({"jobs.mjs": job_file(
+        self.write({"jobs.mjs": ask_job_source(
             '{ writeFileSync("steps", "begun"); '
             'while (readFileSync("steps", "utf8") !== "go") await setTimeout(10); '
             'writeFileSync("steps", "done"); }',
@@ -392,7 +392,7 @@ class Command(Case):
             'import { setTimeout } from "node:timers/promises";')})
         steps = self.project / "steps"
 
-        def begin(command):
+        def start_job_and_terminate(command):
             steps.write_text("")
             if command == "work":
                 program = self.start("work", "jobs.mjs", "--broker",
@@ -410,11 +410,11 @@ class Command(Case):
 
         for command in ("work", "up", "dev"):
             with self.subTest(command):
-                program = begin(command)
+                program = start_job_and_terminate(command)
                 steps.write_text("go")
                 self.assertEqual((program.wait(), steps.read_text()), (0, "done"))
                 self.assertNotIn("no longer waiting", program.out() + program.log())
-        self.kill(begin("work"))
+        self.kill_and_check_all_end(start_job_and_terminate("work"))
 
 
 if __name__ == "__main__":

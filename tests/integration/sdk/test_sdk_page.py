@@ -110,7 +110,7 @@ class Page(Case):
         for tool in TOOLS:
             (cls.project / "node_modules" / tool).symlink_to(sdk.LIBRARY / "node_modules" / tool)
 
-    def node(self, file, **environment):
+    def run_node(self, file, **environment):
         program = self.cluster.start("node", ["node", "--import=tsx", file], environment,
                                      cwd=self.project)
         self.assertEqual(program.wait(), 0, program.out() + program.log())
@@ -124,7 +124,8 @@ class Page(Case):
         command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
         dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
                                  cwd=self.project)
-        out = self.node("reader.ts", MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
+        out = self.run_node("reader.ts",
+                            MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
         self.assertEqual(out.splitlines()[:5], [
             "Hello, Ada", "12 { url: '/exports/2030.csv' } submitted at 20",
             "{ url: '/exports/1.csv' }", "10002,2", "cancelled"])
@@ -140,8 +141,8 @@ class Page(Case):
         postgres = Postgres()
         self.addCleanup(postgres.close)
         sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
-        out = self.node("transactions.ts", PGHOST=postgres.folder, PGUSER="muster",
-                        PGDATABASE="postgres")
+        out = self.run_node("transactions.ts", PGHOST=postgres.folder, PGUSER="muster",
+                            PGDATABASE="postgres")
         self.assertEqual(out, "k/1 s/3\n")
         self.cluster.start_broker(store=postgres.address)
         wait_for(lambda: len(self.json("list")) == 6, "the committed jobs")

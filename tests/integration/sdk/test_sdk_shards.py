@@ -15,42 +15,42 @@ class ShardAway(ShardsCase):
                                        MUSTER_URL=self.url)
                 for language, subject in SUBJECTS.items()}
 
-    def kill(self, *shards):
+    def kill_shards(self, *shards):
         keys = [self.key_of(shard) for shard in shards]
         for shard, key in zip(shards, keys):
             self.brokers[shard].kill()
             self.await_away(key)
 
-    def all_stored(self, language):
+    def stored_numbers(self, language):
         return sorted(args[1] for shard in range(3) for args in self.stored(shard)
                       if args and args[0] == language)
 
     def test_plain_jobs_go_to_the_others_once(self):
         self.start_web()
-        self.kill(0, 1)
+        self.kill_shards(0, 1)
         for language, client in self.start_clients("20s").items():
             with self.subTest(language):
-                single = [client.begin("submit", kind="echo", args=[language, n])
+                single = [client.send_command("submit", kind="echo", args=[language, n])
                           for n in range(30)]
                 told = client.ask("submit_many", kind="echo",
                                   args=[[language, n] for n in range(30, 2500)])
-                told += map(client.answer, single)
+                told += map(client.await_answer, single)
                 self.assertEqual([one for one in told if "thrown" in one][:1], [])
                 self.assertEqual({(shard_of(one["id"]), one["duplicate"]) for one in told},
                                  {(2, False)})
         self.start_shard(0)
         self.start_shard(1)
         for language in SUBJECTS:
-            self.assertEqual(self.all_stored(language), list(range(2500)))
+            self.assertEqual(self.stored_numbers(language), list(range(2500)))
 
     def test_others_are_reported_as_not_stored(self):
         self.start_web()
         key = self.key_of(0)
-        self.kill(0)
+        self.kill_shards(0)
         for language, client in self.start_clients("2s").items():
-            asked = [client.begin("submit", kind="echo", args=[language, 0], options=options)
+            asked = [client.send_command("submit", kind="echo", args=[language, 0], options=options)
                      for options in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
-            for told in map(client.answer, asked):
+            for told in map(client.await_answer, asked):
                 self.assertEqual((told["thrown"]["code"], told["thrown"]["may_exist"]),
                                  ("shard_away", False), language)
 
@@ -59,29 +59,31 @@ class ShardAway(ShardsCase):
         one request and keep their order."""
         self.start_web()
         key = self.key_of(0)
-        self.kill(0)
+        self.kill_shards(0)
         waiting = {}
         for language, client in self.start_clients("5m").items():
-            group = client.begin("submit_many", kind="echo",
-                                 args=[[language, n] for n in range(1500)],
-                                 options={"group_key": language, "ordered": True})
-            keyed = client.begin("submit", kind="echo", args={}, options={"idempotency_key": key})
+            group = client.send_command("submit_many", kind="echo",
+                                        args=[[language, n] for n in range(1500)],
+                                        options={"group_key": language, "ordered": True})
+            keyed = client.send_command("submit", kind="echo", args={},
+                                        options={"idempotency_key": key})
             for _ in range(3):
-                plain = [client.begin("submit", kind="echo", args={}) for _ in range(12)]
-                self.assertEqual({shard_of(client.answer(one)["id"]) for one in plain} - {1, 2},
+                plain = [client.send_command("submit", kind="echo", args={}) for _ in range(12)]
+                self.assertEqual({shard_of(client.await_answer(one)["id"])
+                                  for one in plain} - {1, 2},
                                  set())
             self.assertEqual(client.answers, {})
             waiting[language] = client, group, keyed
         self.start_shard(0)
         for language, (client, group, keyed) in waiting.items():
-            self.assertEqual(shard_of(client.answer(keyed)["id"]), 0)
-            ids = [one["id"] for one in client.answer(group)]
+            self.assertEqual(shard_of(client.await_answer(keyed)["id"]), 0)
+            ids = [one["id"] for one in client.await_answer(group)]
             self.assertEqual(ids, sorted(set(ids)), language)
-            self.assertEqual(self.all_stored(language), list(range(1500)))
+            self.assertEqual(self.stored_numbers(language), list(range(1500)))
 
     def test_a_key_of_many_stops_no_later_request(self):
         self.start_web()
-        self.kill(1)
+        self.kill_shards(1)
         for language, client in self.start_clients("2s").items():
             told = client.ask("submit_many", kind="echo", args=list(range(3000)),
                               options={"idempotency_key": language})
@@ -98,17 +100,18 @@ class ShardAway(ShardsCase):
         for language, client in self.start_clients("5m").items():
             client.submit("echo", {})
             self.brokers[1].signal(signal.SIGSTOP)
-            many = client.begin("submit_many", kind="echo", args=[[language, n] for n in range(90)])
+            many = client.send_command("submit_many", kind="echo",
+                                       args=[[language, n] for n in range(90)])
             wait_for(lambda: [language] in [args[:1] for args in self.stored(0) if args], "a part")
             self.brokers[1].kill()
             self.await_away(key)
             for _ in range(30):  # Meanwhile, the library retries the jobs in doubt.
                 client.submit("echo", {})
             self.start_shard(1)
-            self.assertEqual({shard_of(one["id"]) for one in client.answer(many)}, {0, 1, 2})
-            self.assertEqual(self.all_stored(language), list(range(90)), language)
+            self.assertEqual({shard_of(one["id"]) for one in client.await_answer(many)}, {0, 1, 2})
+            self.assertEqual(self.stored_numbers(language), list(range(90)), language)
 
-    def begin_at_a_hung_shard(self, shard, begin):
+    def call_with_hung_shard(self, shard, begin):
         """Calls `begin` for each library while the shard's broker hangs, before muster web has
         noticed."""
         self.start_web("--timeout=300ms")
@@ -121,15 +124,15 @@ class ShardAway(ShardsCase):
         return {language: (client, begin(language, client)) for language, client in clients.items()}
 
     def test_jobs_in_doubt_stop_no_later_request(self):
-        calls = self.begin_at_a_hung_shard(1, lambda language, client: client.begin(
+        calls = self.call_with_hung_shard(1, lambda language, client: client.send_command(
             "submit_many", kind="echo", args=[[language, n] for n in range(2100)]))
-        told = {language: client.answer(call) for language, (client, call) in calls.items()}
+        told = {language: client.await_answer(call) for language, (client, call) in calls.items()}
         self.brokers[1].signal(signal.SIGCONT)
         for language, results in told.items():
             with self.subTest(language):
                 confirmed = {n for n, one in enumerate(results) if "id" in one}
                 self.assertGreater(len(confirmed & set(range(2000, 2100))), 30)
-                stored = self.all_stored(language)
+                stored = self.stored_numbers(language)
                 self.assertEqual(len(stored), len(set(stored)))
                 self.assertEqual(confirmed - set(stored), set())
                 self.assertEqual([n for n in set(stored) - confirmed
@@ -138,7 +141,7 @@ class ShardAway(ShardsCase):
     def test_no_job_of_a_group_overtakes_one_in_doubt(self):
         """A group's later jobs do not overtake one in doubt, even if their broker returns while the
         rest of the call is being sent."""
-        calls = self.begin_at_a_hung_shard(0, lambda language, client: client.begin(
+        calls = self.call_with_hung_shard(0, lambda language, client: client.send_command(
             "submit_mixed", kind="echo",
             args=[[[language, n], {"group_key": language} if n % 10 == 0 else {}]
                   for n in range(1200)]))
@@ -146,9 +149,9 @@ class ShardAway(ShardsCase):
                  == set(calls), "the second request of each")
         self.brokers[0].signal(signal.SIGCONT)
         for language, (client, call) in calls.items():
-            later = client.answer(call)[1000::10]
+            later = client.await_answer(call)[1000::10]
             self.assertEqual({one.get("thrown", {}).get("may_exist") for one in later}, {False})
-            self.assertEqual(set(self.all_stored(language)) & set(range(1000, 1200, 10)), set())
+            self.assertEqual(set(self.stored_numbers(language)) & set(range(1000, 1200, 10)), set())
 
 
 if __name__ == "__main__":

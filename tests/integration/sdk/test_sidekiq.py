@@ -49,7 +49,7 @@ class Leaving(WebCase):
                                      "--save", ""], cwd=self.folder)
         wait_for(self.socket.exists, "Redis listens")
 
-    def redis(self, *words: str) -> int:
+    def query_redis(self, *words: str) -> int:
         return int(subprocess.check_output(["redis-cli", "-s", self.socket, *words]))
 
     def start(self, *command: Any, **more: str) -> Program:
@@ -64,7 +64,8 @@ class Leaving(WebCase):
     def fail_in_sidekiq(self) -> None:
         self.run_to_end("ruby", JOBS, "failing")
         sidekiq = self.start(*SIDEKIQ, "-r", JOBS)
-        wait_for(lambda: all(self.redis("exists", key) for key in ("retry", "dead", "processes")),
+        wait_for(lambda: all(self.query_redis("exists", key)
+                             for key in ("retry", "dead", "processes")),
                  lambda: f"both have failed: {sidekiq.out()}{sidekiq.log()}")
         self.assertIn("Sidekiq is running", self.run_to_end(*SCRIPT, status=1))
         self.assertEqual(sidekiq.stop(), 0)
@@ -78,17 +79,18 @@ class Leaving(WebCase):
         self.start_web("--tokens", self.make_tokens_file())
         self.environment["MUSTER_URL"] = self.url
         self.assertIn("was not stored", self.run_to_end(*SCRIPT, status=1))
-        self.assertEqual(self.redis("llen", "queue:mail"), count + 2)
+        self.assertEqual(self.query_redis("llen", "queue:mail"), count + 2)
         self.environment["MUSTER_TOKEN"] = self.token
         for _ in range(kills):
-            before, script = self.redis("llen", "queue:mail"), self.start(*SCRIPT)
-            wait_for(lambda: self.redis("llen", "queue:mail") < before or not script.alive(),
+            before, script = self.query_redis("llen", "queue:mail"), self.start(*SCRIPT)
+            wait_for(lambda: self.query_redis("llen", "queue:mail") < before or not script.alive(),
                      "it has begun to remove jobs")
             script.kill()
         self.assertIn("3 could not be moved", self.run_to_end(*SCRIPT, status=1))
         self.assertIn("0 moved, 1 dead in dead.ndjson, 3 could", self.run_to_end(*SCRIPT, status=1))
-        self.assertEqual([self.redis("llen", "queue:mail"), self.redis("llen", "queue:no name"),
-                          self.redis("exists", "retry", "schedule")], [2, 1, 0])
+        self.assertEqual([self.query_redis("llen", "queue:mail"),
+                          self.query_redis("llen", "queue:no name"),
+                          self.query_redis("exists", "retry", "schedule")], [2, 1, 0])
         self.check_moved(count)
 
     def make_tokens_file(self) -> pathlib.Path:
@@ -125,7 +127,7 @@ class Leaving(WebCase):
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_text(text + "\n")
 
-    def ruby(self, code: str) -> None:
+    def run_ruby(self, code: str) -> None:
         self.run_to_end("bundle", "exec", "ruby", "-r./config/environment", "-e", code)
 
     def test_the_pages(self) -> None:
@@ -133,7 +135,7 @@ class Leaving(WebCase):
         pages = [(rails.TOP / "docs" / name).read_text()
                  for name in ("moving/sidekiq.md", "rails.md")]
 
-        def block(part: str) -> str:
+        def find_block(part: str) -> str:
             return str(next(text for _, text in FENCED.findall("".join(pages)) if part in text))
         self.folder = rails.application(self.folder / "app")
         for name, text in APPLICATION.items():
@@ -142,37 +144,38 @@ class Leaving(WebCase):
         self.run_to_end("bundle", "install", "--local")
         settings = (self.folder / "config/environment.rb").read_text().replace(
             'require "muster-jobs"', 'require "sidekiq"\nrequire "muster-jobs"')
-        adapter = block("queue_adapter").strip()
+        adapter = find_block("queue_adapter").strip()
         self.save("config/environment.rb", settings.replace(":muster", ":sidekiq"))
-        self.save("app/jobs/welcome_job.rb", block("include Sidekiq::Job"))
-        self.ruby('UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_later\n' +
-                  block("perform_async(42)"))
+        self.save("app/jobs/welcome_job.rb", find_block("include Sidekiq::Job"))
+        self.run_ruby('UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_later\n' +
+                      find_block("perform_async(42)"))
 
         self.assertIn(adapter, settings)
         self.save("config/environment.rb", settings)
-        self.save("app/jobs/welcome_job.rb", block("include Muster::Job"))
-        self.save("app/jobs/sync_job.rb", block("class SyncJob"))
-        self.save("config/schedule.yml", block("class: ReportJob"))
-        dev = self.start(*shlex.split(block("muster dev")), "--listen=127.0.0.1:0")
+        self.save("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
+        self.save("app/jobs/sync_job.rb", find_block("class SyncJob"))
+        self.save("config/schedule.yml", find_block("class: ReportJob"))
+        dev = self.start(*shlex.split(find_block("muster dev")), "--listen=127.0.0.1:0")
         url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
         self.assertIn("3 moved, 0 dead",
-                      self.run_to_end(*shlex.split(block("muster-from-sidekiq"))))
-        self.ruby(block("YAML.load_file") + block("module LooseArgs") + """
+                      self.run_to_end(*shlex.split(find_block("muster-from-sidekiq"))))
+        self.run_ruby(find_block("YAML.load_file") + find_block("module LooseArgs") + """
             Muster.fake do |jobs|
               WelcomeJob.set(queue: "other").perform_in(5, { a: :b })
               WelcomeJob.perform_bulk([[{ a: :b }]])
               exit jobs.of(WelcomeJob) == [[{ "a" => "b" }]] * 2
             end""")
-        self.ruby(block("perform_async(42)") + block("Muster.bulk do") + "".join(
+        self.run_ruby(find_block("perform_async(42)") + find_block("Muster.bulk do") + "".join(
             f'Net::HTTP.post(URI("{url}/v1/schedules/{name}/trigger"), "").value\n'
             for name in ("weekly", "report")))
         expected = ["ActionMailer::MailDeliveryJob", "ReportJob", "SyncJob", "WeeklyReportJob",
                     "WelcomeJob", "WelcomeJob"]
 
-        def completed() -> list[str]:
+        def completed_kinds() -> list[str]:
             with urllib.request.urlopen(f"{url}/v1/jobs?state=completed", timeout=40) as answer:
                 return sorted(job["kind"] for job in json.load(answer)["jobs"])
-        wait_for(lambda: completed() == expected, lambda: f"{completed()}\n{dev.out()}{dev.log()}")
+        wait_for(lambda: completed_kinds() == expected,
+                 lambda: f"{completed_kinds()}\n{dev.out()}{dev.log()}")
         self.assertEqual((self.folder / "tmp/mails/ada@example.org").read_text().count("Hello"), 3)
 
 

@@ -90,7 +90,7 @@ class Library(WebCase):
         pid, = (pid for pid, command in marked(self.cluster.marker) if command.startswith("node "))
         return pid
 
-    def send(self, kind, args=None, **options):
+    def submit_job(self, kind, args=None, **options):
         return self.post("/v1/jobs", {"kind": kind, "args": args or {}, "max_attempts": 1,
                                       **options}, 201)
 
@@ -98,7 +98,7 @@ class Library(WebCase):
         return self.get(f"/v1/jobs/{job['id']}?wait=50s")
 
     def start_and_wait_for_progress(self, kind, args, **options):
-        job = self.send(kind, args, **options)
+        job = self.submit_job(kind, args, **options)
         wait_for(lambda: self.get(f"/v1/jobs/{job['id']}")["progress"], f"{kind} has begun")
         return job
 
@@ -109,22 +109,22 @@ class Library(WebCase):
     def test_console_context_and_children(self):
         worker = self.start_worker()
         with self.subTest("wrappers of the console"):
-            job = self.wait_for_end(self.send("warn"))
+            job = self.wait_for_end(self.submit_job("warn"))
             self.assertEqual(job["result"], ["after: a line", "before: a line"])
             self.assertEqual(job["attempts"][0]["log"], "a line\na group\n")
             self.assertEqual(worker.log().count("a line\n"), 1)
         with self.subTest("AsyncLocalStorage"):
             self.cancel(self.start_and_wait_for_progress("tenant", {"name": "acme"}))
-            job = self.wait_for_end(self.send("tenant"))
+            job = self.wait_for_end(self.submit_job("tenant"))
             self.assertEqual((job["state"], job["result"]), ("completed", None))
         with self.subTest("children that log, and that SIGTERM ends"):
-            self.assertEqual(self.wait_for_end(self.send("children"))["result"], "SIGTERM")
+            self.assertEqual(self.wait_for_end(self.submit_job("children"))["result"], "SIGTERM")
 
     def test_logs_lack_what_is_attached_to_an_error(self):
         worker = self.start_worker(slots=1)
         for kind in "throw", "forget", "crash", "rethrow":
             with self.subTest(kind):
-                job = self.wait_for_end(self.send(kind, {"message": "refused"}))
+                job = self.wait_for_end(self.submit_job(kind, {"message": "refused"}))
                 self.assertRegex(job["attempts"][0]["log"], r"(?s)TypeError: refused\n +at .*"
                                  r"jobs\.js.*\nCaused by RangeError: the cause of .*\n")
                 self.assertNotIn(SECRET, json.dumps(job))
@@ -150,7 +150,7 @@ class Library(WebCase):
         job = self.start_and_wait_for_progress("hold", {"file": self.gate})
         os.kill(self.handlers_pid(), signal.SIGTERM)
         wait_for(lambda: worker.out().count("opened") == 2, "another process has started")
-        self.assertEqual(self.wait_for_end(self.send("warn"))["state"], "completed")
+        self.assertEqual(self.wait_for_end(self.submit_job("warn"))["state"], "completed")
         self.assertNotIn("closed", worker.out())
         self.cluster.open_gate()
         self.assertEqual([attempt["outcome"] for attempt in self.wait_for_end(job)["attempts"]],
@@ -161,7 +161,7 @@ class Library(WebCase):
 
     def test_new_args_wait_for_new_code(self):
         old = self.start_worker()
-        jobs = [self.send("mail", args, max_attempts=1000, backoff="fixed:200ms")
+        jobs = [self.submit_job("mail", args, max_attempts=1000, backoff="fixed:200ms")
                 for args in ({"language": "de"}, {"language": "en", "cc": "ada"})]
         for job in jobs:
             error = wait_for(lambda job=job: self.show(job["id"])["error"], "a failure")
@@ -180,7 +180,7 @@ class Library(WebCase):
         job = self.start_and_wait_for_progress("hold", {"file": self.gate}, **unique)
         self.assertEqual(self.post("/v1/jobs", {"kind": "hold", **unique})["id"], job["id"])
         self.cancel(job)
-        self.assertFalse(self.send("hold", {"file": self.gate}, **unique)["duplicate"])
+        self.assertFalse(self.submit_job("hold", {"file": self.gate}, **unique)["duplicate"])
 
     def test_sentry_gets_each_failure_once(self):
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), SentryServer)
@@ -209,11 +209,11 @@ class Library(WebCase):
 
     def fail_in_every_way(self, **environment):
         worker = self.start_worker(**environment)
-        self.wait_for_end(self.send("throw", {"message": "tagged", "tag": "own"}))
-        jobs = [self.send(kind, {"message": kind}) for kind in ("throw", "forget", "rethrow")]
-        jobs += [self.send("verdict", {"name": name, "text": text}) for name, text in
+        self.wait_for_end(self.submit_job("throw", {"message": "tagged", "tag": "own"}))
+        jobs = [self.submit_job(kind, {"message": kind}) for kind in ("throw", "forget", "rethrow")]
+        jobs += [self.submit_job("verdict", {"name": name, "text": text}) for name, text in
                  (("Park", "parked"), ("Snooze", "1ms"), ("Hold", "1ms"), ("Discard", ""))]
-        jobs.append(self.send("hold", {"file": self.gate}, run_timeout="50ms"))
+        jobs.append(self.submit_job("hold", {"file": self.gate}, run_timeout="50ms"))
         self.assertEqual([self.wait_for_end(job)["state"] for job in jobs],
                          ["parked"] * 4 + ["completed"] * 2 + ["cancelled", "parked"])
         self.cancel(self.start_and_wait_for_progress("hold", {"file": self.gate}))
@@ -228,7 +228,7 @@ class Library(WebCase):
         results = [("date", "invalid_result"), ("large", 100_000), ("cut", "too_big"), (None, 1)]
         jobs = []
         for result, expected in results * 2:
-            job = self.send("hold", {"file": self.gate, "result": result})
+            job = self.submit_job("hold", {"file": self.gate, "result": result})
             jobs.append({"url": self.url, "id": job["id"], "watchToken": job["watch_token"],
                          "expected": expected})
         page.browse(FILES / "watch.js", self.project / "node_modules/muster-jobs/dist/esm",

@@ -5,13 +5,13 @@ from copy import copy
 from typing import TYPE_CHECKING, Any, Literal, TypedDict
 from urllib.parse import quote, unquote, urlencode
 
-from ._client import async_twin
+from ._client import make_async_twin
 from ._config import config
 from ._errors import InvalidError
 from ._http import request
 from ._info import JobInfo, QueueInfo, State, parse_job
 from ._job import Job
-from ._options import Key, check_options
+from ._options import Key, normalize_options
 from ._values import dump
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object
 
 def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter]) -> list[JobInfo]:
     """The jobs that match, newest first. A job or a Django task stands for its kind and queue."""
-    query = check_options("list_jobs", filter, JobFilter.__annotations__)
+    query = normalize_options("list_jobs", filter, JobFilter.__annotations__)
     # A filter that is None by mistake must not select every job.
     if unset := filter.keys() - query.keys() - {"kind", "queue", "state", "before"}:
         raise InvalidError(f"list_jobs: {min(unset)} is None; leave it out to list all")
@@ -96,4 +96,5 @@ def list_queues() -> list[QueueInfo]:
     return request("GET", "/v1/queues", _sum_by_queue)
 
 
-aapi, alist_jobs, alist_queues = async_twin(api), async_twin(list_jobs), async_twin(list_queues)
+aapi = make_async_twin(api)
+alist_jobs, alist_queues = make_async_twin(list_jobs), make_async_twin(list_queues)

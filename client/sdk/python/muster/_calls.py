@@ -28,24 +28,24 @@ def check_child(child: object) -> Submission[Any]:
     return child
 
 
-def _check_group(run: Run, children: list[Submission[Any]]) -> None:
+def _refuse_own_ordered_group(run: Run, children: list[Submission[Any]]) -> None:
     """Refuses a child in the caller's ordered group, where it would never start."""
     places = {(child.options.get("queue", "default"), child.options.get("group_key"))
               for child in children}
     if run.group_key is None or (run.queue, run.group_key) not in places:
         return
-    if _is_ordered(run.id):
+    if _is_job_ordered(run.id):
         raise InvalidError("its job would wait for the caller in the ordered group "
                            f"{run.group_key}; give it another group_key or queue")
 
 
-def _is_ordered(id: str) -> bool:
+def _is_job_ordered(id: str) -> bool:
     if config.fake:
-        return config.fake._find(id)._is_ordered
+        return config.fake._find_job(id)._is_ordered
     return request("GET", f"/v1/jobs/{id}", lambda job: bool(job.get("ordered")))
 
 
-def start_call(run: Run, name: str, origin: str, children: list[Submission[Any]]) -> None:
+def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission[Any]]) -> None:
     """Submits the children and the collector, unless an earlier run has.
 
     It retries while muster is unreachable.
@@ -53,8 +53,8 @@ def start_call(run: Run, name: str, origin: str, children: list[Submission[Any]]
     batch = f"{run.id}/{origin}"
     while True:
         try:
-            if not _is_sealed(batch):
-                _check_group(run, children)
+            if not _is_batch_sealed(batch):
+                _refuse_own_ordered_group(run, children)
                 _submit_collector(run, name, batch, _submit_children(batch, children))
             return
         except MusterError as error:
@@ -66,7 +66,7 @@ def start_call(run: Run, name: str, origin: str, children: list[Submission[Any]]
         run.raise_if_stopped()
 
 
-def _is_sealed(batch: str) -> bool:
+def _is_batch_sealed(batch: str) -> bool:
     """Whether all jobs of the call are submitted. The collector comes last, and seals the batch."""
     try:
         return get_batch(batch).state != "open"
@@ -94,7 +94,7 @@ def _submit_collector(run: Run, name: str, batch: str, ids: list[str]) -> None:
            "queue": run.queue, "after": [batch], "expect": len(ids), "run_if": "ended",
            "idempotency_key": batch, **_NO_LIMITS}
     if config.fake:
-        config.fake._store([job])
+        config.fake._store_jobs([job])
     else:
         request("POST", "/v1/jobs", dict, body=job)
 
@@ -128,7 +128,7 @@ def _signal_caller(id: str, name: str, **outcome: object) -> None:
             raise
 
 
-def _collect(id: str, name: str, ids: list[str], **newer: object) -> None:
+def _run_collector(id: str, name: str, ids: list[str], **newer: object) -> None:
     """Closes the step `name` of the job `id` with the results of its children."""
     try:
         _signal_caller(id, name, value=_read_child_results(current().after[0], ids))
@@ -138,4 +138,4 @@ def _collect(id: str, name: str, ids: list[str], **newer: object) -> None:
         _signal_caller(id, name, error={"code": error.code, "message": str(error)})
 
 
-collector: Job[..., None] = Job(_collect, COLLECTOR_KIND)
+collector: Job[..., None] = Job(_run_collector, COLLECTOR_KIND)

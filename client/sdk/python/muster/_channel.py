@@ -60,7 +60,7 @@ class Channel:
 
     def send_hello(self, hello: Line) -> None:
         secret = {} if self.is_local else {"token": os.environ.get("MUSTER_CHANNEL_TOKEN")}
-        self._buffer(hello | secret)
+        self._buffer_line(hello | secret)
         self.flush()
 
     def __iter__(self) -> Iterator[list[Line]]:
@@ -73,7 +73,7 @@ class Channel:
                     *lines, rest = rest.split(b"\n")
                     yield json.loads(b"[%b]" % b",".join(filter(None, lines)))
 
-    def report(self, line: Line) -> None:
+    def send_report(self, line: Line) -> None:
         """Sends a running job's report at once, since the job may crash next.
 
         Only progress may be held back.
@@ -89,31 +89,31 @@ class Channel:
                 timer = threading.Timer(_PROGRESS_PAUSE, self._send_held_progress)
                 timer.daemon = True
                 timer.start()
-            self._buffer(line)
+            self._buffer_line(line)
             self.flush()
 
     def _send_held_progress(self) -> None:
         with self._lock:
             held, self._held_progress = self._held_progress or {}, None
             for line in held.values():
-                self._buffer(line)
+                self._buffer_line(line)
             self.flush()
 
-    def answer(self, line: Line) -> None:
+    def buffer_answer(self, line: Line) -> None:
         """Buffers a job's last line, with any progress that was held back, until flush()."""
         if self._held_progress is not None:
             with self._lock:
                 line = {**(self._held_progress or {}).pop(line["token"], {}), **line}
-        self._buffer(line)
+        self._buffer_line(line)
 
-    def drain(self) -> None:
+    def buffer_drain_notice(self) -> None:
         """Tells the worker, at the next flush(), to send no more jobs.
 
         A signal handler may call this.
         """
-        self._buffer({"draining": True})
+        self._buffer_line({"draining": True})
 
-    def _buffer(self, line: Line) -> None:
+    def _buffer_line(self, line: Line) -> None:
         self._unsent.append(f"{to_json(line)}\n".encode(errors="replace"))
 
     def flush(self) -> None:

@@ -16,10 +16,10 @@ from ._config import config
 from ._errors import InvalidError, JobFailedError, MusterError, SubmitError, SubmitManyError
 from ._http import request
 from ._info import BatchInfo, JobInfo, parse_batch, parse_job
-from ._options import Duration, Options, check_name, check_options, milliseconds
-from ._outbox import Entry, outbox
+from ._options import Duration, Options, check_name, normalize_options, to_milliseconds
+from ._outbox import Entry, get_outbox
 from ._run import running
-from ._values import dump_checked, load
+from ._values import dump_lossless, load
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -81,11 +81,11 @@ class Submitted(Generic[R]):
         if job.state != "completed":
             raise JobFailedError(job)
         where = f"the result of job {job.id}"
-        result: R = load(check_result(job.id, job.result), self._result_type, where)
+        result: R = load(check_result_stored(job.id, job.result), self._result_type, where)
         return result
 
 
-def check_result(id: str, result: Any) -> Any:
+def check_result_stored(id: str, result: Any) -> Any:
     """Returns the result, or raises if muster kept only a note that it was cut or not stored."""
     if isinstance(result, str) and (note := _NOT_STORED_NOTE.fullmatch(result)):
         raise MusterError(f"the result of job {id} was not stored: {note[1]}", "invalid_result")
@@ -100,18 +100,18 @@ def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[A
     `args` is plain JSON.
     """
     check_name(kind, "the kind")
-    data = dump_checked(args, Any, f"{kind}: args")
+    data = dump_lossless(args, Any, f"{kind}: args")
     return Submission(kind, data, resolve_options(kind, options, lambda: args))
 
 
 def resolve_options(kind: str, options: Any, arguments: Callable[[], Any]) -> dict[str, Any]:
     """Checks the options, and calls those that are functions of the arguments."""
-    return check_options(kind, {name: value(arguments()) if callable(value) else value
-                                for name, value in options.items()})
+    return normalize_options(kind, {name: value(arguments()) if callable(value) else value
+                                    for name, value in options.items()})
 
 
 @contextmanager
-def submitting(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
+def enter_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
     """Enters the submit hooks, and yields the jobs in the JSON form of muster's API."""
     with ExitStack() as hooks:
         if config.hooks:  # hooks change copies, since a submission may be submitted again
@@ -119,7 +119,7 @@ def submitting(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]
             for hook in config.hooks:
                 hooks.enter_context(hook.submit(submissions))
             for each in submissions:
-                each.options = check_options(each.kind, each.options)
+                each.options = normalize_options(each.kind, each.options)
         yield [{"kind": each.kind, **each._defaults, **each.options, "args": each.args}
                for each in submissions]
 
@@ -128,36 +128,36 @@ def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submi
     if fake := config.fake:
         sent, due = _submit_to_fake(fake, submissions, alone)
         for job in due:
-            fake._attempt(job)
+            fake._run_attempt(job)
         return sent
-    with submitting(submissions) as jobs:
-        entries, settled = outbox().post(jobs, block=True)
+    with enter_submit_hooks(submissions) as jobs:
+        entries, settled = get_outbox().queue_jobs(jobs, block=True)
         settled.result()
-        return _collect_results(submissions, entries, alone)
+        return _results_or_raise(submissions, entries, alone)
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
     if fake := config.fake:
         sent, due = _submit_to_fake(fake, submissions, alone)
         for job in due:
-            await fake._aattempt(job)
+            await fake._arun_attempt(job)
         return sent
-    with submitting(submissions) as jobs:
-        entries, settled = outbox().post(jobs, block=False)
+    with enter_submit_hooks(submissions) as jobs:
+        entries, settled = get_outbox().queue_jobs(jobs, block=False)
         await asyncio.wrap_future(settled)
-        return _collect_results(submissions, entries, alone)
+        return _results_or_raise(submissions, entries, alone)
 
 
 def _submit_to_fake(fake: Fake, submissions: list[Submission[R]],
                     alone: bool) -> tuple[list[Submitted[R]], Iterable[FakeJob]]:
     """Stores the jobs in the fake. Also returns the jobs that must now run inline."""
-    due = fake._inline_jobs(set(fake._jobs)) if fake.inline else ()
-    with submitting(submissions) as jobs:
-        return _collect_results(submissions, fake._store(jobs), alone), due
+    due = fake._yield_inline_jobs(set(fake._jobs)) if fake.inline else ()
+    with enter_submit_hooks(submissions) as jobs:
+        return _results_or_raise(submissions, fake._store_jobs(jobs), alone), due
 
 
-def _collect_results(submissions: list[Submission[R]], entries: list[Entry],
-                     alone: bool) -> list[Submitted[R]]:
+def _results_or_raise(submissions: list[Submission[R]], entries: list[Entry],
+                      alone: bool) -> list[Submitted[R]]:
     """Turns outcomes into results, or raises SubmitError (if `alone`) or SubmitManyError."""
     results: list[Submitted[R] | SubmitError] = []
     for submission, entry in zip(submissions, entries):
@@ -179,7 +179,7 @@ def _add_numbered_keys(submissions: Iterable[Submission[R]],
                        key: str | None) -> list[Submission[R]]:
     if key is None:
         return list(submissions)
-    check_options("submit_many", {"idempotency_key": key})
+    normalize_options("submit_many", {"idempotency_key": key})
     return [Submission(s.kind, s.args, {**s.options, "idempotency_key": f"{key}/{n}"},
                        s.result_type) for n, s in enumerate(submissions, 1)]
 
@@ -195,17 +195,17 @@ async def asubmit_many(submissions: Iterable[Submission[R]], *,
     return await _asubmit(_add_numbered_keys(submissions, idempotency_key))
 
 
-async def _in_thread(function: Callable[..., R], *args: object) -> R:
+async def _run_in_thread(function: Callable[..., R], *args: object) -> R:
     """Runs a blocking call in the library's threads.
 
     An outage of muster would fill the event loop's own executor.
     """
-    return await asyncio.wrap_future(outbox().threads.submit(function, *args))
+    return await asyncio.wrap_future(get_outbox().threads.submit(function, *args))
 
 
-def async_twin(function: Callable[P, R]) -> Callable[P, Coroutine[Any, Any, R]]:
+def make_async_twin(function: Callable[P, R]) -> Callable[P, Coroutine[Any, Any, R]]:
     async def twin(*args: P.args, **kwargs: P.kwargs) -> R:
-        return await _in_thread(lambda: function(*args, **kwargs))
+        return await _run_in_thread(lambda: function(*args, **kwargs))
     return twin
 
 
@@ -221,7 +221,7 @@ def get_job(id: str) -> JobInfo:
 
     Raises MusterError with the code `not_found`, or `gone` if the job is no longer kept.
     """
-    return config.fake._get_job(id) if config.fake else request("GET", _job_path(id), parse_job)
+    return config.fake._copy_job(id) if config.fake else request("GET", _job_path(id), parse_job)
 
 
 def cancel(id: str) -> JobInfo:
@@ -236,7 +236,7 @@ def cancel(id: str) -> JobInfo:
 
 def _countdown(id: str, timeout: Duration) -> Iterator[float]:
     """Yields the seconds left until the timeout, then 0 once, and then raises."""
-    left = math.inf if timeout is None else milliseconds(timeout, "timeout") / 1000
+    left = math.inf if timeout is None else to_milliseconds(timeout, "timeout") / 1000
     end = time.monotonic() + left
     while (left := end - time.monotonic()) > 0:
         yield left
@@ -258,7 +258,7 @@ class _SlotWarning:
     def __init__(self) -> None:
         self._ready_since = time.monotonic()
 
-    def check(self, job: JobInfo) -> None:
+    def warn_if_starved(self, job: JobInfo) -> None:
         if job.state != "ready":
             self._ready_since = max(self._ready_since, time.monotonic())
             return
@@ -285,7 +285,7 @@ def wait_for(id: str, timeout: Duration = None) -> JobInfo:
         left = next(countdown)
         if (job := _poll_job(id, min(left, wait), left)).ended:
             return job
-        warning.check(job)
+        warning.warn_if_starved(job)
 
 
 async def await_for(id: str, timeout: Duration = None) -> JobInfo:
@@ -295,9 +295,9 @@ async def await_for(id: str, timeout: Duration = None) -> JobInfo:
     countdown, warning, pause = _countdown(id, timeout), _SlotWarning(), 0.005
     while True:
         left = next(countdown)
-        if (job := await _in_thread(_poll_job, id, 0, left)).ended:
+        if (job := await _run_in_thread(_poll_job, id, 0, left)).ended:
             return job
-        warning.check(job)
+        warning.warn_if_starved(job)
         pause = min(1.5 * pause, 1)
         await asyncio.sleep(min(left, pause))
 
@@ -313,10 +313,11 @@ def get_batch(name: str) -> BatchInfo:
     return request("GET", _batch_path(name), parse_batch)
 
 
-aget_job, acancel, aget_batch = async_twin(get_job), async_twin(cancel), async_twin(get_batch)
+aget_job, acancel = make_async_twin(get_job), make_async_twin(cancel)
+aget_batch = make_async_twin(get_batch)
 
 
-def _result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:
+def _fetch_result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:
     if config.fake:
         yield config.fake._batch_results(name)
         return
@@ -330,13 +331,13 @@ def _result_pages(name: str) -> Iterator[list[tuple[str, Any]]]:
 
 def batch_results(name: str) -> Iterator[tuple[str, Any]]:
     """Yields the ID and the result, as JSON, of each completed member with `keep_result`."""
-    for page in _result_pages(name):
+    for page in _fetch_result_pages(name):
         for id, result in page:
-            yield id, check_result(id, result)
+            yield id, check_result_stored(id, result)
 
 
 async def abatch_results(name: str) -> AsyncIterator[tuple[str, Any]]:
-    pages = _result_pages(name)
-    while (page := await _in_thread(lambda: next(pages, None))) is not None:
+    pages = _fetch_result_pages(name)
+    while (page := await _run_in_thread(lambda: next(pages, None))) is not None:
         for id, result in page:
-            yield id, check_result(id, result)
+            yield id, check_result_stored(id, result)

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ._errors import InvalidError
-from ._options import Duration, milliseconds
+from ._options import Duration, to_milliseconds
 
 if TYPE_CHECKING:
     from ._client import Submission
@@ -87,7 +87,7 @@ def configure(*, url: str | None = None, token: str | None = None,
               timeout: Duration = None) -> None:
     """Overrides MUSTER_URL and MUSTER_API_TOKEN, and sets how long a call is retried."""
     if timeout is not None:
-        seconds = milliseconds(timeout, "timeout") / 1000
+        seconds = to_milliseconds(timeout, "timeout") / 1000
         if not 0 < seconds <= 300:  # the broker forgets a generated key after ten minutes
             raise InvalidError(f"timeout is {timeout}; use 1ms to 5m")
         config.timeout = seconds

@@ -13,14 +13,14 @@ from ._journal import Row
 
 class FakeSteps:
     def __init__(self, find: Callable[[str], JobInfo]) -> None:
-        self._find = find
+        self._find_job = find
         self.awaited: dict[str, StepInfo] = {}  # by the ID of the job that waits
 
-    def read(self, id: str) -> list[Row]:
-        return [*map(_as_row, self._find(id).steps)]
+    def read_rows(self, id: str) -> list[Row]:
+        return [*map(_as_row, self._find_job(id).steps)]
 
-    def write(self, id: str, change: Row) -> Row:
-        step = self._find_or_add(id, change["name"], change["type"])
+    def write_row(self, id: str, change: Row) -> Row:
+        step = self._find_or_add_step(id, change["name"], change["type"])
         if step.type != change["type"]:
             raise MusterError(f"step {step.name}: it was stored as {step.type}; rename it")
         if step.state != "open":
@@ -38,43 +38,43 @@ class FakeSteps:
             _set_outcome(step, "done")
         return row
 
-    def signal(self, id: str, signal: dict[str, Any]) -> bool:
+    def apply_signal(self, id: str, signal: dict[str, Any]) -> bool:
         """Closes a step with a signal. Returns whether the signal is a duplicate."""
-        job, name = self._find(id), signal["name"]
+        job, name = self._find_job(id), signal["name"]
         outcome = signal.get("value"), signal.get("error")
         if any(step.name == name and step.type != "run" and step.state in ("done", "failed")
                and (step.result, step.error) == outcome for step in job.steps):
             return True
         if job.ended and job.state != "parked":
             raise MusterError(f"step {name}: job {id} is {job.state}", "wrong_state")
-        step = self._find_or_add(id, name, "wait")
+        step = self._find_or_add_step(id, name, "wait")
         if step.state == "timeout":
             raise MusterError(f"step {name}: it has timed out", "too_late")
         if step.state != "open" or step.type == "run":
             raise MusterError(f"step {name}: it has another value", "key_conflict")
         _set_outcome(step, "failed" if "error" in signal else "done", *outcome)
-        self.wake(id)
+        self.wake_if_step_closed(id)
         return False
 
-    def wake(self, id: str) -> None:
+    def wake_if_step_closed(self, id: str) -> None:
         """Makes the job ready if it has snoozed for a step that is now closed."""
-        job, step = self._find(id), self.awaited.get(id)
+        job, step = self._find_job(id), self.awaited.get(id)
         if step and step.state != "open" and job.state == "scheduled":
             del self.awaited[id]
             job.state = "ready"
 
-    def time_out(self) -> bool:
+    def time_out_first_wait(self) -> bool:
         """Ends the wait with the earliest deadline. False if none has one."""
         if waits := [(step.until, id) for id, step in self.awaited.items()
                      if step.until and step.state == "open"]:
             id = min(waits)[1]
             _set_outcome(self.awaited[id], "timeout")
-            self.wake(id)
+            self.wake_if_step_closed(id)
         return bool(waits)
 
-    def _find_or_add(self, id: str, name: str, type: Any) -> StepInfo:
+    def _find_or_add_step(self, id: str, name: str, type: Any) -> StepInfo:
         """Returns the job's step of this name, and adds it if it is new."""
-        steps = self._find(id).steps
+        steps = self._find_job(id).steps
         step = next((step for step in steps if step.name == name), None)
         if not step:
             step = StepInfo(name, type, "open", f"1.{len(steps) + 1}",

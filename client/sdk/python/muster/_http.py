@@ -49,7 +49,7 @@ def failure_from_error(code: str, message: str, status: int = 500) -> Failure:
     return Failure(_STORED_CLAUSE.sub("", message), code, temporary, code == "timeout", status)
 
 
-def unexpected_answer(url: str, status: int = 200) -> Failure:
+def bad_answer_failure(url: str, status: int = 200) -> Failure:
     """Builds the Failure for an answer that is not muster web's, such as a proxy's error page."""
     in_doubt = not 300 <= status < 500
     return Failure(f"{url} answered with status {status}, but not as muster web does",
@@ -164,8 +164,8 @@ class Call:
         self._may_reuse = True
         return reply
 
-    def send(self, method: str, path: str, read: Callable[[bytes], T],
-             body: bytes | None = None) -> T:
+    def send_and_parse(self, method: str, path: str, read: Callable[[bytes], T],
+                       body: bytes | None = None) -> T:
         """As exchange(), but parses the body with `read`, and raises a Failure for an error."""
         response, answer = self.exchange(method, path, body, {})
         status, self._content_type = response.status, response.headers.get("content-type")
@@ -174,9 +174,9 @@ class Call:
                 return read(answer)
             problem = json.loads(answer)
             raise failure_from_error(problem["code"], problem["detail"], status)
-        raise unexpected_answer(self.url, status)
+        raise bad_answer_failure(self.url, status)
 
-    def parse(self, answer: bytes) -> Any:
+    def parse_body(self, answer: bytes) -> Any:
         """Parses the body of the last answer. Newline-delimited JSON becomes a list."""
         is_lines = self._content_type == "application/x-ndjson"
         return [*map(json.loads, answer.splitlines())] if is_lines else json.loads(answer)
@@ -187,15 +187,15 @@ class Call:
         Call._failovers = self._first + self._failures
         return self._failures % len(self._urls) > 0
 
-    def retry(self) -> bool:
+    def prepare_retry(self) -> bool:
         """Switches to the next URL, and pauses after each round. Returns whether time is left."""
         if not self.fail_over():
             rounds = self._failures // len(self._urls)
             pause = min(0.025 * 2**rounds, 1) * random.uniform(0.5, 1)
             time.sleep(max(0, min(pause, self._seconds_left)))
-        return self.has_time()
+        return self.has_time_left()
 
-    def has_time(self) -> bool:
+    def has_time_left(self) -> bool:
         """Whether another request fits. One without time for its answer would end in doubt."""
         return self._seconds_left > min(0.25, self._limit / 4)
 
@@ -212,12 +212,13 @@ def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
     query = f"?wait={math.ceil(wait * 1000)}ms" if wait else ""
     while True:
         try:
-            return call.send(method, path + query, lambda answer: read(call.parse(answer)), data)
+            return call.send_and_parse(method, path + query,
+                                       lambda answer: read(call.parse_body(answer)), data)
         except Failure as failure:
             if once and failure.in_doubt:
                 raise MusterError(f"{method} {path} may have been carried out: {failure}",
                                   failure.code) from failure.__cause__
-            if not failure.temporary or not call.retry():
+            if not failure.temporary or not call.prepare_retry():
                 raise MusterError(str(failure), failure.code) from failure.__cause__
         # A retry does not wait again, or the call would time out although muster is back.
         query = ""

@@ -16,11 +16,11 @@ from ._client import Submission, Submitted, resolve_options
 from ._errors import ArgsError, InvalidError, Park
 from ._info import parse_failure
 from ._options import (
-    ExceptionClasses, JobOptions, Options, check_name, check_options, check_retry_only,
+    ExceptionClasses, JobOptions, Options, check_name, normalize_options, normalize_retry_only,
     options_from_celery,
 )
 from ._run import current
-from ._values import dump_checked, hints_of, load, signature_of
+from ._values import dump_lossless, hints_of, load, signature_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -49,8 +49,8 @@ class Job(Generic[P, R]):
         functools.update_wrapper(self, function, updated=())
         self.function = function
         self.kind = check_name(kind, f"the kind of {function!r}")
-        self.options = check_options(kind, options or {}, JobOptions.__annotations__)
-        self._retry_only = check_retry_only(kind, retry_only)
+        self.options = normalize_options(kind, options or {}, JobOptions.__annotations__)
+        self._retry_only = normalize_retry_only(kind, retry_only)
         self._failure_jobs: list[Job[..., Any]] = []  # at most one; shared with using()
         self.is_async = inspect.iscoroutinefunction(function)
         self._is_decorated = hasattr(function, "__wrapped__")
@@ -73,8 +73,8 @@ class Job(Generic[P, R]):
         """Returns a copy of the job with these options. `at` also removes an earlier `delay`."""
         other = copy.copy(self)
         replaced = {"delay": None} if options.get("at") else {}
-        other.options = check_options(self.kind, {**self.options, **replaced})
-        other.options |= check_options(self.kind, options)
+        other.options = normalize_options(self.kind, {**self.options, **replaced})
+        other.options |= normalize_options(self.kind, options)
         return other
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Submitted[R]:
@@ -98,11 +98,11 @@ class Job(Generic[P, R]):
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Submission[R]:
         """Checks and copies the arguments, for submit_many() or submit_sql()."""
         named: dict[str, Any] = kwargs
-        if bound := bind(self.function, self._signature, args, named):
+        if bound := bind_arguments(self.function, self._signature, args, named):
             data = self._dump_arguments(bound.arguments)
         else:
-            data = {name: dump_checked(value, self._hints.get(name, Any), f"{self.kind}: {name}",
-                                       depth=1)
+            data = {name: dump_lossless(value, self._hints.get(name, Any), f"{self.kind}: {name}",
+                                        depth=1)
                     for name, value in {_UNNAMED: args, **named}.items()}
 
         def arguments() -> Mapping[str, Any]:
@@ -131,7 +131,7 @@ class Job(Generic[P, R]):
         data: Any = {}
         for name, value in arguments.items():
             depth = 0 if self._takes_raw_args or name == self._kwargs_name else 1
-            data[name] = dump_checked(value, self._hints[name], f"{self.kind}: {name}", depth)
+            data[name] = dump_lossless(value, self._hints[name], f"{self.kind}: {name}", depth)
         if self._takes_raw_args:
             return next(iter(data.values()), {})
         if self._kwargs_name in data:
@@ -150,7 +150,7 @@ class Job(Generic[P, R]):
                 hints[name] = GenericAlias(dict, (str, hint))
         return hints
 
-    def _call(self, data: Any) -> Any:
+    def _call_with_args(self, data: Any) -> Any:
         """Calls the function with a job's args."""
         if self._is_decorated and isinstance(data, dict) and (
                 _UNNAMED in data or not self._takes_raw_args and self._required - data.keys()):
@@ -199,8 +199,8 @@ def refuse_generator(function: Callable[..., Any], kind: str) -> None:
         raise InvalidError(f"{kind} has a yield, so a call would not run it; return a list instead")
 
 
-def bind(function: Callable[..., Any], signature: inspect.Signature, args: Sequence[Any],
-         kwargs: Mapping[str, Any]) -> inspect.BoundArguments | None:
+def bind_arguments(function: Callable[..., Any], signature: inspect.Signature, args: Sequence[Any],
+                   kwargs: Mapping[str, Any]) -> inspect.BoundArguments | None:
     """Binds the arguments to the function's parameters.
 
     Returns None if they fit only the function's decorator, which may add or remove some.
@@ -299,6 +299,6 @@ def registered_jobs() -> list[Job[..., Any]]:
     return list(registry.values())
 
 
-def by_kind(jobs: Iterable[Job[..., Any]]) -> dict[str, Job[..., Any]]:
+def index_by_kind(jobs: Iterable[Job[..., Any]]) -> dict[str, Job[..., Any]]:
     """Returns these jobs and their failure handlers, by kind."""
     return {each.kind: each for job in jobs for each in (job, *job._failure_jobs)}

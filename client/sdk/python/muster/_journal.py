@@ -28,7 +28,7 @@ class Journal:
         self._running: dict[str, str] = {}  # the type, by name
         self._lock = threading.Lock()
 
-    def end_with(self, ending: Exception) -> None:
+    def set_ending(self, ending: Exception) -> None:
         """Sets the exception that ends the run.
 
         The first one stays, except that an error replaces a snooze, which must not hide the failure
@@ -40,7 +40,7 @@ class Journal:
                 self.ending = ending
 
     @contextmanager
-    def running(self, name: str, type: str) -> Iterator[None]:
+    def track_step(self, name: str, type: str) -> Iterator[None]:
         """Counts the step as running. Raises InvalidError if it must not begin."""
         with self._lock:
             if name in self._names:

@@ -58,7 +58,7 @@ _DURATION = re.compile(r"(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\
 _UNITS_MS = 86_400_000, 3_600_000, 60_000, 1000, 1
 
 
-def milliseconds(duration: object, what: str) -> int:
+def to_milliseconds(duration: object, what: str) -> int:
     if isinstance(duration, timedelta) and duration >= timedelta():
         return -(-duration // timedelta(milliseconds=1))  # rounds up
     if isinstance(duration, str) and (match := _DURATION.fullmatch(duration)):
@@ -74,20 +74,20 @@ def check_name(name: object, what: str) -> str:
                        "with a letter or digit")
 
 
-def check_options(kind: str, options: Mapping[str, Any],
-                  known: Mapping[str, object] = Options.__annotations__) -> dict[str, Any]:
+def normalize_options(kind: str, options: Mapping[str, Any],
+                      known: Mapping[str, object] = Options.__annotations__) -> dict[str, Any]:
     """Returns the options that are set, in the API's JSON form. Functions are left uncalled."""
     if unknown := options.keys() - known.keys():
         raise TypeError(f"{kind}: {min(unknown)} is not an option here; use {', '.join(known)}")
-    return {name: _check_option(name, value, f"{kind}: {name}")
+    return {name: _normalize_option(name, value, f"{kind}: {name}")
             for name, value in options.items() if value is not None}
 
 
-def _check_option(name: str, value: Any, what: str) -> Any:
+def _normalize_option(name: str, value: Any, what: str) -> Any:
     if name in ("group_key", "unique_key", "batch", "after") and callable(value):
         return value
     if name in DURATIONS or isinstance(value, timedelta):
-        return f"{milliseconds(value, what)}ms"
+        return f"{to_milliseconds(value, what)}ms"
     if name in ("queue", "batch"):
         return check_name(value, what)
     if name == "after":
@@ -101,7 +101,8 @@ def _check_option(name: str, value: Any, what: str) -> Any:
     return dump(value, what)
 
 
-def check_retry_only(kind: str, given: ExceptionClasses | None) -> tuple[type[BaseException], ...]:
+def normalize_retry_only(kind: str, given: ExceptionClasses | None) -> tuple[type[BaseException],
+                                                                             ...]:
     if given is None:
         return (BaseException,)
     classes = tuple(given) if isinstance(given, Sequence) else (given,)

@@ -84,13 +84,13 @@ def _parse_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
     return answers
 
 
-def _send(call: Call, entries: list[Entry]) -> list[Entry]:
+def _send_entries_once(call: Call, entries: list[Entry]) -> list[Entry]:
     """Makes one request. Returns the entries to try again."""
     path = "/v1/jobs/bulk?watch_tokens=true&" if len(entries) > 1 else "/v1/jobs?"
     path += f"temporary_key={to_json(entries[0].has_generated_key)}"
     try:
-        answers = call.send("POST", path, functools.partial(_parse_answers, len(entries)),
-                            b"\n".join(entry.line for entry in entries))
+        answers = call.send_and_parse("POST", path, functools.partial(_parse_answers, len(entries)),
+                                      b"\n".join(entry.line for entry in entries))
     except Failure as failure:
         answers = [failure] * len(entries)
     except BaseException:
@@ -109,7 +109,7 @@ def _send(call: Call, entries: list[Entry]) -> list[Entry]:
     return again
 
 
-def _deliver(entries: list[Entry], keys: Iterator[str], wait_for_shards: bool) -> None:
+def _send_until_settled(entries: list[Entry], keys: Iterator[str], wait_for_shards: bool) -> None:
     """Sends the entries until each has a final outcome.
 
     Without `wait_for_shards`, it returns when all that remain wait for a shard. Raises if the time
@@ -117,7 +117,7 @@ def _deliver(entries: list[Entry], keys: Iterator[str], wait_for_shards: bool) -
     """
     call, count = Call(), len(entries)
     while entries:
-        again = _send(call, entries[:count])
+        again = _send_entries_once(call, entries[:count])
         entries = again + entries[count:]
         count = len(entries)
         away = [entry for entry in again if entry.waits_for_shard()]
@@ -127,7 +127,8 @@ def _deliver(entries: list[Entry], keys: Iterator[str], wait_for_shards: bool) -
         if not wait_for_shards and not movable and len(away) == count:
             return
         if again and isinstance(failure := again[0].outcome, Failure):
-            may_retry = call.has_time() if movable else call.retry()  # new keys need no pause
+            # New keys need no pause.
+            may_retry = call.has_time_left() if movable else call.prepare_retry()
             if not may_retry:
                 raise failure
             if failure.code == "no_broker":
@@ -142,7 +143,7 @@ def _other_brokers_are_up(part: list[Entry], failure: MusterError) -> bool:
         failure.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
 
 
-def _deliver_all(posts: list[Post], keys: Iterator[str], wait_for_shards: bool) -> list[Post]:
+def _deliver_posts(posts: list[Post], keys: Iterator[str], wait_for_shards: bool) -> list[Post]:
     """Sends the entries of all posts. Returns the posts that still wait for a shard."""
     entries = [entry for own, _ in posts for entry in own if entry.is_pending()]
     hold_groups = False  # later jobs of groups must not overtake one that waits or is in doubt
@@ -150,7 +151,7 @@ def _deliver_all(posts: list[Post], keys: Iterator[str], wait_for_shards: bool) 
         part = [entry for entry in request
                 if entry.is_pending() and not (hold_groups and entry.grouped)]
         try:
-            _deliver(part, keys, wait_for_shards)
+            _send_until_settled(part, keys, wait_for_shards)
         except MusterError as error:
             ends_all = wait_for_shards or not _other_brokers_are_up(part, error)
             if any(entry.grouped and entry.is_pending() for entry in part):
@@ -179,7 +180,7 @@ class Outbox:
         # Steps wait for submits, so they must not fill the threads that send those.
         self.step_threads = ThreadPoolExecutor(32, "muster-steps")
 
-    def post(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
+    def queue_jobs(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
         """Queues the jobs. The returned future is done when their entries have outcomes.
 
         The caller that finds the outbox empty sends all that gathers there: in its own thread with
@@ -207,7 +208,7 @@ class Outbox:
             finally:
                 with self._lock:
                     posts, self._waiting = self._waiting, []
-            if left := _deliver_all(posts, self._keys, wait_for_shards=False):
+            if left := _deliver_posts(posts, self._keys, wait_for_shards=False):
                 # Jobs for an unreachable shard are retried in a thread, so other callers go on.
                 threading.Thread(target=self._retry_for_shards, args=(left,), daemon=True).start()
                 waiting = left
@@ -221,17 +222,17 @@ class Outbox:
 
     def _retry_for_shards(self, posts: list[Post]) -> None:
         try:
-            _deliver_all(posts, self._keys, wait_for_shards=True)
+            _deliver_posts(posts, self._keys, wait_for_shards=True)
         finally:
             for _, future in posts:
                 future.set_result(None)
 
 
 @functools.lru_cache(maxsize=1)
-def _outbox_of(pid: int) -> Outbox:
+def _outbox_for_pid(pid: int) -> Outbox:
     return Outbox()
 
 
-def outbox() -> Outbox:
+def get_outbox() -> Outbox:
     """Returns this process's outbox. A forked child needs keys, locks and threads of its own."""
-    return _outbox_of(os.getpid())
+    return _outbox_for_pid(os.getpid())

@@ -65,13 +65,14 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
     target = f"{quote(path)}?{urlencode(parameters, quote_via=quote)}".removesuffix("?")
     passed = {name.title(): headers[name] for name in _TO_MUSTER if name in headers}
     try:
-        return _relay(token, method, target, body, {**passed, "Muster-User": quote(user, safe="")})
+        return _send_to_muster_web(token, method, target, body,
+                                   {**passed, "Muster-User": quote(user, safe="")})
     except MusterError as error:
         return _problem_reply(502, error.code, f"the application cannot use muster web: {error}")
 
 
-def _relay(token: str | None, method: str, target: str, body: bytes,
-           headers: dict[str, str]) -> Reply:
+def _send_to_muster_web(token: str | None, method: str, target: str, body: bytes,
+                        headers: dict[str, str]) -> Reply:
     """Sends the request to muster web. Each URL gets one try, since the page retries itself."""
     if config.fake:
         raise MusterError("the fake takes its place in this test")

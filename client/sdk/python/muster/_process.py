@@ -13,7 +13,7 @@ _INSTALLED = {"site-packages", "dist-packages"}
 
 
 @contextmanager
-def event_loop() -> Iterator[asyncio.AbstractEventLoop]:
+def open_event_loop() -> Iterator[asyncio.AbstractEventLoop]:
     """Yields a new event loop, and afterwards shuts it down as asyncio.run() does."""
     if (monkey := sys.modules.get("gevent.monkey")) and monkey.is_module_patched("threading"):
         _isolate_loops_by_greenlet(sys.modules["greenlet"])
@@ -45,7 +45,7 @@ def _isolate_loops_by_greenlet(greenlet: Any) -> None:
     earlier = greenlet.settrace(on_switch)
 
 
-def handle_sigterm(handler: Callable[[], None]) -> None:
+def install_sigterm_handler(handler: Callable[[], None]) -> None:
     """Installs the handler in this process only.
 
     SIGTERM still ends a forked child, even right after the fork.
@@ -70,7 +70,7 @@ def report_sources() -> None:
         return
     library_folders = {Path(os.__file__).parent, Path(__file__).parent}
 
-    def report(name: object) -> None:
+    def report_file(name: object) -> None:
         if not isinstance(name, str) or not name.endswith(".py"):
             return
         path = Path(os.path.abspath(name))
@@ -80,9 +80,9 @@ def report_sources() -> None:
 
     def on_audit_event(event: str, args: tuple[Any, ...]) -> None:
         if event == "compile":  # a file with a syntax error never reaches "exec"
-            report(args[1])
+            report_file(args[1])
         elif event == "exec":
-            report(getattr(args[0], "co_filename", None))
+            report_file(getattr(args[0], "co_filename", None))
     for module in [*sys.modules.values()]:
-        report(getattr(module, "__dict__", {}).get("__file__"))
+        report_file(getattr(module, "__dict__", {}).get("__file__"))
     sys.addaudithook(on_audit_event)

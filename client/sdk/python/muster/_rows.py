@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ._client import _job_path, async_twin
+from ._client import _job_path, make_async_twin
 from ._config import config
 from ._errors import InvalidError, MusterError
 from ._http import Call, Failure, request
@@ -36,7 +36,7 @@ def check_step_name(name: object) -> str:
 
 
 def read_rows(run: Run) -> list[Row]:
-    rows: list[Row] = (config.fake._steps.read(run.id) if config.fake
+    rows: list[Row] = (config.fake._steps.read_rows(run.id) if config.fake
                        else _post_for_run(run, "replay", {})["steps"])
     return rows
 
@@ -44,7 +44,7 @@ def read_rows(run: Run) -> list[Row]:
 def write_row(run: Run, change: Row) -> Row:
     """Returns the stored row, which is the old one if the step was closed before."""
     if config.fake:
-        return config.fake._steps.write(run.id, change)
+        return config.fake._steps.write_row(run.id, change)
     return _post_for_run(run, "steps", change)
 
 
@@ -53,18 +53,18 @@ def _post_for_run(run: Run, route: str, body: dict[str, Any]) -> dict[str, Any]:
     call, data = Call(), to_json({"token": run.token, **body}).encode(errors="replace")
     while True:
         try:
-            return call.send("POST", f"/v1/jobs/{run.id}/{route}", json.loads, data)
+            return call.send_and_parse("POST", f"/v1/jobs/{run.id}/{route}", json.loads, data)
         except Failure as failure:
             # The run has lost its job, which the worker will learn too.
             if failure.code == "wrong_state":
-                run._stop(run._stop_reason or "abandon")
+                run._request_stop(run._stop_reason or "abandon")
             run.raise_if_stopped()
             if failure.status in _NO_STEPS_STATUSES:
                 raise MusterError(f"to use steps, upgrade muster web and the broker: {failure}",
                                   failure.code) from None
             if not failure.temporary or failure.status == 500:
                 raise MusterError(str(failure), failure.code) from None
-        if not call.retry():
+        if not call.prepare_retry():
             call = Call()
 
 
@@ -82,9 +82,9 @@ def send_signal(id: str, name: str, value: object = True) -> Signalled:
 def post_signal(id: str, signal: dict[str, Any]) -> Signalled:
     """Sends a signal, which has the step's `name`, and a `value` or an `error`."""
     if config.fake:
-        return Signalled(config.fake._steps.signal(id, signal))
+        return Signalled(config.fake._steps.apply_signal(id, signal))
     return request("POST", f"{_job_path(id)}/signals",
                    lambda answer: Signalled(answer["duplicate"]), body=signal)
 
 
-asend_signal = async_twin(send_signal)
+asend_signal = make_async_twin(send_signal)

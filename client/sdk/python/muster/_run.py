@@ -18,11 +18,11 @@ from typing import TYPE_CHECKING, Any
 
 from ._config import config
 from ._errors import (
-    ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap_group,
+    ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap_error_group,
 )
 from ._journal import Journal
-from ._options import milliseconds
-from ._values import dump, dump_checked, load, to_json
+from ._options import to_milliseconds
+from ._values import dump, dump_lossless, load, to_json
 
 if TYPE_CHECKING:
     from ._job import Job
@@ -91,7 +91,7 @@ class Run:
         """Records how far the job has got. The next attempt gets this JSON as `checkpoint`."""
         if value is None:
             raise InvalidError("the checkpoint is None; save a value that says what is done")
-        data = dump_checked(value, Any, "checkpoint")
+        data = dump_lossless(value, Any, "checkpoint")
         self._send_report(checkpoint=_check_size(data, "the checkpoint"))
 
     def log(self, text: str) -> None:
@@ -112,7 +112,7 @@ class Run:
     def sleep(self, seconds: float) -> None:
         """Sleeps for `seconds`, but raises Stopped as soon as the job has to stop."""
         woken = Event()
-        with self._on_stop(woken.set):
+        with self._wake_on_stop(woken.set):
             woken.wait(seconds)
         self.raise_if_stopped()
 
@@ -148,14 +148,14 @@ class Run:
         if not self._answer:
             self._report({"token": self.token, **report})
 
-    def _stop(self, reason: str) -> None:
+    def _request_stop(self, reason: str) -> None:
         earlier, self._stop_reason = self._stop_reason, reason
         if not earlier:  # a second cancel would interrupt the job's cleanup
             for wake in self._wakers.copy():
                 wake()
 
     @contextmanager
-    def _on_stop(self, wake: Callable[[], object]) -> Iterator[None]:
+    def _wake_on_stop(self, wake: Callable[[], object]) -> Iterator[None]:
         self._wakers.append(wake)
         try:
             self.raise_if_stopped()
@@ -187,12 +187,13 @@ class Run:
     def _call_handler(self) -> Any:
         if not self._job:
             raise LookupError(f"this process has no handler for {self.kind}")
-        return self._job._call(self._args)
+        return self._job._call_with_args(self._args)
 
     async def _await_handler(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
         assert task
-        with closing(coroutine), self._on_stop(partial(loop.call_soon_threadsafe, task.cancel)):
+        cancel_task = partial(loop.call_soon_threadsafe, task.cancel)
+        with closing(coroutine), self._wake_on_stop(cancel_task):
             async with config.around_coroutine():
                 try:
                     return await coroutine
@@ -249,7 +250,7 @@ class Run:
             os._exit(status)
 
     def _is_failure(self, error: BaseException) -> bool:
-        error = unwrap_group(error)
+        error = unwrap_error_group(error)
         return isinstance(error, Park) or (not isinstance(error, (Snooze, Discard))
                                            and self._stop_reason in (None, "timeout"))
 
@@ -266,7 +267,7 @@ class Run:
         return f"[not stored: {reason}]"
 
     def _answer_for_error(self, raised: BaseException) -> Line:
-        error = unwrap_group(raised)
+        error = unwrap_error_group(raised)
         if error is not raised:  # the exception group may also hold real errors
             self._log_traceback(raised)
         if isinstance(error, Discard):
@@ -308,7 +309,7 @@ def _answer_for_snooze(snooze: Snooze) -> Line:
         return {"release": True}
     if not isinstance(snooze, Hold) and snooze.delay is None:
         return {"snooze": True}
-    delay = f"{milliseconds(snooze.delay, f'the delay of {type(snooze).__name__}')}ms"
+    delay = f"{to_milliseconds(snooze.delay, f'the delay of {type(snooze).__name__}')}ms"
     if not isinstance(snooze, Hold):
         return {"snooze": delay}
     return {"hold": delay} if snooze.scope == "group" else {"hold": delay, "scope": snooze.scope}

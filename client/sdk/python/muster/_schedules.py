@@ -5,12 +5,12 @@ from datetime import datetime
 from typing import Any, Literal
 from urllib.parse import quote
 
-from ._client import Submission, async_twin
+from ._client import Submission, make_async_twin
 from ._config import config
 from ._errors import InvalidError, MusterError
 from ._http import request
 from ._job import Job
-from ._options import Duration, JobOptions, check_name, check_options
+from ._options import Duration, JobOptions, check_name, normalize_options
 
 _FORBIDDEN_OPTIONS = "group_key", "unique_key", "idempotency_key", "batch", "after"
 _DEPENDENT_OPTIONS = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max",
@@ -69,7 +69,7 @@ def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
     job = _prepare_job(what, own.pop("job", None), own.pop("args", ()), own.pop("kwargs", {}))
     own |= {key: at.replace(microsecond=0) for key, at in own.items() if isinstance(at, datetime)}
     entry = {key: job.options[key] for key in job.options.keys() - own.keys() - _DEPENDENT_OPTIONS}
-    entry |= check_options(what, own, Schedule.__annotations__)
+    entry |= normalize_options(what, own, Schedule.__annotations__)
     if key := next((key for key in _FORBIDDEN_OPTIONS if key in entry), None):
         raise InvalidError(f"{what} cannot have a {key}; set it to None in the schedule")
     if ("cron" in entry) == ("every" in entry):
@@ -116,4 +116,4 @@ def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
                    body=entries)
 
 
-aput_schedule, adelete_schedule = async_twin(put_schedule), async_twin(delete_schedule)
+aput_schedule, adelete_schedule = make_async_twin(put_schedule), make_async_twin(delete_schedule)

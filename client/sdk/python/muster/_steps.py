@@ -17,19 +17,20 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, ParamSpec, TypeVar, overload
 
-from ._calls import check_child, start_call
+from ._calls import check_child, submit_call_jobs
 from ._client import Submission
 from ._config import config
 from ._errors import (
-    Discard, EndOfRun, InvalidError, MusterError, Park, Release, Snooze, StepError, unwrap_group,
+    Discard, EndOfRun, InvalidError, MusterError, Park, Release, Snooze, StepError,
+    unwrap_error_group,
 )
 from ._job import Job
 from ._journal import Journal, Row
-from ._options import Duration, milliseconds
-from ._outbox import outbox
+from ._options import Duration, to_milliseconds
+from ._outbox import get_outbox
 from ._rows import check_step_name, read_rows, write_row
 from ._run import Run, _check_size, describe_error
-from ._values import dump_checked, hints_of, load
+from ._values import dump_lossless, hints_of, load
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -40,7 +41,7 @@ _current_step = contextvars.ContextVar[tuple[Journal | None, str]](
     "muster.step", default=(None, ""))
 
 
-def open_atomic_blocks() -> list[Any]:
+def list_atomic_blocks() -> list[Any]:
     """Django's open atomic blocks in this thread, except those of a TestCase around each test."""
     db = sys.modules.get("django.db")
     if not db or sys.modules["django"].VERSION < (4, 1) or not (
@@ -81,8 +82,8 @@ class _StepsBase:
     async def _await_parallel_steps(self) -> None:
         """Does nothing here: threads are not cancelled, so the run waits for them at its end."""
 
-    async def _step(self, name: str, type: str, begin: Begin,
-                    convert: Callable[[Any], Any] = lambda result: result) -> Any:
+    async def _perform_step(self, name: str, type: str, begin: Begin,
+                            convert: Callable[[Any], Any] = lambda result: result) -> Any:
         """Returns the step's value, or raises StepError. Any other outcome ends the run."""
         journal = self._journal
         if journal.is_closed or self._run._answer:
@@ -91,16 +92,16 @@ class _StepsBase:
                 "before a wait, and before the handler returns",
                 self._run.id, self._run.kind, name)
             raise EndOfRun(name)
-        # The step counts as running until end_with() has been called.
+        # The step counts as running until set_ending() has been called.
         with ExitStack() as running, suppress(EndOfRun):
             try:
                 if journal.ending is None:
                     self._check_placement(name)
-                    running.enter_context(journal.running(name, type))
+                    running.enter_context(journal.track_step(name, type))
                     row = await self._replay_or_perform(name, type, begin)
                     value = convert(row["result"]) if row["state"] == "done" else None
             except Exception as error:
-                journal.end_with(_park_if_misuse(name, error))
+                journal.set_ending(_misuse_to_park(name, error))
         if journal.ending is not None:
             if _current_step.get()[0] is not journal:  # a nested step would await its outer one
                 await self._await_parallel_steps()
@@ -114,7 +115,7 @@ class _StepsBase:
         journal, outer = _current_step.get()
         if journal is self._journal:
             raise InvalidError(f"it is inside of step {outer}; put it before or after that step")
-        if any(block not in self._run._outer_blocks for block in open_atomic_blocks()):
+        if any(block not in self._run._outer_blocks for block in list_atomic_blocks()):
             raise InvalidError("it is inside of a transaction, whose rollback would not undo it; "
                                "put the transaction into the step")
 
@@ -166,12 +167,13 @@ class _StepsBase:
             if error is not None:
                 tries = 1 + (row["tries"] if row else 0)
                 is_last = attempts is not None and (tries >= attempts
-                                                    or isinstance(unwrap_group(error), Park))
+                                                    or isinstance(unwrap_error_group(error), Park))
                 return await self._store_failure(name, error, is_last, took_ms)
-            result = _check_size(dump_checked(value, hint, "the value"), "the value")
+            result = _check_size(dump_lossless(value, hint, "the value"), "the value")
             self._journal.has_worked = True
             return await self._write_row(name, "run", "done", result=result, took_ms=took_ms)
-        return await self._step(name, "run", begin, lambda data: load(data, hint, "the value"))
+        return await self._perform_step(name, "run", begin,
+                                        lambda data: load(data, hint, "the value"))
 
     async def _call_work(self, name: str,
                          work: Callable[[str], Any]) -> tuple[Any, Exception | None]:
@@ -194,12 +196,14 @@ class _StepsBase:
 
     async def _store_failure(self, name: str, error: Exception, is_last: bool, took_ms: int) -> Row:
         """Stores the error, and ends the run with it unless the step is now closed."""
-        if not isinstance(unwrap_group(error), (Snooze, Discard)) and not self._run._stop_reason:
+        if not isinstance(unwrap_error_group(error),
+                          (Snooze, Discard)) and not self._run._stop_reason:
             row = await self._write_row(name, "run", "failed" if is_last else "open",
-                                        error=describe_error(unwrap_group(error)), took_ms=took_ms)
+                                        error=describe_error(unwrap_error_group(error)),
+                                        took_ms=took_ms)
             if row["state"] != "open":
                 return row
-        self._journal.end_with(error)
+        self._journal.set_ending(error)
         raise EndOfRun(name)
 
     async def _wait_step(self, name: str, type: str, duration: Duration) -> Any:
@@ -208,23 +212,24 @@ class _StepsBase:
                 return await self._write_row(name, type, "open")
             # The time until a deadline is negative when a run computes it again after the wait.
             left = max(duration, timedelta()) if isinstance(duration, timedelta) else duration
-            timeout_ms = milliseconds(left, "the time")
+            timeout_ms = to_milliseconds(left, "the time")
             return await self._write_row(name, type, "open", timeout_ms=timeout_ms)
-        return await self._step(name, type, begin)
+        return await self._perform_step(name, type, begin)
 
     async def _call_step(self, name: str, jobs: Iterable[Submission[Any]]) -> list[Any]:
         try:
             children = [*map(check_child, jobs)]
         except (InvalidError, TypeError) as error:
             children = []
-            self._journal.end_with(_park_if_misuse(name, InvalidError(str(error))))
+            self._journal.set_ending(_misuse_to_park(name, InvalidError(str(error))))
 
         async def begin(row: Row | None) -> Row:
             if not row and not children:
                 return await self._write_row(name, "call", "done", result=[])
             row = await self._write_row(name, "call", "open")
             if row["state"] == "open":
-                await self._call_blocking(start_call, self._run, name, row["origin"], children)
+                await self._call_blocking(submit_call_jobs, self._run, name, row["origin"],
+                                          children)
             return row
 
         def convert(results: Any) -> list[Any]:
@@ -234,11 +239,11 @@ class _StepsBase:
                 return results
             return [load(result, child.result_type, f"the result of {child.kind}")
                     for result, child in zip(results, children)]
-        results: list[Any] = await self._step(name, "call", begin, convert)
+        results: list[Any] = await self._perform_step(name, "call", begin, convert)
         return results
 
 
-def _park_if_misuse(name: str, error: Exception) -> Exception:
+def _misuse_to_park(name: str, error: Exception) -> Exception:
     """Turns a misuse of steps into a Park, since another attempt would only repeat it."""
     if isinstance(error, MusterError) and error.code in ("invalid", "too_big"):
         shown = name if str(name).isprintable() else ascii(name)
@@ -328,7 +333,7 @@ class AsyncSteps(_StepsBase):
     async def _call_blocking(self, function: Callable[..., T], *args: object) -> T:
         context = contextvars.copy_context()  # for the hooks around a submit
         return await asyncio.wrap_future(
-            outbox().step_threads.submit(lambda: context.run(function, *args)))
+            get_outbox().step_threads.submit(lambda: context.run(function, *args)))
 
     async def _await_parallel_steps(self) -> None:
         """Waits for the other steps, which a TaskGroup would cancel as soon as this one raises."""

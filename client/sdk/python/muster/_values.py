@@ -118,7 +118,7 @@ def load(data: Any, hint: Any, where: str) -> Any:
     if underlying := getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None):
         return load(data, underlying, where)  # the type behind a NewType or a `type` statement
     try:
-        return _convert(data, origin, inner, where)
+        return _convert_to_type(data, origin, inner, where)
     except InvalidError:
         raise
     except (TypeError, ValueError, ArithmeticError) as error:
@@ -132,7 +132,7 @@ def _check_type(data: Any, *types: type) -> Any:
     return data
 
 
-def _convert(data: Any, cls: Any, inner: tuple[Any, ...], where: str) -> Any:
+def _convert_to_type(data: Any, cls: Any, inner: tuple[Any, ...], where: str) -> Any:
     if cls is Literal:
         return inner[[dump(choice, where) for choice in inner].index(data)]
     if cls in (NoneType, bool, int, float, str):
@@ -146,10 +146,10 @@ def _convert(data: Any, cls: Any, inner: tuple[Any, ...], where: str) -> Any:
     if cls in (dict, abc.Mapping):
         return {key: load(item, inner[1] if inner else Any, f"{where}.{key}")
                 for key, item in _check_type(data, dict).items()}
-    return _construct(data, cls, where) if isinstance(cls, type) else data
+    return _construct_instance(data, cls, where) if isinstance(cls, type) else data
 
 
-def _construct(data: Any, cls: Any, where: str) -> Any:
+def _construct_instance(data: Any, cls: Any, where: str) -> Any:
     if hasattr(cls, "model_validate_json"):
         return cls.model_validate_json(to_json(data))
     if _is_pydantic(cls):
@@ -192,7 +192,7 @@ def _copy_plain_json(value: Any, depth: int) -> Any:
     raise _NeedsDump
 
 
-def dump_checked(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
+def dump_lossless(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
     """As dump(), but refuses what load() would not restore."""
     try:
         data = _copy_plain_json(value, depth)

@@ -18,9 +18,9 @@ from ._calls import collector
 from ._channel import Channel
 from ._config import Hook, config
 from ._errors import InvalidError, MusterError
-from ._job import Job, by_kind, registered_jobs
+from ._job import Job, index_by_kind, registered_jobs
 from ._options import check_name
-from ._process import event_loop, handle_sigterm
+from ._process import open_event_loop, install_sigterm_handler
 from ._run import Line, Run, running
 
 SLOTS = 10
@@ -61,14 +61,14 @@ class _Worker:
         """
         threading.Thread(target=self._read_channel, name="muster-channel", daemon=True).start()
         threading.Thread(target=self._flush_on_request, name="muster-answers", daemon=True).start()
-        while isinstance(run := self._next_for_main(), Run):
+        while isinstance(run := self._run_loop_until_work(), Run):
             self._finish_run(_perform(run))
             self._channel.flush()
             del run  # or an idle process would keep its data
         if run:
             raise run
 
-    def _next_for_main(self) -> Run | Exception | None:
+    def _run_loop_until_work(self) -> Run | Exception | None:
         while self._for_main.empty():
             self._loop.run_forever()
         return self._for_main.get()
@@ -76,13 +76,13 @@ class _Worker:
     def drain(self) -> None:
         """Asks for no more jobs. It writes nothing itself, since a signal may interrupt a write."""
         config.is_draining = True
-        self._channel.drain()
+        self._channel.buffer_drain_notice()
         self._flush_requests.put(True)
 
     def _read_channel(self) -> None:
         try:
             for lines in self._channel:
-                if runs := [run for line in lines if (run := self._dispatch(line))]:
+                if runs := [run for line in lines if (run := self._on_channel_line(line))]:
                     self._loop.call_soon_threadsafe(self._start_tasks, runs)
         except Exception as error:
             if not self._channel.is_forked:  # gevent's threads live on in a child
@@ -93,7 +93,7 @@ class _Worker:
             os._exit(0)
         self._pass_to_main(None)
 
-    def _dispatch(self, line: Line) -> Run | None:
+    def _on_channel_line(self, line: Line) -> Run | None:
         """Starts or stops a run. A run for the event loop is returned instead of started."""
         if "refused" in line:
             raise MusterError(f"the worker refused this process: {line['refused']}", "denied")
@@ -103,10 +103,10 @@ class _Worker:
             return None
         if "stop" in line:
             if run := self._runs.get(line["token"]):
-                run._stop(line["stop"])
+                run._request_stop(line["stop"])
         elif "kind" in line:
             job = self._jobs.get(line["kind"])
-            run = self._runs[line["token"]] = Run(line, job, self._channel.report)
+            run = self._runs[line["token"]] = Run(line, job, self._channel.send_report)
             if job and job.is_async:
                 return run
             if self._slots == 1 and len(self._runs) == 1:
@@ -116,9 +116,9 @@ class _Worker:
         return None
 
     def _pass_to_main(self, run_or_end: Run | Exception | None) -> None:
-        self._loop.call_soon_threadsafe(self._interrupt_loop, run_or_end)
+        self._loop.call_soon_threadsafe(self._queue_and_stop_loop, run_or_end)
 
-    def _interrupt_loop(self, run_or_end: Run | Exception | None) -> None:
+    def _queue_and_stop_loop(self, run_or_end: Run | Exception | None) -> None:
         self._for_main.put(run_or_end)
         self._loop.stop()
 
@@ -165,7 +165,7 @@ class _Worker:
 
     def _finish_run(self, answer: Line) -> None:
         del self._runs[answer["token"]]
-        self._channel.answer(answer)
+        self._channel.buffer_answer(answer)
 
 
 def _perform(run: Run) -> Line:
@@ -216,7 +216,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     `queues` defaults to those of the definitions. A queue in `queue_slots` has that many slots of
     its own, and the others share `slots`. The worker's --slots, --queue and --queue-slots win.
     """
-    kinds = by_kind(registered_jobs() if jobs is None else jobs)
+    kinds = index_by_kind(registered_jobs() if jobs is None else jobs)
     if not kinds:
         raise InvalidError("there is no job to run; decorate a function with @muster.job")
     own = dict(queue_slots or {})
@@ -232,13 +232,13 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     handler = _JobLogHandler()
     handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
     logging.root.addHandler(handler)
-    with event_loop() as loop, ExitStack() as started:
+    with open_event_loop() as loop, ExitStack() as started:
         for hook in config.hooks:
             _call_hook(hook, "start", loop)
             started.callback(_stop_hook, hook, loop)
         worker = _Worker(kinds | {collector.kind: collector}, channel,
                          total_slots(slots, own.values()), loop)
         if channel.is_local:
-            handle_sigterm(worker.drain)
+            install_sigterm_handler(worker.drain)
         channel.send_hello(hello | {"queue_slots": own} if own else hello)
         worker.run()

@@ -14,10 +14,10 @@ from ._config import config
 from ._errors import MusterError
 from ._fake_steps import FakeSteps
 from ._info import Attempt, BatchInfo, JobInfo, State
-from ._job import Job, by_kind, registry
+from ._job import Job, index_by_kind, registry
 from ._outbox import Entry
 from ._run import Line, Run
-from ._steps import open_atomic_blocks
+from ._steps import list_atomic_blocks
 from ._values import to_json
 
 __all__ = ["Fake", "FakeJob"]
@@ -37,7 +37,7 @@ class FakeJob(JobInfo):
 
     options: dict[str, Any] = field(default_factory=dict)
 
-    def _apply(self, line: Line) -> None:
+    def _apply_line(self, line: Line) -> None:
         """Applies a report or the answer of the current attempt."""
         attempt = self.attempts[-1]
         self.checkpoint = line.get("checkpoint", self.checkpoint)
@@ -127,7 +127,7 @@ class Fake:
         self._sealed: set[str] = set()
         self._waiters: dict[str, FakeJob] = {}
         self._runs: dict[str, Run] = {}
-        self._steps = FakeSteps(self._find)
+        self._steps = FakeSteps(self._find_job)
 
     def __enter__(self) -> Fake:
         self._outer, config.entered_fake = config.entered_fake, self
@@ -154,23 +154,23 @@ class Fake:
 
         A job with steps goes on until it waits for a signal.
         """
-        return [*{job.id: self._attempt(job) for job in self._runnable_jobs()}.values()]
+        return [*{job.id: self._run_attempt(job) for job in self._runnable_jobs()}.values()]
 
     async def arun(self) -> list[FakeJob]:
         """As run(), with `async def` on the test's event loop."""
-        return [*{job.id: await self._aattempt(job) for job in self._runnable_jobs()}.values()]
+        return [*{job.id: await self._arun_attempt(job) for job in self._runnable_jobs()}.values()]
 
     def _run_to_end(self, id: str) -> JobInfo:
-        for job in self._jobs_to_finish(self._find(id)):
-            self._attempt(job)
-        return self._get_job(id)
+        for job in self._jobs_to_finish(self._find_job(id)):
+            self._run_attempt(job)
+        return self._copy_job(id)
 
     async def _arun_to_end(self, id: str) -> JobInfo:
-        for job in self._jobs_to_finish(self._find(id)):
-            await self._aattempt(job)
-        return self._get_job(id)
+        for job in self._jobs_to_finish(self._find_job(id)):
+            await self._arun_attempt(job)
+        return self._copy_job(id)
 
-    def _inline_jobs(self, older: set[str]) -> Iterator[FakeJob]:
+    def _yield_inline_jobs(self, older: set[str]) -> Iterator[FakeJob]:
         """Yields the new jobs, with their failure handlers, and then raises the first error."""
         errors = []
         for job in self._runnable_jobs(older):
@@ -207,7 +207,7 @@ class Fake:
                 handlers = self._handlers_by_kind()
                 unhandled = (job.id for job in self.all if job.kind not in handlers)
                 yield from self._runnable_jobs(skipped=unhandled)
-            if not (goal.ended or self._next_runnable(goal) or self._steps.time_out()):
+            if not (goal.ended or self._next_runnable(goal) or self._steps.time_out_first_wait()):
                 raise RuntimeError(f"job {goal.id} ({goal.kind}) waits for a parked or running "
                                    "job, or for a signal")
         raise RuntimeError(f"job {goal.id} ({goal.kind}) has not ended after {_RUNS_MAX} runs")
@@ -231,7 +231,7 @@ class Fake:
         return None
 
     def _handlers_by_kind(self) -> dict[str, Job[..., Any]]:
-        return by_kind([collector, *registry.values(), *self._handlers])
+        return index_by_kind([collector, *registry.values(), *self._handlers])
 
     def _begin_attempt(self, job: FakeJob) -> Run:
         if not (handler := self._handlers_by_kind().get(job.kind)):
@@ -241,14 +241,14 @@ class Fake:
         line = {"max_attempts": _MAX_ATTEMPTS, **job.options, **vars(job), "attempts": None,
                 "steps": None, "attempt": job.failures + 1,
                 "token": f"{job.id}.{len(job.attempts)}"}
-        run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._apply)
-        run._outer_blocks = open_atomic_blocks()
+        run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._apply_line)
+        run._outer_blocks = list_atomic_blocks()
         return run
 
-    def _attempt(self, job: FakeJob) -> FakeJob:
+    def _run_attempt(self, job: FakeJob) -> FakeJob:
         return self._end_attempt(job, self._begin_attempt(job)._perform())
 
-    async def _aattempt(self, job: FakeJob) -> FakeJob:
+    async def _arun_attempt(self, job: FakeJob) -> FakeJob:
         run = self._begin_attempt(job)
         is_async = run._job and run._job.is_async
         perform = run._aperform if is_async else config.sync_to_async(run._perform)
@@ -257,10 +257,10 @@ class Fake:
     def _end_attempt(self, job: FakeJob, answer: Line) -> FakeJob:
         run = self._runs.pop(job.id)
         self._raised[job.id] = run._failure
-        job._apply({"discard": True} if run._stop_reason and "ok" not in answer else answer)
+        job._apply_line({"discard": True} if run._stop_reason and "ok" not in answer else answer)
         if job.ended or "snooze" not in answer:
             self._steps.awaited.pop(job.id, None)
-        self._steps.wake(job.id)
+        self._steps.wake_if_step_closed(job.id)
         if job.state == "parked":
             self._fail_for_good(job)
         self._settle_waiters()
@@ -271,10 +271,11 @@ class Fake:
             job.state = "cancelled"
         if (kind := job.options.get("on_failure", "none")) != "none":
             kept = job.options.keys() & {"queue", "priority", "traceparent"}
-            self._store([{"kind": kind, "args": job.args, **{key: job.options[key] for key in kept},
-                          "meta": to_json({"id": job.id, **(job.error or {})})}])
+            self._store_jobs([{"kind": kind, "args": job.args,
+                               **{key: job.options[key] for key in kept},
+                               "meta": to_json({"id": job.id, **(job.error or {})})}])
 
-    def _store(self, lines: list[Line]) -> list[Entry]:
+    def _store_jobs(self, lines: list[Line]) -> list[Entry]:
         entries = [Entry(line, line.get("idempotency_key", "")) for line in lines]
         for entry, line in zip(entries, lines):
             id = f"{len(self._jobs) + 1:013}"
@@ -350,33 +351,33 @@ class Fake:
                 if job._is_ordered:
                     self._groups[job.queue, job.group_key].append(job)
 
-    def _find(self, id: str) -> FakeJob:
+    def _find_job(self, id: str) -> FakeJob:
         if id not in self._jobs:
             raise MusterError(f"there is no job {id}", "not_found")
         return self._jobs[id]
 
-    def _get_job(self, id: str) -> JobInfo:
-        return copy.deepcopy(self._find(id))
+    def _copy_job(self, id: str) -> JobInfo:
+        return copy.deepcopy(self._find_job(id))
 
     def _cancel(self, id: str) -> JobInfo:
-        job = self._find(id)
+        job = self._find_job(id)
         if job.state == "completed":
             raise MusterError(f"job {id} is completed", "wrong_state")
         if id in self._runs:
-            self._runs[id]._stop("cancel")
+            self._runs[id]._request_stop("cancel")
         else:
             job.state = "cancelled"
             self._waiters.pop(id, None)
             self._steps.awaited.pop(id, None)
             self._settle_waiters()
-        return self._get_job(id)
+        return self._copy_job(id)
 
     def _list_jobs(self, filter: dict[str, str]) -> list[JobInfo]:
         def matches(job: FakeJob) -> bool:
             values = job.options | vars(job) | ({"unique_key": None} if job.ended else {})
             return all(job.id < value if name == "before" else values.get(name) == value
                        for name, value in filter.items())
-        return [self._get_job(job.id) for job in reversed(self.all) if matches(job)]
+        return [self._copy_job(job.id) for job in reversed(self.all) if matches(job)]
 
     def _put_schedules(self, source: str, entries: dict[str, Any],
                        deleted: Iterable[str] = ()) -> None:

@@ -164,31 +164,31 @@ def test_a_wrong_filter_selects_no_jobs(fake):
 
 
 @pytest.fixture
-def answer(monkeypatch):
+def stub_answer(monkeypatch):
     """Sets what muster web answers to every request."""
-    def answer(status, headers, body=b""):
+    def stub_answer(status, headers, body=b""):
         response = SimpleNamespace(status=status, headers=headers)
         monkeypatch.setattr("muster._http._exchange", lambda *_: (response, body))
-    return answer
+    return stub_answer
 
 
 @pytest.mark.parametrize("count", [0, 1, 2])
-def test_api_reads_lines_of_json(answer, count):
-    answer(200, {"content-type": "application/x-ndjson"}, b'{"kind": "k"}\n' * count)
+def test_api_reads_lines_of_json(stub_answer, count):
+    stub_answer(200, {"content-type": "application/x-ndjson"}, b'{"kind": "k"}\n' * count)
     assert muster.api("POST", "jobs/export", {"ids": []}) == [{"kind": "k"}] * count
 
 
 @pytest.mark.parametrize("path", ["../metrics", "queues/%2E%2e/pause", "jobs/..?a=b"])
-def test_api_refuses_dots(answer, path):
-    answer(200, {}, b"7")
+def test_api_refuses_dots(stub_answer, path):
+    stub_answer(200, {}, b"7")
     with pytest.raises(muster.InvalidError, match="cannot contain"):
         muster.api("GET", path)
     assert muster.api("GET", "jobs?group_key=a/../b") == 7
 
 
-def test_the_queues_of_several_brokers_are_added(answer):
-    answer(200, {}, b'[{"queue": "q", "completed": 1, "oldest_waiting_s": 2.5},'
-                    b' {"queue": "q", "completed": 2, "expired": 1, "oldest_waiting_s": 1}]')
+def test_the_queues_of_several_brokers_are_added(stub_answer):
+    stub_answer(200, {}, b'[{"queue": "q", "completed": 1, "oldest_waiting_s": 2.5},'
+                         b' {"queue": "q", "completed": 2, "expired": 1, "oldest_waiting_s": 1}]')
     [queue] = muster.list_queues()
     assert (queue.completed, queue.cancelled, queue.expired) == (3, 0, 1)
     assert queue.oldest_waiting_s == 2.5
@@ -225,15 +225,15 @@ def get_page(user, path):
     return _page.forward(user, None, "GET", path, "", {"host": "shop"}, io.BytesIO().read)
 
 
-def test_no_shared_cache_keeps_the_page(answer):
-    answer(200, {"cache-control": "public, max-age=60"})
+def test_no_shared_cache_keeps_the_page(stub_answer):
+    stub_answer(200, {"cache-control": "public, max-age=60"})
     assert get_page("ada", "/page.js")[1] == {"cache-control": "private, max-age=60"}
 
 
 @pytest.mark.parametrize("user, status, passed", [
     ("ada", 401, 502), ("ada", 421, 502), (None, 200, 404)])
-def test_the_page_answers_with_a_problem(answer, user, status, passed):
-    answer(status, {})
+def test_the_page_answers_with_a_problem(stub_answer, user, status, passed):
+    stub_answer(status, {})
     reply = get_page(user, "/")
     assert (reply[0], reply[1]["content-type"]) == (passed, "application/problem+json")
 

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from fractions import Fraction
 
 
-def ended(function, **options):
+def run_job_once(function, **options):
     with Fake([muster.Job(function, "job")]) as fake:
         muster.prepare("job", {}, **options).submit()
         [job] = fake.run()
@@ -33,7 +33,7 @@ def throw(error):
     (lambda: muster.current().save_checkpoint(b""), "scheduled", "InvalidError"),
 ])
 def test_a_mistake_ends_only_its_job(function, state, code):
-    job = ended(function)
+    job = run_job_once(function)
     assert (job.state, job.error["code"]) == (state, code)
 
 
@@ -79,7 +79,7 @@ def test_outcomes_hold_in_task_groups(errors, state, outcome):
     async def outer():
         async with asyncio.TaskGroup() as group:
             group.create_task(inner())
-    job = ended(outer)
+    job = run_job_once(outer)
     assert (job.state, job.attempts[0].outcome) == (state, outcome)
     assert job.attempts[0].log.count("KeyError: 'beside'") == isinstance(errors[0], KeyError)
 
@@ -91,7 +91,7 @@ def test_outcomes_can_come_from_a_process_pool(error):
 
 
 def test_the_traceback_begins_in_the_job():
-    log = ended(lambda: 1 / 0).attempts[0].log
+    log = run_job_once(lambda: 1 / 0).attempts[0].log
     assert "test_runs.py" in log.splitlines()[1] and log.endswith("division by zero\n")
 
 
@@ -103,7 +103,7 @@ def test_a_job_that_has_seen_its_stop_has_no_result(then, state):
     def function():
         muster.cancel(muster.current().id)
         return then(muster.current())
-    assert ended(function).state == state
+    assert run_job_once(function).state == state
 
 
 def test_async_jobs_run_on_the_loop_of_the_test():
@@ -121,10 +121,10 @@ def test_async_jobs_run_on_the_loop_of_the_test():
 def test_a_kind_has_one_function():
     muster.job("taken")(throw)
     with pytest.raises(muster.InvalidError, match="already the kind of test_runs.throw"):
-        muster.job("taken")(ended)
+        muster.job("taken")(run_job_once)
 
 
-def without_wraps(function):
+def wrap_plainly(function):
     def wrapper(*args):
         wrapper.has_run = True
         return function(*args)
@@ -141,8 +141,8 @@ class Users:
         pass
 
 
-@pytest.mark.parametrize("first, second", [(Invoices.sync, Users.sync), (throw, ended)])
-@pytest.mark.parametrize("decorate", [without_wraps, lambda f: without_wraps(without_wraps(f))])
+@pytest.mark.parametrize("first, second", [(Invoices.sync, Users.sync), (throw, run_job_once)])
+@pytest.mark.parametrize("decorate", [wrap_plainly, lambda f: wrap_plainly(wrap_plainly(f))])
 def test_a_decorator_without_wraps_cannot_mix_up_jobs(first, second, decorate, monkeypatch):
     monkeypatch.setattr("muster._job.registry", {})
     for _ in "loaded", "loaded again":
@@ -209,7 +209,7 @@ def test_open_telemetry(monkeypatch):
     trace.set_tracer_provider(provider := sdk.TracerProvider())
     provider.add_span_processor(Collect())
     monkeypatch.setattr("muster._config.config.hooks", [OpenTelemetry()])
-    ended(lambda: 1 / 0)
+    run_job_once(lambda: 1 / 0)
     submit, failed = Collect.spans
     assert (submit.name, failed.name) == ("submit job", "run job")
     assert [span.attributes["messaging.operation.name"] for span in Collect.spans] == [
@@ -222,7 +222,7 @@ def test_open_telemetry(monkeypatch):
         muster.cancel(muster.current().id)
         throw(asyncio.CancelledError())
     for function in lambda: throw(muster.Snooze()), lambda: throw(muster.Discard()), cancelled:
-        assert ended(function).failures == 0
+        assert run_job_once(function).failures == 0
         assert Collect.spans[-1].status.is_ok and "error.type" not in Collect.spans[-1].attributes
     with Fake(), pytest.raises(muster.SubmitError):
         muster.prepare("job", {}, after="empty").submit()

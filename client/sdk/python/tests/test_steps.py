@@ -12,12 +12,12 @@ from muster._config import config
 from muster.testing import Fake
 
 
-def ended(function, *others, **options):
+def run_to_end(function, *others, **options):
     with Fake([muster.Job(function, "job"), *others]):
         return muster.wait_for(muster.prepare("job", {}, **options).submit().id)
 
 
-def states(job):
+def step_states(job):
     return {step.name: step.state for step in job.steps}
 
 
@@ -33,12 +33,12 @@ async def fail(key):
     raise KeyError("sold out")
 
 
-async def slow(key):
+async def slow_work(key):
     await asyncio.sleep(0.02)  # the outcome is the same however long it takes
     return key
 
 
-async def in_group(*coroutines):
+async def in_task_group(*coroutines):
     if sys.version_info < (3, 11):
         return await asyncio.gather(*coroutines)
     async with asyncio.TaskGroup() as group:
@@ -46,11 +46,11 @@ async def in_group(*coroutines):
             group.create_task(coroutine)
 
 
-async def swallowing(*coroutines):
+async def gather_ignoring_errors(*coroutines):
     await asyncio.gather(*coroutines, return_exceptions=True)
 
 
-async def abandoning(*coroutines):
+async def await_first_only(*coroutines):
     await asyncio.wait([*map(asyncio.create_task, coroutines)], return_when="FIRST_COMPLETED")
 
 
@@ -59,15 +59,15 @@ class Receipt:
     day: date
 
 
-def receipt(key) -> Receipt:
+def make_receipt(key) -> Receipt:
     return Receipt(date(2030, 1, 31))
 
 
-child = muster.Job(receipt, "child")
+child = muster.Job(make_receipt, "child")
 
 
 @pytest.fixture
-def seen(monkeypatch):
+def run_endings(monkeypatch):
     """What a hook sees at the end of each run."""
     class Watch(muster.Hook):
         @contextlib.contextmanager
@@ -89,12 +89,12 @@ def test_every_run_gets_the_same_values():
 
     async def job():
         runs.append([await asteps().run("tuple", lambda key: (1, 2)),
-                     await asteps().run("class", receipt), await asteps().run("async", later),
-                     await asteps().run("key", lambda key: slow(key))])
+                     await asteps().run("class", make_receipt), await asteps().run("async", later),
+                     await asteps().run("key", lambda key: slow_work(key))])
         await asteps().sleep("nap", "1d")
     runs = []
-    done = ended(job)
-    assert runs == [[[1, 2], receipt(""), (1, date.min), f"{done.id}/key"]] * 2
+    done = run_to_end(job)
+    assert runs == [[[1, 2], make_receipt(""), (1, date.min), f"{done.id}/key"]] * 2
     assert [step.tries for step in done.steps] == [1, 1, 1, 1, 0]
     assert done.attempts[0].log.splitlines() == [
         "step tuple: done", "step class: done", "step async: done", "step key: done",
@@ -103,8 +103,8 @@ def test_every_run_gets_the_same_values():
 
 @pytest.mark.parametrize("function, why", [
     (lambda: steps().run("x", lambda key: date.min), "would arrive changed"),
-    (lambda: steps().run("x", lambda key: receipt(key)), "would arrive changed"),
-    (lambda: steps().run("x", slow), "use `await asteps.run"),
+    (lambda: steps().run("x", lambda key: make_receipt(key)), "would arrive changed"),
+    (lambda: steps().run("x", slow_work), "use `await asteps.run"),
     (lambda: steps().run("x", 7), "not a function"),
     (lambda: steps().run("x", str, attempts=0), "attempts is 0"),
     (lambda: steps().sleep("x", 5), "use a timedelta"),
@@ -113,41 +113,43 @@ def test_every_run_gets_the_same_values():
     (lambda: steps().call("x", "child"), "cannot be called"),
     (lambda: steps().call("x", child.using(batch="b"), 1), "cannot have the option batch"),
     (lambda: steps().call_many("x", [child]), "not a prepared job"),
-    (lambda: asteps().run("outer", lambda key: in_group(asteps().run("x", str))), "inside of"),
-    (lambda: in_group(asteps().run("slow", slow), asteps().wait("x")), "overlaps step slow"),
+    (lambda: asteps().run("outer", lambda key: in_task_group(asteps().run("x", str))), "inside of"),
+    (lambda: in_task_group(asteps().run("slow", slow_work), asteps().wait("x")),
+     "overlaps step slow"),
 ])
 def test_a_mistake_parks_the_job(function, why):
-    job = ended(lambda: function())
+    job = run_to_end(lambda: function())
     assert (job.state, job.error["code"]) == ("parked", "invalid_step")
     assert job.error["message"].startswith("step x: ") and why in job.error["message"]
 
 
-@pytest.mark.parametrize("together", [asyncio.gather, in_group, swallowing, abandoning])
-def test_a_failed_step_lets_the_others_finish(together, seen):
-    async def after_start(key):
+@pytest.mark.parametrize("together",
+                         [asyncio.gather, in_task_group, gather_ignoring_errors, await_first_only])
+def test_a_failed_step_lets_the_others_finish(together, run_endings):
+    async def fail_after_start(key):
         await started.wait()
         await fail(key)
 
     async def other(key):
         started.set()
-        await slow(key)
+        await slow_work(key)
 
     async def job():
-        await together(asteps().run("bad", after_start), asteps().run("other", other))
+        await together(asteps().run("bad", fail_after_start), asteps().run("other", other))
     started = asyncio.Event()
-    failed = ended(job, max_attempts=1)
-    assert states(failed) == {"bad": "open", "other": "done"}
+    failed = run_to_end(job, max_attempts=1)
+    assert step_states(failed) == {"bad": "open", "other": "done"}
     assert failed.error["code"] == "KeyError" and "EndOfRun" not in failed.attempts[0].log
-    assert seen == [("job", KeyError, True)]
+    assert run_endings == [("job", KeyError, True)]
 
 
-@pytest.mark.parametrize("around", [in_group, swallowing])
-def test_a_wait_is_a_snooze_however_it_is_wrapped(around, seen):
+@pytest.mark.parametrize("around", [in_task_group, gather_ignoring_errors])
+def test_a_wait_is_a_snooze_however_it_is_wrapped(around, run_endings):
     async def job():
         await around(asteps().sleep("nap", "1d"))
-        await asteps().run("after", lambda key: len(seen))
-    done = ended(job)
-    assert seen == [("job", muster.Snooze, False), ("job", None, False)]
+        await asteps().run("after", lambda key: len(run_endings))
+    done = run_to_end(job)
+    assert run_endings == [("job", muster.Snooze, False), ("job", None, False)]
     assert (done.failures, done.steps[1].result) == (0, 1)
 
 
@@ -158,7 +160,7 @@ def test_the_last_try_raises_step_error_in_every_run():
         except muster.StepError as error:
             await asteps().sleep("nap", "1d")
             return [error.step, error.code, str(error)]
-    done = ended(job)
+    done = run_to_end(job)
     assert done.result == ["reserve", "KeyError", "step reserve: 'sold out'"]
     assert (done.failures, done.steps[0].tries) == (1, 2)
 
@@ -168,31 +170,31 @@ def test_a_cancelled_step_is_not_stored():
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for(asteps().run("stuck", lambda key: asyncio.Event().wait()), 0.01)
         return await asteps().run("next", lambda key: 1)
-    assert states(ended(job)) == {"next": "done"}
+    assert step_states(run_to_end(job)) == {"next": "done"}
 
 
 def test_a_step_after_its_run_only_warns(caplog):
     kept = []
-    ended(lambda: kept.append(steps()))
+    run_to_end(lambda: kept.append(steps()))
     with pytest.raises(BaseException, match="late"):
         kept[0].run("late", pytest.fail)
     assert "step 'late' was not run" in caplog.text
 
 
-def test_calls_restore_results_and_hooks_skip_the_collector(seen):
+def test_calls_restore_results_and_hooks_skip_the_collector(run_endings):
     async def job():
         results = [await asteps().call("one", child, "a"),
                    *await asteps().call_many("two", map(child.prepare, "bc")),
                    *await asteps().call_many("none", [])]
-        return results == [receipt("")] * 3
-    assert ended(job, child).result is True
-    assert {kind for kind, _, _ in seen} == {"job", "child"}
+        return results == [make_receipt("")] * 3
+    assert run_to_end(job, child).result is True
+    assert {kind for kind, _, _ in run_endings} == {"job", "child"}
 
 
 @pytest.mark.parametrize("ordered, state", [(True, "parked"), (False, "completed")])
 def test_only_an_ordered_caller_cannot_call_into_its_group(ordered, state):
     member = child.using(group_key="g", ordered=not ordered)
-    job = ended(lambda: steps().call("x", member, "a"), child, group_key="g", ordered=ordered)
+    job = run_to_end(lambda: steps().call("x", member, "a"), child, group_key="g", ordered=ordered)
     assert job.state == state
 
 
@@ -202,7 +204,7 @@ def test_the_fake_says_when_a_job_would_wait_forever():
     parked = muster.Job(park, "parked")
     for function in lambda: steps().wait("never"), lambda: steps().call("x", parked):
         with pytest.raises(RuntimeError, match="waits for a parked"):
-            ended(function, parked)
+            run_to_end(function, parked)
 
 
 def test_the_fake_stops_at_a_wait_and_times_it_out_last():
@@ -215,7 +217,7 @@ def test_the_fake_stops_at_a_wait_and_times_it_out_last():
     job, approver = muster.Job(order, "order"), muster.Job(approve, "approve")
     with Fake([job, approver]) as fake:
         approved, forgotten = job.submit(), job.submit()
-        assert [*map(states, fake.run())] == [{"nap": "done", "approved": "open"}] * 2
+        assert [*map(step_states, fake.run())] == [{"nap": "done", "approved": "open"}] * 2
         assert fake.run() == []
         approver.submit(approved.id)
         muster.prepare("of.another.language", {}).submit()
@@ -235,4 +237,4 @@ def test_a_deadline_that_has_passed_ends_a_sleep_or_wait_at_once():
     def job():
         steps().sleep("sleep", timedelta(seconds=-1))
         steps().wait("wait", timeout=timedelta(days=-1))
-    assert states(ended(job)) == {"sleep": "done", "wait": "timeout"}
+    assert step_states(run_to_end(job)) == {"sleep": "done", "wait": "timeout"}

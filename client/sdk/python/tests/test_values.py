@@ -55,7 +55,7 @@ class Login(pydantic.BaseModel):
     password: pydantic.SecretStr
 
 
-def job_taking(hint):
+def make_echo_job(hint):
     def function(value):
         function.got = value
         return value
@@ -72,7 +72,7 @@ def job_taking(hint):
     (Order, Order(Number=1)), (list[Order], [Order(Number=2)]),
 ])
 def test_arrives_as_it_was_sent(hint, value):
-    job = job_taking(hint)
+    job = make_echo_job(hint)
     with Fake([job]):
         result = job.submit(value).result()
     assert repr(result) == repr(job.function.got) and result == value
@@ -94,7 +94,7 @@ def test_arrives_as_it_was_sent(hint, value):
 ])
 def test_is_refused_by_name(hint, value, told):
     with pytest.raises(muster.InvalidError, match=f"^take: .*{re.escape(told)}"):
-        job_taking(hint).prepare(value)
+        make_echo_job(hint).prepare(value)
 
 
 def every_sort(a, /, b: date, *more: Color, c: Fraction = 3, **rest: UUID):
@@ -118,7 +118,7 @@ def test_every_sort_of_parameter():
     (Order, {"value": {"Number": 0}}, "not a valid Order"),
 ])
 def test_args_that_may_fit_newer_code_are_an_ordinary_failure(hint, args, told):
-    with Fake([job_taking(hint)]) as fake:
+    with Fake([make_echo_job(hint)]) as fake:
         muster.prepare("take", args).submit()
         [job] = fake.run()
     assert (job.state, job.error["code"]) == ("scheduled", "invalid_args")
@@ -126,14 +126,14 @@ def test_args_that_may_fit_newer_code_are_an_ordinary_failure(hint, args, told):
 
 
 def test_args_that_are_no_object_park_the_job():
-    with Fake([job_taking(int)]), pytest.raises(muster.JobFailedError, match="object") as raised:
+    with Fake([make_echo_job(int)]), pytest.raises(muster.JobFailedError, match="object") as raised:
         muster.prepare("take", [1]).submit().result()
     error = pickle.loads(pickle.dumps(raised.value))
     assert (error.job.error["code"], error.job.failures) == ("invalid_args", 1)
     assert str(error) == str(raised.value)
 
 
-def supplying(*first, **named):
+def supply_arguments(*first, **named):
     def decorate(function):
         @functools.wraps(function)
         def wrapper(*args, **kwargs):
@@ -142,12 +142,12 @@ def supplying(*first, **named):
     return decorate
 
 
-@supplying("client")
+@supply_arguments("client")
 def first_supplied(client: str, order: int, on: date | None = None):
     return repr((client, order, on))
 
 
-@supplying(client="client")
+@supply_arguments(client="client")
 def last_supplied(order: int, on: date | None = None, client: str = ""):
     return repr((client, order, on))
 
@@ -165,29 +165,32 @@ class Text(str):
     pass
 
 
-def nested(depth: int, innermost: Any) -> Any:
-    return [nested(depth - 1, innermost)] if depth else innermost
+def nest_in_lists(depth: int, innermost: Any) -> Any:
+    return [nest_in_lists(depth - 1, innermost)] if depth else innermost
 
 
 def random_value(seeded: random.Random, depth: int = 0) -> Any:
     """Mostly ordinary values, with odd ones anywhere within."""
-    def rarely(seldom: list[Any], usual: list[Any]) -> Any:
+    def choose_rarely(seldom: list[Any], usual: list[Any]) -> Any:
         return seeded.choice(seldom if seeded.random() < 0.25 else usual)
 
     texts = ["", "a", "red", "planted", "2030-01-31"]
     odd_texts = ["é😀", "\0", "\ud83d", Text("a"), Color.RED, 1, None]
     if depth == 3 or seeded.random() < 0.3:
-        deep = [nested(levels, innermost) for levels in (29, 30, 31) for innermost in ([], {})]
-        return rarely([*odd_texts, *deep, 2**64 - 1, 2**64, -2**63, -2**63 - 1, float("nan"),
-                       float("inf"), (1,), {1}, b"a", NOON], [*texts, 0, -7, 0.1, -0.0, True, None])
+        deep = [nest_in_lists(levels, innermost) for levels in (29, 30, 31)
+                for innermost in ([], {})]
+        return choose_rarely([*odd_texts, *deep, 2**64 - 1, 2**64, -2**63, -2**63 - 1, float("nan"),
+                              float("inf"), (1,), {1}, b"a", NOON],
+                             [*texts, 0, -7, 0.1, -0.0, True, None])
     items = [random_value(seeded, depth + 1) for _ in range(seeded.randrange(4))]
-    return items if seeded.random() < 0.5 else {rarely(odd_texts, texts): item for item in items}
+    return items if seeded.random() < 0.5 else {choose_rarely(odd_texts, texts): item
+                                                for item in items}
 
 
 def test_the_quick_way_gives_what_the_careful_way_gives(monkeypatch):
-    def outcome(value: Any, hint: Any, depth: int) -> str:
+    def dump_or_error(value: Any, hint: Any, depth: int) -> str:
         try:
-            return _values.to_json(_values.dump_checked(value, hint, "args", depth))
+            return _values.to_json(_values.dump_lossless(value, hint, "args", depth))
         except muster.InvalidError as error:
             return str(error)
 
@@ -198,9 +201,9 @@ def test_the_quick_way_gives_what_the_careful_way_gives(monkeypatch):
     hints = [Any, Any, Any, dict, dict[str, Any], list[Any], set[int], tuple[Any, ...], float,
              Optional[date], Color, Tree]
     cases = [(random_value(seeded), seeded.choice(hints), seeded.randrange(2)) for _ in range(5000)]
-    quick = [outcome(*case) for case in cases]
+    quick = [dump_or_error(*case) for case in cases]
     monkeypatch.setattr(_values, "_copy_plain_json", refuse)
-    assert quick == [outcome(*case) for case in cases]
+    assert quick == [dump_or_error(*case) for case in cases]
 
 
 def test_options():
@@ -218,4 +221,4 @@ def test_options():
 ])
 def test_wrong_option(name, value):
     with pytest.raises(muster.InvalidError, match=f"^take: {name} "):
-        job_taking(int).using(**{name: value})
+        make_echo_job(int).using(**{name: value})

@@ -64,7 +64,7 @@ module Muster
         # With `sql`, a job must stay in its transaction, which may end before the bulk does.
         open_bulk&.concat(accepted.reject(&:sql).each { _1.await(:bulk) })
         due = accepted.reject(&:waiting?)
-        outcomes = refusals.merge(due.zip(store(due)).to_h)
+        outcomes = refusals.merge(due.zip(store_submissions(due)).to_h)
         outcomes.empty? ? [] : submissions.map { outcomes[_1] }
       end
     end
@@ -72,7 +72,7 @@ module Muster
     # Ends the wait for `scope`, which is a transaction or a `bulk`, and stores the submissions that
     # wait for nothing else.
     def release(submissions, scope)
-      SubmitManyError.check(store(submissions.select { _1.release(scope) }))
+      SubmitManyError.check(store_submissions(submissions.select { _1.release(scope) }))
     end
 
     # Sends the block's submits together when it ends, even by `return`, and none if it raises.
@@ -153,7 +153,7 @@ module Muster
 
     private
 
-    def store(submissions)
+    def store_submissions(submissions)
       outcomes = submissions.chunk_while { |a, b| a.sql.equal?(b.sql) }.flat_map do |part|
         part.first.sql && !@fake ? SQL.submit(part) : backend.submit(part)
       end

@@ -31,7 +31,7 @@ class ApplicationTest < Minitest::Test
 
   def setup = @jobs = Muster.fake
   def teardown = @jobs.restore
-  def refusal(&action) = assert_raises(Muster::Error, &action).message
+  def error_message(&action) = assert_raises(Muster::Error, &action).message
 
   def test_failure_handlers_are_inherited
     [Early, Own, Without].each { _1.perform_async(1, 2) }
@@ -76,25 +76,26 @@ class ApplicationTest < Minitest::Test
       { job: "Base" } => "class of a job", {} => "either job", nil => "a hash",
       { job: Base, args: [{ days: 1 }] } => "key :days", { job: Base, every: "daily" } => "1h30m" }
       .each do |wrong, hint|
-      message = refusal { Muster.sync_schedules("shop", { good: { job: Base }, wrong: }) }
+      message = error_message { Muster.sync_schedules("shop", { good: { job: Base }, wrong: }) }
       assert_match(/\Aschedule wrong: .*#{hint}/, message)
     end
-    assert_match "name of the schedule", (refusal { Muster.delete_schedule("../jobs") })
+    assert_match "name of the schedule", (error_message { Muster.delete_schedule("../jobs") })
     assert_empty @jobs.schedules
   end
 
   def test_a_missing_key_finds_no_job_of_somebody_else
     Base.set(unique_key: 7).perform_async
     assert_equal 1, Muster.list_jobs(job: Base, unique_key: 7).size
-    assert_match "unique_key is nil", (refusal { Muster.list_jobs(job: Base, unique_key: nil) })
-    assert_match "batch is nil", (refusal { Muster.list_jobs(batch: nil) })
+    assert_match "unique_key is nil",
+                 (error_message { Muster.list_jobs(job: Base, unique_key: nil) })
+    assert_match "batch is nil", (error_message { Muster.list_jobs(batch: nil) })
   end
 
   def test_lists_go_backwards
     first, second = Base.set(batch: :both).perform_bulk([[1], [2]])
     assert_equal [second, first], Muster.list_jobs(batch: :both, before: nil).map(&:id)
     assert_equal [first], Muster.list_jobs(before: second).map(&:id)
-    assert_match "use Muster.api", (refusal { Muster.list_jobs(after: first) })
+    assert_match "use Muster.api", (error_message { Muster.list_jobs(after: first) })
   end
 
   def test_none_is_no_handler
@@ -110,13 +111,13 @@ class ApplicationTest < Minitest::Test
 
   def test_api_stays_on_its_route
     ["queues/../jobs/cancel", "queues/%2E%2e/x", "..", "queues/a b", "jobs\r\nX: 1"].each do |path|
-      assert_match "is not a route", (refusal { Muster.api("POST", path) })
+      assert_match "is not a route", (error_message { Muster.api("POST", path) })
     end
   end
 
   def test_wrong_queue_slots
     [{ video: 0 }, { video: "1" }, { "a b" => 1 }, 1].each do |slots|
-      refusal { Muster.config.queue_slots = slots }
+      error_message { Muster.config.queue_slots = slots }
     end
     assert_empty Muster.config.queue_slots
   end

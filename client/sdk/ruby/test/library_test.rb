@@ -25,9 +25,9 @@ class LibraryTest < Minitest::Test
     Muster.config.hooks.clear
   end
 
-  def refusal(&action) = assert_raises(Muster::Error, &action).message
+  def error_message(&action) = assert_raises(Muster::Error, &action).message
 
-  def attempt(&handler)
+  def run_attempt(&handler)
     Muster.register("once", &handler)
     Muster.wait(Muster.submit("once", max_attempts: 1).id)
   end
@@ -37,10 +37,10 @@ class LibraryTest < Minitest::Test
     { :a => "class Symbol", Time.now => "class Time", 1r => "class Rational", Float::NAN => "NaN",
       2**64 => "64 bits", "\xff" => "UTF-8", "é".b => "UTF-8", circle => "circular",
       { a: 1 } => "key :a", { 1 => 1 } => "key 1" }.each do |value, why|
-      message = refusal { Echo.perform_async(1, { "to" => [value] }) }
+      message = error_message { Echo.perform_async(1, { "to" => [value] }) }
       assert_match(/\ALibraryTest::Echo: args\[1\]\["to"\]\[0\].*#{why}/, message)
     end
-    assert_match "args[1][0]", (refusal { Echo.perform_bulk([[1], [:a]]) })
+    assert_match "args[1][0]", (error_message { Echo.perform_bulk([[1], [:a]]) })
     assert_empty @jobs.all
   end
 
@@ -55,7 +55,7 @@ class LibraryTest < Minitest::Test
     { { retry: 3 } => "max_attempts", { delay: "1.5s" } => "1h30m", { delay: -1 } => "seconds",
       { queue: "a b" } => "letters", { group_key: [] } => "Integer", { at: true } => "Time",
       { ordered: 1 } => "true or false", { priority: "1" } => "Integer" }.each do |options, hint|
-      assert_match hint, (refusal { Echo.set(**options).perform_async })
+      assert_match hint, (error_message { Echo.set(**options).perform_async })
     end
   end
 
@@ -115,16 +115,16 @@ class LibraryTest < Minitest::Test
   end
 
   def test_whatever_a_job_raises_is_its_failure
-    assert_equal "SystemExit", attempt { exit }.error[:code]
-    assert_equal "LoadError", attempt { require "no/such/file" }.error[:code]
-    assert_equal "a\uFFFD", attempt { raise "a\xff".b }.error[:message]
-    assert_equal "b\uFFFD", attempt { raise "b\xff" }.error[:message]
+    assert_equal "SystemExit", run_attempt { exit }.error[:code]
+    assert_equal "LoadError", run_attempt { require "no/such/file" }.error[:code]
+    assert_equal "a\uFFFD", run_attempt { raise "a\xff".b }.error[:message]
+    assert_equal "b\uFFFD", run_attempt { raise "b\xff" }.error[:message]
     faulty = IOError.new.tap { _1.define_singleton_method(:message) { raise "no response" } }
-    assert_equal({ code: "IOError", message: "no response" }, attempt { raise faulty }.error)
+    assert_equal({ code: "IOError", message: "no response" }, run_attempt { raise faulty }.error)
   end
 
   def test_a_parked_job_has_a_code_and_no_result
-    assert_equal "parked", attempt { raise Muster::Park.new(code: "") }.error[:code]
+    assert_equal "parked", run_attempt { raise Muster::Park.new(code: "") }.error[:code]
     assert_equal "parked", assert_raises(Muster::JobFailed) { @jobs.all.last.result! }.code
   end
 
@@ -146,17 +146,17 @@ class LibraryTest < Minitest::Test
     Muster.submit_many("kept", [nil, 1], batch: "b", keep_result: true)
     @jobs.run
     missing, kept = Muster.batch_results("b").to_a
-    assert_match "class Time", (refusal { missing.result })
+    assert_match "class Time", (error_message { missing.result })
     assert_equal 1, kept.result
   end
 
   def test_a_job_that_has_seen_its_stop_is_not_complete
-    assert_equal "cancelled", attempt { |_, run| Muster.cancel(run.id) && run.stopped? }.state
-    assert_equal "completed", attempt { |_, run| Muster.cancel(run.id) && nil }.state
+    assert_equal "cancelled", run_attempt { |_, run| Muster.cancel(run.id) && run.stopped? }.state
+    assert_equal "completed", run_attempt { |_, run| Muster.cancel(run.id) && nil }.state
   end
 
   def test_the_logger_follows_the_job_into_fibers
-    job = attempt { Enumerator.new { _1 << Muster.logger.info("hello") }.next }
+    job = run_attempt { Enumerator.new { _1 << Muster.logger.info("hello") }.next }
     assert_match(/INFO.*hello\n/, job.attempts.first[:log])
     assert_nil Muster.current_run
   end
@@ -167,7 +167,7 @@ class LibraryTest < Minitest::Test
       def run(run) = yield && run.log(run.meta)
     end
     Muster.config.hooks << hook.new << Object.new
-    job = attempt { 1 }
+    job = run_attempt { 1 }
     assert_equal [1, "tenant\n"], [job.result, job.attempts.first[:log]]
   end
 
@@ -175,7 +175,7 @@ class LibraryTest < Minitest::Test
     Muster.register("later") { raise Muster::Snooze, 5 }
     id = Muster.submit("later").id
     assert_equal ["scheduled"], @jobs.run.map(&:state)
-    assert_match "without end", (refusal { Muster.wait(id) })
+    assert_match "without end", (error_message { Muster.wait(id) })
   end
 end
 
@@ -196,19 +196,21 @@ class ValuesTest < Minitest::Test
 
   def setup = @random = Random.new(1)
 
-  def rarely(seldom, usual) = (@random.rand(4).zero? ? seldom : usual).sample(random: @random)
+  def choose_rarely(seldom, usual)
+    (@random.rand(4).zero? ? seldom : usual).sample(random: @random)
+  end
 
   def random_value(depth = 0)
-    return rarely(ODD, ORDINARY) if depth == 3 || @random.rand(3).zero?
+    return choose_rarely(ODD, ORDINARY) if depth == 3 || @random.rand(3).zero?
 
     items = Array.new(@random.rand(4)) { random_value(depth + 1) }
-    @random.rand(2).zero? ? items : items.to_h { [rarely(ODD_TEXTS, TEXTS), _1] }
+    @random.rand(2).zero? ? items : items.to_h { [choose_rarely(ODD_TEXTS, TEXTS), _1] }
   end
 
   def test_the_quick_way_accepts_nothing_that_has_a_fault
     cases = Array.new(10_000) { random_value }.product([0], [true, false])
-    ordinary = cases.select { Muster::Values.send(:ordinary?, *_1) }
+    ordinary = cases.select { Muster::Values.send(:plain_json?, *_1) }
     assert_operator ordinary.size, :>, cases.size / 3
-    assert_empty(ordinary.select { Muster::Values.send(:fault_in, *_1) }.first(3))
+    assert_empty(ordinary.select { Muster::Values.send(:find_fault, *_1) }.first(3))
   end
 end

@@ -49,33 +49,34 @@ class OpenTelemetryTest < Minitest::Test
 
   def teardown = @jobs.restore
 
-  def summary(span)
+  def summarize_span(span)
     [span.name, *span.attributes.values_at("messaging.operation.name", "error.type"), span.status]
   end
 
-  def run_span(&handler)
+  def span_of_run(&handler)
     Muster.register("job", &handler)
     Muster.submit("job").tap { @jobs.run }.then { Muster.cancel(_1.id) }
-    summary(OpenTelemetry.spans.last)
+    summarize_span(OpenTelemetry.spans.last)
   end
 
   def test_failures_have_their_class
-    assert_equal ["run job", "process", "IOError", "error: no"], (run_span { raise IOError, "no" })
-    assert_equal "Muster::Park", run_span { raise Muster::Park }[2]
+    assert_equal ["run job", "process", "IOError",
+                  "error: no"], (span_of_run { raise IOError, "no" })
+    assert_equal "Muster::Park", span_of_run { raise Muster::Park }[2]
   end
 
   def test_other_outcomes_are_no_errors
     [Muster::Snooze.new, Muster::Hold.new(1), Muster::Discard.new].each do |outcome|
-      assert_equal ["run job", "process", nil, nil], (run_span { raise outcome })
+      assert_equal ["run job", "process", nil, nil], (span_of_run { raise outcome })
     end
     assert_equal ["run job", "process", nil, nil],
-                 (run_span { |_, run| Muster.cancel(run.id) && run.check_stop! })
+                 (span_of_run { |_, run| Muster.cancel(run.id) && run.check_stop! })
   end
 
   def test_a_refused_submit
     Muster.submit("job", 1, idempotency_key: "k")
     assert_raises(Muster::SubmitError) { Muster.submit("job", 2, idempotency_key: "k") }
     assert_equal [["submit job", "send", nil], ["submit job", "send", "Muster::SubmitError"]],
-                 (OpenTelemetry.spans.map { summary(_1).first(3) })
+                 (OpenTelemetry.spans.map { summarize_span(_1).first(3) })
   end
 end

@@ -28,16 +28,16 @@ class StepsTest < Minitest::Test
     Muster.submit("steps", max_attempts: 1, **options).id
   end
 
-  def ended(...) = Muster.wait(submit(...))
+  def run_to_end(...) = Muster.wait(submit(...))
 
   def assert_misuse(pattern, &handler)
-    job = ended(max_attempts: 9, &handler)
+    job = run_to_end(max_attempts: 9, &handler)
     assert_equal ["parked", 1, "invalid_step"], [job.state, job.failures, job.error[:code]]
     assert_match pattern, job.error[:message]
   end
 
   def test_the_first_run_gets_what_a_replay_gets
-    ended do |steps|
+    run_to_end do |steps|
       @seen << steps.run(:paid) { next { id: [1.0] } }.tap { _1["id"] << 2 }
       steps.sleep("nap", 1)
     end
@@ -68,12 +68,12 @@ class StepsTest < Minitest::Test
 
   def test_a_bulk_belongs_inside_of_a_step
     assert_misuse(/\Astep a: .*bulk/) { |steps| Muster.bulk { steps.run("a") { 1 } } }
-    job = ended { _1.run("a") { Muster.bulk { Add.perform_async(1, 2) }.size } }
+    job = run_to_end { _1.run("a") { Muster.bulk { Add.perform_async(1, 2) }.size } }
     assert_equal 1, job.result
   end
 
   def test_a_rescued_halt_changes_nothing
-    job = ended do |steps|
+    job = run_to_end do |steps|
       steps.run("a") { raise IOError, "no luck" }
     rescue Muster::Halt
       assert_raises(Muster::Halt) { steps.run("b") { @seen << 1 } }
@@ -84,12 +84,12 @@ class StepsTest < Minitest::Test
   end
 
   def test_an_outcome_in_a_step_is_no_try
-    job = ended { _1.run("a", attempts: 1) { (@seen << 1).one? ? raise(Muster::Snooze) : 2 } }
+    job = run_to_end { _1.run("a", attempts: 1) { (@seen << 1).one? ? raise(Muster::Snooze) : 2 } }
     assert_equal [2, 1], [job.result, job.steps.first[:tries]]
   end
 
   def test_a_killed_thread_does_not_park_its_job
-    job = ended do |steps|
+    job = run_to_end do |steps|
       Thread.new { steps.run("a") { Thread.exit } }.join
       steps.run("b") { 1 }
     end
@@ -98,29 +98,29 @@ class StepsTest < Minitest::Test
 
   def test_a_step_after_its_run_is_skipped
     steps = nil
-    ended { (steps = _1).run("a") { 1 } }
+    run_to_end { (steps = _1).run("a") { 1 } }
     assert_output(nil, /step late was skipped/) do
       assert_raises(Muster::Halt) { steps.run("late") { flunk } }
     end
   end
 
   def test_a_class_is_called_with_its_options
-    job = ended { [_1.call("one", Add, 1, 2), _1.call_many("two", Add, [[1, 1], [2, 2]])] }
+    job = run_to_end { [_1.call("one", Add, 1, 2), _1.call_many("two", Add, [[1, 1], [2, 2]])] }
     assert_equal [3, [2, 4]], job.result
     assert_equal ["math"], Muster.list_jobs(kind: Add.name).map(&:queue).uniq
   end
 
   def test_only_an_ordered_caller_holds_up_its_group
     group = { queue: "math", group_key: 7 }
-    job = ended(**group) { _1.call("a", Add, 1, 2, **group, ordered: true) }
+    job = run_to_end(**group) { _1.call("a", Add, 1, 2, **group, ordered: true) }
     assert_equal 3, job.result
-    job = ended(queue: "math", unique_key: 8) { _1.call("a", Add, 1, 2, group_key: 8) }
+    job = run_to_end(queue: "math", unique_key: 8) { _1.call("a", Add, 1, 2, group_key: 8) }
     assert_match(/\Astep a: .*own ordered group/, job.error[:message])
   end
 
   def test_a_result_that_was_not_stored_is_an_error
     Muster.register("now") { Time.now }
-    assert_match(/\Astep a: .*class Time/, ended { _1.call("a", "now") }.error[:message])
+    assert_match(/\Astep a: .*class Time/, run_to_end { _1.call("a", "now") }.error[:message])
   end
 
   def test_a_parked_child_keeps_its_caller_waiting
@@ -141,7 +141,7 @@ class StepsTest < Minitest::Test
         raise
       end
     end.new(@seen)
-    ended { _1.call("a", Add, 1, 2) && _1.run("b") { raise IOError } }
+    run_to_end { _1.call("a", Add, 1, 2) && _1.run("b") { raise IOError } }
     assert_equal ["steps", Add.name, nil, IOError], @seen
   end
 

@@ -14,7 +14,7 @@ const { config } = ts.readConfigFile(join(root, "tsconfig.json"), ts.sys.readFil
 const { options, fileNames } = ts.parseJsonConfigFileContent(config, ts.sys, root);
 
 /** @type {import("typescript").WriteFileCallback} */
-function writeBoth(path, text) {
+function writeEsmAndCjs(path, text) {
   ts.sys.writeFile(path, text);
   const name = relative(esm, path);
   if (name.startsWith("cli/")) return;
@@ -36,7 +36,7 @@ const program = ts.createProgram(
 );
 const errors = [
   ...program.getSyntacticDiagnostics(),
-  ...program.emit(undefined, writeBoth).diagnostics,
+  ...program.emit(undefined, writeEsmAndCjs).diagnostics,
 ];
 ts.sys.writeFile(join(cjs, "package.json"), '{ "type": "commonjs" }\n');
 if (errors.length > 0) {

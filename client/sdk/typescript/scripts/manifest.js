@@ -8,7 +8,7 @@ const source = readFileSync(new URL("../package.json", import.meta.url), "utf8")
 const { name, scripts: _scripts, devDependencies: _tools, ...library } = JSON.parse(source);
 
 /** @param {string} bundle */
-function describePrograms(bundle) {
+function buildProgramsManifest(bundle) {
   const [arch, libc] = readFileSync(`${bundle}/platform`, "utf8").trim().split(" ");
   const cpu = { x86_64: "x64", aarch64: "arm64" }[arch ?? ""] ?? process.arch;
   return {
@@ -24,7 +24,7 @@ function describePrograms(bundle) {
   };
 }
 
-const programs = bundles.map(describePrograms);
+const programs = bundles.map(buildProgramsManifest);
 const manifest = part === "library" ? { name, version, ...library } : programs[0];
 if (MUSTER_PUBLIC) {
   delete manifest.private;

@@ -1,11 +1,11 @@
 // Lists of jobs and queues, and one call for all other routes of `muster web`.
 import { parseJob, request } from "./client.js";
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 import { DOT_DOT, type Request } from "./http.js";
 import type { JobInfo, JobState, QueueInfo } from "./info.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
-import { checkCount, checkKey, snakeCase } from "./options.js";
+import { checkCount, toKeyText, snakeCaseKeys } from "./options.js";
 import { state } from "./state.js";
 
 export interface JobFilter {
@@ -43,34 +43,34 @@ export async function api<Reply = unknown>(
   body?: unknown,
   { token }: { token?: string | undefined } = {},
 ): Promise<Reply> {
-  if (state.fake) throw invalid(`the fake cannot answer api("${method}", "${path}")`);
-  if (DOT_DOT.test(path.replace(/\?.*/s, ""))) throw invalid("a path cannot contain ..");
+  if (state.fake) throw invalidError(`the fake cannot answer api("${method}", "${path}")`);
+  if (DOT_DOT.test(path.replace(/\?.*/s, ""))) throw invalidError("a path cannot contain ..");
   const json = body == null ? undefined : encode(body, "body");
   const options = { body: json, token, once: method.toUpperCase() === "POST" };
   return request((reply: Reply) => reply, method, path.replace(/^\/?(v1\/)?/, "/v1/"), options);
 }
 
-function checkFilter(given: JobFilter, job: AnyJob | undefined): Filter {
+function normalizeFilter(given: JobFilter, job: AnyJob | undefined): Filter {
   const filter: Filter = job ? { kind: job.kind, queue: job.options.queue ?? "default" } : {};
   for (const [name, value] of Object.entries(given)) {
     if (!KEY_FILTERS.includes(name) && !OPTIONAL_FILTERS.includes(name))
-      throw invalid(
+      throw invalidError(
         `unknown filter "${name}"; use job, ${[...OPTIONAL_FILTERS, ...KEY_FILTERS].join(", ")}`,
       );
     if (value != null || KEY_FILTERS.includes(name))
-      filter[name] = checkKey(value, `the filter ${name}`);
+      filter[name] = toKeyText(value, `the filter ${name}`);
   }
   if (filter.uniqueKey && !(filter.kind && filter.queue))
-    throw invalid("the filter uniqueKey needs job, or kind and queue");
+    throw invalidError("the filter uniqueKey needs job, or kind and queue");
   return filter;
 }
 
 /** Returns the jobs that match, newest first. */
 export async function listJobs({ job, limit = 100, ...rest }: JobFilter = {}): Promise<JobInfo[]> {
-  const filter = checkFilter(rest, job);
+  const filter = normalizeFilter(rest, job);
   checkCount(limit, "limit");
   if (state.fake) return state.fake.list(filter).slice(0, limit);
-  const query = new URLSearchParams(snakeCase(filter));
+  const query = new URLSearchParams(snakeCaseKeys(filter));
   const read = (page: { jobs: JobInfo[]; next: string | null }) => ({
     jobs: page.jobs.map(parseJob) as JobInfo[],
     next: page.next,

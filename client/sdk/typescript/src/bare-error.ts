@@ -57,7 +57,7 @@ class BareError extends Error {
 }
 
 /** Copies any thrown value to a BareError. It never throws, whatever the value's getters do. */
-export function bare(thrown: unknown): BareError {
+export function toBareError(thrown: unknown): BareError {
   try {
     return new BareError(thrown);
   } catch {
@@ -68,7 +68,7 @@ export function bare(thrown: unknown): BareError {
 /** Returns the code and the message that muster stores for an error. */
 export function describeError(error: unknown): { code: string; message: string } {
   const { code, name } = Object(error);
-  const { message, cause, errors } = bare(error);
+  const { message, cause, errors } = toBareError(error);
   const isText = (value: unknown) => typeof value === "string" && value.trim();
   // A refused connection to "localhost" is an AggregateError without a message.
   let text: string = [message, errors?.[0]?.message].find(isText) ?? String(name ?? message);
@@ -83,7 +83,7 @@ export function describeError(error: unknown): { code: string; message: string }
  */
 export function withBareErrors(value: unknown, levels = INSPECT_LEVELS): unknown {
   if (typeof value !== "object" || !value) return value;
-  if (isError(value)) return bare(value);
+  if (isError(value)) return toBareError(value);
   const isArray = Array.isArray(value);
   if (!levels || !(isArray || Object.getPrototypeOf(value) === Object.prototype)) return value;
   let copy: object | undefined;

@@ -36,7 +36,7 @@ const STREAM_LOCKS = ["muster.stream.1", "muster.stream.2"];
  * Calls `stream` if one of the locks is free. Browsers offer locks only with HTTPS, or on
  * localhost.
  */
-async function streamIfFree(stream: () => Promise<void>): Promise<void> {
+async function streamIfLockFree(stream: () => Promise<void>): Promise<void> {
   for (const name of STREAM_LOCKS) {
     const streamed = await globalThis.navigator?.locks
       ?.request(name, { ifAvailable: true }, (lock) => lock && stream().then(() => true))
@@ -122,16 +122,16 @@ export function watchJob<Result = unknown>(
     });
   }
 
-  async function follow(): Promise<void> {
-    await streamIfFree(stream);
+  async function streamThenPoll(): Promise<void> {
+    await streamIfLockFree(stream);
     if (stopped) return;
     const job = await fetchJson<Watched<Result>>(address + query);
     if (stopped) return;
-    timer = setTimeout(follow, job ? POLL_MS : RETRY_MS);
+    timer = setTimeout(streamThenPoll, job ? POLL_MS : RETRY_MS);
     if (job !== undefined) updateView(job ?? { state: null });
   }
 
-  void follow();
+  void streamThenPoll();
   return stop;
 }
 

@@ -1,8 +1,8 @@
 // A step that calls other jobs. They form a batch, and the collector, which waits for that batch,
 // sends their results to the caller as a signal. Each library's collector serves all the others.
-import { backend, batchResults, getBatch, getJob } from "./client.js";
-import { invalid, MusterError, Snooze } from "./errors.js";
-import { Job, type Run, store } from "./job.js";
+import { currentBackend, batchResults, getBatch, getJob } from "./client.js";
+import { invalidError, MusterError, Snooze } from "./errors.js";
+import { Job, type Run, storeJobs } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
 import { checkOptions, type JobOptions, computeKeyOptions, mergeOptions } from "./options.js";
 import type { StepOutcome, StepRow } from "./steps.js";
@@ -29,7 +29,7 @@ const UNDELIVERABLE_CODES = ["batch_failed", "too_big", "hidden_result", "invali
 const UNWANTED_CODES = ["wrong_state", "too_late", "key_conflict", "not_found", "gone"];
 
 /** Refuses a child in the caller's ordered group, where it would never start. */
-export async function checkGroup<Args, Result, Input>(
+export async function refuseOwnOrderedGroup<Args, Result, Input>(
   caller: Run,
   { job, args, options }: Children<Args, Result, Input>,
 ): Promise<void> {
@@ -40,7 +40,7 @@ export async function checkGroup<Args, Result, Input>(
   const { ordered, uniqueKey } = await getJob(caller.id);
   // A unique key without a group is an ordered group of its own.
   if (ordered || uniqueKey === caller.groupKey)
-    throw invalid(
+    throw invalidError(
       `${job.kind} would wait behind its caller in the ordered group ${caller.groupKey}; ` +
         "give it another group or queue",
     );
@@ -68,7 +68,7 @@ export async function submitChildren<Args, Result, Input>(
   });
   const collection: Collection = { id, name, ids: sent.map((child) => child.id) };
   // The collector bypasses submit(), since the application's hooks are for its own jobs.
-  await store({
+  await storeJobs({
     definition: collector,
     args: [encode(collection, "args")],
     options: {
@@ -109,9 +109,12 @@ function failIfDropped(error: MusterError): never {
   throw error.code === "disk_reserve" ? new MusterError("batch_failed", error.message) : error;
 }
 
-async function collect({ id, name, ids }: Collection, { after: [batch = ""] }: Run): Promise<void> {
+async function runCollector(
+  { id, name, ids }: Collection,
+  { after: [batch = ""] }: Run,
+): Promise<void> {
   const signal = (outcome: StepOutcome) =>
-    backend()
+    currentBackend()
       .signal(id, name, { ...outcome, origin: batch.slice(id.length + 1) })
       .catch((error: MusterError) => {
         if (!UNWANTED_CODES.includes(error.code)) throw error;
@@ -125,4 +128,4 @@ async function collect({ id, name, ids }: Collection, { after: [batch = ""] }: R
   }
 }
 
-export const collector = new Job("muster.collect", { run: collect });
+export const collector = new Job("muster.collect", { run: runCollector });

@@ -1,7 +1,7 @@
 // The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
 import { fstatSync } from "node:fs";
 import net from "node:net";
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 import { decode } from "./json.js";
 import type { Answer, Report, Reporter } from "./run.js";
 import { deferSigterm } from "./shutdown.js";
@@ -12,7 +12,7 @@ const BACKLOG_MAX_BYTES = 1 << 20;
  * Whether the descriptor is still the worker's socket. `npm run`, `npx` and `tsx` close it, or put
  * their own in its place.
  */
-function isInherited(fd: number): boolean {
+function isInheritedSocket(fd: number): boolean {
   try {
     return !process.send && fstatSync(fd).isSocket();
   } catch {
@@ -22,17 +22,21 @@ function isInherited(fd: number): boolean {
 
 function connect(address: string | undefined, socketName: string | undefined): net.Socket {
   if (!address)
-    throw invalid("work() needs a worker: use `muster work FILE` or `muster-worker --app COMMAND`");
+    throw invalidError(
+      "work() needs a worker: use `muster work FILE` or `muster-worker --app COMMAND`",
+    );
   if (/^\d+$/.test(address)) {
     const fd = Number(address);
-    return socketName && !isInherited(fd) ? net.connect(`\0${socketName}`) : new net.Socket({ fd });
+    return socketName && !isInheritedSocket(fd)
+      ? net.connect(`\0${socketName}`)
+      : new net.Socket({ fd });
   }
   const [, host, port] = /^tcp:\/\/\[?(.+?)\]?:(\d+)$/.exec(address) ?? [];
   if (host) return net.connect({ host, port: Number(port), noDelay: true });
-  throw invalid(`MUSTER_CHANNEL is "${address}"; use tcp://HOST:PORT`);
+  throw invalidError(`MUSTER_CHANNEL is "${address}"; use tcp://HOST:PORT`);
 }
 
-function die(message: string): never {
+function exitWithError(message: string): never {
   process.stderr.write(`muster: ${message}\n`);
   process.exit(1);
 }
@@ -57,13 +61,16 @@ export class Channel implements Reporter {
       for (const line of lines) {
         if (!line.trim()) continue;
         const message = parseLine(line);
-        if ("refused" in message) die(`the worker refused this process: ${message.refused}`);
+        if ("refused" in message)
+          exitWithError(`the worker refused this process: ${message.refused}`);
         if ("draining" in message) this.draining = true;
         onMessage(message);
       }
     });
     this.#socket.on("end", onClose);
-    this.#socket.on("error", (error) => die(`no connection to the worker: ${error.message}`));
+    this.#socket.on("error", (error) =>
+      exitWithError(`no connection to the worker: ${error.message}`),
+    );
     process.on("exit", this.#flush);
     const isRemote = address?.startsWith("tcp:");
     if (!isRemote) deferSigterm(() => this.#send('{"draining":true}\n'));
@@ -107,5 +114,5 @@ function parseLine(line: string): object {
     const message = decode(line);
     if (typeof message === "object" && message) return message;
   } catch {} // not JSON
-  return die(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
+  return exitWithError(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
 }

@@ -1,10 +1,10 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
-import { invalid, JobFailedError, MusterError, type SubmitError } from "./errors.js";
+import { invalidError, JobFailedError, MusterError, type SubmitError } from "./errors.js";
 import {
   Call,
   type Failure,
-  unexpectedAnswer,
+  badAnswerFailure,
   type Request,
   TOO_OLD_CODES,
   type Wait,
@@ -54,19 +54,19 @@ const POLL_MS = 30_000;
 const LAST_ANSWER_MS = 1000;
 const STARVED_MS = 10_000;
 
-function camelCase(object: object): object {
+function camelCaseKeys(object: object): object {
   const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
 }
 
 export const parseJob: Reader<JobInfo> = (job) => {
-  const progress = job.progress && camelCase(job.progress);
-  const steps = job.steps && { steps: job.steps.map(camelCase) };
-  const attempts = job.attempts.map(camelCase);
-  return { ...camelCase(job), progress, attempts, ...steps } as JobInfo;
+  const progress = job.progress && camelCaseKeys(job.progress);
+  const steps = job.steps && { steps: job.steps.map(camelCaseKeys) };
+  const attempts = job.attempts.map(camelCaseKeys);
+  return { ...camelCaseKeys(job), progress, attempts, ...steps } as JobInfo;
 };
 const parseBatch: Reader<BatchInfo> = (batch) =>
-  "members" in batch && (camelCase(batch) as BatchInfo);
+  "members" in batch && (camelCaseKeys(batch) as BatchInfo);
 const parseResults: Reader<ResultPage> = (page) => Array.isArray(page.results) && page;
 const parseRows: Reader<{ steps: StepRow[] }> = (reply) => Array.isArray(reply.steps) && reply;
 const parseRow: Reader<StepRow> = (row) => "origin" in row && row;
@@ -109,7 +109,7 @@ export async function request<Value>(
     if (typeof reply === "string") {
       const value = tryToRead(read, answerAsJson(path, reply));
       if (value) return value;
-      reply = unexpectedAnswer(call.url, 200);
+      reply = badAnswerFailure(call.url, 200);
     }
     if (!mayRetry(reply, options)) throw reply.error;
     const hasTime = await call.retry();
@@ -125,7 +125,9 @@ export async function request<Value>(
 /** Checks the ID, since it may come from an end user and must not lead to another route. */
 function jobPath(id: string): string {
   if (typeof id === "string" && /^[0-9a-z]{13}$/i.test(id)) return `/v1/jobs/${id}`;
-  throw invalid(`${JSON.stringify(id)} is not the ID of a job, which has 13 letters and digits`);
+  throw invalidError(
+    `${JSON.stringify(id)} is not the ID of a job, which has 13 letters and digits`,
+  );
 }
 
 function batchPath(name: string): string {
@@ -160,13 +162,13 @@ const httpBackend: Backend = {
   },
 };
 
-export function backend(): Backend {
+export function currentBackend(): Backend {
   return state.fake ?? httpBackend;
 }
 
 /** Returns the job. Throws `not_found`, or `gone` if the job has ended and is no longer kept. */
 export async function getJob<Result = unknown>(id: string): Promise<JobInfo<Result>> {
-  return (await backend().get(id)) as JobInfo<Result>;
+  return (await currentBackend().get(id)) as JobInfo<Result>;
 }
 
 function warnOfStarvation({ id, kind, queue }: JobInfo): void {
@@ -189,7 +191,7 @@ export async function waitFor<Result = unknown>(
     signal?.throwIfAborted();
     const leftMs = Math.max(0, Math.ceil(end - performance.now()));
     const ms = Math.min(leftMs, mayStarve ? STARVED_MS / 4 : POLL_MS);
-    const job = await backend().get(id, { ms, limitMs: leftMs + LAST_ANSWER_MS, signal });
+    const job = await currentBackend().get(id, { ms, limitMs: leftMs + LAST_ANSWER_MS, signal });
     if (hasEnded(job.state)) return job as JobInfo<Result>;
     if (job.state !== "ready") readySince = performance.now();
     if (mayStarve && performance.now() - readySince >= STARVED_MS) {
@@ -203,7 +205,7 @@ export async function waitFor<Result = unknown>(
 
 /** Cancels a job, and aborts its signal if it is running. Throws `wrong_state` if it has ended. */
 export async function cancel(id: string): Promise<JobInfo> {
-  return backend().cancel(id);
+  return currentBackend().cancel(id);
 }
 
 /**
@@ -217,10 +219,12 @@ export async function sendSignal(
   value: unknown = true,
 ): Promise<{ duplicate: boolean }> {
   checkStepName(name);
-  return backend().signal(id, name, { result: encode(value, `step ${name}: value`, FOR_LINE) });
+  return currentBackend().signal(id, name, {
+    result: encode(value, `step ${name}: value`, FOR_LINE),
+  });
 }
 
-function checkResult<Result>(id: string, result: unknown): Result {
+function checkResultStored<Result>(id: string, result: unknown): Result {
   const error = resultError(id, result);
   if (error) throw error;
   return result as Result;
@@ -228,7 +232,7 @@ function checkResult<Result>(id: string, result: unknown): Result {
 
 /** Returns the batch, or throws with the code `not_found`. */
 export async function getBatch(name: string): Promise<BatchInfo> {
-  return backend().batch(name);
+  return currentBackend().batch(name);
 }
 
 /**
@@ -240,9 +244,9 @@ export async function* batchResults<Result = unknown>(
 ): AsyncGenerator<BatchResult<Result>, void> {
   let page: ResultPage | undefined;
   do {
-    page = await backend().results(name, page?.next ?? undefined);
+    page = await currentBackend().results(name, page?.next ?? undefined);
     for (const member of page.results)
-      yield { ...member, result: checkResult<Result>(member.id, member.result) };
+      yield { ...member, result: checkResultStored<Result>(member.id, member.result) };
   } while (page.next);
 }
 
@@ -274,7 +278,7 @@ export class Submitted<Result = unknown> {
   async result(options?: WaitOptions): Promise<Result> {
     const job = await waitFor<Result>(this.id, options);
     if (job.state !== "completed") throw new JobFailedError(job);
-    return checkResult(job.id, job.result);
+    return checkResultStored(job.id, job.result);
   }
 
   cancel(): Promise<JobInfo> {

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { format } from "node:util";
-import { bare, withBareErrors } from "./bare-error.js";
+import { toBareError, withBareErrors } from "./bare-error.js";
 import type { Run } from "./job.js";
 import type { JobRun } from "./run.js";
 
@@ -49,7 +49,7 @@ export function teeConsole(): void {
 
 /** Prints a failed attempt with console.error, where error trackers and log shippers listen. */
 export function printFailure({ id, kind, attempt }: Run, error: Error): void {
-  console.error(`job ${id} (${kind}) failed in attempt ${attempt}:`, bare(error));
+  console.error(`job ${id} (${kind}) failed in attempt ${attempt}:`, toBareError(error));
 }
 
 /** Makes an unhandled rejection fail only the job that caused it, and not the whole process. */
@@ -58,7 +58,7 @@ export function catchUnhandledErrors(): void {
     const run = currentRun.getStore();
     if (run?.ended) {
       const job = `job ${run.id} (${run.kind})`;
-      console.error(`unhandled rejection after ${job} had ended:`, bare(error));
+      console.error(`unhandled rejection after ${job} had ended:`, toBareError(error));
     } else if (run) {
       run.log("unhandled rejection; is an await missing?");
       run.reject(error);
@@ -68,7 +68,7 @@ export function catchUnhandledErrors(): void {
   });
   // After an uncaught exception nothing can be trusted, so the process still ends.
   process.on("uncaughtExceptionMonitor", (error) => {
-    runningJob()?.log(bare(error));
+    runningJob()?.log(toBareError(error));
     if (process.listenerCount("uncaughtException") === 0)
       process.once("uncaughtException", exitOnUncaughtException);
   });
@@ -76,6 +76,6 @@ export function catchUnhandledErrors(): void {
 
 /** Prints the error and exits. Node.js itself would also print the error's attached properties. */
 function exitOnUncaughtException(error: unknown): never {
-  process.stderr.write(format("uncaught exception: %O\n", bare(error)));
+  process.stderr.write(format("uncaught exception: %O\n", toBareError(error)));
   process.exit(1);
 }

@@ -1,5 +1,5 @@
 // Durations as muster writes them.
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 
 /** Whole numbers with the units d, h, m, s and ms, in this order: "90s", "1h30m". */
 export type Duration = string;
@@ -13,5 +13,7 @@ export function parseDuration(text: unknown, what: string): number {
   const ms = parts && UNITS_MS.reduce((sum, unit, i) => sum + unit * Number(parts[i + 1] ?? 0), 0);
   if (ms !== null && Number.isSafeInteger(ms)) return ms;
   const shown = typeof text === "string" ? `"${text}"` : String(text);
-  throw invalid(`${what} is ${shown}; use whole numbers with units, such as "1500ms" or "1h30m"`);
+  throw invalidError(
+    `${what} is ${shown}; use whole numbers with units, such as "1500ms" or "1h30m"`,
+  );
 }

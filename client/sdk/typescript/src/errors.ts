@@ -159,6 +159,6 @@ export function classNameOf(error: unknown): string | undefined {
   return typeof name === "string" && name && name !== "Object" ? name : undefined;
 }
 
-export function invalid(message: string): MusterError {
+export function invalidError(message: string): MusterError {
   return new MusterError("invalid", message);
 }

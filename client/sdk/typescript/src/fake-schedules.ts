@@ -1,5 +1,5 @@
 // The fake's schedules, by name. As in muster, only a schedule's own source may change it.
-import { invalid, MusterError } from "./errors.js";
+import { invalidError, MusterError } from "./errors.js";
 import type { ScheduleEntry, Synced } from "./schedules.js";
 
 export class FakeSchedules extends Map<string, ScheduleEntry> {
@@ -24,7 +24,7 @@ export class FakeSchedules extends Map<string, ScheduleEntry> {
     const own = [...this.keys()].filter((name) => this.get(name)?.source === source);
     const deleted = own.filter((name) => !schedules.includes(name));
     if (deleted.length && !schedules.length && !allowEmpty)
-      throw invalid(`an empty set would delete all schedules of ${source}; pass allowEmpty`);
+      throw invalidError(`an empty set would delete all schedules of ${source}; pass allowEmpty`);
     this.put(source, entries);
     for (const name of deleted) this.delete(name);
     return { schedules, deleted };

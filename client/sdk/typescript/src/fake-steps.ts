@@ -7,10 +7,10 @@ import type { StepChange, StepOutcome, StepRow } from "./steps.js";
 
 type Row = StepRow & StepInfo;
 
-const timeIn = (ms: number) => new Date(Date.now() + ms).toISOString();
+const isoTimeAfter = (ms: number) => new Date(Date.now() + ms).toISOString();
 
 /** Copies a row, since a handler may change the value that it gets. */
-const copy = (row: Row): Row => ({ ...row, result: decode(encode(row.result, "result")) });
+const copyRow = (row: Row): Row => ({ ...row, result: decode(encode(row.result, "result")) });
 
 export class FakeSteps {
   readonly #job: JobInfo;
@@ -32,17 +32,17 @@ export class FakeSteps {
 
   replay(): Row[] {
     this.#awaited = "";
-    return Array.from(this.#rows.values(), copy);
+    return Array.from(this.#rows.values(), copyRow);
   }
 
   write({ name, type, state, timeout_ms, ...outcome }: StepChange): Row {
     let row = this.#rows.get(name) ?? this.#newRow(name, type, timeout_ms);
-    if (row.state !== "open") return copy(row);
+    if (row.state !== "open") return copyRow(row);
     if (type === "run") row = { ...row, tries: row.tries + 1 };
     else this.#awaited = name;
     row = this.#updateRow(row, type === "sleep" ? "done" : state, outcome);
     if (row.state !== "open") this.#job.failures = 0; // a closed step resets the count
-    return copy(row);
+    return copyRow(row);
   }
 
   signal(name: string, { result = "true", error }: StepOutcome): { duplicate: boolean } {
@@ -69,13 +69,13 @@ export class FakeSteps {
     return {
       ...{ name, type, state: "open", tries: 0, result: null, error: null },
       ...{ origin: String(this.#rows.size + 1), left_ms: timeoutMs ?? 0 },
-      ...{ startedAt: timeIn(0), endedAt: null },
-      until: timeoutMs === undefined ? null : timeIn(timeoutMs),
+      ...{ startedAt: isoTimeAfter(0), endedAt: null },
+      until: timeoutMs === undefined ? null : isoTimeAfter(timeoutMs),
     };
   }
 
   #updateRow(old: Row, state: Row["state"], { result = "null", error }: StepOutcome): Row {
-    const endedAt = state === "open" ? null : timeIn(0);
+    const endedAt = state === "open" ? null : isoTimeAfter(0);
     const row = { ...old, state, endedAt, result: decode(result), error: error ?? null };
     this.#rows.set(row.name, row);
     this.#job.steps = [...this.#rows.values()];

@@ -26,7 +26,7 @@ export interface Hooks {
 }
 
 /** Runs `action` inside the configured hooks of this name. */
-export function around<Name extends "submit" | "run", T>(
+export function runInsideHooks<Name extends "submit" | "run", T>(
   name: Name,
   subject: Parameters<Required<Hooks>[Name]>[0],
   action: () => Promise<T>,

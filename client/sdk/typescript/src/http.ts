@@ -1,5 +1,5 @@
 // Requests to `muster web`: its addresses, its errors, and retries.
-import { invalid, MusterError } from "./errors.js";
+import { invalidError, MusterError } from "./errors.js";
 import { readEnv, state, timeoutMs } from "./state.js";
 
 export interface Request {
@@ -54,7 +54,7 @@ const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error 
 // a SubmitError says that about all tries together.
 const STORED_CLAUSE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
 
-export function fetchFailure(thrown: unknown): { error: unknown; sent: boolean } {
+export function classifyFetchError(thrown: unknown): { error: unknown; sent: boolean } {
   const error = Object(thrown).cause ?? thrown;
   return { error, sent: !NOT_CONNECTED.test(`${Object(error).code} ${error}`) };
 }
@@ -74,32 +74,33 @@ const fetchTransport: Transport = async ({ url, timeoutMs, keptTimeoutMs, signal
     return { status: response.status, text: await response.text() };
   } catch (thrown) {
     fetchWasAnswered = false;
-    return fetchFailure(thrown);
+    return classifyFetchError(thrown);
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);
   }
 };
 
-function checkUrl(text: string): string {
+function normalizeUrl(text: string): string {
   const url = text.trim().replace(/\/+$/, "");
   if (/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/.test(url) && URL.canParse?.(url) !== false) return url;
   const shown = url.replace(/\/\/.*@/, "//...@");
-  throw invalid(`MUSTER_URL or url is "${shown}"; use an address such as ${DEFAULT_URL}`);
+  throw invalidError(`MUSTER_URL or url is "${shown}"; use an address such as ${DEFAULT_URL}`);
 }
 
 let checked: { setting: string; urls: readonly string[] } | undefined;
 
 export function baseUrls(): readonly string[] {
   const setting = String(state.config.url ?? readEnv("MUSTER_URL") ?? DEFAULT_URL);
-  if (checked?.setting !== setting) checked = { setting, urls: setting.split(",").map(checkUrl) };
+  if (checked?.setting !== setting)
+    checked = { setting, urls: setting.split(",").map(normalizeUrl) };
   return checked.urls;
 }
 
-export function headers(body: string | undefined, token?: string): Record<string, string> {
+export function buildHeaders(body: string | undefined, token?: string): Record<string, string> {
   token ??= state.config.token ?? readEnv("MUSTER_API_TOKEN") ?? readEnv("MUSTER_TOKEN");
   if (token && !/^[!-~]+$/.test(token))
-    throw invalid(
+    throw invalidError(
       "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a space or a character that no token has",
     );
   return {
@@ -122,7 +123,7 @@ export function failureFromError(code: string, message: string): Failure {
 }
 
 /** Builds the Failure for an answer that is not muster's, such as a proxy's error page. */
-export function unexpectedAnswer(url: string, status: number): Failure {
+export function badAnswerFailure(url: string, status: number): Failure {
   const message = `${url} answered with status ${status}, but not as muster web does`;
   const inDoubt = status < 300 || status >= 500;
   const temporary = inDoubt || status === 408 || status === 429;
@@ -142,7 +143,7 @@ function failureFromResponse(url: string, response: Response): Failure {
     if (typeof code === "string" && typeof detail === "string")
       return { ...failureFromError(code, detail), temporary: response.status >= 500 };
   } catch {} // not JSON
-  return unexpectedAnswer(url, response.status);
+  return badAnswerFailure(url, response.status);
 }
 
 /** The requests of one call, which are repeated until the configured timeout. */
@@ -188,7 +189,7 @@ export class Call {
     const response = await (state.transport ?? fetchTransport)({
       method,
       url: this.url + path,
-      headers: headers(body, token),
+      headers: buildHeaders(body, token),
       body,
       timeoutMs,
       keptTimeoutMs: Math.min(timeoutMs, this.#waitMs + (leftMs - this.#waitMs) / 2),

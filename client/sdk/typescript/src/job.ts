@@ -1,7 +1,7 @@
 // The definition of a kind of job: its args, its options and its handler.
-import { backend, Submitted } from "./client.js";
-import { invalid, Park, SubmitError, SubmitManyError } from "./errors.js";
-import { around } from "./hooks.js";
+import { currentBackend, Submitted } from "./client.js";
+import { invalidError, Park, SubmitError, SubmitManyError } from "./errors.js";
+import { runInsideHooks } from "./hooks.js";
 import { encode, tryToRead } from "./json.js";
 import {
   checkName,
@@ -12,7 +12,7 @@ import {
   SUBMIT_ONLY_OPTIONS,
   type SubmitOptions,
 } from "./options.js";
-import { encodeChecked, type Schema } from "./schema.js";
+import { encodeWithSchema, type Schema } from "./schema.js";
 import { type Sql, type SubmittedInSql, submitInSql } from "./sql.js";
 import { state } from "./state.js";
 import type { Steps } from "./steps.js";
@@ -108,9 +108,10 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     if (onFailure) options.onFailure = this.failureJob?.kind ?? (onFailure as string);
     const checked = checkOptions(kind, options);
     for (const name of SUBMIT_ONLY_OPTIONS)
-      if (name in checked) throw invalid(`${kind}: ${name} is an option of a submit, not of job()`);
+      if (name in checked)
+        throw invalidError(`${kind}: ${name} is an option of a submit, not of job()`);
     if (args !== undefined && typeof args?.["~standard"]?.validate !== "function")
-      throw invalid(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);
+      throw invalidError(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);
     this.kind = kind;
     this.options = options;
     this.schema = args;
@@ -126,7 +127,8 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
 
   /** Sets the handler, and returns this job. */
   handle(handler: Handler<Args, Result>): this {
-    if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
+    if (typeof handler !== "function")
+      throw invalidError(`${this.kind}: the handler is not a function`);
     this.handler = handler;
     return this;
   }
@@ -134,8 +136,10 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   /** Sets the failure handler of a definition with `onFailure: true`, and returns this job. */
   handleFailure(handler: FailureHandler<Args>): this {
     // The definition must declare it, because the submitting process may not load the handler.
-    if (!this.failureJob) throw invalid(`${this.kind}: add \`onFailure: true\` to its definition`);
-    if (typeof handler !== "function") throw invalid(`${this.kind}: the handler is not a function`);
+    if (!this.failureJob)
+      throw invalidError(`${this.kind}: add \`onFailure: true\` to its definition`);
+    if (typeof handler !== "function")
+      throw invalidError(`${this.kind}: the handler is not a function`);
     this.failureJob.handle((args, run) => handler(args, parseFailure(run.meta), run));
     return this;
   }
@@ -155,7 +159,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   ): Promise<Submitted<StoredResult<Result>>[]>;
   async submitMany(args: Iterable<Input>, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     if (typeof args !== "object" || !(Symbol.iterator in Object(args)))
-      throw invalid(`${this.kind}: submitMany() needs an array with the args of each job`);
+      throw invalidError(`${this.kind}: submitMany() needs an array with the args of each job`);
     return this.#submit([...args], options, true);
   }
 
@@ -163,23 +167,25 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     const { kind, schema } = this;
     const merged = mergeOptions(this.options, own as SubmitOptions);
     const submission = { kind, args: all, options: merged };
-    return around("submit", submission, async () => {
+    return runInsideHooks("submit", submission, async () => {
       const options = checkOptions(kind, submission.options);
       const jsonb = sql !== undefined;
       const args: string[] = [];
       for (const [i, value = {}] of all.entries()) {
         const root = many ? `${kind}: args[${i}]` : `${kind}: args`;
         args.push(
-          schema ? await encodeChecked(schema, value, root, jsonb) : encode(value, root, { jsonb }),
+          schema
+            ? await encodeWithSchema(schema, value, root, jsonb)
+            : encode(value, root, { jsonb }),
         );
       }
       const keys = computeKeyOptions(kind, submission.options, all);
       const jobs = { definition: this, args, options, keys, many };
-      if (!jsonb) return store(jobs);
+      if (!jsonb) return storeJobs(jobs);
       if (typeof sql !== "function")
-        throw invalid(`${kind}: sql must be a function (text, values)`);
+        throw invalidError(`${kind}: sql must be a function (text, values)`);
       if (!state.fake) return submitInSql(sql, jobs);
-      return (await store(jobs)).map(({ id }, i) => ({
+      return (await storeJobs(jobs)).map(({ id }, i) => ({
         idempotencyKey: idempotencyKeyOf(jobs, i) ?? id,
       }));
     });
@@ -192,8 +198,8 @@ function parseFailure(meta = ""): JobFailure {
   throw new Park("the job's meta names no failure; only muster submits a failure handler");
 }
 
-export async function store(jobs: NewJobs): Promise<Submitted[]> {
-  const outcomes = await backend().submit(jobs);
+export async function storeJobs(jobs: NewJobs): Promise<Submitted[]> {
+  const outcomes = await currentBackend().submit(jobs);
   const results = outcomes.map((outcome) => ("id" in outcome ? new Submitted(outcome) : outcome));
   const first = results.find((result) => result instanceof SubmitError);
   if (first) throw jobs.many ? new SubmitManyError(results, first) : first;
@@ -205,7 +211,7 @@ export function job<Args = void, Result = unknown, Input = Args>(
   kind: string,
   spec: JobSpec<Args, Result, Input> = {},
 ): Job<Args, Result, Input> {
-  if (typeof spec !== "object") throw invalid(`write job("${kind}", { run: handler })`);
+  if (typeof spec !== "object") throw invalidError(`write job("${kind}", { run: handler })`);
   return new Job(kind, spec);
 }
 

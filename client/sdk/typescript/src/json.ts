@@ -1,5 +1,5 @@
 // JSON that changes no value: what it cannot carry is refused, and big integers keep their digits.
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 
 export type Path = readonly PropertyKey[];
 
@@ -76,7 +76,7 @@ function subtractSize(value: unknown, room: number, depth: number): number {
  * Encodes a plain value quickly, with JSON.stringify(). Returns undefined if the value needs the
  * Encoder.
  */
-export function encodeOrdinary(value: unknown, maxBytes = Infinity): string | undefined {
+export function encodeIfPlain(value: unknown, maxBytes = Infinity): string | undefined {
   if (subtractSize(value, QUICK_MAX, 0) < 0) return undefined;
   const text = JSON.stringify(value);
   // A \u escape may be a NUL or half of a surrogate pair, which the Encoder must check.
@@ -96,8 +96,8 @@ export class Encoder {
     this.#maxBytes = options.maxBytes ?? Infinity;
   }
 
-  document(value: unknown): string {
-    const text = this.value(value);
+  encodeDocument(value: unknown): string {
+    const text = this.encodeValue(value);
     if (3 * text.length > this.#maxBytes) this.#checkSize(new TextEncoder().encode(text).length);
     return text;
   }
@@ -105,93 +105,98 @@ export class Encoder {
   #checkSize(bytes: number): void {
     if (bytes <= this.#maxBytes) return;
     const advice = "keep the data in a file or database, and pass on its name";
-    throw invalid(`${this.#root} is too large; ${advice}`);
+    throw invalidError(`${this.#root} is too large; ${advice}`);
   }
 
-  value(value: unknown): string {
-    if (typeof value === "string") return this.#string(value);
-    if (typeof value === "number") return this.#number(value);
-    if (typeof value === "bigint") return this.#bigint(value);
+  encodeValue(value: unknown): string {
+    if (typeof value === "string") return this.#encodeString(value);
+    if (typeof value === "number") return this.#encodeNumber(value);
+    if (typeof value === "bigint") return this.#encodeBigint(value);
     if (typeof value === "boolean" || value === null) return String(value);
-    if (value === undefined) return this.#refuse("is undefined; use null");
-    if (typeof value !== "object") return this.#refuse(`is a ${typeof value}, which JSON lacks`);
+    if (value === undefined) return this.#throwInvalid("is undefined; use null");
+    if (typeof value !== "object")
+      return this.#throwInvalid(`is a ${typeof value}, which JSON lacks`);
     if (this.#path.length === DEPTH_MAX)
-      return this.#refuse(`is circular, or nested more than ${DEPTH_MAX} deep`);
-    if (Array.isArray(value)) return this.#array(value);
-    return isPlainObject(value) ? this.#object(value) : this.#instance(value);
+      return this.#throwInvalid(`is circular, or nested more than ${DEPTH_MAX} deep`);
+    if (Array.isArray(value)) return this.#encodeArray(value);
+    return isPlainObject(value) ? this.#encodeObject(value) : this.#encodeInstance(value);
   }
 
-  #string(text: string): string {
-    if (HALF_SURROGATE.test(text)) this.#refuse("has half of a surrogate pair; was it cut off?");
-    if (this.#options.jsonb && text.includes("\0")) this.#refuse("has a NUL, which jsonb lacks");
+  #encodeString(text: string): string {
+    if (HALF_SURROGATE.test(text))
+      this.#throwInvalid("has half of a surrogate pair; was it cut off?");
+    if (this.#options.jsonb && text.includes("\0"))
+      this.#throwInvalid("has a NUL, which jsonb lacks");
     return JSON.stringify(text);
   }
 
-  #number(value: number): string {
-    if (!Number.isFinite(value)) this.#refuse(`is ${value}, which JSON lacks`);
+  #encodeNumber(value: number): string {
+    if (!Number.isFinite(value)) this.#throwInvalid(`is ${value}, which JSON lacks`);
     if (Object.is(value, -0)) return "-0.0";
     if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
     if (this.#options.jsonb && Math.abs(value) <= INTEGER_MAX)
-      this.#refuse("is a number beyond 2^53, which jsonb makes an integer; use a BigInt");
+      this.#throwInvalid("is a number beyond 2^53, which jsonb makes an integer; use a BigInt");
     return value.toExponential(); // its plain digits would be read as an exact integer
   }
 
-  #bigint(value: bigint): string {
-    if (value < INTEGER_MIN || value > INTEGER_MAX) this.#refuse("exceeds 64 bits; use a string");
+  #encodeBigint(value: bigint): string {
+    if (value < INTEGER_MIN || value > INTEGER_MAX)
+      this.#throwInvalid("exceeds 64 bits; use a string");
     if (Number.isSafeInteger(Number(value)))
       this.#recordConversion("a BigInt below 2^53", Number(value));
     return String(value);
   }
 
-  #array(items: readonly unknown[]): string {
+  #encodeArray(items: readonly unknown[]): string {
     let text = "";
     for (let i = 0; i < items.length; i++) {
       this.#path.push(i);
-      text += `${i ? "," : ""}${this.value(items[i])}`;
+      text += `${i ? "," : ""}${this.encodeValue(items[i])}`;
       this.#checkSize(text.length);
       this.#path.pop();
     }
     return `[${text}]`;
   }
 
-  #object(object: object): string {
+  #encodeObject(object: object): string {
     let text = "";
     for (const key of Object.keys(object)) {
       const value = (object as Record<string, unknown>)[key];
       if (value === undefined) continue; // reading the missing property gives undefined again
       this.#path.push(key);
-      if (key.includes("\0")) this.#refuse("has a NUL in its name");
-      text += `${text ? "," : ""}${this.#string(key)}:${this.value(value)}`;
+      if (key.includes("\0")) this.#throwInvalid("has a NUL in its name");
+      text += `${text ? "," : ""}${this.#encodeString(key)}:${this.encodeValue(value)}`;
       this.#checkSize(text.length);
       this.#path.pop();
     }
     return `{${text}}`;
   }
 
-  #instance(value: { toJSON?: unknown; constructor?: { name: string } }): string {
+  #encodeInstance(value: { toJSON?: unknown; constructor?: { name: string } }): string {
     const what = `an instance of ${value.constructor?.name || "a class"}`;
     const text: unknown = typeof value.toJSON === "function" ? value.toJSON() : undefined;
-    if (text === null) return this.#refuse(`is ${what} without a valid value`);
-    if (typeof text !== "string") return this.#refuse(`is ${what}; use plain objects and arrays`);
+    if (text === null) return this.#throwInvalid(`is ${what} without a valid value`);
+    if (typeof text !== "string")
+      return this.#throwInvalid(`is ${what}; use plain objects and arrays`);
     this.#recordConversion(what, text);
-    return this.#string(text);
+    return this.#encodeString(text);
   }
 
   #recordConversion(what: string, arrivesAs: string | number): void {
     const { converted } = this.#options;
     const complaint = `is ${what}, and would arrive as a ${typeof arrivesAs}; convert it`;
-    if (!converted) this.#refuse(complaint);
+    if (!converted) this.#throwInvalid(complaint);
     converted.push({ path: [...this.#path], complaint, arrivesAs });
   }
 
-  #refuse(why: string): never {
-    throw invalid(`${formatPath(this.#root, this.#path)} ${why}`);
+  #throwInvalid(why: string): never {
+    throw invalidError(`${formatPath(this.#root, this.#path)} ${why}`);
   }
 }
 
 /** Returns JSON on one line, or throws an error that names the wrong value, beginning with `root`. */
 export function encode(value: unknown, root: string, options: EncodeOptions = {}): string {
-  return encodeOrdinary(value, options.maxBytes) ?? new Encoder(root, options).document(value);
+  return encodeIfPlain(value, options.maxBytes) ?? new Encoder(root, options).encodeDocument(value);
 }
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;

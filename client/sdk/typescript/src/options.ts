@@ -1,6 +1,6 @@
 // The options of a job, and their names in muster's JSON and SQL.
 import { type Duration, parseDuration } from "./duration.js";
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 
 /** Text of up to 256 bytes or a number, or a function that takes it from the submitted args. */
 export type Key<Input> = string | number | ((args: Input) => string | number);
@@ -128,27 +128,27 @@ export type CheckedOptions = {
 export function checkName(name: unknown, what: string): void {
   if (typeof name === "string" && /^[A-Za-z0-9][\w.:/-]{0,127}$/.test(name)) return;
   const rule = "use up to 128 letters, digits and ._:/-, beginning with a letter or digit";
-  throw invalid(`${what} ${JSON.stringify(name)} is not a valid name; ${rule}`);
+  throw invalidError(`${what} ${JSON.stringify(name)} is not a valid name; ${rule}`);
 }
 
 function isKeyOption(name: string): boolean {
   return (KEYS as readonly string[]).includes(name);
 }
 
-export function checkKey(value: unknown, what: string): string {
-  if (value === "") throw invalid(`${what} is empty`);
+export function toKeyText(value: unknown, what: string): string {
+  if (value === "") throw invalidError(`${what} is empty`);
   if (typeof value === "string" || typeof value === "bigint" || Number.isFinite(value))
     return String(value);
   const shown = Object(value) === value ? "an object" : String(value);
-  throw invalid(`${what} is ${shown}; use a string or number, such as the ID of a user`);
+  throw invalidError(`${what} is ${shown}; use a string or number, such as the ID of a user`);
 }
 
 function checkOption(name: keyof SubmitOptions, value: unknown, what: string): unknown {
   const type = OPTIONS[name][1];
-  if (isKeyOption(name)) return checkKey(value, what);
+  if (isKeyOption(name)) return toKeyText(value, what);
   if (type === "boolean") {
     if (typeof value === "boolean") return value;
-    throw invalid(`${what} must be true or false`);
+    throw invalidError(`${what} must be true or false`);
   }
   if (name === "after") {
     const names: unknown[] = [value].flat();
@@ -156,16 +156,16 @@ function checkOption(name: keyof SubmitOptions, value: unknown, what: string): u
     return names;
   }
   if (name === "queue" || name === "batch" || name === "onFailure") checkName(value, what);
-  if (name === "idempotencyKey" && value === "") throw invalid(`${what} is empty`);
+  if (name === "idempotencyKey" && value === "") throw invalidError(`${what} is empty`);
   if (type === "interval") parseDuration(value, what);
   if (type === "int4" || type === "int8") {
     if (Number.isSafeInteger(value)) return value as number;
-    throw invalid(`${what} must be a whole number`);
+    throw invalidError(`${what} must be a whole number`);
   }
   if (typeof value === "string") return value;
   const time: unknown = type === "timestamptz" && (value as Partial<Date>).toJSON?.();
   if (typeof time === "string") return time;
-  throw invalid(`${what} must be a ${type === "timestamptz" ? "valid Date or a " : ""}string`);
+  throw invalidError(`${what} must be a ${type === "timestamptz" ? "valid Date or a " : ""}string`);
 }
 
 /**
@@ -177,9 +177,9 @@ export function checkOptions(kind: string, options: SubmitOptions): CheckedOptio
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(OPTIONS, key)) {
       if (isKeyOption(`${key}Key`))
-        throw invalid(`${kind}: unknown option "${key}"; did you mean "${key}Key"?`);
+        throw invalidError(`${kind}: unknown option "${key}"; did you mean "${key}Key"?`);
       const known = Object.keys(OPTIONS).join(", ");
-      throw invalid(`${kind}: unknown option "${key}"; the options are ${known}`);
+      throw invalidError(`${kind}: unknown option "${key}"; the options are ${known}`);
     }
     const name = key as keyof SubmitOptions;
     if (value == null || (isKeyOption(name) && typeof value === "function")) continue;
@@ -199,7 +199,7 @@ export function computeKeyOptions(
     const keyOf = options[name];
     if (typeof keyOf !== "function") continue;
     const what = `${kind}: the result of ${name}`;
-    keys = all.map((args = {}, i) => ({ ...keys?.[i], [name]: checkKey(keyOf(args), what) }));
+    keys = all.map((args = {}, i) => ({ ...keys?.[i], [name]: toKeyText(keyOf(args), what) }));
   }
   return keys;
 }
@@ -212,11 +212,12 @@ export function mergeOptions(defaults: JobOptions, own: SubmitOptions): SubmitOp
   return merged;
 }
 
-export function snakeCase<Value>(object: Record<string, Value>): Record<string, Value> {
+export function snakeCaseKeys<Value>(object: Record<string, Value>): Record<string, Value> {
   const rename = (key: string) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
 }
 
 export function checkCount(count: number, what: string): void {
-  if (!Number.isInteger(count) || count < 1) throw invalid(`${what} must be a whole number from 1`);
+  if (!Number.isInteger(count) || count < 1)
+    throw invalidError(`${what} must be a whole number from 1`);
 }

@@ -1,6 +1,6 @@
 // muster's web page at a path of the application, behind its login: a proxy to `muster web`.
-import { invalid } from "./errors.js";
-import { baseUrls, DOT_DOT, fetchFailure, headers } from "./http.js";
+import { invalidError } from "./errors.js";
+import { baseUrls, DOT_DOT, classifyFetchError, buildHeaders } from "./http.js";
 import { state } from "./state.js";
 
 type User = string | null | undefined | false;
@@ -41,7 +41,11 @@ function isSameOrigin({ headers, url }: Request): boolean {
 }
 
 /** Answers a request that must not reach muster web. `route` is its decoded path below the base. */
-function intercept(request: Request, route: string, query: URLSearchParams): Response | undefined {
+function answerLocally(
+  request: Request,
+  route: string,
+  query: URLSearchParams,
+): Response | undefined {
   const changes = request.method !== "GET" && request.method !== "HEAD";
   if (changes && !isSameOrigin(request))
     return problemResponse(403, "denied", "pages of other sites cannot change anything here");
@@ -69,10 +73,10 @@ async function readBody({ body }: Request): Promise<Blob | undefined> {
 }
 
 /** Sends a request to muster web. It tries the next URL only if the request cannot have arrived. */
-async function send(path: string, init: RequestInit): Promise<Response | undefined> {
+async function fetchWithFailover(path: string, init: RequestInit): Promise<Response | undefined> {
   const [urls, first] = [baseUrls(), state.failovers];
   for (let n = first; n < first + urls.length; n++) {
-    const reply = await fetch(urls[n % urls.length] + path, init).catch(fetchFailure);
+    const reply = await fetch(urls[n % urls.length] + path, init).catch(classifyFetchError);
     if (!("sent" in reply)) return reply;
     state.failovers = n + 1;
     if (reply.sent) break;
@@ -84,7 +88,7 @@ async function forward(request: Request, path: string, own: object): Promise<Res
   const body = await readBody(request);
   if (!body) return problemResponse(413, "too_big", "the body is larger than 2 MiB");
   const sent = [...request.headers].filter(([name]) => REQUEST_HEADERS.includes(name));
-  const reply = await send(path, {
+  const reply = await fetchWithFailover(path, {
     method: request.method,
     headers: { ...Object.fromEntries(sent), ...own },
     body: body.size ? body : null,
@@ -119,19 +123,20 @@ export function page<In extends Request = Request>(
   options: PageOptions<In>,
 ): Record<"GET" | "POST" | "PUT" | "DELETE", (request: In) => Promise<Response>> {
   if (typeof options?.user !== "function" || !options.base?.startsWith?.("/"))
-    throw invalid('write page({ base: "/admin/jobs", user: (request) => NAME_OR_NOTHING })');
+    throw invalidError('write page({ base: "/admin/jobs", user: (request) => NAME_OR_NOTHING })');
   const base = options.base.replace(/\/+$/, "");
 
   async function handle(request: In): Promise<Response> {
     const user = await options.user(request);
     if (!user) return problemResponse(404, "not_found", "not found");
-    if (typeof user !== "string") throw invalid("user returned a value that is not a name or null");
+    if (typeof user !== "string")
+      throw invalidError("user returned a value that is not a name or null");
     const { pathname, search, searchParams } = new URL(request.url);
     if (!`${pathname}/`.startsWith(`${base}/`))
       return problemResponse(400, "invalid", `the path is not below ${base}, the base of page()`);
     const path = pathname.slice(base.length);
     const route = decodePath(path);
-    const own = intercept(request, route, searchParams);
+    const own = answerLocally(request, route, searchParams);
     if (own) return own;
     // The page's links are relative, and Next.js drops a final slash.
     if (!path)
@@ -139,7 +144,7 @@ export function page<In extends Request = Request>(
     const isStream = /^\/v1\/jobs\/[^/]+\/events$/.test(route);
     searchParams.set("brief", "true");
     const query = isStream ? `?${searchParams}` : search;
-    const token = headers(undefined, options.token);
+    const token = buildHeaders(undefined, options.token);
     return forward(request, path + query, { ...token, "muster-user": encodeURIComponent(user) });
   }
   return { GET: handle, POST: handle, PUT: handle, DELETE: handle };

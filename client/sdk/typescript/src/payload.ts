@@ -29,7 +29,7 @@ function minPackedSize(value: unknown): number {
   return parts.reduce<number>((sum, part) => sum + minPackedSize(part), 1);
 }
 
-export async function checkPayloads({ definition, args }: NewJobs): Promise<void> {
+export async function checkPayloadSizes({ definition, args }: NewJobs): Promise<void> {
   for (const json of args) {
     const bytes = 3 * json.length > LIMIT_MIN_BYTES ? minPackedSize(decode(json)) : 0;
     if (bytes <= LIMIT_MIN_BYTES) continue;

@@ -5,7 +5,7 @@ const CUT = /\[cut: the \w+ had \d+ bytes\]$/;
 const NOT_STORED = /^\[not stored: (.*)\]$/s;
 const REASON_MAX = 300; // fits the smallest max-payload, or the worker would cut it
 
-export function notStored(reason: string): string {
+export function formatNotStoredNote(reason: string): string {
   return `[not stored: ${reason.slice(0, REASON_MAX)}]`;
 }
 

@@ -1,23 +1,23 @@
 // Runs one attempt of a job, for the worker and for the fake.
 import { AsyncResource } from "node:async_hooks";
 import { format } from "node:util";
-import { bare, describeError, isError, TEXT_MAX, withBareErrors } from "./bare-error.js";
+import { toBareError, describeError, isError, TEXT_MAX, withBareErrors } from "./bare-error.js";
 import { collector } from "./call.js";
 import { parseDuration } from "./duration.js";
 import {
   findControlError,
   Hold,
-  invalid,
+  invalidError,
   isFailure,
   MusterError,
   Park,
   Release,
   Snooze,
 } from "./errors.js";
-import { around, type Hooks } from "./hooks.js";
+import { runInsideHooks, type Hooks } from "./hooks.js";
 import type { AnyJob, ProgressReport, Run } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
-import { notStored } from "./result.js";
+import { formatNotStoredNote } from "./result.js";
 import { type Schema, validate } from "./schema.js";
 import { state } from "./state.js";
 import { StepRunner } from "./step-runner.js";
@@ -90,7 +90,7 @@ function holdAnswer({ delay, scope }: Hold): Answer {
   const json = `"${parseDuration(delay, "the delay of Hold")}ms"`;
   if (scope === "group") return ["hold", json];
   if (scope === "kind" || scope === "queue") return ["hold", json, scope];
-  throw invalid(`the scope of Hold is "${scope}"; use "group", "kind" or "queue"`);
+  throw invalidError(`the scope of Hold is "${scope}"; use "group", "kind" or "queue"`);
 }
 
 function snoozeAnswer({ delay }: Snooze): Answer {
@@ -122,7 +122,7 @@ export class JobRun implements Run {
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
   #steps: StepRunner | undefined;
-  /** These two settle the promise of #call(). */
+  /** These two settle the promise of #callHandler(). */
   #resolve: ((result: unknown) => void) | undefined;
   #reject: ((error: unknown) => void) | undefined;
   /** The first error, and what AsyncLocalStorage had then, such as an error tracker's scope. */
@@ -162,7 +162,7 @@ export class JobRun implements Run {
 
   /** The steps are made on first use, so that a job without steps does not pay for them. */
   get step(): Steps {
-    if (!this.#reject) throw invalid("steps are for the handler, not for a hook");
+    if (!this.#reject) throw invalidError("steps are for the handler, not for a hook");
     this.#steps ??= new StepRunner(this);
     return this.#steps;
   }
@@ -179,7 +179,8 @@ export class JobRun implements Run {
     this.write(`${format(...values.map((value) => withBareErrors(value)))}\n`);
 
   readonly saveCheckpoint = (value: unknown): void => {
-    if (value == null) throw invalid(`checkpoint is ${value}; save a value that says what is done`);
+    if (value == null)
+      throw invalidError(`checkpoint is ${value}; save a value that says what is done`);
     this.#heldCheckpoint = encode(value, "checkpoint", FOR_LINE);
     this.#flushReports();
   };
@@ -187,7 +188,7 @@ export class JobRun implements Run {
   /** May be called for every row: of reports in quick succession, only the last is sent. */
   readonly progress = (report: ProgressReport): void => {
     if (typeof report !== "object" || !report)
-      throw invalid("progress() needs { done, total, text } or { percent, text }");
+      throw invalidError("progress() needs { done, total, text } or { percent, text }");
     const { done, total, percent, text } = report as Record<string, unknown>;
     this.#heldProgress = {
       done: toNumber(done),
@@ -267,8 +268,8 @@ export class JobRun implements Run {
   async perform(job: AnyJob | undefined, onFailure?: Hooks["failure"]): Promise<Answer> {
     let answer: Answer;
     try {
-      const call = () => this.#call(job);
-      const result = await (job === collector ? call() : around("run", this, call));
+      const call = () => this.#callHandler(job);
+      const result = await (job === collector ? call() : runInsideHooks("run", this, call));
       if (this.#unhandled) throw this.#unhandled.error;
       answer = this.#answerForResult(result);
     } catch (error) {
@@ -286,24 +287,27 @@ export class JobRun implements Run {
     for (const hooks of [...(state.config.hooks ?? []), { failure: onFailure }])
       scope
         .runInAsyncScope(async () => hooks.failure?.(this, error))
-        .catch((second) => process.emitWarning(`a failure hook threw ${bare(second).stack}`));
+        .catch((second) =>
+          process.emitWarning(`a failure hook threw ${toBareError(second).stack}`),
+        );
   }
 
   /**
    * Calls the handler. This is no async function, since a step may end the run before it returns.
    */
-  #call(job: AnyJob | undefined): Promise<unknown> {
+  #callHandler(job: AnyJob | undefined): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      if (!job?.handler) throw invalid(`this process has no handler for ${this.kind}`);
+      if (!job?.handler) throw invalidError(`this process has no handler for ${this.kind}`);
       this.#resolve = resolve;
       this.#reject = reject;
       this.#steps = this.#thrown = undefined; // a hook may call the handler again
-      if (!job.schema) this.#start(job, this.#args);
-      else parseArgs(job.schema, this.#args).then((args) => this.#start(job, args), this.end);
+      if (!job.schema) this.#invokeHandler(job, this.#args);
+      else
+        parseArgs(job.schema, this.#args).then((args) => this.#invokeHandler(job, args), this.end);
     });
   }
 
-  #start(job: AnyJob, args: unknown): void {
+  #invokeHandler(job: AnyJob, args: unknown): void {
     try {
       Promise.resolve(job.handler?.(args as never, this)).then(this.#finish, this.end);
     } catch (error) {
@@ -319,11 +323,11 @@ export class JobRun implements Run {
 
   /** Settles the handler's promise, after the running steps have finished and are stored. */
   readonly #finish = (result?: unknown): void => {
-    if (this.#steps) void this.#steps.close().then(() => this.#settle(result));
-    else this.#settle(result);
+    if (this.#steps) void this.#steps.close().then(() => this.#settleHandlerPromise(result));
+    else this.#settleHandlerPromise(result);
   };
 
-  #settle(result: unknown): void {
+  #settleHandlerPromise(result: unknown): void {
     if (this.#thrown) {
       this.#reject?.(this.#thrown.error);
       return;
@@ -343,9 +347,9 @@ export class JobRun implements Run {
     try {
       return ["ok", encode(result ?? null, "result", FOR_LINE)];
     } catch (error) {
-      const { message } = bare(error);
+      const { message } = toBareError(error);
       this.write(`the result was not stored: ${message}\n`);
-      return ["ok", JSON.stringify(notStored(message))];
+      return ["ok", JSON.stringify(formatNotStoredNote(message))];
     }
   }
 
@@ -365,19 +369,20 @@ export class JobRun implements Run {
   }
 
   #recordFailure(error: unknown, answer: Answer): Answer {
-    this.log(bare(error));
-    if (isFailure(error, this.#stopped)) this.#failure = isError(error) ? error : bare(error);
+    this.log(toBareError(error));
+    if (isFailure(error, this.#stopped))
+      this.#failure = isError(error) ? error : toBareError(error);
     return answer;
   }
 }
 
 /** The jobs that have a handler, and their failure jobs, by kind. */
-export function byKind(jobs: readonly AnyJob[]): Map<string, AnyJob> {
+export function indexByKind(jobs: readonly AnyJob[]): Map<string, AnyJob> {
   const kinds = new Map<string, AnyJob>();
   for (const job of jobs.flatMap((job) => [job, job.failureJob])) {
     if (!job?.handler) continue;
     const other = kinds.get(job.kind);
-    if (other && other.handler !== job.handler) throw invalid(`${job.kind} has two handlers`);
+    if (other && other.handler !== job.handler) throw invalidError(`${job.kind} has two handlers`);
     kinds.set(job.kind, job);
   }
   return kinds;

@@ -1,11 +1,18 @@
 // Schedules from code. Each is stored with its job's options, so the scheduler needs no definition.
 import { request } from "./client.js";
 import type { Duration } from "./duration.js";
-import { invalid, type MusterError } from "./errors.js";
+import { invalidError, type MusterError } from "./errors.js";
 import { type AnyJob, isJob, type Job } from "./job.js";
 import { decode, encode, isPlainObject } from "./json.js";
-import { checkName, checkOptions, type JobOptions, KEYS, OPTIONS, snakeCase } from "./options.js";
-import { encodeChecked } from "./schema.js";
+import {
+  checkName,
+  checkOptions,
+  type JobOptions,
+  KEYS,
+  OPTIONS,
+  snakeCaseKeys,
+} from "./options.js";
+import { encodeWithSchema } from "./schema.js";
 import { state } from "./state.js";
 
 /** These options only say how `groupKey` and `uniqueKey` work, which a schedule cannot have. */
@@ -55,7 +62,8 @@ export interface Synced {
 async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEntry> {
   checkName(name, "the schedule");
   const what = `schedule ${name}`;
-  if (!isJob(schedule?.job)) throw invalid(`${what}: job must be a job that was made by job()`);
+  if (!isJob(schedule?.job))
+    throw invalidError(`${what}: job must be a job that was made by job()`);
   const { job, args = {}, ...own } = schedule;
   const entry: ScheduleEntry = { ...job.options };
   for (const option of DEPENDENT_OPTIONS) delete entry[option];
@@ -64,17 +72,21 @@ async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEnt
     if (value !== undefined) entry[key] = time || (value ?? undefined);
   }
   for (const key of KEYS)
-    if (entry[key] != null) throw invalid(`${what} cannot have a ${key}; set \`${key}: null\``);
-  if (!entry.cron === !entry.every) throw invalid(`${what} needs either cron or every`);
+    if (entry[key] != null)
+      throw invalidError(`${what} cannot have a ${key}; set \`${key}: null\``);
+  if (!entry.cron === !entry.every) throw invalidError(`${what} needs either cron or every`);
   const given = Object.entries(entry).filter(([, value]) => value != null);
   checkOptions(what, Object.fromEntries(given.filter(([key]) => key in OPTIONS)));
   const root = `${what}: args`;
-  const json = job.schema ? await encodeChecked(job.schema, args, root, false) : encode(args, root);
+  const json = job.schema
+    ? await encodeWithSchema(job.schema, args, root, false)
+    : encode(args, root);
   return { ...Object.fromEntries(given), kind: job.kind, args: decode(json) };
 }
 
 const schedulePath = (name: string) => `/v1/schedules/${encodeURIComponent(name)}`;
-const toJson = (name: string, entry: ScheduleEntry) => encode(snakeCase(entry), `schedule ${name}`);
+const toJson = (name: string, entry: ScheduleEntry) =>
+  encode(snakeCaseKeys(entry), `schedule ${name}`);
 const isObject = <Reply>(reply: Reply) => typeof reply === "object" && reply;
 
 /** Creates or replaces one schedule. If it was paused, it stays so. */
@@ -105,7 +117,7 @@ export async function syncSchedules<Jobs>(
 ): Promise<Synced> {
   checkName(set, "the set of schedules");
   if (!isPlainObject(schedules))
-    throw invalid("syncSchedules() needs an object with a schedule for each name");
+    throw invalidError("syncSchedules() needs an object with a schedule for each name");
   const entries: Record<string, ScheduleEntry> = {};
   for (const [name, schedule] of Object.entries<Schedule>(schedules as never))
     entries[name] = await buildEntry(name, schedule);

@@ -1,5 +1,5 @@
 // Checks args with a Standard Schema (https://standardschema.dev): Zod, Valibot, ArkType and others.
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 import { type Converted, decode, encode, formatPath } from "./json.js";
 
 interface Issue {
@@ -40,11 +40,11 @@ export async function validate<Output>(
   const checked = await schema["~standard"].validate(value);
   if (!checked.issues) return checked.value;
   const shown = Array.from(checked.issues).slice(0, ISSUES_SHOWN);
-  throw invalid(shown.map((issue) => describeIssue(root, issue, converted)).join("; "));
+  throw invalidError(shown.map((issue) => describeIssue(root, issue, converted)).join("; "));
 }
 
 /** Returns the args as JSON. The schema checks what the worker will get, not what was passed. */
-export async function encodeChecked(
+export async function encodeWithSchema(
   schema: Schema,
   args: unknown,
   root: string,
@@ -55,7 +55,7 @@ export async function encodeChecked(
   const output = await validate(schema, decode(text), root, converted);
   for (const value of converted) {
     const arrived = value.path.reduce((parent, key) => Object(parent)[key], output);
-    if (arrived === value.arrivesAs) throw invalid(describeUnrestored(root, value));
+    if (arrived === value.arrivesAs) throw invalidError(describeUnrestored(root, value));
   }
   return text;
 }

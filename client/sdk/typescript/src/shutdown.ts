@@ -1,6 +1,6 @@
 // The start and the end of a process of handlers. Heroku and systemd send SIGTERM to every process,
 // and Docker only to the first. Either way, the application shuts down after its last job.
-import { bare } from "./bare-error.js";
+import { toBareError } from "./bare-error.js";
 import type { Hooks } from "./hooks.js";
 import { state } from "./state.js";
 
@@ -25,7 +25,7 @@ export async function runStartHooks(): Promise<void> {
       started.push(hooks);
     }
   } catch (error) {
-    console.error("muster: a start hook failed:", bare(error));
+    console.error("muster: a start hook failed:", toBareError(error));
     await runStopHooks(started);
     process.exit(1);
   }
@@ -41,7 +41,7 @@ async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
     try {
       await hooks.stop?.();
     } catch (error) {
-      console.error("muster: a stop hook failed:", bare(error));
+      console.error("muster: a stop hook failed:", toBareError(error));
     }
   }
   clearTimeout(timer);

@@ -1,9 +1,9 @@
 // Submits inside the application's PostgreSQL transaction, with muster.submit().
 import { parseDuration } from "./duration.js";
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, KEYS, OPTIONS } from "./options.js";
-import { checkPayloads } from "./payload.js";
+import { checkPayloadSizes } from "./payload.js";
 import { idempotencyKeyOf, type NewJobs } from "./submit.js";
 
 /**
@@ -37,7 +37,7 @@ function encodeRows(jobs: NewJobs): string {
 }
 
 export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInSql[]> {
-  await checkPayloads(jobs);
+  await checkPayloadSizes(jobs);
   // All values are passed as text, because drivers convert the other types in different ways.
   const values = [jobs.definition.kind];
   let text = `SELECT muster.${jobs.many && !jobs.keys ? "submit_many" : "submit"}($1::text, `;
@@ -65,6 +65,6 @@ export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInS
   const parts = text.split(/\$\d+/);
   const answer = await sql(text, values, Object.assign(parts, { raw: [...parts] }));
   const rows: unknown = Object(answer).rows ?? answer;
-  if (!Array.isArray(rows)) throw invalid("sql must return what the database driver returns");
+  if (!Array.isArray(rows)) throw invalidError("sql must return what the database driver returns");
   return Array.from(rows, (row) => ({ idempotencyKey: row.key }));
 }

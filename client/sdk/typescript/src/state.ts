@@ -3,7 +3,7 @@
 import type { Filter } from "./api.js";
 import type { Backend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 import type { FakeSchedules } from "./fake-schedules.js";
 import type { Hooks } from "./hooks.js";
 import type { Transport } from "./http.js";
@@ -51,13 +51,13 @@ const TIMEOUT_MAX_MS = 5 * 60_000;
 export function timeoutMs(config: Config = state.config): number {
   const ms = parseDuration(config.timeout ?? "10s", "timeout");
   if (ms > 0 && ms <= TIMEOUT_MAX_MS) return ms;
-  throw invalid(`timeout is "${config.timeout}"; use "1ms" to "5m"`);
+  throw invalidError(`timeout is "${config.timeout}"; use "1ms" to "5m"`);
 }
 
 /** Changes the given settings for the whole process. `undefined` restores the default. */
 export function configure(config: Config): void {
   const unknown = Object.keys(config).find((name) => !SETTINGS.includes(name));
-  if (unknown) throw invalid(`unknown setting "${unknown}"; there are ${SETTINGS.join(", ")}`);
+  if (unknown) throw invalidError(`unknown setting "${unknown}"; there are ${SETTINGS.join(", ")}`);
   timeoutMs(config); // throws if the timeout is invalid
   state.config = { ...state.config, ...config };
 }

@@ -1,8 +1,8 @@
 // The steps of one run: replays those that have ended, performs others, and ends the run to wait.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describeError } from "./bare-error.js";
-import { checkGroup, submitChildren } from "./call.js";
-import { backend } from "./client.js";
+import { refuseOwnOrderedGroup, submitChildren } from "./call.js";
+import { currentBackend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { findControlError, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
 import { TOO_OLD_CODES } from "./http.js";
@@ -37,7 +37,7 @@ function parseTimeLeft(time: Duration, what: string): number {
   return 0;
 }
 
-function misuse(name: string, why: string): Park {
+function misuseError(name: string, why: string): Park {
   return new Park(why.startsWith("step ") ? why : `step ${name}: ${why}`, { code: "invalid_step" });
 }
 
@@ -50,7 +50,7 @@ async function parkIfRefused<T>(name: string, action: () => T | Promise<T>): Pro
     return await action();
   } catch (error) {
     const isMisuse = error instanceof MusterError && MISUSE_CODES.includes(error.code);
-    throw isMisuse ? misuse(name, error.message) : error;
+    throw isMisuse ? misuseError(name, error.message) : error;
   }
 }
 
@@ -81,8 +81,8 @@ export class StepRunner implements Steps {
     work: (step: { key: string }) => Value | PromiseLike<Value>,
     { attempts }: { attempts?: number | undefined } = {},
   ): Promise<StoredResult<Value>> {
-    return this.#step(name, "run", async (row) => {
-      if (typeof work !== "function") throw misuse(name, "its work is not a function");
+    return this.#performStep(name, "run", async (row) => {
+      if (typeof work !== "function") throw misuseError(name, "its work is not a function");
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
       // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
@@ -104,8 +104,8 @@ export class StepRunner implements Steps {
 
   /** The time is parsed within the step, so that a wrong one parks the job. */
   #waitStep<Value>(name: string, type: "sleep" | "wait", toMs: () => number | undefined) {
-    const open = () => this.#open(name, type, toMs());
-    return this.#step<Value>(name, type, () => parkIfRefused(name, open));
+    const open = () => this.#writeOpenRow(name, type, toMs());
+    return this.#performStep<Value>(name, type, () => parkIfRefused(name, open));
   }
 
   async call<Args, Result, Input>(
@@ -123,23 +123,23 @@ export class StepRunner implements Steps {
     args: Iterable<Input>,
     options: JobOptions<Input> = {},
   ): Promise<StoredResult<Result>[]> {
-    return this.#step(name, "call", (stored) =>
+    return this.#performStep(name, "call", (stored) =>
       parkIfRefused(name, async () => {
         const children = { job, args: [...args], options };
         if (!stored && !children.args.length)
-          return this.#write({ name, type: "call", state: "done", result: "[]" });
-        await checkGroup(this.#run, children);
-        const row = await this.#open(name, "call");
+          return this.#writeRow({ name, type: "call", state: "done", result: "[]" });
+        await refuseOwnOrderedGroup(this.#run, children);
+        const row = await this.#writeOpenRow(name, "call");
         if (row.state === "open") await submitChildren(this.#run, row, children);
         return row;
       }),
     );
   }
 
-  async #step<Value>(name: string, type: StepRow["type"], perform: Perform): Promise<Value> {
+  async #performStep<Value>(name: string, type: StepRow["type"], perform: Perform): Promise<Value> {
     const outer = currentWork.getStore();
     if (outer && this.#working.has(outer)) {
-      outer.misuse = misuse(name, `it is inside of step ${outer.name}; move it out`);
+      outer.misuse = misuseError(name, `it is inside of step ${outer.name}; move it out`);
       throw outer.misuse;
     }
     if (this.#closed || this.#run.ended) return this.#skipLateStep(name);
@@ -163,18 +163,18 @@ export class StepRunner implements Steps {
 
   /** Returns the row of a step that has ended, or throws what ends the run. */
   async #replayOrPerform(name: string, type: StepRow["type"], perform: Perform): Promise<StepRow> {
-    this.#checkAndRegister(name, type);
-    this.#rows ??= this.#replay();
+    this.#checkAndRegisterStep(name, type);
+    this.#rows ??= this.#loadRows();
     const rows = await this.#rows;
     const stored = rows.get(name);
     const isSkipped = type === "sleep" && stored?.type === "wait" && stored.state !== "open";
     if (stored && stored.type !== type && !isSkipped)
-      throw misuse(name, `it was stored as a ${stored.type}, and is now a ${type}; rename it`);
+      throw misuseError(name, `it was stored as a ${stored.type}, and is now a ${type}; rename it`);
     if (stored && stored.state !== "open") return stored;
     if (!stored) {
       this.#newRows++;
       if (rows.size + this.#newRows > STEPS_MAX)
-        throw misuse(name, `a job can have ${STEPS_MAX} steps; go on in another job`);
+        throw misuseError(name, `a job can have ${STEPS_MAX} steps; go on in another job`);
     }
     await parkIfRefused(name, () => checkStepName(name));
     this.#run.throwIfStopped();
@@ -185,11 +185,11 @@ export class StepRunner implements Steps {
     return row;
   }
 
-  #checkAndRegister(name: string, type: StepRow["type"]): void {
+  #checkAndRegisterStep(name: string, type: StepRow["type"]): void {
     if (this.#pending.size && (type !== "run" || this.#lastWaits))
-      throw misuse(name, "it overlaps another step, but a sleep, wait or call must run alone");
+      throw misuseError(name, "it overlaps another step, but a sleep, wait or call must run alone");
     if (this.#names.has(name))
-      throw misuse(name, "the name is used twice; in a loop, put a number into it");
+      throw misuseError(name, "the name is used twice; in a loop, put a number into it");
     this.#names.add(name);
     this.#lastWaits = type !== "run";
   }
@@ -206,7 +206,7 @@ export class StepRunner implements Steps {
     const began = performance.now();
     const write = (change: () => Omit<StepChange, "name" | "type">) => {
       const took_ms = Math.round(performance.now() - began);
-      return parkIfRefused(name, () => this.#write({ name, type: "run", took_ms, ...change() }));
+      return parkIfRefused(name, () => this.#writeRow({ name, type: "run", took_ms, ...change() }));
     };
     let value: unknown;
     this.#working.add(work);
@@ -233,17 +233,17 @@ export class StepRunner implements Steps {
   }
 
   /** Stores a step as open. Each waiting run must, since a signal ends only the snooze after it. */
-  #open(name: string, type: StepRow["type"], timeout_ms?: number): Promise<StepRow> {
-    return this.#write({ name, type, state: "open", timeout_ms });
+  #writeOpenRow(name: string, type: StepRow["type"], timeout_ms?: number): Promise<StepRow> {
+    return this.#writeRow({ name, type, state: "open", timeout_ms });
   }
 
-  #write(change: StepChange): Promise<StepRow> {
-    return backend().writeStep(this.#run, change).catch(this.#stopIfOutdated);
+  #writeRow(change: StepChange): Promise<StepRow> {
+    return currentBackend().writeStep(this.#run, change).catch(this.#stopIfOutdated);
   }
 
-  async #replay(): Promise<Map<string, StepRow>> {
+  async #loadRows(): Promise<Map<string, StepRow>> {
     try {
-      return new Map((await backend().replay(this.#run)).map((row) => [row.name, row]));
+      return new Map((await currentBackend().replay(this.#run)).map((row) => [row.name, row]));
     } catch (error) {
       const { code, message } = error as MusterError;
       if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#stopIfOutdated(error);

@@ -1,6 +1,6 @@
 // Durable steps as a handler sees them, and their rows as muster keeps them. See docs/steps.md.
 import type { Duration } from "./duration.js";
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 import type { StepInfo } from "./info.js";
 import type { Job, StoredResult } from "./job.js";
 import type { JobOptions } from "./options.js";
@@ -77,5 +77,5 @@ export function checkStepName(name: unknown): void {
   const isText = typeof name === "string" && NAME.test(name);
   if (isText && new TextEncoder().encode(name).length <= NAME_MAX_BYTES) return;
   const rule = `use 1 to ${NAME_MAX_BYTES} bytes without control characters`;
-  throw invalid(`step ${JSON.stringify(name)}: the name is not valid; ${rule}`);
+  throw invalidError(`step ${JSON.stringify(name)}: the name is not valid; ${rule}`);
 }

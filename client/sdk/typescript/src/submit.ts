@@ -1,6 +1,6 @@
 // Sends submits: many in one request, and again with the same keys until they are confirmed.
 import { MusterError, SubmitError } from "./errors.js";
-import { Call, type Failure, failureFromError, unexpectedAnswer } from "./http.js";
+import { Call, type Failure, failureFromError, badAnswerFailure } from "./http.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, OPTIONS } from "./options.js";
@@ -86,11 +86,15 @@ function parseAnswers(text: string, count: number, url: string): (Stored | Failu
       ("error" in last && !isShardAway(last) && (last.temporary || last.error.code === "denied"));
     if (complete && lines.length <= count) return answers;
   } catch {} // not muster's JSON
-  return [unexpectedAnswer(url, 200)];
+  return [badAnswerFailure(url, 200)];
 }
 
 /** Sends the entries once. Returns those to try again, each with its failure. */
-async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[Entry, Failure][]> {
+async function sendOnce(
+  call: Call,
+  entries: Entry[],
+  temporary: boolean,
+): Promise<[Entry, Failure][]> {
   const route = entries.length > 1 ? "/v1/jobs/bulk?watch_tokens=true&" : "/v1/jobs?";
   const path = `${route}temporary_key=${temporary}`;
   const reply = await call.send("POST", path, entries.map(({ line }) => line).join("\n"));
@@ -107,7 +111,7 @@ async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[
     }
     entry.mayExist ||= answer.inDoubt;
     if (answer.temporary) again.push([entry, answer]);
-    else fail([entry], answer.error);
+    else failUnsettled([entry], answer.error);
   }
   return again;
 }
@@ -116,7 +120,7 @@ async function send(call: Call, entries: Entry[], temporary: boolean): Promise<[
  * Sends the entries until they are settled. Without `waitForShards`, it returns when all that
  * remain wait for a shard. Returns the last error if the time ran out.
  */
-async function deliver(
+async function sendUntilSettled(
   entries: Entry[],
   temporary: boolean,
   waitForShards: boolean,
@@ -127,7 +131,7 @@ async function deliver(
     // Without a broker, probe with one job: it is refused at once, while a bulk request would wait
     // and end in doubt.
     const count = lastError?.code === "no_broker" ? 1 : open.length;
-    const again = await send(call, open.slice(0, count), temporary);
+    const again = await sendOnce(call, open.slice(0, count), temporary);
     open = [...again.map(([entry]) => entry), ...open.slice(count)];
     const away = again.filter(([entry, failure]) => isShardAway(failure) && !entry.mayExist);
     const movable = away.filter(([entry]) => temporary && !entry.grouped);
@@ -141,7 +145,7 @@ async function deliver(
   return lastError;
 }
 
-function fail(entries: readonly Entry[], error: MusterError): void {
+function failUnsettled(entries: readonly Entry[], error: MusterError): void {
   for (const entry of entries)
     if (!entry.settled) entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
@@ -167,16 +171,19 @@ async function deliverAll(
       if (size > CHARACTERS_MAX && end > begin) break;
     }
     const part = open.slice(begin, end);
-    const lastError = await deliver(part, temporary, waitForShards).catch((error) =>
+    const lastError = await sendUntilSettled(part, temporary, waitForShards).catch((error) =>
       error instanceof MusterError ? error : new MusterError("io", String(error)),
     );
     if (lastError && (waitForShards || !otherBrokersAreUp(part, lastError)))
-      return fail(entries, lastError);
+      return failUnsettled(entries, lastError);
     const held = part.some(({ grouped, settled }) => grouped && !settled);
     // Later jobs of groups must not overtake one that waits or is in doubt.
     if (held) open = open.filter(({ grouped }, i) => i < end || !grouped);
     if (lastError)
-      fail(held ? [...part, ...entries.filter(({ grouped }) => grouped)] : part, lastError);
+      failUnsettled(
+        held ? [...part, ...entries.filter(({ grouped }) => grouped)] : part,
+        lastError,
+      );
   }
   const waiting = entries.filter(({ settled }) => !settled);
   if (waiting.length) await deliverAll(waiting, temporary, true);

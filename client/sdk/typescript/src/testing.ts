@@ -11,7 +11,7 @@ import { type Attempt, type BatchInfo, hasEnded, type JobInfo, type JobState } f
 import { type AnyJob, Job } from "./job.js";
 import { decode, encode } from "./json.js";
 import type { CheckedOptions } from "./options.js";
-import { type Answer, byKind, JobRun, type Report } from "./run.js";
+import { type Answer, indexByKind, JobRun, type Report } from "./run.js";
 import type { ScheduleEntry } from "./schedules.js";
 import { type FakeBackend, state } from "./state.js";
 import type { StepChange, StepOutcome, StepRow } from "./steps.js";
@@ -140,7 +140,7 @@ class Fake implements FakeBackend {
 
   constructor(handlers: readonly AnyJob[], isInline: () => boolean) {
     this.#isInline = isInline;
-    this.#handlers = byKind(handlers);
+    this.#handlers = indexByKind(handlers);
   }
 
   clear(): void {
@@ -153,10 +153,10 @@ class Fake implements FakeBackend {
   }
 
   async submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
-    const outcomes = this.#store(jobs);
+    const outcomes = this.#storeJobs(jobs);
     if (!this.#isInline()) return outcomes;
     for (const outcome of outcomes)
-      if ("id" in outcome && !outcome.duplicate) await this.#runInline(this.#find(outcome.id));
+      if ("id" in outcome && !outcome.duplicate) await this.#runInline(this.#findEntry(outcome.id));
     return outcomes;
   }
 
@@ -172,7 +172,7 @@ class Fake implements FakeBackend {
     if (entry.error) throw entry.error;
   }
 
-  #store(jobs: NewJobs): (Stored | SubmitError)[] {
+  #storeJobs(jobs: NewJobs): (Stored | SubmitError)[] {
     const { definition } = jobs;
     return jobs.args.map((args, i) => {
       const id = this.#nextId;
@@ -184,7 +184,7 @@ class Fake implements FakeBackend {
         const message = "the idempotency key was used with another kind or other args";
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
-      const refusal = !known && this.#checkBatches(own);
+      const refusal = !known && this.#findBatchRefusal(own);
       if (refusal) return new SubmitError(refusal, false, key ?? id);
       const job = known?.job ?? this.#addOrMerge({ job: own, definition, args });
       if (key !== undefined) this.#byKey.set(place, { job, args: own.args });
@@ -193,7 +193,7 @@ class Fake implements FakeBackend {
     });
   }
 
-  #checkBatches({ batch, after, options }: FakeJob): MusterError | undefined {
+  #findBatchRefusal({ batch, after, options }: FakeJob): MusterError | undefined {
     const own = this.#batches.get(batch ?? "");
     if (own?.sealed) this.settleWaiters();
     if (own?.hasEnded)
@@ -302,7 +302,7 @@ class Fake implements FakeBackend {
     if (!this.#waiters.has(entry)) return this.#nextRunnable(firstInGroup(entry), seen);
     for (const name of entry.job.after ?? [])
       for (const { id } of this.#getOrCreateBatch(name).members) {
-        const next = this.#nextRunnable(this.#find(id), seen);
+        const next = this.#nextRunnable(this.#findEntry(id), seen);
         if (next) return next;
       }
     return undefined;
@@ -310,7 +310,7 @@ class Fake implements FakeBackend {
 
   /** Gets a job. With `wait`, it first runs the job and those ahead of it, as nobody else would. */
   async get(id: string, wait?: Wait): Promise<JobInfo> {
-    const entry = this.#find(id);
+    const entry = this.#findEntry(id);
     const limit = this.entries.size + RUNS_MAX;
     const snoozes = new Map<Entry, number>();
     this.settleWaiters();
@@ -371,7 +371,7 @@ class Fake implements FakeBackend {
   }
 
   async cancel(id: string): Promise<JobInfo> {
-    const entry = this.#find(id);
+    const entry = this.#findEntry(id);
     const { job, running } = entry;
     this.#waiters.delete(entry);
     if (running) {
@@ -398,12 +398,12 @@ class Fake implements FakeBackend {
   }
 
   #stepsOf(id: string): FakeSteps {
-    const entry = this.#find(id);
+    const entry = this.#findEntry(id);
     entry.steps ??= new FakeSteps(entry.job);
     return entry.steps;
   }
 
-  #find(id: string): Entry {
+  #findEntry(id: string): Entry {
     const entry = this.entries.get(id);
     if (!entry) throw new MusterError("not_found", `there is no job ${id}`);
     return entry;

@@ -9,11 +9,11 @@ import {
   runningJob,
   teeConsole,
 } from "./context.js";
-import { invalid } from "./errors.js";
+import { invalidError } from "./errors.js";
 import { type AnyJob, isJob } from "./job.js";
 import { isPlainObject } from "./json.js";
 import { checkCount, checkName } from "./options.js";
-import { byKind, type JobLine, JobRun } from "./run.js";
+import { indexByKind, type JobLine, JobRun } from "./run.js";
 import { runStartHooks, shutDown } from "./shutdown.js";
 import { state } from "./state.js";
 
@@ -36,19 +36,22 @@ function buildHello(
 ): object {
   for (const key of Object.keys(rest))
     console.warn(`muster: ignoring the unknown option "${key}"; use slots, queueSlots or queues`);
-  if (!kinds.size) throw invalid("no job has a handler; give it `run`, or call its handle()");
+  if (!kinds.size) throw invalidError("no job has a handler; give it `run`, or call its handle()");
   for (const { kind, failureJob } of kinds.values())
     if (failureJob && !kinds.has(failureJob.kind))
-      throw invalid(`${kind} has \`onFailure: true\`, but no handler; call its handleFailure()`);
+      throw invalidError(
+        `${kind} has \`onFailure: true\`, but no handler; call its handleFailure()`,
+      );
   checkCount(slots, "slots");
   if (queueSlots !== undefined && !isPlainObject(queueSlots))
-    throw invalid("queueSlots must be an object such as { video: 1 }");
+    throw invalidError("queueSlots must be an object such as { video: 1 }");
   for (const [queue, own] of Object.entries(queueSlots ?? {})) {
     checkName(queue, "queueSlots: the queue");
     checkCount(own, `queueSlots.${queue}`);
   }
   queues ??= Array.from(kinds.values(), (job) => job.options.queue ?? "default");
-  if (!Array.isArray(queues) || !queues.length) throw invalid("queues must be an array of names");
+  if (!Array.isArray(queues) || !queues.length)
+    throw invalidError("queues must be an array of names");
   for (const queue of queues) checkName(queue, "the queue");
   queues = [...new Set(queues)];
   const names = [...kinds.keys(), collector.kind];
@@ -63,10 +66,10 @@ function runInJobContext<T>(run: JobRun, action: () => T): T {
   return new AsyncResource("muster.job").runInAsyncScope(() => currentRun.run(run, action));
 }
 
-function serve(kinds: Map<string, AnyJob>, greeting: object): void {
+function serveChannel(kinds: Map<string, AnyJob>, greeting: object): void {
   const running = new Map<string, JobRun>();
 
-  function start(line: JobLine): void {
+  function startRun(line: JobLine): void {
     const run = new JobRun(line, channel);
     const job = run.kind === collector.kind ? collector : kinds.get(run.kind);
     running.set(run.token, run);
@@ -81,7 +84,7 @@ function serve(kinds: Map<string, AnyJob>, greeting: object): void {
     if (token === undefined) return;
     const run = stop ? running.get(token) : undefined;
     if (stop && run) runInJobContext(run, () => run.stop(stop));
-    else if (!stop && kind) start(message as JobLine);
+    else if (!stop && kind) startRun(message as JobLine);
   }
 
   // Jobs that have lost their channel run again elsewhere, so they must end at once.
@@ -98,9 +101,9 @@ function serve(kinds: Map<string, AnyJob>, greeting: object): void {
  */
 export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
   if (!Array.isArray(jobs) || !jobs.every(isJob))
-    throw invalid("work() needs an array of jobs that were made by job()");
-  const kinds = byKind(jobs);
+    throw invalidError("work() needs an array of jobs that were made by job()");
+  const kinds = indexByKind(jobs);
   const greeting = buildHello(kinds, options);
-  if (!state.config.hooks?.some(({ start }) => start)) serve(kinds, greeting);
-  else void runStartHooks().then(() => serve(kinds, greeting));
+  if (!state.config.hooks?.some(({ start }) => start)) serveChannel(kinds, greeting);
+  else void runStartHooks().then(() => serveChannel(kinds, greeting));
 }

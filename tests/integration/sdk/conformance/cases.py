@@ -23,12 +23,12 @@ WIDE = [2**53 + 1, -2**63, 2**64 - 1]
 # second answer, and the process must exit when the channel closes.
 
 
-def run(token, kind, args=None, **more):
+def job_line(token, kind, args=None, **more):
     return {"send": {"id": token.split(".")[0], "kind": kind, "queue": "default", "attempt": 1,
                      "token": token, "run_timeout_ms": 60000, "args": args, "reports": 1, **more}}
 
 
-def stop(token, reason):
+def stop_line(token, reason):
     return {"send": {"stop": reason, "token": token}}
 
 
@@ -45,62 +45,62 @@ ABOUT = {"queue": "mail", "attempt": 3, "meta": "é", "traceparent": TRACEPARENT
          "batch": "a/1", "after": ["b", "c"]}
 
 CHANNEL = {
-    "values": [run(A, "echo", VALUES + WIDE), expect(A, ok=VALUES + WIDE)],
-    "a line split everywhere": [{**run(A, "echo", TEXT), "split": True}, expect(A, ok=TEXT)],
-    "a long line": [run(A, "echo", "😀" * 60000), expect(A, ok="😀" * 60000)],
+    "values": [job_line(A, "echo", VALUES + WIDE), expect(A, ok=VALUES + WIDE)],
+    "a line split everywhere": [{**job_line(A, "echo", TEXT), "split": True}, expect(A, ok=TEXT)],
+    "a long line": [job_line(A, "echo", "😀" * 60000), expect(A, ok="😀" * 60000)],
     "what a handler knows": [
-        run(A, "describe", nominal_time="2026-03-29T01:00:00Z", **ABOUT),
+        job_line(A, "describe", nominal_time="2026-03-29T01:00:00Z", **ABOUT),
         expect(A, ok={"id": A[:13], "kind": "describe", **ABOUT})],
     "unknown keys and lines": [
         {"send": {"news": 1}}, {"send": {"news": 1, "token": B}},
-        run(A, "echo", 1, news={"stop": "cancel"}), expect(A, ok=1)],
-    "a kind without a handler": [run(A, "constructor"), expect(A, error={})],
+        job_line(A, "echo", 1, news={"stop": "cancel"}), expect(A, ok=1)],
+    "a kind without a handler": [job_line(A, "constructor"), expect(A, error={})],
     "answers": [
-        run(A, "fail", {"times": 1}), expect(A, error={"message": "failed on purpose"}),
-        run(A2, "park"), expect(A2, park={"message": "parked on purpose"}),
-        run(B, "discard"), expect(B, discard=True)],
+        job_line(A, "fail", {"times": 1}), expect(A, error={"message": "failed on purpose"}),
+        job_line(A2, "park"), expect(A2, park={"message": "parked on purpose"}),
+        job_line(B, "discard"), expect(B, discard=True)],
     "a hold": [
-        run(A, "throttled", {"delay": "1ms"}), expect(A, hold="1ms"),
-        run(B, "throttled", {"delay": "1ms", "scope": "queue"}),
+        job_line(A, "throttled", {"delay": "1ms"}), expect(A, hold="1ms"),
+        job_line(B, "throttled", {"delay": "1ms", "scope": "queue"}),
         expect(B, hold="1ms", scope="queue")],
     "reports come before the answer": [
-        run(A, "checkpoint", {"steps": 50}, checkpoint=7),
+        job_line(A, "checkpoint", {"steps": 50}, checkpoint=7),
         expect(A, ok=7, checkpoint=50, progress={"done": 50, "total": 50})],
     "each job has its log": [
-        run(A, "log", {"text": "one"}), run(B, "log", {"text": TEXT}),
+        job_line(A, "log", {"text": "one"}), job_line(B, "log", {"text": TEXT}),
         expect(A, ok=None, log="one\n"), expect(B, ok=None, log=TEXT + "\n")],
     "a short job passes a long one": [
-        run(A, "hold", GATE), run(B, "echo", 1), expect(B, ok=1), {"open": True},
+        job_line(A, "hold", GATE), job_line(B, "echo", 1), expect(B, ok=1), {"open": True},
         expect(A, ok=None)],
     **{f"{reason} stops one of two runs of a job": [
-        run(A, "hold", GATE), run(A2, "hold", GATE), expect(A, progress=HELD), stop(A, reason),
-        expect(A, answered=True), {"open": True}, expect(A2, ok=None)]
+        job_line(A, "hold", GATE), job_line(A2, "hold", GATE), expect(A, progress=HELD),
+        stop_line(A, reason), expect(A, answered=True), {"open": True}, expect(A2, ok=None)]
        for reason in ("timeout", "cancel", "abandon", "a_new_reason")},
     "drain releases": [
-        run(A, "checkpoint", {"steps": 9, **GATE}), expect(A, checkpoint=1), stop(A, "drain"),
-        stop(A, "drain"), expect(A, release=True, checkpoint=1)],
+        job_line(A, "checkpoint", {"steps": 9, **GATE}), expect(A, checkpoint=1),
+        stop_line(A, "drain"), stop_line(A, "drain"), expect(A, release=True, checkpoint=1)],
     "a stop right behind its job": [
-        run(A, "hold", GATE), stop(A, "drain"), expect(A, release=True)],
+        job_line(A, "hold", GATE), stop_line(A, "drain"), expect(A, release=True)],
     "a stop after the answer, and for no job": [
-        run(A, "echo", 1), expect(A, ok=1), stop(A, "cancel"), stop(B, "timeout"),
-        run(A2, "sleep", {"ms": 1}), expect(A2, ok={"ms": 1})],
+        job_line(A, "echo", 1), expect(A, ok=1), stop_line(A, "cancel"), stop_line(B, "timeout"),
+        job_line(A2, "sleep", {"ms": 1}), expect(A2, ok={"ms": 1})],
     "draining stops no job": [
-        run(A, "hold", GATE), {"send": {"draining": True}}, expect(A, progress=HELD),
+        job_line(A, "hold", GATE), {"send": {"draining": True}}, expect(A, progress=HELD),
         {"open": True}, expect(A, ok=None)],
     "SIGTERM stops no job": [
-        run(A, "hold", GATE), expect(A, progress=HELD), {"terminate": True},
-        run(B, "echo", 1), expect(B, ok=1), {"open": True}, expect(A, ok=None)],
+        job_line(A, "hold", GATE), expect(A, progress=HELD), {"terminate": True},
+        job_line(B, "echo", 1), expect(B, ok=1), {"open": True}, expect(A, ok=None)],
     "a result that cannot be stored": [
-        run(A, "unstorable", {}), expect(A, ok=NOT_STORABLE, log=Has(".at "))],
+        job_line(A, "unstorable", {}), expect(A, ok=NOT_STORABLE, log=Has(".at "))],
     "a stopped run stays so, whatever it returns": [
-        run(A, "unstorable", GATE), expect(A, progress=HELD), stop(A, "drain"),
+        job_line(A, "unstorable", GATE), expect(A, progress=HELD), stop_line(A, "drain"),
         expect(A, release=True)],
     "the log has an error's causes, and not what is attached": [
-        run(A, "fail_with_cause", {"secret": "Bearer 4711"}),
+        job_line(A, "fail_with_cause", {"secret": "Bearer 4711"}),
         expect(A, error={"message": Has("failed on purpose")}, log=Has("the cause")),
         expect(A, log=Lacks("Bearer 4711"))],
     "the channel closes under jobs, within a line": [
-        run(A, "ignore_stop"), run(B, "hold", GATE), expect(B, progress=HELD),
+        job_line(A, "ignore_stop"), job_line(B, "hold", GATE), expect(B, progress=HELD),
         {"bytes": b'{"id":"6h'}],
 }
 
@@ -120,8 +120,8 @@ INVALID = {"thrown": {"code": "invalid", "may_exist": False, "message": Has("ref
 def case_that_recovers(*replies):
     """Returns a case in which a single submit and a bulk submit each get these bad replies, and
     then succeed."""
-    return {"replies": [*replies, "ok", *replies, "ok"], "submits": [0, [1, 2, 3]],
-            "told": [STORED] * 4, "stored": [0, 1, 2, 3]}
+    return {"replies": [*replies, "store_and_reply", *replies, "store_and_reply"],
+            "submits": [0, [1, 2, 3]], "told": [STORED] * 4, "stored": [0, 1, 2, 3]}
 
 
 def case_that_gives_up(replies, told, stored):
@@ -131,39 +131,40 @@ def case_that_gives_up(replies, told, stored):
 
 WEB = {
     "one connection": {**case_that_recovers(), "requests": 2, "connections": 1},
-    "503": case_that_recovers("busy", "busy"),
-    "a lost answer": case_that_recovers("lose"),
-    "an answer that is cut off": case_that_recovers("cut"),
-    "the broker did not answer": case_that_recovers("unconfirmed"),
-    "a proxy's error page": case_that_recovers("proxy"),
-    "a connection that is closed when it is used": case_that_recovers("ok", "drop"),
-    "a connection that was closed meanwhile": case_that_recovers("ok_and_close"),
+    "503": case_that_recovers("reply_busy", "reply_busy"),
+    "a lost answer": case_that_recovers("store_and_hang_up"),
+    "an answer that is cut off": case_that_recovers("cut_reply_short"),
+    "the broker did not answer": case_that_recovers("reply_timeout"),
+    "a proxy's error page": case_that_recovers("reply_bad_gateway"),
+    "a connection that is closed when it is used": case_that_recovers("store_and_reply", "hang_up"),
+    "a connection that was closed meanwhile": case_that_recovers("reply_and_close"),
     "a connection that has died in silence": {
-        "replies": ["ok", "silent", "ok"], "submits": [0, 1], "told": [STORED] * 2,
-        "stored": [0, 1], "timeout": "6s"},
+        "replies": ["store_and_reply", "store_and_stall", "store_and_reply"], "submits": [0, 1],
+        "told": [STORED] * 2, "stored": [0, 1], "timeout": "6s"},
     "the token's first name wins": {
         **case_that_recovers(), "environment": {"MUSTER_API_TOKEN": "secret", "MUSTER_TOKEN": A}},
     "an empty token is none": {
         **case_that_recovers(), "environment": {"MUSTER_API_TOKEN": "", "MUSTER_TOKEN": "secret"}},
-    "chunks of one byte": {**case_that_recovers(), "replies": ["chunks"], "requests": 2},
+    "chunks of one byte": {**case_that_recovers(), "replies": ["reply_in_chunks"], "requests": 2},
     "a dead address before a good one": {**case_that_recovers(), "dead_first": True},
     "a refused job is not sent again": {
-        "replies": ["ok"], "submits": ["invalid"], "told": [INVALID], "stored": [], "requests": 1},
+        "replies": ["store_and_reply"], "submits": ["invalid"], "told": [INVALID], "stored": [],
+        "requests": 1},
     "a refused line harms no other": {
-        "replies": ["ok"], "submits": [[1, "invalid", 3]], "told": [STORED, INVALID, STORED],
-        "stored": [1, 3], "requests": 1},
+        "replies": ["store_and_reply"], "submits": [[1, "invalid", 3]],
+        "told": [STORED, INVALID, STORED], "stored": [1, 3], "requests": 1},
     "the rest of a bulk was not taken": {
-        "replies": ["only_first", "ok"], "submits": [[1, 2, 3]], "told": [STORED] * 3,
-        "stored": [1, 2, 3]},
-    "a wrong token": {**case_that_gives_up(["denied"], {"thrown": {"code": "denied"}}, []),
+        "replies": ["store_only_first", "store_and_reply"], "submits": [[1, 2, 3]],
+        "told": [STORED] * 3, "stored": [1, 2, 3]},
+    "a wrong token": {**case_that_gives_up(["reply_denied"], {"thrown": {"code": "denied"}}, []),
                       "requests": 1},
     "many jobs take few small requests": {
-        "replies": ["ok"], "submits": [[f"{n:600}" for n in range(2500)]], "told": [STORED] * 2500,
-        "stored": [f"{n:600}" for n in range(2500)], "requests": 10},
+        "replies": ["store_and_reply"], "submits": [[f"{n:600}" for n in range(2500)]],
+        "told": [STORED] * 2500, "stored": [f"{n:600}" for n in range(2500)], "requests": 10},
     "nobody listens": case_that_gives_up([], NOT_STORED, []),
-    "503 until the timeout": case_that_gives_up(["busy"], NOT_STORED, []),
-    "a lost answer, then 503": case_that_gives_up(["lose", "busy"], UNSURE, [0]),
-    "silence": case_that_gives_up(["silent"], UNSURE, [0]),
+    "503 until the timeout": case_that_gives_up(["reply_busy"], NOT_STORED, []),
+    "a lost answer, then 503": case_that_gives_up(["store_and_hang_up", "reply_busy"], UNSURE, [0]),
+    "silence": case_that_gives_up(["store_and_stall"], UNSURE, [0]),
 }
 
 # ---- outcomes, with the real programs and with the fake ----
@@ -283,20 +284,22 @@ PAUSE = {"method": "POST", "path": "/v1/queues/a~b/pause"}
 EVENTS = f"/v1/jobs/{A[:13]}/events"
 
 
-def passes(**request):
+def passing_case(**request):
     return {**request, "status": 200,
             "sent": {key: request[key] for key in request.keys() & {"method", "path", "body"}}}
 
 
 PAGE = {
-    "a query": passes(path="/v1/jobs?text=a%26b%20wait%3D1&limit=5"),
-    "a file": passes(path="/page/1a2b/main.js"),
-    "the session": passes(path="/v1/session"),
-    "a command": passes(**PAUSE, headers=OWN),
-    "a body": passes(method="PUT", path="/v1/limits", body='{"group_key":"é"}', headers=OWN),
-    "a browser without Sec-Fetch-Site": passes(**PAUSE, headers={"origin": OWN["origin"]}),
-    "a page that keeps its address secret": passes(**PAUSE, headers={**OWN, "origin": "null"}),
-    "a link from another site": passes(path="/home", headers={"sec-fetch-site": "cross-site"}),
+    "a query": passing_case(path="/v1/jobs?text=a%26b%20wait%3D1&limit=5"),
+    "a file": passing_case(path="/page/1a2b/main.js"),
+    "the session": passing_case(path="/v1/session"),
+    "a command": passing_case(**PAUSE, headers=OWN),
+    "a body": passing_case(method="PUT", path="/v1/limits", body='{"group_key":"é"}', headers=OWN),
+    "a browser without Sec-Fetch-Site": passing_case(**PAUSE, headers={"origin": OWN["origin"]}),
+    "a page that keeps its address secret": passing_case(**PAUSE,
+                                                         headers={**OWN, "origin": "null"}),
+    "a link from another site": passing_case(path="/home",
+                                             headers={"sec-fetch-site": "cross-site"}),
     "a submit's key": {"method": "POST", "path": "/v1/jobs", "body": "{}", "status": 200,
                        "headers": {**OWN, "idempotency-key": "k"},
                        "sent": {"headers": {"idempotency-key": "k"}}},

@@ -56,19 +56,19 @@ class Client(Lines):
         super().__init__(cluster, command, ">&0", environment)
         self.count, self.answers = 0, {}
 
-    def begin(self, do, **more):
+    def send_command(self, do, **more):
         self.count += 1
         self.send({"n": self.count, "do": do, "options": {}, **more})
         return self.count
 
-    def answer(self, number):
+    def await_answer(self, number):
         while number not in self.answers:
             line = self.receive()
             self.answers[line["n"]] = line["answer"]
         return self.answers.pop(number)
 
     def ask(self, do, **more):
-        return self.answer(self.begin(do, **more))
+        return self.await_answer(self.send_command(do, **more))
 
     def submit(self, kind, args, **options):
         answer = self.ask("submit", kind=kind, args=args, options=options)
@@ -89,7 +89,7 @@ class Worker(Lines):
     def hello(self):
         return self.receive()
 
-    def take(self, line):
+    def record_report(self, line):
         said = self.said.setdefault(line["token"], {})
         answers = len(ANSWERS & line.keys())
         assert answers + said.get("answered", 0) <= 1, f"a second answer: {line}"
@@ -100,7 +100,7 @@ class Worker(Lines):
         """Closes the channel, and reads until the subject has closed its end too."""
         self.socket.shutdown(socket.SHUT_WR)
         for line in self.reader:
-            self.take(json.loads(line))
+            self.record_report(json.loads(line))
 
 
 class Web(http.server.ThreadingHTTPServer):
@@ -118,9 +118,9 @@ class Web(http.server.ThreadingHTTPServer):
         self.lock = threading.Lock()
         if replies:
             self.server_activate()
-            threading.Thread(target=self.accept, daemon=True).start()
+            threading.Thread(target=self.accept_connections, daemon=True).start()
 
-    def accept(self):
+    def accept_connections(self):
         with contextlib.suppress(OSError):
             while True:
                 self.process_request(*self.get_request())
@@ -176,12 +176,12 @@ class Request(http.server.BaseHTTPRequestHandler):
                                  f"{key} has two lines")
         return key, job["args"]
 
-    def store(self):
+    def store_jobs(self):
         """Stores the request's jobs, and returns the lines of the answer."""
         lines, stored = [], self.server.stored
         for number, (key, args) in enumerate(self.jobs, 1):
             if args == "invalid":
-                lines.append(self.refusal(number, "invalid"))
+                lines.append(self.refusal_line(number, "invalid"))
                 continue
             with self.server.lock:
                 duplicate = key in stored
@@ -191,100 +191,103 @@ class Request(http.server.BaseHTTPRequestHandler):
         return lines
 
     @staticmethod
-    def refusal(number, code):
+    def refusal_line(number, code):
         return {"line": number, "error": {"code": code, "message": "refused on purpose: é"}}
 
-    def write(self, status, body, size=None):
+    def write_response(self, status, body, size=None):
         self.send_response(status)
         self.send_header("Content-Length", size or len(body))
         self.end_headers()
         self.wfile.write(body)
 
     @staticmethod
-    def text(lines):
+    def encode_lines(lines):
         return "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines).encode()
 
     def write_problem(self, status, code):
-        self.write(status, self.text([{"status": status, "code": code,
-                                       "detail": "refused on purpose"}]))
+        problem = {"status": status, "code": code, "detail": "refused on purpose"}
+        self.write_response(status, self.encode_lines([problem]))
 
     # ---- replies after which nothing is stored ----
 
-    def busy(self):
+    def reply_busy(self):
         self.write_problem(503, "busy")
 
-    def denied(self):
+    def reply_denied(self):
         self.write_problem(403, "denied")
 
-    def drop(self):
+    def hang_up(self):
         self.close_connection = True
 
     # ---- replies that store ----
 
-    def ok(self):
-        lines = self.store()
+    def store_and_reply(self):
+        lines = self.store_jobs()
         if self.bulk or "id" in lines[0]:
-            self.write(200 if self.bulk or lines[0]["duplicate"] else 201, self.text(lines))
+            self.write_response(200 if self.bulk
+                                or lines[0]["duplicate"] else 201, self.encode_lines(lines))
         else:
             self.write_problem(400, "invalid")
 
-    def ok_and_close(self):
-        self.ok()
-        self.drop()
+    def reply_and_close(self):
+        self.store_and_reply()
+        self.hang_up()
 
-    def chunks(self):
+    def reply_in_chunks(self):
         self.send_response(200)
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
-        for byte in self.text(self.store()):
+        for byte in self.encode_lines(self.store_jobs()):
             self.wfile.write(b"1\r\n%c\r\n" % byte)
         self.wfile.write(b"0\r\n\r\n")
 
-    def only_first(self):
+    def store_only_first(self):
         """Stores only the first job, as when the broker goes away. One error then ends the answer,
         and applies to all other jobs."""
         del self.jobs[1:]
-        self.write(200, self.text([*self.store(), self.refusal(2, "busy")]))
+        self.write_response(200,
+                            self.encode_lines([*self.store_jobs(), self.refusal_line(2, "busy")]))
 
-    def lose(self):
+    def store_and_hang_up(self):
         """Stores the jobs, and hangs up without an answer."""
-        self.store()
-        self.drop()
+        self.store_jobs()
+        self.hang_up()
 
-    def cut(self):
+    def cut_reply_short(self):
         """Stores the jobs, and hangs up in the middle of the answer."""
-        body = self.text(self.store())
-        self.write(200, body[:len(body) // 2], len(body))
-        self.drop()
+        body = self.encode_lines(self.store_jobs())
+        self.write_response(200, body[:len(body) // 2], len(body))
+        self.hang_up()
 
-    def unconfirmed(self):
-        lines = self.store()
+    def reply_timeout(self):
+        lines = self.store_jobs()
         if self.bulk:
-            self.write(200, self.text(self.refusal(line["line"], "timeout") for line in lines))
+            self.write_response(200, self.encode_lines(self.refusal_line(line["line"], "timeout")
+                                                       for line in lines))
         else:
             self.write_problem(504, "timeout")
 
-    def proxy(self):
+    def reply_bad_gateway(self):
         """Stores the jobs, and answers with a proxy's HTML error page."""
-        self.store()
-        self.write(502, b"<html><h1>Bad Gateway</h1></html>")
+        self.store_jobs()
+        self.write_response(502, b"<html><h1>Bad Gateway</h1></html>")
 
-    def silent(self):
+    def store_and_stall(self):
         """Stores the jobs, and does not answer until the client gives up."""
-        self.store()
+        self.store_jobs()
         self.rfile.read(1)
-        self.drop()
+        self.hang_up()
 
 
 class Recorded(Request):
     """Records a request to any route in `seen`. The reply is (status, JSON), or None to hang up."""
 
-    def record(self):
+    def record_and_reply(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         self.server.seen.append({"method": self.command, "path": self.path, "body": body,
                                  "headers": {k.lower(): v for k, v in self.headers.items()}})
         if not (reply := self.server.replies[0]):
-            self.drop()
+            self.hang_up()
             return
         body = json.dumps(reply[1]).encode()
         self.send_response(reply[0])
@@ -294,4 +297,4 @@ class Recorded(Request):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_POST = do_PUT = do_DELETE = record
+    do_GET = do_POST = do_PUT = do_DELETE = record_and_reply

@@ -62,7 +62,7 @@ def completed(*result: Any, **more: Any) -> dict[str, Any]:
     return {"state": "completed", "result": list(result), **more}
 
 
-def refused(word: str) -> dict[str, Any]:
+def misuse_outcome(word: str) -> dict[str, Any]:
     """Returns the expected outcome of a misuse of steps, which parks the job at once."""
     return {"state": "parked", "error": {"code": "invalid_step", "message": Has(word)}}
 
@@ -157,18 +157,20 @@ CASES = {
 
     # Misuses of steps, which no `try` can hide.
     "a call into the caller's own ordered group": Case(
-        [catch(call("ship", "echo", 1, **ORDERED))], refused("ship"), [], options=ORDERED),
+        [catch(call("ship", "echo", 1, **ORDERED))], misuse_outcome("ship"), [], options=ORDERED),
     "a name used twice": Case(
-        [run("charge"), catch(run("charge"))], refused("charge"), ["charge"]),
-    "a step in a step": Case([run("outer", run("inner"))], refused("inner"), ["outer"]),
-    "a wait in a step": Case([run("outer", catch(wait("inner")))], refused("inner"), ["outer"],
-                             caught=None),
+        [run("charge"), catch(run("charge"))], misuse_outcome("charge"), ["charge"]),
+    "a step in a step": Case([run("outer", run("inner"))], misuse_outcome("inner"), ["outer"]),
+    "a wait in a step": Case([run("outer", catch(wait("inner")))], misuse_outcome("inner"),
+                             ["outer"], caught=None),
     "a changed type": Case(
-        [first(1, run("charge"), nap("charge")), first(2, THROW)], refused("charge"), ["charge"]),
+        [first(1, run("charge"), nap("charge")), first(2, THROW)], misuse_outcome("charge"),
+        ["charge"]),
     "a value that is not JSON": Case(
-        [run("kept"), catch(run("charge", NOT_JSON))], refused("charge"), ["kept", "charge"]),
-    "a time that is none": Case([nap("cool-off", "soon")], refused("cool-off"), []),
-    **{f"the name {name!r}": Case([run(name)], refused("name"), [])
+        [run("kept"), catch(run("charge", NOT_JSON))], misuse_outcome("charge"),
+        ["kept", "charge"]),
+    "a time that is none": Case([nap("cool-off", "soon")], misuse_outcome("cool-off"), []),
+    **{f"the name {name!r}": Case([run(name)], misuse_outcome("name"), [])
        for name in ("", "a\nb", LONGEST + "x")},
 }
 
@@ -183,6 +185,6 @@ REAL_CASES = {
         [catch(call_many("all", "describe", [{}] * 250, meta="x" * 1000))],
         completed({"step": "all", "code": "too_big"}), [], caught=True),
     "a thousand and one steps": Case(
-        [run(f"n{n}") for n in range(1, 1002)], refused("n1001"),
+        [run(f"n{n}") for n in range(1, 1002)], misuse_outcome("n1001"),
         [f"n{n}" for n in range(1, 1001)]),
 }

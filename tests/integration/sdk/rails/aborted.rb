@@ -18,21 +18,21 @@ end
 class AbortedTest < Minitest::Test
   def submit(name) = Muster.submit("any", name)
 
-  def rescue_error(savepoint: false)
+  def rescue_sql_error(savepoint: false)
     Entry.transaction(requires_new: savepoint) { Entry.connection.execute("SELECT 1 / 0") }
   rescue ActiveRecord::StatementInvalid
     nil
   end
 
   # Returns the number of committed rows, and the args of the jobs that were sent.
-  def outcome(savepoint:)
+  def run_transaction(savepoint:)
     Entry.delete_all
     Muster.fake do |jobs|
       Entry.transaction do
         Entry.create!(late: -> { submit("before_commit") })
         submit("before")
         Entry.transaction(requires_new: true) { submit("in a savepoint") }
-        rescue_error(savepoint:)
+        rescue_sql_error(savepoint:)
         submit("after")
       end
       [Entry.count, jobs.all.map(&:args)]
@@ -40,11 +40,11 @@ class AbortedTest < Minitest::Test
   end
 
   def test_an_aborted_transaction_sends_nothing
-    assert_equal [0, []], outcome(savepoint: false)
+    assert_equal [0, []], run_transaction(savepoint: false)
   end
 
   def test_a_savepoint_keeps_the_transaction_alive
     assert_equal [1, ["before", "in a savepoint", "after", "before_commit"]],
-                 outcome(savepoint: true)
+                 run_transaction(savepoint: true)
   end
 end

@@ -32,25 +32,28 @@ class MusterTest < ActiveSupport::TestCase
 
   def get(path) = JSON.parse(Net::HTTP.get(URI("#{Muster.config.url}/v1/#{path}")))
   def show(job) = get("jobs/#{job.provider_job_id}")
-  def ended(job) = Muster.wait(job.provider_job_id, timeout: 30)
-  def await = Timeout.timeout(30) { sleep 0.01 until yield }
-  def tries(name) = User.where(name:).count
-  def lines(file) = File.exist?(file) ? File.readlines(file, chomp: true) : []
-  def later(job) = job.set(wait: 1.hour).perform_later
+  def wait_for_end(job) = Muster.wait(job.provider_job_id, timeout: 30)
+  def wait_until = Timeout.timeout(30) { sleep 0.01 until yield }
+  def count_tries(name) = User.where(name:).count
+  def read_lines(file) = File.exist?(file) ? File.readlines(file, chomp: true) : []
+  def enqueue_later(job) = job.set(wait: 1.hour).perform_later
 
   # Waits for the job's state, and checks which error the error trackers have received, if any.
-  def check(id, name, state, error = nil)
-    await { Muster.find(id).then { _1.state == state && _1.attempts.last&.fetch(:outcome) } }
-    events = lines("sentry").map { JSON.parse(_1) }.select { _1.dig("tags", "muster.job_id") == id }
+  def assert_outcome(id, name, state, error = nil)
+    wait_until { Muster.find(id).then { _1.state == state && _1.attempts.last&.fetch(:outcome) } }
+    events = read_lines("sentry").map { JSON.parse(_1) }
+                                 .select { _1.dig("tags", "muster.job_id") == id }
     assert_equal [*error], events.map { _1.dig("exception", "values").last["type"] }, name
-    assert_equal [*error].size, lines("reported").grep(/#{name}/).size, name if Rails.try(:error)
+    return unless Rails.try(:error)
+
+    assert_equal [*error].size, read_lines("reported").grep(/#{name}/).size, name
   end
 
   # Returns the number of jobs in each request that the block makes.
-  def requests(&block)
+  def request_sizes(&block)
     sizes = []
     TracePoint.new(:call) { sizes << _1.binding.local_variable_get(:entries).size }
-              .enable(target: Muster::Outbox.instance_method(:post), &block)
+              .enable(target: Muster::Outbox.instance_method(:post_entries), &block)
     sizes
   end
 end
@@ -63,7 +66,7 @@ class EnqueueTest < MusterTest
       Time.use_zone("Hawaii") { EchoJob.perform_later(user, :sym, size: 2) }
     end
     assert_equal [%w[Ada sym], { size: 2 }.inspect, "de", "Hawaii", job.provider_job_id],
-                 ended(job).checkpoint
+                 wait_for_end(job).checkpoint
     stored = show(job)
     assert_equal ["Shop::EchoJob", "echoes", "2m"],
                  stored.values_at("kind", "queue", "run_timeout")
@@ -96,7 +99,7 @@ class EnqueueTest < MusterTest
   test "what Active Job accepts arrives unchanged, also where JSON lacks it" do
     args = [BigDecimal("19.99"), Float::NAN, -Float::INFINITY, 2**70, "\xff", "é".b, :a, 2.days,
             { price: [BigDecimal("1e-30")], "on" => Date.new(2030, 1, 31) }]
-    assert_equal args.inspect, ended(LiteralJob.perform_later(*args)).error[:message]
+    assert_equal args.inspect, wait_for_end(LiteralJob.perform_later(*args)).error[:message]
   end
 
   test "the library hides no constant of the application from a job" do
@@ -104,26 +107,29 @@ class EnqueueTest < MusterTest
   end
 
   test "a job that a gem autoloads" do
-    assert_equal "completed", ended(Finder::Jobs::Reindex.perform_later).state
+    assert_equal "completed", wait_for_end(Finder::Jobs::Reindex.perform_later).state
   end
 
   test "a new keyword is an ordinary failure for old code" do
-    job = ended(StoppingJob.set(max_attempts: 2, run_timeout: 60).perform_later(new: 1))
+    job = wait_for_end(StoppingJob.set(max_attempts: 2, run_timeout: 60).perform_later(new: 1))
     assert_equal [2, "ArgumentError"], [job.failures, job.error[:code]]
   end
 
   test "many in one request" do
-    assert_equal [3], (requests { Muster.bulk { 3.times { later(EchoJob) } } })
+    assert_equal [3], (request_sizes { Muster.bulk { 3.times { enqueue_later(EchoJob) } } })
     next unless ActiveJob.respond_to?(:perform_all_later)
 
     jobs = [EchoJob.new.set(wait: 60), EchoJob.new("x" * 300_000), EchoJob.new]
-    sent = requests { assert_raises(Muster::SubmitManyError) { ActiveJob.perform_all_later(jobs) } }
+    sent = request_sizes do
+      assert_raises(Muster::SubmitManyError) { ActiveJob.perform_all_later(jobs) }
+    end
     assert_equal [[3], [true, false, true]], [sent, jobs.map(&:successfully_enqueued?)]
-    assert_equal %w[scheduled parked], [show(jobs.first)["state"], ended(jobs.last).state]
+    assert_equal %w[scheduled parked], [show(jobs.first)["state"], wait_for_end(jobs.last).state]
   end
 
   test "deliver_later" do
-    assert_equal "completed", ended(Mailer.hello(User.create!(name: "grace")).deliver_later).state
+    assert_equal "completed",
+                 wait_for_end(Mailer.hello(User.create!(name: "grace")).deliver_later).state
     assert_includes File.read("tmp/mails/grace@example.org"), "Hello"
   end
 
@@ -141,16 +147,17 @@ class EnqueueTest < MusterTest
   end
 
   test "Puma's workers submit after their parent has" do
-    ids = [later(EchoJob).provider_job_id]
-    puma = fork { serve { later(EchoJob).provider_job_id } }
-    ids += Array.new(8) { Thread.new { ask_puma } }.map(&:value) << later(EchoJob).provider_job_id
+    ids = [enqueue_later(EchoJob).provider_job_id]
+    puma = fork { run_puma { enqueue_later(EchoJob).provider_job_id } }
+    ids += Array.new(8) { Thread.new { ask_puma } }.map(&:value)
+    ids << enqueue_later(EchoJob).provider_job_id
     assert_equal 10, ids.grep(/\A\w{13}\z/).uniq.size
   ensure
     Process.kill(:TERM, puma)
     Process.wait(puma)
   end
 
-  def serve
+  def run_puma
     configuration = Puma::Configuration.new do |puma|
       puma.workers 2
       puma.preload_app!
@@ -174,14 +181,14 @@ end
 class TransactionTest < MusterTest
   test "jobs wait for the commit, and go together without those of a savepoint" do
     jobs = []
-    sent = requests do
+    sent = request_sizes do
       User.transaction do
-        jobs << later(EchoJob)
+        jobs << enqueue_later(EchoJob)
         User.transaction(requires_new: true) do
-          jobs << later(EchoJob)
+          jobs << enqueue_later(EchoJob)
           raise ActiveRecord::Rollback
         end
-        User.transaction(requires_new: true) { jobs << later(EchoJob) }
+        User.transaction(requires_new: true) { jobs << enqueue_later(EchoJob) }
         PlainJob.perform_in(60)
         assert_empty jobs.filter_map(&:provider_job_id)
       end
@@ -192,7 +199,8 @@ class TransactionTest < MusterTest
   test "jobs from before_commit go with the others" do
     user = User.create!(name: "touched")
     user.define_singleton_method(:before_committed!) { 2.times { PlainJob.perform_in(60) } }
-    assert_equal [3], (requests { user.transaction { later(EchoJob) && user.update!(name: "b") } })
+    sent = request_sizes { user.transaction { enqueue_later(EchoJob) && user.update!(name: "b") } }
+    assert_equal [3], sent
   end
 
   test "a refusal that cannot be known beforehand raises from the commit" do
@@ -217,20 +225,21 @@ class TransactionTest < MusterTest
   end
 
   def immediate?(job)
-    requests { User.transaction { job.perform_later && raise(ActiveRecord::Rollback) } }.any?
+    request_sizes { User.transaction { job.perform_later && raise(ActiveRecord::Rollback) } }.any?
   end
 
   test "a transaction counts within another role, which has its own handler up to Rails 7.0" do
     ActiveRecord::Base.try(:legacy_connection_handling=, true)
     User.transaction do
-      assert_nil ActiveRecord::Base.connected_to(role: :reading) { later(EchoJob) }.provider_job_id
+      job = ActiveRecord::Base.connected_to(role: :reading) { enqueue_later(EchoJob) }
+      assert_nil job.provider_job_id
     end
   ensure
     ActiveRecord::Base.try(:legacy_connection_handling=, false)
   end
 
   test "the transaction around a test does not count" do
-    User.transaction(joinable: false) { assert later(EchoJob).provider_job_id }
+    User.transaction(joinable: false) { assert enqueue_later(EchoJob).provider_job_id }
   end
 end
 
@@ -247,17 +256,17 @@ class RefusalTest < MusterTest
     run_if: %w[completed ended none always], expect: [0, 1]
   }.freeze
 
-  def refusal(...)
+  def refusal_code(...)
     Muster.submit("unserved", ...)
     nil
   rescue Muster::SubmitError => e
     e.code if %w[invalid too_big].include?(e.code) # Other errors depend on existing jobs.
   end
 
-  def early_refusal(...)
+  def early_refusal_code(...)
     code = nil
     User.transaction do
-      code = refusal(...)
+      code = refusal_code(...)
       raise ActiveRecord::Rollback
     end
     code
@@ -269,7 +278,7 @@ class RefusalTest < MusterTest
       names = OPTIONS.keys.sample(random.rand(1..3), random:)
       names << :unique_key if random.rand(3).zero?
       options = names.to_h { [_1, OPTIONS[_1].sample(random:)] }
-      assert_equal refusal(**options).nil?, early_refusal(**options).nil?,
+      assert_equal refusal_code(**options).nil?, early_refusal_code(**options).nil?,
                    "MUSTER_SEED=#{SEED}: #{options}"
     end
   end
@@ -278,17 +287,18 @@ class RefusalTest < MusterTest
     numbers = [5, 7, 8, 15, 16, 31, 32, 63].flat_map { [(2**_1) - 1, 2**_1, -(2**_1), 1 - (2**_1)] }
     sized = [15, 16, 31, 32, 255, 256].flat_map { ["x" * _1, [nil] * _1, (1.._1).index_by(&:to_s)] }
     args = ->(size) { [*numbers, -33, -129, 1.5, true, "é\n", *sized, "x" * size] }
-    most = (200_000..300_000).bsearch { !early_refusal(args[_1 + 1]).nil? }
+    most = (200_000..300_000).bsearch { !early_refusal_code(args[_1 + 1]).nil? }
     assert_equal [nil, "too_big", "too_big"],
-                 [refusal(args[most]), refusal(args[most + 1]), early_refusal(args[most + 1])]
+                 [refusal_code(args[most]), refusal_code(args[most + 1]),
+                  early_refusal_code(args[most + 1])]
   end
 
   test "settings, and nothing while the limit is unknown" do
     Process.wait(fork do
       Muster.config.url = "nonsense"
-      malformed = early_refusal
+      malformed = early_refusal_code
       Muster.config.url = "#{ENV.fetch("MUSTER_URL")}/v1/without/info"
-      exit!(malformed == "invalid" && early_refusal("x" * 300_000).nil?)
+      exit!(malformed == "invalid" && early_refusal_code("x" * 300_000).nil?)
     end)
     assert_predicate Process.last_status, :success?
   end
@@ -306,17 +316,17 @@ class OutcomeTest < MusterTest
     OUTCOMES.merge("handler" => ["scheduled"]).each do |how, expected|
       name = "active #{how}"
       job = EndingJob.set(max_attempts: 1, group_key: name).perform_later(how, name)
-      check(job.provider_job_id, name, *expected)
-      assert_equal how == "IOError" ? 2 : 1, tries(name), name
-      assert_equal 0, tries("discarded #{name}"), name if expected == ["scheduled"]
+      assert_outcome(job.provider_job_id, name, *expected)
+      assert_equal how == "IOError" ? 2 : 1, count_tries(name), name
+      assert_equal 0, count_tries("discarded #{name}"), name if expected == ["scheduled"]
     end
   end
 
   test "in a plain job" do
     OUTCOMES.merge("NotImplementedError" => %w[parked NotImplementedError]).each do |how, expected|
       name = "plain #{how}"
-      check(PlainEndingJob.set(max_attempts: 1, group_key: name).perform_async(how, name), name,
-            *expected)
+      assert_outcome(PlainEndingJob.set(max_attempts: 1, group_key: name).perform_async(how, name),
+                     name, *expected)
     end
   end
 end
@@ -326,8 +336,8 @@ class RetryTest < MusterTest
   test "each error is retried by one side only" do
     { ["IOError", 3] => ["completed", 4], ["IOError", 9] => ["parked", 4],
       ["KeyError", 9] => ["cancelled", 1], ["TypeError", 9] => ["parked", 2] }.each do |given, fate|
-      job = ended(FlakyJob.perform_later(given.join, *given))
-      assert_equal fate, [job.state, tries(given.join)]
+      job = wait_for_end(FlakyJob.perform_later(given.join, *given))
+      assert_equal fate, [job.state, count_tries(given.join)]
       assert_equal given.first, job.error[:code] if job.state == "parked"
     end
   end
@@ -337,25 +347,25 @@ class RetryTest < MusterTest
                     .perform_later("place", "IOError", 2)
     second = FlakyJob.set(ordered: true).perform_later("place", "KeyError", 2)
     assert_equal [%w[completed completed], 4],
-                 [[first, second].map { ended(_1).state }, tries("place")]
+                 [[first, second].map { wait_for_end(_1).state }, count_tries("place")]
   end
 
   test "a retry waits, and its error is in the log" do
     job = FlakyJob.perform_later("wait", "RangeError", 1)
-    await { show(job)["state"] == "scheduled" }
+    wait_until { show(job)["state"] == "scheduled" }
     assert_in_delta 1.hour.from_now, Time.iso8601(show(job)["run_at"]), 60
     assert_includes show(job).to_json, "RangeError: no luck"
   end
 
   test "a job that is stopped at its time limit continues" do
-    job = ended(StoppingJob.perform_later)
+    job = wait_for_end(StoppingJob.perform_later)
     assert_equal %w[completed timeout], [job.state, job.attempts.first[:code]]
   end
 
   test "a retry in another queue stays in its batch" do
     FlakyJob.set(batch: "moved").perform_later("moved", "ZeroDivisionError", 9)
-    await { Muster.batch("moved").then { _1.parked == 1 && _1.completed == 1 } }
-    assert_equal [2, 2], [Muster.batch("moved").members, tries("moved")]
+    wait_until { Muster.batch("moved").then { _1.parked == 1 && _1.completed == 1 } }
+    assert_equal [2, 2], [Muster.batch("moved").members, count_tries("moved")]
   end
 end
 
@@ -366,20 +376,20 @@ class StepsTest < MusterTest
             "attempts" => %w[parked Muster::StepError], "record" => %w[parked Muster::Park],
             "transaction" => %w[parked Muster::Park] }.freeze
 
-  def approve(job, user)
+  def approve_and_check(job, user)
     id = job.provider_job_id
     Muster.send_signal(id, "approved", "Ada")
-    assert_equal ["completed", "shipped by Ada"], [ended(job).state, user.reload.name]
+    assert_equal ["completed", "shipped by Ada"], [wait_for_end(job).state, user.reload.name]
     assert_equal %w[charge around after].map { "#{id} #{_1}" },
                  User.where("name LIKE ?", "#{id} %").order(:id).pluck(:name)
   end
 
   test "a retry keeps the steps, and a wait is no error for anybody" do
     job = OrderJob.perform_later(user = User.create!)
-    await { show(job).dig("waits", "reason") == "signal" }
-    approve(job, user)
-    check(job.provider_job_id, "the run ends|run again later", "completed")
-    log = lines("log/development.log").grep(/#{job.job_id}/)
+    wait_until { show(job).dig("waits", "reason") == "signal" }
+    approve_and_check(job, user)
+    assert_outcome(job.provider_job_id, "the run ends|run again later", "completed")
+    log = read_lines("log/development.log").grep(/#{job.job_id}/)
     assert_operator log.grep(/Performed/).size, :>=, 3
     assert_empty log.grep(/Error performing/).grep_v(/IOError/)
   end
@@ -387,14 +397,14 @@ class StepsTest < MusterTest
   test "a step that goes wrong" do
     WRONG.each do |how, expected|
       name = "wrong #{how}"
-      check(WrongStepJob.perform_later(how, name).provider_job_id, name, *expected)
+      assert_outcome(WrongStepJob.perform_later(how, name).provider_job_id, name, *expected)
     end
   end
 
   test "the fake, within the transaction around a test" do
     Muster::ActiveJob.register
     User.transaction(joinable: false) do
-      Muster.fake { approve(OrderJob.perform_later(user = User.create!), user) }
+      Muster.fake { approve_and_check(OrderJob.perform_later(user = User.create!), user) }
       raise ActiveRecord::Rollback
     end
   end
@@ -407,19 +417,19 @@ end
 
 # Failure handlers and schedules.
 class HandlerTest < MusterTest
-  def handlers(job) = Muster.list_jobs(kind: "#{job}:failed")
-  def trigger(name) = Muster.wait(Muster.api("POST", "schedules/#{name}/trigger")["job"])
+  def failure_jobs(job) = Muster.list_jobs(kind: "#{job}:failed")
+  def trigger_and_wait(name) = Muster.wait(Muster.api("POST", "schedules/#{name}/trigger")["job"])
 
   test "on_failure follows retry_on, and not discard_on or a block" do
     user = User.create!(name: "Grace")
-    %w[KeyError RangeError].each { ended(GuardedJob.perform_later(user, error: _1)) }
-    assert_empty handlers(GuardedJob)
+    %w[KeyError RangeError].each { wait_for_end(GuardedJob.perform_later(user, error: _1)) }
+    assert_empty failure_jobs(GuardedJob)
     %w[TypeError IOError ZeroDivisionError].each.with_index(1) do |error, count|
       I18n.with_locale(:de) { Time.use_zone("Hawaii") { GuardedJob.perform_later(user, error:) } }
-      await { handlers(GuardedJob).size == count }
+      wait_until { failure_jobs(GuardedJob).size == count }
       locale = error == "ZeroDivisionError" ? "en" : "de" # Rails drops the locale on a retry.
       assert_equal [GuardedJob.name, error, "Grace", error, locale, "Hawaii", true],
-                   Muster.wait(handlers(GuardedJob).first.id, timeout: 30).checkpoint
+                   Muster.wait(failure_jobs(GuardedJob).first.id, timeout: 30).checkpoint
     end
   end
 
@@ -427,9 +437,10 @@ class HandlerTest < MusterTest
     user = User.create!(name: "Alan")
     heir = { job: HeirJob, cron: "@yearly", args: [user, { error: "IOError" }] }
     Muster.put_schedule("heir", heir)
-    assert_equal %w[shop_heirs IOError], trigger("heir").then { [_1.queue, _1.error[:code]] }
+    assert_equal %w[shop_heirs IOError],
+                 trigger_and_wait("heir").then { [_1.queue, _1.error[:code]] }
     assert_equal [HeirJob.name, "IOError", "Alan", "IOError"],
-                 Muster.wait(handlers(HeirJob).first.id, timeout: 30).checkpoint.first(4)
+                 Muster.wait(failure_jobs(HeirJob).first.id, timeout: 30).checkpoint.first(4)
     Muster.put_schedule("heir", { **heir, queue: :other, priority: 1 })
     stored = Muster.api("GET", "schedules/heir")["entry"]
     assert_equal ["shop_other", 1], stored.values_at("queue", "priority")
@@ -437,7 +448,7 @@ class HandlerTest < MusterTest
 
   test "each run of a schedule has its own job_id" do
     Muster.put_schedule("ids", job: IdJob, every: 1000.days, overlap: :allow)
-    assert_equal 2, Array.new(2) { trigger("ids").error[:message] }.uniq.size
+    assert_equal 2, Array.new(2) { trigger_and_wait("ids").error[:message] }.uniq.size
   end
 
   test "a key is looked up in the queue with the prefix" do

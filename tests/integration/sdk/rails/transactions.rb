@@ -49,7 +49,7 @@ class Program
     @callbacks = 0
   end
 
-  def run = 3.times { rescuing { transaction } }
+  def run = 3.times { ignore_failures { transaction } }
   def sent = @fake.all.map { (_1.args.is_a?(Hash) ? _1.args["arguments"] : _1.args).first }
 
   def due?(submit)
@@ -60,22 +60,24 @@ class Program
 
   def pick(choices) = choices.sample(random: @random)
 
-  def block
+  def run_random_actions
     @random.rand(1..4).times do
       next if (@steps -= 1).negative?
 
       action = pick(ACTIONS)
-      pick([true, false]) ? rescuing { send(action) } : send(action)
+      pick([true, false]) ? ignore_failures { send(action) } : send(action)
     end
   end
 
-  def rescuing
+  def ignore_failures
     yield
   rescue Failure, ActiveRecord::Rollback, ActiveRecord::InvalidForeignKey
     nil
   end
 
-  def transaction = pick(MODELS).transaction(requires_new: pick([true, false])) { block }
+  def transaction
+    pick(MODELS).transaction(requires_new: pick([true, false])) { run_random_actions }
+  end
 
   # Fails a transaction: by an exception, or by a row whose missing parent makes the COMMIT fail.
   def crash
@@ -91,7 +93,7 @@ class Program
 
   def callback
     @callbacks += 1
-    block
+    run_random_actions
   ensure
     @callbacks -= 1
   end
@@ -99,7 +101,7 @@ class Program
   def bulk
     @bulks.push(bulk = {})
     Muster.bulk do
-      block
+      run_random_actions
       bulk[:ended] = true
     ensure
       @bulks.pop
@@ -133,13 +135,15 @@ class RuleTest < Minitest::Test
     ActiveJob::Base.logger = ActiveRecord::Base.logger = Logger.new(nil)
     fates = (SEED...(SEED + PROGRAMS)).flat_map do |seed|
       MODELS.each(&:delete_all)
-      Muster.fake { check(Program.new(Random.new(seed), _1).tap(&:run), "MUSTER_SEED=#{seed}") }
+      Muster.fake do |fake|
+        check_program(Program.new(Random.new(seed), fake).tap(&:run), "MUSTER_SEED=#{seed}")
+      end
     end
     assert_empty [[1, true], [1, false], [2, true], [2, false]] - fates
   end
 
   # Returns for each submit in how many databases it has waited, and whether it was sent.
-  def check(program, seed)
+  def check_program(program, seed)
     due = program.submits.select { program.due?(_1) }
     assert_equal [[], due.map(&:number)], [program.faults, program.sent.sort], seed
     in_order = due.select { _1.models.any? && _1.bulks.empty? && !_1.in_callback }.map(&:number)

@@ -13,8 +13,8 @@ from django.utils import timezone
 from .. import Options, Submission, prepare
 from .._client import resolve_options
 from .._config import config
-from .._job import bind
-from .._options import ExceptionClasses, check_retry_only, options_from_celery
+from .._job import bind_arguments
+from .._options import ExceptionClasses, normalize_retry_only, options_from_celery
 from .._values import signature_of
 from . import _commit, _placement, _results, _tasks
 from ._precheck import precheck
@@ -35,7 +35,7 @@ def options(*, after_commit: bool | None = None, retry_only: ExceptionClasses | 
     if after_commit is not None:
         chosen["after_commit"] = after_commit
     if retry_only is not None:
-        chosen["retry_only"] = check_retry_only("@options", retry_only)
+        chosen["retry_only"] = normalize_retry_only("@options", retry_only)
 
     def decorate(task: T) -> T:
         setattr(getattr(task, "func", task), "muster_options", chosen)
@@ -89,9 +89,9 @@ class Backend(BaseTaskBackend):
         """
         self.validate_task(task)
         declared = {**self.options, **getattr(task.func, "muster_options", {})}
-        transactions = _commit.open_transactions() if declared.get("after_commit", True) else []
-        submission = _prepare(task, args, kwargs, declared, own)
-        note = _placement.format_note(task, _tasks.find(task.module_path))
+        transactions = _commit.connections_in_atomic() if declared.get("after_commit", True) else []
+        submission = _prepare_submission(task, args, kwargs, declared, own)
+        note = _placement.format_placement_note(task, _tasks.find_task(task.module_path))
         result = _results.new_result(task, "", args, kwargs)
         if transactions:
             self._submit_after_commit(transactions, submission, note, result)
@@ -103,7 +103,7 @@ class Backend(BaseTaskBackend):
                     result: TaskResult) -> None:
         submission._defaults = {"meta": note} if note else {}
         submitted = submission.submit()
-        _results.update(result, id=submitted.id)
+        _results.set_fields(result, id=submitted.id)
         self._on_stored(result)
 
     def _submit_after_commit(self, transactions: list[Any], submission: Submission[Any],
@@ -112,25 +112,25 @@ class Backend(BaseTaskBackend):
         early_id = _results.new_early_id()
         submission.options["meta"] = f"{early_id} {note}" if note else early_id
         precheck(submission)
-        _results.update(result, id=early_id)
-        _commit.submit_after(transactions, submission, lambda: self._on_stored(result))
+        _results.set_fields(result, id=early_id)
+        _commit.submit_after_commit(transactions, submission, lambda: self._on_stored(result))
 
     def _on_stored(self, result: TaskResult) -> None:
-        _results.update(result, enqueued_at=timezone.now())
+        _results.set_fields(result, enqueued_at=timezone.now())
         task_enqueued.send(type(self), task_result=result)
 
     def get_result(self, result_id: str) -> TaskResult:
         job = _results.get_job(result_id)
-        task = _placement.restore_placement(_tasks.find(job.kind), job.queue, job.meta, job)
+        task = _placement.restore_placement(_tasks.find_task(job.kind), job.queue, job.meta, job)
         return _results.result_from_job(task, result_id, job)
 
 
-def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
-             declared: dict[str, Any], own: dict[str, Any]) -> Submission[Any]:
+def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
+                        declared: dict[str, Any], own: dict[str, Any]) -> Submission[Any]:
     chosen = {name: declared[name] for name in declared.keys() - {"after_commit", "retry_only"}}
-    chosen |= _placement.options_of(task) | own
+    chosen |= _placement.placement_options(task) | own
     context = [None] if task.takes_context else []
-    bound = bind(task.func, signature_of(task.func), [*context, *args], kwargs)
+    bound = bind_arguments(task.func, signature_of(task.func), [*context, *args], kwargs)
     for name, value in (bound.arguments if bound else {"args": args, **kwargs}).items():
         _check_json(f"{task.module_path}: {name}", value)
     if bound:
@@ -143,7 +143,7 @@ def _prepare(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
 
 def _prepare_as_declared(task: Task, args: Sequence[Any],
                          kwargs: Mapping[str, Any]) -> Submission[Any]:
-    return _prepare(task, args, kwargs, _tasks.declared_options(task), {})
+    return _prepare_submission(task, args, kwargs, _tasks.declared_options(task), {})
 
 
 config.prepare_task = _prepare_as_declared

@@ -12,7 +12,7 @@ _IN_ERROR = 3  # a status of transactions in libpq
 _clock = count(1)  # orders submits and savepoints
 
 
-def open_transactions() -> list[Any]:
+def connections_in_atomic() -> list[Any]:
     """The connections that are in an atomic block."""
     return [one for one in connections.all(initialized_only=True) if one.in_atomic_block]
 
@@ -40,10 +40,10 @@ class _Callback:
         if self.connection.in_atomic_block:  # a TestCase simulates the commit, for all databases
             self.submit.uncommitted.clear()
         group, self.group[:] = self.group[:], []
-        _on_commit(group)
+        _send_due_submits(group)
 
 
-def _on_commit(callbacks: Iterable[_Callback]) -> None:
+def _send_due_submits(callbacks: Iterable[_Callback]) -> None:
     """Records a commit, and sends the submits that wait for no other database."""
     due = []
     for callback in callbacks:
@@ -98,7 +98,7 @@ class _ConnectionWatcher:
         self._wrapped["commit"]()
         self._savepoints.clear()
         if not self._connection.commit_on_exit:
-            _on_commit(self._callbacks())
+            _send_due_submits(self._callbacks())
 
     def run_and_clear_commit_hooks(self) -> None:
         """Runs Django's callbacks. Ours run even if another raises, when Django drops the rest."""
@@ -110,11 +110,11 @@ class _ConnectionWatcher:
         try:
             self._wrapped["run_and_clear_commit_hooks"]()
         finally:
-            _on_commit(ours)
+            _send_due_submits(ours)
 
 
-def submit_after(transactions: list[Any], submission: Submission[Any],
-                 on_stored: Callable[[], None]) -> None:
+def submit_after_commit(transactions: list[Any], submission: Submission[Any],
+                        on_stored: Callable[[], None]) -> None:
     """Submits when all the transactions have committed, and then calls `on_stored`."""
     aliases = {one.alias for one in transactions}
     submit = _PendingSubmit(submission, on_stored, aliases, next(_clock))

@@ -10,10 +10,10 @@ from contextlib import suppress
 from typing import Any
 
 from .. import InvalidError, MusterError, Submission
-from .._client import submitting
+from .._client import enter_submit_hooks
 from .._config import config
 from .._http import Call, Failure
-from .._options import DURATIONS, milliseconds
+from .._options import DURATIONS, to_milliseconds
 
 _NEEDS = {"ordered": "group_key", "skip_parked": "ordered", "unique_until": "unique_key",
           "debounce": "unique_key", "debounce_max": "debounce", "run_if": "after",
@@ -34,9 +34,9 @@ _max_payloads: dict[str, tuple[float, float]] = {}  # by URL: max-payload, and w
 
 
 def precheck(submission: Submission[Any]) -> None:
-    if _find_fault(submission.options):
-        with submitting([submission]) as [job]:  # a hook may add what is missing
-            if fault := _find_fault(job):
+    if _find_option_fault(submission.options):
+        with enter_submit_hooks([submission]) as [job]:  # a hook may add what is missing
+            if fault := _find_option_fault(job):
                 raise InvalidError(f"{submission.kind}: {fault}")
     if config.fake:
         return
@@ -50,7 +50,7 @@ def precheck(submission: Submission[Any]) -> None:
                           f"max-payload is {limit}; pass an ID or a file's name instead", "too_big")
 
 
-def _find_fault(options: dict[str, Any]) -> str | None:
+def _find_option_fault(options: dict[str, Any]) -> str | None:
     faults = (_find_wrong_value(name, value) for name, value in options.items())
     return next(filter(None, faults), None) or _find_conflict(options)
 
@@ -60,7 +60,7 @@ def _find_wrong_value(name: str, value: Any) -> str | None:
         return f"{name} is too long or has a NUL; use up to {_KEY_MAX} bytes of text"
     if name in _PATTERNS and not re.fullmatch(f"{_PATTERNS[name]}|none", str(value)):
         return f"{name} is {value!r}; see `muster submit --help` for its values"
-    number = milliseconds(value, name) if name in DURATIONS else value
+    number = to_milliseconds(value, name) if name in DURATIONS else value
     least, most = _RANGES.get(name, (-math.inf, math.inf))
     if isinstance(number, int) and not least <= number <= most:
         return f"{name} is {value}; use {least} to {most}{'ms' if name in DURATIONS else ''}"
@@ -83,8 +83,8 @@ def _find_conflict(options: dict[str, Any]) -> str | None:
             return f"{name} cannot be combined with {min(excluded)}"
     if options.get("batch") in options.get("after", ()):
         return "after cannot have the name in batch: the job would wait for itself"
-    if "debounce_max" in given and (milliseconds(options["debounce_max"], "debounce_max")
-                                    < milliseconds(options["debounce"], "debounce")):
+    if "debounce_max" in given and (to_milliseconds(options["debounce_max"], "debounce_max")
+                                    < to_milliseconds(options["debounce"], "debounce")):
         return "debounce_max must be at least as long as debounce"
     return None
 
@@ -95,7 +95,8 @@ def _fetch_max_payload(call: Call) -> float:
     if time.monotonic() >= until:
         limit = math.inf
         with suppress(Failure):
-            limit = call.send("GET", "/v1/info", lambda body: int(json.loads(body)["max_payload"]))
+            limit = call.send_and_parse("GET", "/v1/info",
+                                        lambda body: int(json.loads(body)["max_payload"]))
         _max_payloads[call.url] = limit, time.monotonic() + _CACHE_TIME
     return limit
 

@@ -29,7 +29,7 @@ class _Result(TaskResult):
 
     @property
     def return_value(self) -> Any:
-        return _client.check_result(self.id, super().return_value)
+        return _client.check_result_stored(self.id, super().return_value)
 
 
 def as_json(value: Any) -> Any:
@@ -86,7 +86,7 @@ def new_result(task: Task, id: str, args: Sequence[Any], kwargs: Mapping[str, An
                    last_attempted_at=None, errors=[], worker_ids=[])
 
 
-def update(result: TaskResult, **fields: object) -> None:
+def set_fields(result: TaskResult, **fields: object) -> None:
     """Sets fields of a result, which is frozen for all but its backend."""
     for name, value in fields.items():
         if isinstance(value, datetime) and timezone.is_aware(value) and not settings.USE_TZ:
@@ -116,7 +116,7 @@ def result_from_job(task: Task, id: str, job: JobInfo) -> TaskResult:
     if job.state in ("running", "completed"):
         last = job.attempts[-1].worker if job.attempts and job.ended else None
         workers.append(last or "")
-    update(result, status=status, errors=errors, worker_ids=workers, _return_value=job.result,
-           enqueued_at=job.created_at, started_at=job.started_at, finished_at=job.finished_at,
-           last_attempted_at=job.started_at)
+    set_fields(result, status=status, errors=errors, worker_ids=workers, _return_value=job.result,
+               enqueued_at=job.created_at, started_at=job.started_at, finished_at=job.finished_at,
+               last_attempted_at=job.started_at)
     return result

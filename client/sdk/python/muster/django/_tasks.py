@@ -16,9 +16,9 @@ from django.utils import timezone
 
 from .. import Job, JobFailure, Snooze, current, job
 from .._config import config
-from .._errors import unwrap_group
+from .._errors import unwrap_error_group
 from .._job import F, refuse_generator, registry
-from .._options import check_retry_only
+from .._options import normalize_retry_only
 from . import _placement, _results
 from ._connections import dedicated_sync_thread
 from ._discovery import import_task_modules
@@ -34,7 +34,7 @@ config.failure_logger = "django.tasks.muster"
 config.async_to_sync, config.sync_to_async = async_to_sync, sync_to_async
 
 
-def find(kind: str) -> Task:
+def find_task(kind: str) -> Task:
     if kind not in _tasks:
         import_task_modules()
     if kind not in _tasks:
@@ -47,15 +47,17 @@ def declared_options(task: Task) -> dict[str, Any]:
     return {**task.get_backend().options, **getattr(task.func, "muster_options", {})}
 
 
-def _start_task(task: Task, args: list[Any] | None, kwargs: dict[str, Any] | None) -> TaskResult:
+def _record_task_start(task: Task, args: list[Any] | None,
+                       kwargs: dict[str, Any] | None) -> TaskResult:
     run, now = current(), timezone.now()
-    run._retry_only = check_retry_only(task.module_path, declared_options(task).get("retry_only"))
+    run._retry_only = normalize_retry_only(task.module_path,
+                                           declared_options(task).get("retry_only"))
     early = _results.EARLY_ID.match(run.meta or "")
     task = _placement.restore_placement(task, run.queue, run.meta)
     result = _results.new_result(task, early[0] if early else run.id, args or [], kwargs or {})
     workers = [""] * (run.attempt - 1) + [f"{socket.gethostname()}:{os.getpid()}"]
-    _results.update(result, status=TaskResultStatus.RUNNING, started_at=now, last_attempted_at=now,
-                    worker_ids=workers)
+    _results.set_fields(result, status=TaskResultStatus.RUNNING, started_at=now,
+                        last_attempted_at=now, worker_ids=workers)
     task_started.send(type(task.get_backend()), task_result=result)
     return result
 
@@ -65,20 +67,21 @@ def _call_task(result: TaskResult) -> Any:
     return result.task.func(*context, *result.args, **result.kwargs)
 
 
-def _finish_task(result: TaskResult, value: Any = None, error: BaseException | None = None) -> Any:
+def _record_task_end(result: TaskResult, value: Any = None,
+                     error: BaseException | None = None) -> Any:
     run = current()
     run._exit_if_forked(error)
     if run._journal and run._journal.ending is not None:
         value, error = None, run._journal.ending
-    if error is not None and isinstance(unwrap_group(error), Snooze):
+    if error is not None and isinstance(unwrap_error_group(error), Snooze):
         return None
     failed = error is not None  # an exception with __len__ may be false
     if failed:
         path = f"{type(error).__module__}.{type(error).__qualname__}"
         result.errors.append(TaskError(exception_class_path=path,
                                        traceback="".join(traceback.format_exception(error))))
-    _results.update(result, finished_at=timezone.now(), _return_value=value,
-                    status=TaskResultStatus.FAILED if failed else TaskResultStatus.SUCCESSFUL)
+    _results.set_fields(result, finished_at=timezone.now(), _return_value=value,
+                        status=TaskResultStatus.FAILED if failed else TaskResultStatus.SUCCESSFUL)
     before = _is_muted.set(failed and not config.fake)
     try:  # a receiver must not change the outcome, and so repeat work that is done
         task_finished.send_robust(type(result.task.get_backend()), task_result=result)
@@ -101,23 +104,23 @@ def register(task: Task) -> None:
     refuse_generator(task.func, task.module_path)
 
     def run(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
-        result = _start_task(task, args, kwargs)
+        result = _record_task_start(task, args, kwargs)
         try:
             value = current()._run_if_coroutine(_call_task(result))
         except BaseException as error:
-            _finish_task(result, error=error)
+            _record_task_end(result, error=error)
             raise
-        return _finish_task(result, _result_as_json(value))
+        return _record_task_end(result, _result_as_json(value))
 
     async def arun(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
         async with dedicated_sync_thread():
-            result = await sync_to_async(_start_task)(task, args, kwargs)
+            result = await sync_to_async(_record_task_start)(task, args, kwargs)
             try:
                 value = await _call_task(result)
             except BaseException as error:
-                await sync_to_async(_finish_task)(result, error=error)
+                await sync_to_async(_record_task_end)(result, error=error)
                 raise
-            return await sync_to_async(_finish_task)(result, _result_as_json(value))
+            return await sync_to_async(_record_task_end)(result, _result_as_json(value))
 
     job(task.module_path, queue=task.queue_name)(arun if iscoroutinefunction(task.func) else run)
     _tasks[task.module_path] = task

@@ -117,14 +117,14 @@ module Muster
           Muster.register(job.name, queue:) { |_args, run| Attempt.new(run).perform }
           next unless job.muster_failure_kind
 
-          Muster.register(job.muster_failure_kind, queue:) { |_args, run| handle_failure(run) }
+          Muster.register(job.muster_failure_kind, queue:) { |_args, run| run_failure_handler(run) }
         end
       end
 
       private
 
       # Runs the `on_failure` block. Neither callbacks nor `retry_on` apply to it.
-      def handle_failure(run)
+      def run_failure_handler(run)
         failure = JobFailure.parse(run.meta)
         data = Envelope.open(run, run.kind.delete_suffix(OnFailure::SUFFIX), failure.id)
         job = ::ActiveJob::Base.deserialize(Literals.decode(data))

@@ -34,7 +34,7 @@ module Muster
     end
 
     # Sends a message at once, since the job may go on to block or crash the process.
-    def write(message) = transmit("#{JSON.generate(message)}\n")
+    def write(message) = write_to_socket("#{JSON.generate(message)}\n")
 
     # Sends a message, together with others that are ready, to save system calls. `more` says that
     # others will follow; the call then takes no lock, and is safe in a signal handler.
@@ -72,10 +72,10 @@ module Muster
     def send_unsent
       lines = [@unsent.pop]
       lines << @unsent.pop until @unsent.empty?
-      transmit(lines.join)
+      write_to_socket(lines.join)
     end
 
-    def transmit(text)
+    def write_to_socket(text)
       @lock.synchronize { @socket.write(text) }
     rescue Errno::EPIPE, Errno::ECONNRESET
       nil # the reading thread also sees the closed socket, and ends the process

@@ -25,26 +25,27 @@ module Muster
       def start(words)
         case words
         in ["handle", file] then run_handlers(file)
-        in [] | ["help" | "--help"] | ["dev" | "up", "--help"] then help("muster", *words)
-        in ["work", "--help"] then help("muster-worker", "--help")
+        in [] | ["help" | "--help"] | ["dev" | "up", "--help"]
+          print_usage_and_exec("muster", *words)
+        in ["work", "--help"] then print_usage_and_exec("muster-worker", "--help")
         in ["dev" | "up" | "work" => command, *rest] unless rest.include?("--")
-          launch(command, rest)
+          launch_application(command, rest)
         else exec_program("muster", *words)
         end
       rescue Error => e
-        $stderr.write("muster: #{place_in_application(e) if words in ["handle", _]}#{e.message}\n")
+        $stderr.write("muster: #{find_application_line(e) if words in ["handle", _]}#{e.message}\n")
         exit(e.code == "unreachable" ? UNAVAILABLE : 1)
       end
 
       private
 
       # The application's file and line that caused the error, such as by a misspelled option.
-      def place_in_application(error)
+      def find_application_line(error)
         line = error.backtrace.find { _1.start_with?("/") && !_1.start_with?("#{ROOT}/") }
         line&.sub(/:in .*/, ": ")
       end
 
-      def help(...)
+      def print_usage_and_exec(...)
         $stdout.write(USAGE)
         $stdout.flush
         exec_program(...)
@@ -62,7 +63,7 @@ module Muster
         raise
       end
 
-      def launch(command, words)
+      def launch_application(command, words)
         file = words.find { _1.end_with?(".rb") } || RAILS
         options = words - [file]
         raise Error, "there is no #{file}; name the file with your jobs" unless File.file?(file)
@@ -81,7 +82,7 @@ module Muster
         seen = child = nil
         loop do
           sources = Dir.glob(SOURCES).map { [_1, File.exist?(_1) && File.mtime(_1)] }
-          child = Process.detach(spawn(*app)) if sources != seen || disconnected?(child)
+          child = Process.detach(spawn(*app)) if sources != seen || needs_restart?(child)
           seen = sources
           sleep 1
         end
@@ -90,7 +91,7 @@ module Muster
       end
 
       # Whether the child should be restarted. Status 1 is an error that needs an edit first.
-      def disconnected?(child) = !child.alive? && child.value.exitstatus != 1
+      def needs_restart?(child) = !child.alive? && child.value.exitstatus != 1
 
       def exec_program(name, *args)
         path = find_program(name)

@@ -32,10 +32,10 @@ module Muster
     end
 
     def submit(submissions)
-      entries = submissions.map { entry_for(_1) }
+      entries = submissions.map { build_entry(_1) }
       # Jobs for an unreachable shard get a second pass, so that they hold up no others.
-      failure = deliver(entries, wait_for_shards: false)
-      failure ||= deliver(entries.reject(&:outcome), wait_for_shards: true)
+      failure = deliver_in_order(entries, wait_for_shards: false)
+      failure ||= deliver_in_order(entries.reject(&:outcome), wait_for_shards: true)
       entries.map { _1.outcome || _1.give_up(failure) }
     end
 
@@ -54,7 +54,7 @@ module Muster
 
     def find(id) = parse_job(fetch_json("GET", job_path(id), "attempts"))
     def cancel(id) = parse_job(fetch_json("POST", "#{job_path(id)}/cancel", "attempts"))
-    def batch(name) = build(BatchInfo, fetch_json("GET", batch_path(name), "members"))
+    def batch(name) = build_struct(BatchInfo, fetch_json("GET", batch_path(name), "members"))
 
     def wait(id, seconds)
       deadline = HTTP::Deadline.new(seconds)
@@ -76,7 +76,7 @@ module Muster
       query = ""
       while query
         page = fetch_json("GET", "#{batch_path(name)}/results#{query}", "results")
-        page["results"].each { yield build(BatchResult, _1) }
+        page["results"].each { yield build_struct(BatchResult, _1) }
         query = page["next"] && "?after=#{page["next"]}"
       end
     end
@@ -110,7 +110,7 @@ module Muster
 
     # Sends one request after the other, which keeps the jobs in order. If the timeout passes, it
     # stops and returns the reason, unless this is the first pass and only one shard is to blame.
-    def deliver(entries, wait_for_shards:)
+    def deliver_in_order(entries, wait_for_shards:)
       until entries.empty?
         temporary = entries.first.temporary
         part = Outbox.first_request(entries).take_while { _1.temporary == temporary }
@@ -118,7 +118,7 @@ module Muster
         failure = @outboxes[temporary].deliver(part, deadline, wait_for_shards:)
         return failure if failure && (wait_for_shards || !other_brokers_up?(part, failure))
 
-        held, entries = hold_groups(part, entries.drop(part.size))
+        held, entries = partition_held_jobs(part, entries.drop(part.size))
         (part + held).each { _1.give_up(failure) } if failure
       end
     end
@@ -129,11 +129,11 @@ module Muster
 
     # Splits `rest` into the jobs to hold back and those to send. Later jobs of groups must not
     # overtake one that waits or is in doubt.
-    def hold_groups(part, rest)
+    def partition_held_jobs(part, rest)
       part.any? { _1.grouped && !_1.outcome } ? rest.partition(&:grouped) : [[], rest]
     end
 
-    def entry_for(submission)
+    def build_entry(submission)
       options = submission.options
       key = options[:idempotency_key] || next_key
       grouped = GROUPING.any? { options[_1] && options[_1] != [] }
@@ -145,14 +145,17 @@ module Muster
     def next_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
     def fetch_json(method, path, expected, **options)
-      call(method, path, **options) { parse(_1, expected) }
+      request_with_retries(method, path, **options) { parse_answer(_1, expected) }
     end
 
     # Parses an answer. Returns nil if it lacks the `expected` key, and so is not muster's.
-    def parse(text, expected) = JSON.parse(text).then { _1 if _1.is_a?(Hash) && !_1[expected].nil? }
+    def parse_answer(text, expected)
+      JSON.parse(text).then { _1 if _1.is_a?(Hash) && !_1[expected].nil? }
+    end
 
     # Repeats the request while muster is away; with `once`, only if it cannot have arrived.
-    def call(method, path, wait: 0, limit: @config.timeout, once: false, **options, &reader)
+    def request_with_retries(method, path, wait: 0, limit: @config.timeout, once: false, **options,
+                             &reader)
       deadline ||= HTTP::Deadline.new(limit)
       query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
       options[:body] ||= "" if %w[POST PUT].include?(method)
@@ -171,10 +174,10 @@ module Muster
     end
 
     def batch_path(name) = "/v1/batches/#{Options.to_name(name, "the batch").gsub("/", "%2F")}"
-    def build(struct, json) = struct.new(**struct.members.to_h { [_1, json[_1.name]] })
+    def build_struct(struct, json) = struct.new(**struct.members.to_h { [_1, json[_1.name]] })
 
     def parse_job(json)
-      build(JobInfo, json).tap do |job|
+      build_struct(JobInfo, json).tap do |job|
         %i[error progress].each { job[_1] &&= job[_1].transform_keys(&:to_sym) }
         %i[created_at run_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }
         job.attempts.each { _1.transform_keys!(&:to_sym) }

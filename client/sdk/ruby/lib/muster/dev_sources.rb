@@ -17,19 +17,19 @@ module Muster
       def track
         return if !wanted? || @trace
 
-        append($LOADED_FEATURES)
+        append_to_list($LOADED_FEATURES)
         @trace = TracePoint.new(:script_compiled) do |event|
-          append([event.instruction_sequence.absolute_path]) unless event.eval_script
+          append_to_list([event.instruction_sequence.absolute_path]) unless event.eval_script
         end
         @trace.enable(target_thread: nil)
       end
 
       # Lists the file of a syntax error, which `track` misses because it never runs.
-      def add_broken(error) = append(error.message.scan(%r{^(/.+?):\d+:}).flatten)
+      def add_broken(error) = append_to_list(error.message.scan(%r{^(/.+?):\d+:}).flatten)
 
       private
 
-      def append(paths)
+      def append_to_list(paths)
         installed = [*RUBY_FOLDERS, *(Gem.path if defined?(Gem))].map { "#{_1}/" }
         own = paths.compact.select { _1.start_with?("/") && !_1.start_with?(*installed) }
         File.write(LIST, "#{own.join("\n")}\n", mode: "a") if wanted? && own.any?

@@ -36,7 +36,7 @@ module Muster
     def restore = @restore.call
 
     # Every job that was submitted, in order, with its options.
-    def all = settle.values
+    def all = settle_waiters.values
 
     # The args of the jobs of a class or kind, as they are after JSON.
     def of(kind)
@@ -48,10 +48,10 @@ module Muster
     # Returns those that ran. A failure shows in the job, and does not raise. An attempt goes on
     # after a sleep, a signal or a call. If no job can run at all, a wait times out.
     def run
-      time_out if all.none? { runnable?(_1) }
+      time_out_first_wait if all.none? { runnable?(_1) }
       ran = {}.compare_by_identity
       due = -> { all.find { (!ran.key?(_1) || _1.woken?) && runnable?(_1) } }
-      each_found(due) { ran[_1] = attempt(_1) }
+      yield_while_found(due) { ran[_1] = run_attempt(_1) }
       ran.keys
     end
 
@@ -61,16 +61,20 @@ module Muster
       submissions.map { submit_one(_1) }.tap { run_inline if inline }
     end
 
-    def find(id) = settle.fetch(id) { raise Error.new("there is no job #{id}", code: "not_found") }
+    def find(id)
+      settle_waiters.fetch(id) { raise Error.new("there is no job #{id}", code: "not_found") }
+    end
+
     def cancel(id) = find(id).tap(&:cancel)
 
     # Runs the job and those that it waits for, since nobody else would.
     def wait(id, _seconds)
-      each_found(-> { next_runnable(find(id)) || next_for_steps(find(id)) }) { attempt(_1) }
+      due = -> { next_runnable(find(id)) || next_for_steps(find(id)) }
+      yield_while_found(due) { run_attempt(_1) }
       find(id)
     end
 
-    def batch(name) = settle.then { find_batch(name).info }
+    def batch(name) = settle_waiters.then { find_batch(name).info }
 
     def each_result(name)
       find_batch(name).members.each do |job|
@@ -85,43 +89,43 @@ module Muster
     def submit_one(submission)
       key = submission.options[:idempotency_key]
       @lock.synchronize do
-        store(Job.build(format("%013d", @jobs.size + 1), submission, inline), key)
+        store_job(Job.build(format("%013d", @jobs.size + 1), submission, inline), key)
       end
     rescue Error => e
       SubmitError.new(e, idempotency_key: key)
     end
 
     # Returns the error of the attempt, or nil.
-    def attempt(job) = job.attempt { submit_one(_1) }
+    def run_attempt(job) = job.attempt { submit_one(_1) }
 
     # Runs the new jobs and those that they unblock: failure handlers, and jobs with `after`.
     def run_inline
       errors = []
       due = -> { all.find { _1.inline && (_1.attempts.empty? || _1.woken?) && runnable?(_1) } }
-      each_found(due) { errors << attempt(_1) }
+      yield_while_found(due) { errors << run_attempt(_1) }
       raise errors.compact.first if errors.any?
     end
 
-    def store(job, key)
+    def store_job(job, key)
       known, request = @keys[[job.queue, key]]
       if known && request != [job.kind, job.args]
         raise Error.new("the idempotency key has another kind or other args", code: "key_conflict")
       end
 
-      stored = known || merge(job) || add(job)
+      stored = known || merge_duplicate(job) || add_job(job)
       @keys[[job.queue, key]] = [stored, [job.kind, job.args]] if key
       Submitted.new(id: stored.id, idempotency_key: key, duplicate: !stored.equal?(job),
                     watch_token: "fake", batch_watch_token: job.batch && "fake")
     end
 
-    def merge(job)
+    def merge_duplicate(job)
       other = job.unique_key && all.find { _1.merges?(job) }
       other.args = job.args if other && job.options[:debounce] && !other.started_at
       other
     end
 
-    def add(job)
-      settle if job.batch
+    def add_job(job)
+      settle_waiters if job.batch
       @batches[job.batch].check_open if job.batch
       job.after&.each { @batches[_1].check_size(job.options.fetch(:expect, 1)) }
       @batches[job.batch].members << job if job.batch
@@ -136,15 +140,15 @@ module Muster
     end
 
     # Makes ready, or cancels, the jobs whose batches have their outcome. Returns all jobs by ID.
-    def settle
+    def settle_waiters
       @lock.synchronize do
-        loop { break unless @jobs.each_value.any? { settle_one(_1) } }
+        loop { break unless @jobs.each_value.any? { settle_waiter(_1) } }
         @jobs
       end
     end
 
     # Returns whether the job has just stopped waiting, which may decide other batches.
-    def settle_one(job) = job.waiting && job.apply_verdict(batches_of(job).map(&:info))
+    def settle_waiter(job) = job.waiting && job.apply_verdict(batches_of(job).map(&:info))
     def batches_of(job) = job.after.map { @batches[_1] }
 
     def first_in_group(job)
@@ -176,10 +180,10 @@ module Muster
     def next_for_steps(job)
       return if job.ended? || all.none?(&:asleep?)
 
-      all.select { runnable?(_1) }.min_by { _1.attempts.size } || time_out
+      all.select { runnable?(_1) }.min_by { _1.attempts.size } || time_out_first_wait
     end
 
-    def each_found(finder)
+    def yield_while_found(finder)
       (@jobs.size + MAX_RUNS).times do
         job = finder.call
         return nil unless job

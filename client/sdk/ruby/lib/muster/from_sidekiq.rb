@@ -26,7 +26,7 @@ module Muster
         raise Error, "Sidekiq is running, so jobs could run twice; stop it first " \
                      "(Redis remembers a killed process for a minute)"
       end
-      dead = copy_dead(dead_file)
+      dead = copy_dead_jobs(dead_file)
       Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
       %w[retry schedule].each { move_set(_1) }
       @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
@@ -41,17 +41,17 @@ module Muster
     # Moves a queue's jobs, oldest first. The oldest is at the end of the Redis list.
     def move_queue(key)
       page = ->(skip) { redis { _1.lrange(key, -skip - PAGE, -skip - 1) }.reverse }
-      move(page) { |payload| redis { _1.lrem(key, -1, payload) } }
+      move_pages(page) { |payload| redis { _1.lrem(key, -1, payload) } }
     end
 
     def move_set(key)
       page = ->(skip) { redis { _1.zrange(key, skip, skip + PAGE - 1, withscores: true) } }
-      move(page) { |payload| redis { _1.zrem(key, payload) } }
+      move_pages(page) { |payload| redis { _1.zrem(key, payload) } }
     end
 
     # Submits jobs page by page, and yields each stored payload so that it is removed. `page`
     # returns payloads with their times, after skipping those that stay in Redis.
-    def move(page)
+    def move_pages(page)
       before = @left
       until (entries = page.call(@left - before)).empty?
         jobs = entries.to_h { |payload, at| [parse_job(payload, at), payload] }.except(nil)
@@ -75,7 +75,7 @@ module Muster
     end
 
     # Adds Sidekiq's dead jobs to the file, which is replaced atomically. They also stay in Redis.
-    def copy_dead(path)
+    def copy_dead_jobs(path)
       dead = redis { _1.zrange("dead", 0, -1) }.filter_map { parse_job(_1, nil, dead: true) }
       lines = File.exist?(path) ? File.readlines(path, chomp: true, encoding: "UTF-8") : []
       lines |= dead.each(&:seal).map { _1.line({}) }
@@ -86,20 +86,22 @@ module Muster
 
     def parse_job(payload, at, dead: false)
       job = JSON.parse(payload)
-      raise Error, "it is no job of Sidekiq's" unless job?(job)
+      raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 
-      build(job, **Options.check(queue: job["queue"], idempotency_key: "sidekiq/#{job["jid"]}",
-                                 at: at&.to_f, max_attempts: (attempts_left(job) unless dead)))
+      build_submission(job, **Options.check(queue: job["queue"],
+                                            idempotency_key: "sidekiq/#{job["jid"]}",
+                                            at: at&.to_f,
+                                            max_attempts: (attempts_left(job) unless dead)))
     rescue Error, JSON::ParserError => e
       leave_in_redis(payload, e)
     end
 
-    def job?(job)
+    def sidekiq_job?(job)
       job.is_a?(Hash) && job["jid"] && job["args"].is_a?(Array) &&
         (!WRAPPERS.include?(job["class"]) || job["args"].first.is_a?(Hash))
     end
 
-    def build(job, **options)
+    def build_submission(job, **options)
       kind, args = job.values_at("class", "args")
       return ActiveJob::Envelope.submission(args.first, **options) if WRAPPERS.include?(kind)
 

@@ -89,7 +89,7 @@ module Muster
       shares = [all.size, http.started? ? 2 : 1].max
       timeout = [wait + ((deadline.left - wait) / shares), 0.001].max
       http.open_timeout = http.read_timeout = http.write_timeout = timeout
-      yield transmit(url, http, method, "#{url[URL, 1]}#{path}", body, headers), url, http
+      yield send_on_connection(url, http, method, "#{url[URL, 1]}#{path}", body, headers), url, http
     rescue Failure => e
       @failovers = failovers + 1 if e.temporary
       raise
@@ -127,7 +127,7 @@ module Muster
         "Authorization" => token && "Bearer #{token}" }.compact
     end
 
-    def transmit(url, http, *request)
+    def send_on_connection(url, http, *request)
       http.start unless http.started?
       response = http.send_request(*request)
       @lock.synchronize { (@idle[url] ||= []) << http }
@@ -137,7 +137,7 @@ module Muster
       raise if e.instance_of?(Timeout::Error) # from the application's Timeout.timeout
 
       @lock.synchronize { @idle.delete(url) }&.each(&:finish) # they may be dead, too
-      raise unreachable(url, http, e)
+      raise unreachable_failure(url, http, e)
     end
 
     def new_connection(url)
@@ -153,7 +153,7 @@ module Muster
       http.proxy? ? "#{url} through the http_proxy #{http.proxy_address}:#{http.proxy_port}" : url
     end
 
-    def unreachable(url, http, error)
+    def unreachable_failure(url, http, error)
       hint = "; start `muster dev`, or set MUSTER_URL" if url == Config::DEFAULT_URL
       Failure.new("no answer from #{describe_url(url, http)} (#{error.message})#{hint}",
                   code: "unreachable", temporary: true,
@@ -164,16 +164,16 @@ module Muster
       status = response.code.to_i
       text = String.new(response.body.to_s, encoding: Encoding::UTF_8)
       if status in 200..299
-        return yield(text, response.content_type) || raise(unexpected_answer(url, http, status))
+        return yield(text, response.content_type) || raise(bad_answer_failure(url, http, status))
       end
 
       JSON.parse(text, symbolize_names: true) => { code: String => code, detail: String => detail }
       raise Failure.from_error(code, detail, temporary: status >= 500)
     rescue JSON::ParserError, NoMatchingPatternError
-      raise unexpected_answer(url, http, status)
+      raise bad_answer_failure(url, http, status)
     end
 
-    def unexpected_answer(url, http, status)
+    def bad_answer_failure(url, http, status)
       in_doubt = !status.between?(300, 499)
       Failure.new("#{describe_url(url, http)} answered with status #{status}, " \
                   "but not as muster web does",

@@ -34,7 +34,7 @@ module Muster
 
           given.merge!(group_key: true, ordered: true)
         end
-        check_pairs(given)
+        check_combinations(given)
         check_related_values(given)
       end
 
@@ -51,7 +51,7 @@ module Muster
         raise Error.new("#{name} is longer than #{max} bytes", code: "too_big")
       end
 
-      def check_pairs(given)
+      def check_combinations(given)
         NEEDS.each { |a, b| raise Error, "#{a} needs #{b}" if given[a] && !given[b] }
         EXCLUDES.each do |a, b|
           raise Error, "#{a} cannot be combined with #{b}" if given[a] && given[b]

@@ -37,7 +37,8 @@ module Muster
       def to_name(value, what)
         return value.to_s if value.to_s.b.match?(NAME)
 
-        refuse(value, what, "up to 128 letters, digits and ._:/-, beginning with a letter or digit")
+        raise_invalid(value, what,
+                      "up to 128 letters, digits and ._:/-, beginning with a letter or digit")
       end
 
       # Takes seconds, an ActiveSupport::Duration, or text such as "1h30m".
@@ -45,7 +46,9 @@ module Muster
         return value.to_f if value.is_a?(Numeric) && (0...1e12).cover?(value.to_f)
 
         parts = DURATION.match(value.b) if value.is_a?(String)
-        refuse(value, what, 'seconds, or whole numbers with units such as "1h30m"') unless parts
+        unless parts
+          raise_invalid(value, what, 'seconds, or whole numbers with units such as "1h30m"')
+        end
         parts.captures.zip(UNITS).sum { |count, unit| count.to_i * unit }.to_f
       end
 
@@ -53,21 +56,21 @@ module Muster
       alias to_duration duration
 
       def to_text(value, what)
-        refuse(value, what, "a string") unless value in String | Symbol
+        raise_invalid(value, what, "a string") unless value in String | Symbol
         Values.check(value.to_s, what)
       end
 
       def to_key(value, what)
         return to_text(value.to_s, what) if (value in String | Symbol | Integer) && value != ""
 
-        refuse(value, what, "a string or an Integer, such as the ID of a user")
+        raise_invalid(value, what, "a string or an Integer, such as the ID of a user")
       end
 
       def to_time(value, what)
         return to_text(value, what) if value.is_a?(String)
 
         value = Time.at(value) if value.is_a?(Numeric)
-        refuse(value, what, "a Time") unless value.respond_to?(:to_time)
+        raise_invalid(value, what, "a Time") unless value.respond_to?(:to_time)
         value.to_time.getutc.strftime("%FT%T.%LZ")
       end
 
@@ -81,13 +84,21 @@ module Muster
       end
 
       def to_names(value, what) = Array(value).map { to_name(_1, what) }
-      def to_number(value, what) = value.is_a?(Integer) ? value : refuse(value, what, "an Integer")
-      def to_flag(value, what) = value == !!value ? value : refuse(value, what, "true or false")
+
+      def to_number(value, what)
+        value.is_a?(Integer) ? value : raise_invalid(value, what, "an Integer")
+      end
+
+      def to_flag(value, what)
+        value == !!value ? value : raise_invalid(value, what, "true or false")
+      end
 
       # `true` stands for the class's own handler, whose kind only the Submission knows.
       def to_handler(value, what) = value == !!value ? value : to_name(value, what)
 
-      def refuse(value, what, use) = raise(Error, "#{what} is #{value.inspect[0, 80]}; use #{use}")
+      def raise_invalid(value, what, use)
+        raise Error, "#{what} is #{value.inspect[0, 80]}; use #{use}"
+      end
     end
   end
 end

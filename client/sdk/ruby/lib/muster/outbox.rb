@@ -45,44 +45,44 @@ module Muster
     # Sends the entries until they have outcomes. Without `wait_for_shards`, it returns when all
     # that remain wait for a shard. Returns the last failure if the deadline passes.
     def deliver(entries, deadline, wait_for_shards:)
-      add(entries)
+      add_waiting(entries)
       loop do
         failure = @send_lock.synchronize do
-          send_next(entries, deadline) unless entries.all?(&:outcome)
+          send_next_request(entries, deadline) unless entries.all?(&:outcome)
         end
         return if entries.all? { _1.outcome || (!wait_for_shards && _1.away && !_1.movable?) }
         return failure if failure && !deadline.retry?(@http.urls.size)
       end
     ensure
-      remove(entries)
+      remove_waiting(entries)
     end
 
     private
 
-    def add(entries) = @lock.synchronize { entries.each { @waiting[_1] = entries } }
-    def remove(entries) = @lock.synchronize { entries&.each { @waiting.delete(_1) } }
+    def add_waiting(entries) = @lock.synchronize { entries.each { @waiting[_1] = entries } }
+    def remove_waiting(entries) = @lock.synchronize { entries&.each { @waiting.delete(_1) } }
 
     # Sends one request with what all callers have queued. Returns a failure after which to pause
     # and try again, or nil.
-    def send_next(own, deadline)
+    def send_next_request(own, deadline)
       return @failure if @failure && deadline.over?
 
-      add(own)
+      add_waiting(own)
       # Without a broker, probe with one job: it is refused at once, while a bulk request would wait
       # and end in doubt.
       limit = @failure&.code == "no_broker" ? 1 : MAX_LINES
       entries = @lock.synchronize do
         Outbox.first_request(@waiting.keys.reject(&:outcome), limit).each { _1.doubts += 1 }
       end
-      answers = post(entries, deadline)
-      entries.each_with_index { |entry, i| settle(entry, answers[i] || answers.last) }
+      answers = post_entries(entries, deadline)
+      entries.each_with_index { |entry, i| apply_answer(entry, answers[i] || answers.last) }
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
       movable = entries.select(&:movable?)
       movable.each { _1.renew_key(@next_key.call) }
       @failure if movable.empty? # new keys need no pause
     end
 
-    def post(entries, deadline)
+    def post_entries(entries, deadline)
       path = "/v1/jobs#{entries.one? ? "?" : "/bulk?watch_tokens=true&"}" \
              "temporary_key=#{entries.first.temporary}"
       @http.request("POST", path, deadline, body: entries.map(&:line).join("\n")) do |text|
@@ -109,7 +109,7 @@ module Muster
       end
     end
 
-    def settle(entry, answer)
+    def apply_answer(entry, answer)
       entry.away = false
       if answer.is_a?(Submitted)
         answer.idempotency_key = entry.key
@@ -120,7 +120,7 @@ module Muster
         entry.doubts -= 1 unless answer.in_doubt
         entry.away = answer.away? && entry.doubts.zero?
         # Entries that wait for a shard leave the queue, so they do not fill others' requests.
-        remove(@waiting[entry]) if answer.away? && !entry.movable?
+        remove_waiting(@waiting[entry]) if answer.away? && !entry.movable?
         entry.give_up(answer) unless answer.temporary
       end
     end

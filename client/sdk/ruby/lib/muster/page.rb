@@ -37,14 +37,16 @@ module Muster
       request = Request.new(env)
       refusal = request.refusal
       return reply_problem(*refusal) if refusal
-      return reply(302, "Location" => request.home) if request.bare?
+      return build_response(302, "Location" => request.home) if request.bare?
 
-      request.route == "/v1/events" ? reply(204) : forward(request, headers(env, user))
+      return build_response(204) if request.route == "/v1/events"
+
+      forward(request, headers_to_forward(env, user))
     end
 
     private
 
-    def headers(env, user)
+    def headers_to_forward(env, user)
       name = Values.text(user).b.gsub(/[^\w.~-]/) { format("%%%02X", _1.ord) }
       passed = REQUEST_HEADERS.transform_values { env[_1].to_s.b[/\A[ -~]+\z/] }
       { **passed.compact, "Muster-User" => name }
@@ -60,7 +62,7 @@ module Muster
       end
       passed = RESPONSE_HEADERS.to_h { [_1, response[_1]] }.compact
       passed["Cache-Control"] &&= passed["Cache-Control"].sub("public", "private")
-      reply(response.code.to_i, passed, response.body)
+      build_response(response.code.to_i, passed, response.body)
     rescue Error => e
       reply_problem(502, e.code, e.message)
     end
@@ -72,13 +74,13 @@ module Muster
     end
 
     def reply_problem(status, code, detail)
-      reply(status, { "Content-Type" => "application/problem+json" },
-            JSON.generate({ status:, code:, detail: Values.text(detail) }))
+      build_response(status, { "Content-Type" => "application/problem+json" },
+                     JSON.generate({ status:, code:, detail: Values.text(detail) }))
     end
 
     # Builds a Rack response. Rack 3 needs header names in lower case, which Rack 2's middleware
     # would overlook.
-    def reply(status, headers = {}, body = nil)
+    def build_response(status, headers = {}, body = nil)
       headers = { "Cache-Control" => "no-store", **headers }
       [status, defined?(::Rack::Headers) ? headers.transform_keys(&:downcase) : headers, [*body]]
     end

@@ -69,21 +69,21 @@ module Muster
 
     def progress(done: nil, total: nil, percent: nil, text: nil)
       progress = { done:, total:, percent: percent&.to_f, text: text && truncate(text) }.compact
-      report(progress: Values.check(progress, "progress"))
+      send_report(progress: Values.check(progress, "progress"))
     end
 
     # Records how far the job has got. A later attempt finds the value in `checkpoint`.
     def save_checkpoint(value)
       raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
 
-      report(checkpoint: storable(value, "checkpoint", symbol_keys: false))
+      send_report(checkpoint: storable(value, "checkpoint", symbol_keys: false))
     end
 
     def log(line) = write("#{Values.text(line)}\n")
 
     def write(text)
       text = Values.text(text)
-      @report && !forked? ? report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)
+      @report && !forked? ? send_report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)
     end
 
     # For hooks: the error to report if the job has raised this, or nil if that is no failure.
@@ -138,7 +138,7 @@ module Muster
     def collector? = kind == Steps::Collector::KIND
     def with_hooks(&action) = Muster.config.around(:run, self, &action)
 
-    def report(**line)
+    def send_report(**line)
       @report&.call(line) unless forked?
       nil
     end

@@ -10,26 +10,28 @@ module Muster
       def submit(submissions)
         submissions.chunk { _1.options.keys | [:idempotency_key] }.flat_map do |names, part|
           keys = part.map { _1.options[:idempotency_key] || SecureRandom.uuid }
-          rows = part.zip(keys).map { |job, key| job.line(idempotency_key: key, **intervals(job)) }
-          part.first.sql.call(statement(names), ["[#{rows.join(",")}]"])
+          rows = part.zip(keys).map do |job, key|
+            job.line(idempotency_key: key, **as_intervals(job))
+          end
+          part.first.sql.call(build_statement(names), ["[#{rows.join(",")}]"])
           keys.map { Submitted.new(idempotency_key: _1) }
         end
       end
 
       private
 
-      def intervals(submission)
+      def as_intervals(submission)
         submission.options.select { |name, _| Options::TYPES[name] == :duration }
                   .transform_values { "#{_1.to_i / 1000.0} s" }
       end
 
-      def statement(names)
-        options = names.map { "#{_1} => #{parameter(_1)}" }.join(", ")
+      def build_statement(names)
+        options = names.map { "#{_1} => #{option_expression(_1)}" }.join(", ")
         "SELECT muster.submit(job->>'kind', job->'args', #{options}) " \
           "FROM jsonb_array_elements($1::text::jsonb) AS job"
       end
 
-      def parameter(name)
+      def option_expression(name)
         return "ARRAY(SELECT jsonb_array_elements_text(job->'after'))" if name == :after
 
         "(job->>'#{name}')::#{CASTS.fetch(Options::TYPES[name], "text")}"

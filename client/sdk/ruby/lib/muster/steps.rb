@@ -38,7 +38,7 @@ module Muster
     # Returns the block's value after JSON, once it is stored. Later runs skip the block, which gets
     # a key for other systems. Error number `attempts` is stored too, and raised as StepError.
     def run(name, attempts: nil, &work)
-      step(name, "run") do |row|
+      perform_step(name, "run") do |row|
         raise Steps.misuse(name, "it needs a block") unless work
         unless attempts.nil? || (attempts.is_a?(Integer) && attempts.positive?)
           raise Steps.misuse(name, "attempts is #{attempts.inspect}; use 1 or more")
@@ -47,19 +47,19 @@ module Muster
         raise Pause.new(release: true) if @worked && @run.draining?
 
         @worked = true
-        try_work(row, attempts, &work)
+        run_and_store_work(row, attempts, &work)
       end
     end
 
     # Ends this run. The job continues here after `duration`.
     def sleep(name, duration)
-      step(name, "sleep") { |row| open_with_timeout(row, duration, "the time to sleep") }
+      perform_step(name, "sleep") { |row| open_with_timeout(row, duration, "the time to sleep") }
       nil
     end
 
     # Returns the value of the signal of this name, or nil after the timeout.
     def wait(name, timeout: nil)
-      step(name, "wait") do |row|
+      perform_step(name, "wait") do |row|
         timeout ? open_with_timeout(row, timeout, "timeout") : write_row(row)
       end
     end
@@ -73,7 +73,7 @@ module Muster
 
     # As `call`, with a job for each element. Returns the results in the order of the list.
     def call_many(name, job, list, **options)
-      step(name, "call") do |row|
+      perform_step(name, "call") do |row|
         call = park_if_refused(name) { Call.new(@run, job, list, options) }
         # The list of an earlier run may have had jobs.
         next write_row(row, state: "done", result: []) if call.empty? && !row[:origin]
@@ -92,7 +92,7 @@ module Muster
 
     # Returns a step's result, or raises. If the step is open, the block gets its row, performs the
     # step, and returns the row as stored.
-    def step(name, type)
+    def perform_step(name, type)
       row = @tracker.track(name, type) do |known|
         next known unless known[:state] == "open"
 
@@ -103,7 +103,7 @@ module Muster
       row[:state] == "failed" ? raise(StepError.new(row[:name], **row[:error])) : row[:result]
     end
 
-    def try_work(row, attempts, &work)
+    def run_and_store_work(row, attempts, &work)
       start = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond)
       result, error = call_work(row[:name], &work)
       took_ms = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond) - start
@@ -145,11 +145,11 @@ module Muster
         @run.storable(fields[:result], "the block's value")
         Muster.backend.write_step(@run, { name:, type:, state:, **fields })
       end
-      @run.log("step #{name}: #{summary(stored, fields[:took_ms])}")
+      @run.log("step #{name}: #{describe_outcome(stored, fields[:took_ms])}")
       stored
     end
 
-    def summary(row, took_ms)
+    def describe_outcome(row, took_ms)
       return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
 
       row[:state] == "open" ? "waiting" : row[:state]

@@ -9,10 +9,12 @@ module Muster
     # `index` is the job's place among many that share these options.
     def initialize(kind, args, options = {}, index = nil)
       @kind = Options.to_name(kind, "the kind")
-      @args = args.is_a?(Values::Checked) ? args.value : check(args, index)
+      @args = args.is_a?(Values::Checked) ? args.value : check_args(args, index)
       @awaited = []
       @json = JSON.generate(@args)
-      @options = options.to_h { |name, value| [name, Options.key?(name) ? key_of(value) : value] }
+      @options = options.to_h do |name, value|
+        [name, Options.key?(name) ? resolve_key(value) : value]
+      end
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
 
       Options.check(idempotency_key: shared)
@@ -43,11 +45,11 @@ module Muster
 
     private
 
-    def check(args, index)
+    def check_args(args, index)
       Values.check(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")
     end
 
-    def key_of(value)
+    def resolve_key(value)
       return value unless value.respond_to?(:call)
 
       args.is_a?(Array) ? value.call(*args) : value.call(args)

@@ -17,16 +17,16 @@ module Muster
       def dump(value, name, symbol_keys: true) = JSON.generate(check(value, name, symbol_keys:))
 
       def check(value, name, symbol_keys: true)
-        return value if ordinary?(value, 0, symbol_keys)
+        return value if plain_json?(value, 0, symbol_keys)
 
-        fault = fault_in(value, 0, symbol_keys)
+        fault = find_fault(value, 0, symbol_keys)
         fault ? raise(Error, "#{name}#{fault}") : value
       end
 
       # A deep copy, as the value would arrive after JSON.
       def copy(value) = JSON.parse(JSON.generate(value))
 
-      def storable?(value) = fault_in(value, 0, true).nil?
+      def storable?(value) = find_fault(value, 0, true).nil?
 
       # The bytes of parsed JSON as msgpack, which is what the broker's max-payload counts.
       def packed_size(value)
@@ -69,63 +69,65 @@ module Muster
         bits <= inline ? 1 : 1 + ((fields.find { _1 >= bits } + 1) / 8)
       end
 
-      # A fast check that passes most valid values. For the rest, `fault_in` decides and says where.
-      def ordinary?(value, depth, symbol_keys)
+      # A fast check that passes most valid values. `find_fault` decides on the rest.
+      def plain_json?(value, depth, symbol_keys)
         case value
-        when String then value.ascii_only? || text?(value)
+        when String then value.ascii_only? || valid_utf8?(value)
         when Integer then value.bit_length < 64
-        when Hash then depth < MAX_DEPTH && ordinary_hash?(value, depth + 1, symbol_keys)
-        when Array then depth < MAX_DEPTH && ordinary_array?(value, depth + 1, symbol_keys)
+        when Hash then depth < MAX_DEPTH && plain_hash?(value, depth + 1, symbol_keys)
+        when Array then depth < MAX_DEPTH && plain_array?(value, depth + 1, symbol_keys)
         when Float then value.finite?
         when nil, true, false then true
         end
       end
 
-      def ordinary_array?(array, depth, symbol_keys)
-        array.instance_of?(Array) && array.all? { ordinary?(_1, depth, symbol_keys) }
+      def plain_array?(array, depth, symbol_keys)
+        array.instance_of?(Array) && array.all? { plain_json?(_1, depth, symbol_keys) }
       end
 
-      def ordinary_hash?(hash, depth, symbol_keys)
+      def plain_hash?(hash, depth, symbol_keys)
         return false unless hash.instance_of?(Hash)
 
         hash.each_pair do |key, value|
           key = key.name if symbol_keys && key.is_a?(Symbol)
           return false unless key.is_a?(String) && key.ascii_only? && !key.include?("\0") &&
-                              ordinary?(value, depth, symbol_keys)
+                              plain_json?(value, depth, symbol_keys)
         end
         true
       end
 
-      def fault_in(value, depth, symbol_keys)
+      def find_fault(value, depth, symbol_keys)
         case value
-        when String then " is not valid UTF-8; encode bytes as Base64" unless text?(value)
+        when String then " is not valid UTF-8; encode bytes as Base64" unless valid_utf8?(value)
         when Integer then " exceeds 64 bits; use a string" unless INTEGERS.cover?(value)
         when Float then " is #{value}, which JSON lacks" unless value.finite?
-        when Array, Hash then fault_within(value, depth, symbol_keys)
+        when Array, Hash then find_fault_within(value, depth, symbol_keys)
         when nil, true, false then nil
         else " is of class #{value.class}, which JSON lacks; use a string, number, array or hash"
         end
       end
 
-      def fault_within(collection, depth, symbol_keys)
+      def find_fault_within(collection, depth, symbol_keys)
         return " is circular, or nested more than #{MAX_DEPTH} deep" if depth == MAX_DEPTH
 
         hash = collection.is_a?(Hash)
         (hash ? collection.keys : 0...collection.size).each do |key|
-          return " has the key #{key.inspect}; use a string" if hash && !key?(key, symbol_keys)
+          if hash && !valid_key?(key, symbol_keys)
+            return " has the key #{key.inspect}; use a string"
+          end
 
-          fault = fault_in(collection[key], depth + 1, symbol_keys)
+          fault = find_fault(collection[key], depth + 1, symbol_keys)
           return "#{key.is_a?(Symbol) ? ".#{key}" : "[#{key.inspect}]"}#{fault}" if fault
         end
         nil
       end
 
-      def key?(key, symbol_keys)
+      def valid_key?(key, symbol_keys)
         key = key.name if symbol_keys && key.is_a?(Symbol)
-        key.is_a?(String) && text?(key) && !key.include?("\0")
+        key.is_a?(String) && valid_utf8?(key) && !key.include?("\0")
       end
 
-      def text?(string)
+      def valid_utf8?(string)
         string.ascii_only? || string.encode(Encoding::UTF_8).valid_encoding?
       rescue EncodingError
         false

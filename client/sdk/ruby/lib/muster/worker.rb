@@ -64,14 +64,14 @@ module Muster
 
     def on_message(message)
       if message["stop"] then @lock.synchronize { @runs[message["token"]] }&.stop(message["stop"])
-      elsif message["kind"] && message["token"] then start(message)
+      elsif message["kind"] && message["token"] then start_run(message)
       elsif message["draining"] then @draining = true
       elsif message["refused"] then raise Error, "the worker has refused: #{message["refused"]}"
       end
     end
 
     # Starts a run. Threads are made on demand, since the worker's --slots may override `slots`.
-    def start(line)
+    def start_run(line)
       run = Run.new(line, self) { @channel.write({ token: line["token"], **_1 }) }
       running = @lock.synchronize do
         @runs[run.token] = run
@@ -82,7 +82,7 @@ module Muster
       return if running <= @threads
 
       @threads += 1
-      thread = Thread.new { perform_ready while @wakeups.pop }
+      thread = Thread.new { perform_ready_runs while @wakeups.pop }
       thread.abort_on_exception = true
     end
 
@@ -95,13 +95,13 @@ module Muster
       (busy > 1 ? @ready.size : 1).times { @wakeups << true }
     end
 
-    def perform_ready
-      while (run = next_ready)
-        perform(run)
+    def perform_ready_runs
+      while (run = shift_ready_run)
+        perform_and_answer(run)
       end
     end
 
-    def next_ready
+    def shift_ready_run
       @lock.synchronize do
         run = @ready.shift
         wake_threads
@@ -109,7 +109,7 @@ module Muster
       end
     end
 
-    def perform(run)
+    def perform_and_answer(run)
       answer = run.perform
       @lock.synchronize { @runs.delete(run.token) }
       @channel.write_soon({ token: run.token, **answer }, more: !@ready.empty?)

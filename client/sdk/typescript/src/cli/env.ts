@@ -19,7 +19,7 @@ function envFileNames(mode: Mode): string[] {
   return [`.env.${mode}.local`, ".env.local", `.env.${mode}`, ".env"];
 }
 
-function readText(name: string): string {
+function readTextOrEmpty(name: string): string {
   try {
     // Python's virtual environments are often folders of this name.
     if (statSync(name, { throwIfNoEntry: false })?.isDirectory() ?? true) return "";
@@ -33,7 +33,7 @@ function readText(name: string): string {
   }
 }
 
-function parse(file: string): [string, Value][] {
+function parseAssignments(file: string): [string, Value][] {
   return [...file.matchAll(ASSIGNMENT)].map(([, name = "", value = ""]) => {
     const trimmed = value.trim();
     const text = trimmed.replace(QUOTED, "$2");
@@ -49,7 +49,7 @@ function parse(file: string): [string, Value][] {
 function usesNext(): boolean {
   if (["js", "mjs", "ts", "mts"].some((type) => existsSync(`next.config.${type}`))) return true;
   try {
-    const { dependencies, devDependencies } = JSON.parse(readText("package.json"));
+    const { dependencies, devDependencies } = JSON.parse(readTextOrEmpty("package.json"));
     return "next" in { ...dependencies, ...devDependencies };
   } catch {
     return false;
@@ -58,14 +58,16 @@ function usesNext(): boolean {
 
 /** The variables that the files add to the environment, with `$NAME` and `${NAME}` replaced. */
 export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Variables {
-  const written = new Map(envFileNames(mode).reverse().map(readText).flatMap(parse));
+  const written = new Map(
+    envFileNames(mode).reverse().map(readTextOrEmpty).flatMap(parseAssignments),
+  );
   const isNext = written.size > 0 && usesNext();
   const values = new Map(Object.entries(process.env));
 
   function replaceReferences(name: string, text: string): string {
     return text.replace(REFERENCE, (match, bare, braced, fallback = "") => {
       if (match === "\\$") return "$";
-      const value = expand(bare ?? braced);
+      const value = expandVariable(bare ?? braced);
       // The message leaves out what follows the $, which may be part of a password.
       if (bare && value === undefined && !isNext) {
         warn?.(`${name} in .env names a variable that is not set; to keep a $, use single quotes`);
@@ -74,7 +76,7 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
     });
   }
 
-  function expand(name: string): string | undefined {
+  function expandVariable(name: string): string | undefined {
     const value = written.get(name);
     if (value && !values.has(name)) {
       values.set(name, ""); // a reference to itself then expands to nothing
@@ -85,5 +87,5 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
   }
 
   const added = [...written.keys()].filter((name) => process.env[name] === undefined);
-  return Object.fromEntries(added.map((name) => [name, expand(name)]));
+  return Object.fromEntries(added.map((name) => [name, expandVariable(name)]));
 }

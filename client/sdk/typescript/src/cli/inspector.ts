@@ -35,7 +35,7 @@ async function probePort(host: string, port: number): Promise<number | undefined
  * Removes --inspect from NODE_OPTIONS, and returns it. The flag was meant for the handlers, so the
  * launcher's own inspector is closed.
  */
-async function removeFromNodeOptions(): Promise<string | undefined> {
+async function extractInspectFlag(): Promise<string | undefined> {
   const { NODE_OPTIONS = "" } = process.env;
   const flag = NODE_OPTIONS.match(IN_NODE_OPTIONS)?.at(-1);
   if (flag) {
@@ -47,7 +47,7 @@ async function removeFromNodeOptions(): Promise<string | undefined> {
 
 /** Returns a free HOST:PORT if the flags or NODE_OPTIONS ask for a debugger. */
 export async function chooseDebugAddress(flags: string[]): Promise<string | undefined> {
-  const inherited = await removeFromNodeOptions();
+  const inherited = await extractInspectFlag();
   const flag = flags.findLast((word) => INSPECT.test(word)) ?? inherited;
   if (!flag) return undefined;
   const { host, port } = parseAddress(flag.split("=")[1] ?? "");

@@ -34,7 +34,7 @@ export function reportMissingFile({ message }: Error): void {
   if (path && isAbsolute(path)) appendToSourceList(path);
 }
 
-function reportResolved<T extends { url: string }>(resolved: T): T {
+function reportResolvedSource<T extends { url: string }>(resolved: T): T {
   if (sourceList && resolved.url.startsWith("file:")) reportSource(fileURLToPath(resolved.url));
   return resolved;
 }
@@ -45,11 +45,11 @@ export function initialize(list: SourceList): void {
 }
 
 export const resolve: ResolveHook = async (name, context, next) =>
-  name === SERVER_ONLY ? EMPTY : reportResolved(await next(name, context));
+  name === SERVER_ONLY ? EMPTY : reportResolvedSource(await next(name, context));
 
 function hookImport(): void {
   const resolve: SyncHook = (name, _context, next) =>
-    name === SERVER_ONLY ? EMPTY : reportResolved(next(name));
+    name === SERVER_ONLY ? EMPTY : reportResolvedSource(next(name));
   if (registerHooks) registerHooks({ resolve });
   else Module.register?.(import.meta.url, { data: sourceList });
 }

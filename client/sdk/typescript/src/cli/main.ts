@@ -8,7 +8,7 @@ import { type Mode, readEnvFiles } from "./env.js";
 import { fail, warn } from "./fail.js";
 import { chooseDebugAddress, INSPECT } from "./inspector.js";
 import { runProgram } from "./programs.js";
-import { compilerOptions } from "./tsconfig.js";
+import { readCompilerOptions } from "./tsconfig.js";
 import { findTsx } from "./tsx.js";
 
 const USAGE = `With a TypeScript or JavaScript file that exports jobs:
@@ -31,7 +31,7 @@ function isFile(path: string): boolean {
 /**
  * Returns the index of FILE, or -1. It is the first argument, or a source file among the options.
  */
-function fileIndex(args: string[]): number {
+function findFileIndex(args: string[]): number {
   if (args.includes("--")) return -1;
   if (args[0] !== undefined && !args[0].startsWith("-")) return 0;
   return args.findIndex((arg) => SOURCE.test(arg) && isFile(arg));
@@ -48,7 +48,7 @@ function loaderOptions(file: string): string[] {
 }
 
 function warnAboutDecorators(file: string): void {
-  if (!TYPESCRIPT.test(file) || !compilerOptions(file).emitDecoratorMetadata) return;
+  if (!TYPESCRIPT.test(file) || !readCompilerOptions(file).emitDecoratorMetadata) return;
   warn(
     `${file} runs without the emitDecoratorMetadata of its tsconfig.json. If your jobs need it, ` +
       "as with NestJS or TypeORM, compile them with tsc, and name the compiled file instead",
@@ -59,7 +59,7 @@ function shellQuote(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-async function runFile(command: string, file: string, flags: string[]): Promise<void> {
+async function launchJobsFile(command: string, file: string, flags: string[]): Promise<void> {
   if (!isFile(file))
     fail(`there is no file ${resolve(file)}; name the file that exports your jobs`);
   const mode: Mode = command === "dev" ? "development" : "production";
@@ -75,7 +75,7 @@ async function runFile(command: string, file: string, flags: string[]): Promise<
     if (options.length > 0) {
       fail(`with MUSTER_CHANNEL set, only the handlers run here; give ${options[0]} to the server`);
     }
-    return (await import("./remote.js")).runHandlers(args);
+    return (await import("./remote.js")).runHandlersWithReload(args);
   }
   // The runner reads the other variables itself, so that a reload sees their new values.
   for (const [name, value] of Object.entries(variables)) {
@@ -93,14 +93,14 @@ const words = process.argv.slice(2);
 const [command = "help", ...args] = words;
 const takesFile = ["dev", "up", "work"].includes(command);
 const isHelp = (word: string): boolean => word === "--help" || word === "-h";
-const at = takesFile ? fileIndex(args) : -1;
+const at = takesFile ? findFileIndex(args) : -1;
 const file = args[at];
 if (takesFile && args.some(isHelp) && !args.includes("--")) {
   console.log(USAGE);
   if (command === "work") runProgram("muster-worker", ["--help"]);
   else runProgram("muster", [command, "--help"]);
 } else if (file !== undefined) {
-  await runFile(command, file, args.toSpliced(at, 1));
+  await launchJobsFile(command, file, args.toSpliced(at, 1));
 } else if (command === "work") {
   fail("name the file that exports your jobs: muster work FILE [options]");
 } else {

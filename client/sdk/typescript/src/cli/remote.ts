@@ -50,7 +50,7 @@ function isWatched(path: string): boolean {
 }
 
 /** Runs Node.js with these arguments until this process is stopped. */
-export function runHandlers(args: string[]): void {
+export function runHandlersWithReload(args: string[]): void {
   let newest: ChildProcess | undefined;
   let loaded = false;
   let timer: NodeJS.Timeout | undefined;
@@ -59,7 +59,7 @@ export function runHandlers(args: string[]): void {
 
   function restartAfter(ms: number): void {
     clearTimeout(timer);
-    timer = setTimeout(start, ms);
+    timer = setTimeout(restartHandlers, ms);
   }
 
   /** Watches an imported file by polling, which survives a build that replaces its folder. */
@@ -69,7 +69,7 @@ export function runHandlers(args: string[]): void {
     watchFile(path, { interval: POLL_MS }, () => restartAfter(SETTLE_MS));
   }
 
-  function start(): void {
+  function restartHandlers(): void {
     // A process that is connected ends by itself: the worker drains it when the next one arrives.
     if (!loaded) newest?.kill("SIGKILL");
     const began = performance.now();

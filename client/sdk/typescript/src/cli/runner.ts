@@ -2,7 +2,7 @@
 // usage: node runner.js development|production FILE [ADDRESS-FOR-A-DEBUGGER]
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bare } from "../bare-error.js";
+import { toBareError } from "../bare-error.js";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
 import { openInspector } from "./inspector.js";
@@ -24,13 +24,13 @@ function exitWithError(message: string): never {
 }
 
 function exitWithLoadError(error: unknown): never {
-  if (!(error instanceof Error)) exitWithError(`${file} threw: ${bare(error).message}`);
+  if (!(error instanceof Error)) exitWithError(`${file} threw: ${toBareError(error).message}`);
   reportMissingFile(error);
   error.stack = (error.stack ?? String(error)).replace(INTERNAL_FRAMES, "").trimEnd();
   // Node.js shows the place of a syntax error in an ES module only if nobody catches it.
   if (error.stack.startsWith("SyntaxError") && !error.stack.includes("\n")) throw error;
   console.error(error.stack);
-  if (error.cause) console.error("Caused by", bare(error.cause));
+  if (error.cause) console.error("Caused by", toBareError(error.cause));
   if (!tsx && stripsTypes && NEEDS_TSX.test(error.stack)) {
     console.error(
       "For `@/` paths, imports without .ts or `type`, and enums, install tsx: npm install tsx",

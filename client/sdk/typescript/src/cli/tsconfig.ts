@@ -40,7 +40,7 @@ function readOptions(config: string | undefined, extenders: string[] = []): Comp
 }
 
 /** The options for a source file. As with tsx, a tsconfig.json that cannot be read has none. */
-export function compilerOptions(file: string): CompilerOptions {
+export function readCompilerOptions(file: string): CompilerOptions {
   const chosen = process.env.TSX_TSCONFIG_PATH;
   try {
     return readOptions(chosen ? resolve(chosen) : findNearestConfig(resolve(file)));

@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { compilerOptions } from "./tsconfig.js";
+import { readCompilerOptions } from "./tsconfig.js";
 
 function findModule(name: string, file: string): string | undefined {
   try {
@@ -24,7 +24,7 @@ export function findTsx(file: string): string | undefined {
  */
 export function provideJsxRuntime(file: string): void {
   const require = createRequire(resolve(file));
-  const source = compilerOptions(file).jsxImportSource ?? "react";
+  const source = readCompilerOptions(file).jsxImportSource ?? "react";
   const runtime = `${source}/jsx-runtime`;
   if ("React" in globalThis || !findModule(runtime, file)) return;
   let react: unknown;

@@ -26,7 +26,10 @@ const ID = "6h09ty3a00000";
 const fail = () => Promise.reject(new RangeError("no"));
 
 /** Plays muster web: `reply` gets the number of the request, and returns the body. */
-async function serve(t: TestContext, reply: (n: number, out: http.ServerResponse) => unknown) {
+async function startFakeWeb(
+  t: TestContext,
+  reply: (n: number, out: http.ServerResponse) => unknown,
+) {
   const requests: string[] = [];
   const server = http.createServer(async (request, response) => {
     requests.push(`${request.method} ${request.url} ${await text(request)}`.trim());
@@ -97,7 +100,7 @@ test("a failure handler runs only for a failure that asks for it", async () => {
 });
 
 test("a schedule is sent with its definition's options, or not at all", async (t) => {
-  const requests = await serve(t, () => ({}));
+  const requests = await startFakeWeb(t, () => ({}));
   const args = z.object({ n: z.bigint() });
   const sync = job("sync", { args, groupKey: "g", ordered: true, priority: 1, onFailure() {} });
   const entry = { job: sync, every: "1h", groupKey: null, args: { n: 2n ** 60n } };
@@ -122,7 +125,7 @@ test("a schedule is sent with its definition's options, or not at all", async (t
 });
 
 test("a refused empty set names the library's option", async (t) => {
-  await serve(t, (_, response) => {
+  await startFakeWeb(t, (_, response) => {
     response.statusCode = 400;
     return { code: "invalid", detail: "if you mean that, set allow_empty" };
   });
@@ -130,14 +133,16 @@ test("a refused empty set names the library's option", async (t) => {
 });
 
 test("a queue's longest wait is that of all brokers", async (t) => {
-  await serve(t, () => [7.5, null, 2].map((s) => ({ queue: "q", ready: 1, oldest_waiting_s: s })));
+  await startFakeWeb(t, () =>
+    [7.5, null, 2].map((s) => ({ queue: "q", ready: 1, oldest_waiting_s: s })),
+  );
   const [queue] = await listQueues();
   assert.deepEqual([queue?.ready, queue?.oldestWaitingS], [3, 7.5]);
 });
 
 test("a list goes on after an empty page, and a missing key selects nothing", async (t) => {
   const found = [{ id: ID, attempts: [] }];
-  const requests = await serve(t, (n) => ({ jobs: n === 2 ? [] : found, next: `n${n}` }));
+  const requests = await startFakeWeb(t, (n) => ({ jobs: n === 2 ? [] : found, next: `n${n}` }));
   for (const filter of [{ uniqueKey: undefined }, { groupKey: "" }, { key: 1 }, { limit: 0 }])
     await assert.rejects(listJobs({ job: job("a"), ...filter } as never), { code: "invalid" });
   assert.equal((await listJobs({ groupKey: 7, limit: 2 })).length, 2);
@@ -149,7 +154,7 @@ test("a list goes on after an empty page, and a missing key selects nothing", as
 });
 
 test("api() repeats a PUT but no POST, and reads an export", async (t) => {
-  const requests = await serve(t, (n, response) => {
+  const requests = await startFakeWeb(t, (n, response) => {
     if (n > 2) return n === 3 ? { set: true } : '{"kind":"a"}\n{"kind":"b"}\n';
     response.statusCode = 503;
     return { code: "busy", detail: "busy" };
@@ -166,7 +171,7 @@ test("only a handler that waits for a job that stays ready warns, once", async (
   let [states, now] = [[] as string[], 0];
   t.mock.method(performance, "now", () => now);
   const warn = t.mock.method(console, "warn", () => {});
-  await serve(t, () => {
+  await startFakeWeb(t, () => {
     now += 3000;
     return { id: ID, kind: "k", queue: "q", state: states.shift() ?? "completed", attempts: [] };
   });
@@ -185,7 +190,7 @@ test("only a handler that waits for a job that stays ready warns, once", async (
 });
 
 test("the page stays below its base, and works behind a proxy", async (t) => {
-  const requests = await serve(t, (_, response) => {
+  const requests = await startFakeWeb(t, (_, response) => {
     response.setHeader("cache-control", "public, max-age=31536000, immutable");
     return {};
   });
@@ -210,7 +215,7 @@ test("the page stays below its base, and works behind a proxy", async (t) => {
 });
 
 test("the page tries the next URL, unless the request may have arrived", async (t) => {
-  const requests = await serve(t, (n, response) => void (n === 2 && response.destroy()));
+  const requests = await startFakeWeb(t, (n, response) => void (n === 2 && response.destroy()));
   const [up, down] = [String(state.config.url), http.createServer()];
   await once(down.listen(0, "127.0.0.1"), "listening");
   configure({ url: [`http://127.0.0.1:${(down.address() as AddressInfo).port}`, up, up] });

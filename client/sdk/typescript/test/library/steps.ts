@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { configure, getJob, job, type Run, Snooze, sendSignal } from "../../src/index.js";
 import { fakeJobs } from "../../src/testing.js";
 
-const define = <Result>(run: (run: Run) => Promise<Result>) =>
+const defineStepsJob = <Result>(run: (run: Run) => Promise<Result>) =>
   job<void, Result>("steps", { run: (_, context) => run(context) });
 
 test("neither `finally` nor an error tracker sees a wait, and no hook sees a collector", async (t) => {
@@ -26,7 +26,7 @@ test("neither `finally` nor an error tracker sees a wait, and no hook sees a col
     ],
   });
   const child = job("child", { run: (n: number) => n + 1 });
-  const caller = define(({ step }) =>
+  const caller = defineStepsJob(({ step }) =>
     step.call("add", child, 1).finally(() => seen.push("finally")),
   );
   assert.equal(await (await caller.submit()).result(), 2);
@@ -38,7 +38,7 @@ test("hooks get the error of a step as it was thrown", async () => {
   using jobs = fakeJobs();
   jobs.inline = true;
   const error = new RangeError("declined");
-  const failing = define(({ step }) => step.run("charge", () => Promise.reject(error)));
+  const failing = defineStepsJob(({ step }) => step.run("charge", () => Promise.reject(error)));
   await assert.rejects(failing.submit(), (thrown) => thrown === error);
   assert.match(jobs.all[0]?.attempts[0]?.log ?? "", /^step charge: failed in try 1\nRangeError/);
 });
@@ -69,7 +69,7 @@ test("run() stops at a wait, and the next call lets the earliest deadline pass",
 
 test("another job may send the signal before the wait times out", async () => {
   using _ = fakeJobs();
-  const waiter = await define(({ step }) => step.wait("go", { timeout: "1s" })).submit();
+  const waiter = await defineStepsJob(({ step }) => step.wait("go", { timeout: "1s" })).submit();
   await job("poller", { run: () => Promise.reject(new Snooze("1s")) }).submit();
   await job("sender", { run: () => sendSignal(waiter.id, "go", 7) }).submit();
   assert.equal(await waiter.result(), 7);
@@ -78,7 +78,7 @@ test("another job may send the signal before the wait times out", async () => {
 test("steps that nobody awaits are finished, and those after the run are not begun", async (t) => {
   using jobs = fakeJobs();
   const warn = t.mock.method(console, "warn", () => {});
-  await define(async ({ step }) => {
+  await defineStepsJob(async ({ step }) => {
     void step.run("slow", () => setImmediate(1));
     void setImmediate().then(() => setImmediate().then(() => step.run("late", assert.fail)));
   }).submit();
@@ -90,7 +90,7 @@ test("steps that nobody awaits are finished, and those after the run are not beg
 
 test("work that returns because its signal was aborted is not stored", async () => {
   using jobs = fakeJobs();
-  const sent = await define(({ step, signal }) =>
+  const sent = await defineStepsJob(({ step, signal }) =>
     step.run("loop", async () => {
       await sent.cancel();
       while (!signal.aborted) await setImmediate();
@@ -103,7 +103,7 @@ test("work that returns because its signal was aborted is not stored", async () 
 test("only an ordered caller is kept from calling into its own group", async () => {
   using _ = fakeJobs();
   const child = job("child", { groupKey: (tenant: string) => tenant, ordered: true, run: () => 1 });
-  const caller = define(({ step }) => step.call("sync", child, "acme"));
+  const caller = defineStepsJob(({ step }) => step.call("sync", child, "acme"));
   assert.equal(await (await caller.submit(undefined, { groupKey: "acme" })).result(), 1);
   const unique = await caller.submit(undefined, { uniqueKey: "acme" });
   await assert.rejects(unique.result(), /step sync: child would wait behind its caller/);
@@ -111,7 +111,7 @@ test("only an ordered caller is kept from calling into its own group", async () 
 
 test("a deadline that has passed ends a sleep or wait at once", async () => {
   using _ = fakeJobs();
-  const late = define(async ({ step }) => {
+  const late = defineStepsJob(async ({ step }) => {
     await step.sleep("sleep", "-5ms");
     return (await step.wait("wait", { timeout: "-1s" })) ?? "timeout";
   });

@@ -13,10 +13,10 @@ type Step = (response: http.ServerResponse, lines: Line[]) => unknown;
 
 const ID = "6h09ty3a00000";
 const echo = job<unknown>("echo");
-const stored = (line: Line) => ({ id: String(line.args), duplicate: true, watch_token: "w" });
-const refused = (code: string) => ({ error: { code, message: code } });
-const lines = (answers: object[]) => answers.map((line) => `${JSON.stringify(line)}\n`).join("");
-const accept: Step = (response, jobs) => response.end(lines(jobs.map(stored)));
+const storedAnswer = (line: Line) => ({ id: String(line.args), duplicate: true, watch_token: "w" });
+const refusedAnswer = (code: string) => ({ error: { code, message: code } });
+const toNdjson = (answers: object[]) => answers.map((line) => `${JSON.stringify(line)}\n`).join("");
+const accept: Step = (response, jobs) => response.end(toNdjson(jobs.map(storedAnswer)));
 const hangUp: Step = (response) => response.destroy();
 const problem =
   (status: number, code: string): Step =>
@@ -24,7 +24,7 @@ const problem =
     response.writeHead(status).end(JSON.stringify({ code, detail: code }));
 
 /** A server that answers with one step after the other, and then repeats the last. */
-async function serve(t: TestContext, ...steps: Step[]) {
+async function startFakeWeb(t: TestContext, ...steps: Step[]) {
   const requests: { path: string | undefined; lines: Line[] }[] = [];
   const server = http.createServer(async (request, response) => {
     const body = await text(request);
@@ -40,14 +40,14 @@ async function serve(t: TestContext, ...steps: Step[]) {
   return { url, requests, close, sizes: () => requests.map(({ lines }) => lines.length) };
 }
 
-function skip(t: TestContext, ms: number): void {
+function advanceClock(t: TestContext, ms: number): void {
   const later = Date.now() + ms;
   t.mock.restoreAll();
   t.mock.method(Date, "now", () => later);
 }
 
 /** Whether this call of setTimeout() is the time limit of a request. */
-const isLong = (call: { arguments: unknown[] }) => Number(call.arguments[1]) > 1000;
+const isRequestTimer = (call: { arguments: unknown[] }) => Number(call.arguments[1]) > 1000;
 
 const nodeTransport = state.transport;
 for (const transport of [nodeTransport, undefined]) {
@@ -60,7 +60,7 @@ for (const transport of [nodeTransport, undefined]) {
       });
 
     check("submits share a request, but not with those that have their own key", async (t) => {
-      const { requests } = await serve(t, accept);
+      const { requests } = await startFakeWeb(t, accept);
       const [a, b, [c]] = await Promise.all([
         echo.submit("a", { maxAttempts: 3, priority: undefined }),
         echo.submit("b"),
@@ -84,8 +84,14 @@ for (const transport of [nodeTransport, undefined]) {
 
     check("a retry sends the same lines, and only those without an outcome", async (t) => {
       const partly: Step = (response, [first]) =>
-        response.end(lines([stored(first as Line), refused("too_big"), refused("no_broker")]));
-      const { requests } = await serve(t, hangUp, partly, accept);
+        response.end(
+          toNdjson([
+            storedAnswer(first as Line),
+            refusedAnswer("too_big"),
+            refusedAnswer("no_broker"),
+          ]),
+        );
+      const { requests } = await startFakeWeb(t, hangUp, partly, accept);
       const error = await echo.submitMany(["a", "b", "c", "d"]).catch((error) => error);
       assert.ok(error instanceof SubmitManyError);
       const outcomes = error.results.map((result) => ("id" in result ? result.id : result.code));
@@ -100,8 +106,8 @@ for (const transport of [nodeTransport, undefined]) {
     });
 
     check("one job's error at the end of a cut answer does not hold for the rest", async (t) => {
-      const cut: Step = (response) => response.end(lines([refused("invalid")]));
-      await serve(t, cut, accept);
+      const cut: Step = (response) => response.end(toNdjson([refusedAnswer("invalid")]));
+      await startFakeWeb(t, cut, accept);
       assert.equal((await echo.submitMany(["a", "b"]))[1]?.id, "b");
     });
 
@@ -121,12 +127,12 @@ for (const transport of [nodeTransport, undefined]) {
         [[page(502)], "bad_answer", true],
       ];
       for (const [steps, code, mayExist] of cases) {
-        const server = await serve(t, ...steps);
+        const server = await startFakeWeb(t, ...steps);
         if (!steps.length) server.close();
         const submitted = echo.submit(1).catch((error) => error);
         do await new Promise(setImmediate);
         while (server.requests.length < steps.length);
-        skip(t, 10_000);
+        advanceClock(t, 10_000);
         const error = await submitted;
         assert.ok(error instanceof SubmitError);
         assert.deepEqual([error.code, error.mayExist], [code, mayExist], error.message);
@@ -135,9 +141,9 @@ for (const transport of [nodeTransport, undefined]) {
     });
 
     check("a silent server is given up", async (t) => {
-      await serve(t, () => {
-        const timer = timers.mock.calls.find(isLong);
-        skip(t, 10_000);
+      await startFakeWeb(t, () => {
+        const timer = timers.mock.calls.find(isRequestTimer);
+        advanceClock(t, 10_000);
         timer?.arguments[0]();
       });
       // With mocked timers, fetch could not clear those of earlier connections, and would throw.
@@ -148,11 +154,11 @@ for (const transport of [nodeTransport, undefined]) {
     check("connections that have silently died cost no submit", async (t) => {
       const known = new Set<unknown>();
       let dead = new Set<unknown>();
-      await serve(t, (response, lines) => {
+      await startFakeWeb(t, (response, lines) => {
         known.add(response.socket);
         if (!dead.has(response.socket)) return accept(response, lines);
-        const [giveUp, ms] = timers.mock.calls.findLast(isLong)?.arguments ?? [];
-        skip(t, Number(ms));
+        const [giveUp, ms] = timers.mock.calls.findLast(isRequestTimer)?.arguments ?? [];
+        advanceClock(t, Number(ms));
         return giveUp?.();
       });
       await echo.submit(1);
@@ -169,7 +175,7 @@ for (const transport of [nodeTransport, undefined]) {
       t.after(() => {
         process.env = before;
       });
-      await serve(t, (response) =>
+      await startFakeWeb(t, (response) =>
         accept(response, [{ args: response.req.headers.authorization }]),
       );
       for (const [token, MUSTER_API_TOKEN, expected] of [
@@ -185,8 +191,8 @@ for (const transport of [nodeTransport, undefined]) {
 
     check("retries end before the key does, even if the machine was suspended", async (t) => {
       assert.throws(() => configure({ timeout: "6m" }), /use "1ms" to "5m"/);
-      const { requests } = await serve(t, (response) => {
-        skip(t, 11 * 60_000);
+      const { requests } = await startFakeWeb(t, (response) => {
+        advanceClock(t, 11 * 60_000);
         response.destroy();
       });
       await assert.rejects(echo.submit(1), { mayExist: true });
@@ -194,7 +200,10 @@ for (const transport of [nodeTransport, undefined]) {
     });
 
     check("the next URL takes over, and stays in use", async (t) => {
-      const [bad, good] = [await serve(t, problem(503, "no_broker")), await serve(t, accept)];
+      const [bad, good] = [
+        await startFakeWeb(t, problem(503, "no_broker")),
+        await startFakeWeb(t, accept),
+      ];
       state.failovers = 0;
       configure({ url: `${bad.url}, ${good.url}/` });
       await echo.submit(1);
@@ -203,14 +212,14 @@ for (const transport of [nodeTransport, undefined]) {
     });
 
     check("many jobs are cut into small requests", async (t) => {
-      const server = await serve(t, accept);
+      const server = await startFakeWeb(t, accept);
       await echo.submitMany([...new Array(1001).fill(1), ...new Array(2).fill("x".repeat(2e5))]);
       assert.deepEqual(await echo.submitMany([]), []);
       assert.deepEqual(server.sizes(), [1000, 2, 1]);
     });
 
     check("wrong input sends nothing", async (t) => {
-      const { requests } = await serve(t, accept);
+      const { requests } = await startFakeWeb(t, accept);
       await assert.rejects(echo.submitMany([1, Number.NaN]), /echo: args\[1\] is NaN/);
       await assert.rejects(echo.submit(1, { idempotencyKey: "" }), /idempotencyKey is empty/);
       await assert.rejects(getJob("../queues"), /is not the ID of a job/);
@@ -221,7 +230,7 @@ for (const transport of [nodeTransport, undefined]) {
 
     check("a wait that was interrupted asks for the state at once", async (t) => {
       const ended: Step = (response) => response.end('{"state":"completed","attempts":[]}');
-      const { requests } = await serve(t, hangUp, ended);
+      const { requests } = await startFakeWeb(t, hangUp, ended);
       assert.equal((await waitFor(ID)).state, "completed");
       assert.deepEqual(
         requests.map(({ path }) => path),
@@ -231,17 +240,17 @@ for (const transport of [nodeTransport, undefined]) {
 
     check("retries end with the timeout of a wait", async (t) => {
       const late: Step = (response) => {
-        skip(t, 2000);
+        advanceClock(t, 2000);
         response.destroy();
       };
-      const { requests } = await serve(t, late, problem(404, "not_found"));
+      const { requests } = await startFakeWeb(t, late, problem(404, "not_found"));
       await assert.rejects(waitFor(ID, { timeout: "1s" }), { code: "unreachable" });
       assert.equal(requests.length, 1);
     });
 
     check("a signal ends the wait", async (t) => {
       const controller = new AbortController();
-      await serve(t, () => controller.abort(new Error("enough")));
+      await startFakeWeb(t, () => controller.abort(new Error("enough")));
       await assert.rejects(waitFor(ID, { signal: controller.signal }), /enough/);
     });
   });
@@ -249,10 +258,10 @@ for (const transport of [nodeTransport, undefined]) {
 
 test("a connection that was idle for more than 2 s is not used again", async (t) => {
   state.transport = nodeTransport;
-  await serve(t, (response) => accept(response, [{ args: response.socket?.remotePort }]));
+  await startFakeWeb(t, (response) => accept(response, [{ args: response.socket?.remotePort }]));
   const ports = [];
   for (const idleMs of [0, 1900, 2100]) {
-    skip(t, idleMs);
+    advanceClock(t, idleMs);
     ports.push((await echo.submit(1)).id);
   }
   assert.deepEqual([ports[1] === ports[0], ports[2] === ports[1]], [true, false]);
@@ -261,14 +270,14 @@ test("a connection that was idle for more than 2 s is not used again", async (t)
 test("with sql, args that the broker would refuse throw before the statement", async (t) => {
   const sql = t.mock.fn(async () => [{ key: "k" }]);
   const limit: Step = (response) => response.end('{"max_payload":2000}');
-  const { requests } = await serve(t, limit, problem(404, "not_found"));
+  const { requests } = await startFakeWeb(t, limit, problem(404, "not_found"));
   await echo.submit("x".repeat(1000), { sql });
   assert.equal(requests.length, 0);
   await echo.submit("\n".repeat(1990), { sql }); // longer as JSON
   for (const args of ["é".repeat(1000), { ids: new Array(400).fill(1e6) }])
     await assert.rejects(echo.submitMany([1, args], { sql }), { code: "too_big" });
   assert.deepEqual([requests.map(({ path }) => path), sql.mock.callCount()], [["/v1/info"], 2]);
-  skip(t, 11_000);
+  advanceClock(t, 11_000);
   await echo.submit("x".repeat(1e6), { sql }); // the limit is unknown
 });
 
@@ -282,7 +291,7 @@ test("submits wait for the request that is under way, and then share the next", 
     }
     accept(response, lines);
   };
-  const server = await serve(t, submitTwo, accept);
+  const server = await startFakeWeb(t, submitTwo, accept);
   t.mock.timers.enable({ apis: ["setTimeout"] });
   await echo.submit(1);
   await Promise.all(later);

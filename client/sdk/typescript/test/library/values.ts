@@ -4,18 +4,18 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { z } from "zod";
 import { job } from "../../src/index.js";
-import { decode, Encoder, encode, encodeOrdinary } from "../../src/json.js";
+import { decode, Encoder, encode, encodeIfPlain } from "../../src/json.js";
 import { OPTIONS } from "../../src/options.js";
-import { encodeChecked } from "../../src/schema.js";
+import { encodeWithSchema } from "../../src/schema.js";
 
-const nested = (depth: number): unknown => (depth ? [nested(depth - 1)] : 1);
+const nestInArrays = (depth: number): unknown => (depth ? [nestInArrays(depth - 1)] : 1);
 
 test("values arrive exactly", () => {
   const values = [
     [0, -0, 0.1, 1e-7, 2 ** 53 - 1, 2 ** 53, -1e18, 1e20, 1e300, 0.12345678901234566],
     [2n ** 53n, 2n ** 53n + 1n, 2n ** 64n - 1n, -(2n ** 63n)],
     ["", "\0\n\u2028😀", 'a":12345678901234567890', "\\", " 12345678901234567890"],
-    [JSON.parse('{"__proto__":{"a":1}}'), { toJSON: 1 }, nested(29), null, true],
+    [JSON.parse('{"__proto__":{"a":1}}'), { toJSON: 1 }, nestInArrays(29), null, true],
   ];
   for (const value of [values, ...values.flat()])
     assert.deepEqual(decode(encode(value, "args")), value);
@@ -39,7 +39,7 @@ test("other values are refused by name", () => {
     [() => 1, /args\.a is a function/],
     ["😀".slice(1), /args\.a has half of a surrogate pair/],
     [{ "\0": 1 }, /has a NUL in its name/],
-    [nested(31), /nested more than 31 deep/],
+    [nestInArrays(31), /nested more than 31 deep/],
     [circle, /is circular/],
   ];
   for (const [a, message] of cases) assert.throws(() => encode({ a }, "args"), message);
@@ -61,26 +61,31 @@ function* randomValues(count: number): Generator<unknown> {
     ...oddTexts,
     ...[-0, 2 ** 53, -1e18, 1e21, Number.NaN, Infinity, 5n, 2n ** 60n, undefined, Symbol()],
     ...[() => 1, new Date(0), new Map(), Object(1), new Array(1), Object.create(null)],
-    ...[Object.create({ a: 1 }), Object.assign([1], { toJSON: () => 2 }), nested(30), nested(31)],
+    ...[
+      Object.create({ a: 1 }),
+      Object.assign([1], { toJSON: () => 2 }),
+      nestInArrays(30),
+      nestInArrays(31),
+    ],
   ];
   const rarely = <T>(seldom: T[], usual: T[]) => pick(pick([seldom, usual, usual, usual]));
-  function make(depth: number): unknown {
+  function makeValue(depth: number): unknown {
     const shape = depth < 3 ? pick(["leaf", "array", "object"]) : "leaf";
     if (shape === "leaf") return rarely<unknown>(odd, ordinary);
-    const items = Array.from({ length: pick([0, 1, 2, 3]) }, () => make(depth + 1));
+    const items = Array.from({ length: pick([0, 1, 2, 3]) }, () => makeValue(depth + 1));
     if (shape === "array") return items;
     return Object.fromEntries(items.map((item) => [rarely(oddTexts, texts), item]));
   }
-  for (let i = 0; i < count; i++) yield make(0);
+  for (let i = 0; i < count; i++) yield makeValue(0);
 }
 
 test("the quick way writes what the careful way writes, and nothing that it refuses", () => {
   let quick = 0;
   for (const value of randomValues(20_000))
     for (const options of [{}, { jsonb: true }, { maxBytes: 12 }]) {
-      const text = encodeOrdinary(value, options.maxBytes);
+      const text = encodeIfPlain(value, options.maxBytes);
       if (text === undefined) continue;
-      assert.equal(text, new Encoder("args", options).document(value));
+      assert.equal(text, new Encoder("args", options).encodeDocument(value));
       quick++;
     }
   assert.ok(quick > 20_000, `only ${quick} values were ordinary`);
@@ -94,7 +99,7 @@ test("a value that would fill the memory is refused", () => {
 
 test("a Date or a small BigInt needs a schema that restores it", async () => {
   const check = (type: z.ZodType, a: unknown) =>
-    encodeChecked(z.object({ a: type }), { a }, "args", false);
+    encodeWithSchema(z.object({ a: type }), { a }, "args", false);
   assert.equal(await check(z.coerce.date(), new Date(0)), '{"a":"1970-01-01T00:00:00.000Z"}');
   assert.equal(await check(z.coerce.bigint(), 5n), '{"a":5}');
   for (const type of [z.date(), z.any()])

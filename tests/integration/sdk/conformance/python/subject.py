@@ -89,7 +89,7 @@ async def sleep(args, /):
 
 
 @muster.job("hold")
-async def hold(file: Path):
+async def hold_until_file(file: Path):
     muster.current().progress(0, 1)
     while not file.exists():
         await asyncio.sleep(0.02)
@@ -98,12 +98,12 @@ async def hold(file: Path):
 @muster.job("unstorable")
 async def unstorable(file: Path | None = None):
     if file:
-        await hold(file)
+        await hold_until_file(file)
     return {"at": object()}
 
 
 @muster.job("meet")
-def meet(count: int):
+def wait_for_others(count: int):
     met.append(everybody := threading.Event())
     if len(met) >= count:
         for event in met:
@@ -181,16 +181,16 @@ class Script:
     def perform(self, action):
         return getattr(self, f"do_{action['do']}")(**action)
 
-    def note(self, line):
+    def append_note(self, line):
         with self.file.open("ab", buffering=0) as file:
             file.write(f"{line}\n".encode())
 
     def do_run(self, name, work, attempts=None, **_):
         def perform(key):
-            self.note(f"begin {key}")
+            self.append_note(f"begin {key}")
             return self.perform(work)
         value = self.run.steps.run(name, perform, attempts=attempts)
-        self.note(f"end {self.run.id}/{name}")
+        self.append_note(f"end {self.run.id}/{name}")
         return value
 
     def do_sleep(self, name, time, **_):
@@ -217,13 +217,13 @@ class Script:
         try:
             return self.perform(action)
         except BaseException if everything else Exception as error:
-            self.note("caught")
+            self.append_note("caught")
             if isinstance(error, muster.StepError):
                 return {"step": error.step, "code": error.code, "message": str(error)}
             return "other"
 
     def do_first(self, times, **actions):
-        self.note("first")
+        self.append_note("first")
         count = self.file.read_text().splitlines().count("first")
         action = actions.get("then" if count <= times else "else")
         return action and self.perform(action)
@@ -260,7 +260,7 @@ class ScriptedHook(muster.Hook):
     steps: dict
     file: str
 
-    def obey(self, step):
+    def log_and_act(self, step):
         with open(self.file, "a") as file:
             print(step, self.number, file=file)
         if self.steps[step] == "throw":
@@ -269,10 +269,10 @@ class ScriptedHook(muster.Hook):
             threading.Event().wait()
 
     async def start(self):
-        self.obey("start")
+        self.log_and_act("start")
 
     def stop(self):
-        self.obey("stop")
+        self.log_and_act("stop")
 
 
 def find_job_definition(kind):
@@ -283,14 +283,14 @@ def schedule_of(entry):
     return {**entry, "job": find_job_definition(entry["job"]), "args": [entry["args"]]}
 
 
-def page(method, path, headers, body, user):
+def request_page(method, path, headers, body, user):
     path, _, query = path.partition("?")
     status, headers, body = forward(user, "page-secret", method, unquote(path), query, headers,
                                     io.BytesIO((body or "").encode()).read)
     return {"status": status, "headers": headers, "body": body.decode()}
 
 
-def application_call(do, options, name=None, entry=None, entries=None, **request):
+def run_app_command(do, options, name=None, entry=None, entries=None, **request):
     calls = {
         "put_schedule": lambda: muster.put_schedule(name, schedule_of(entry)),
         "sync_schedules": lambda: outcome_as_dict(muster.sync_schedules(
@@ -301,7 +301,7 @@ def application_call(do, options, name=None, entry=None, entries=None, **request
                                                     **options))],
         "list_queues": lambda: [*map(outcome_as_dict, muster.list_queues())],
         "api": lambda: muster.api(**request, **options),
-        "page": lambda: page(**request),
+        "page": lambda: request_page(**request),
         "schedules": lambda: fake.schedules,
         "inline": lambda: setattr(fake, "inline", True),
         "clear": lambda: fake.clear(),
@@ -318,7 +318,7 @@ def outcome_as_dict(outcome):
     return dataclasses.asdict(outcome)
 
 
-def answer_to(do, options, kind=None, args=None, id=None, name=None, **more):
+def run_command(do, options, kind=None, args=None, id=None, name=None, **more):
     try:
         if do == "submit":
             return outcome_as_dict(muster.prepare(kind, args, **options).submit())
@@ -337,8 +337,8 @@ def answer_to(do, options, kind=None, args=None, id=None, name=None, **more):
             results = [result for _, result in muster.batch_results(name)]
             return {**outcome_as_dict(muster.get_batch(name)), "results": results}
         calls = {"get": muster.get_job, "wait": muster.wait_for, "cancel": muster.cancel}
-        return outcome_as_dict(calls[do](id)) if do in calls else application_call(do, options,
-                                                                                   name, **more)
+        return outcome_as_dict(calls[do](id)) if do in calls else run_app_command(do, options,
+                                                                                  name, **more)
     except muster.SubmitManyError as error:
         return [*map(outcome_as_dict, error.results)]
     except muster.MusterError as error:
@@ -347,15 +347,15 @@ def answer_to(do, options, kind=None, args=None, id=None, name=None, **more):
         return {"thrown": {"message": str(error)}}
 
 
-def obey(n, **command):
-    line = json.dumps({"n": n, "answer": answer_to(**command)}, default=str)
+def answer_command(n, **command):
+    line = json.dumps({"n": n, "answer": run_command(**command)}, default=str)
     with printing:
         print(line, flush=True)
 
 
 def read_commands():
     for line in sys.stdin.buffer:
-        threading.Thread(target=obey, kwargs=json.loads(line), daemon=True).start()
+        threading.Thread(target=answer_command, kwargs=json.loads(line), daemon=True).start()
 
 
 if ROLE == "work":

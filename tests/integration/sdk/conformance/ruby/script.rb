@@ -11,16 +11,16 @@ class Script
 
   private
 
-  def note(line) = File.write(@file, "#{line}\n", mode: "a")
+  def append_note(line) = File.write(@file, "#{line}\n", mode: "a")
   def arguments(action) = action.values_at("name", "kind", "args")
   def options(action) = action["options"].to_h.transform_keys(&:to_sym)
 
   def do_run(action)
     value = @run.steps.run(action["name"], attempts: action["attempts"]) do |key|
-      note("begin #{key}")
+      append_note("begin #{key}")
       perform(action["work"])
     end
-    note("end #{@run.id}/#{action["name"]}")
+    append_note("end #{@run.id}/#{action["name"]}")
     value
   end
 
@@ -42,12 +42,12 @@ class Script
   def do_try(action)
     perform(action["action"])
   rescue (action["everything"] ? Exception : StandardError) => e
-    note("caught")
+    append_note("caught")
     e.is_a?(Muster::StepError) ? { step: e.step, code: e.code, message: e.message } : "other"
   end
 
   def do_first(action)
-    note("first")
+    append_note("first")
     perform(action[File.readlines(@file).count("first\n") <= action["times"] ? "then" : "else"])
   end
 
@@ -56,5 +56,5 @@ class Script
   def do_throw(_action) = raise("failed on purpose")
   def do_park(_action) = Muster.handlers["park"].block.call
   def do_crash(_action) = Muster.handlers["crash"].block.call
-  def do_hold(action) = hold(action["file"], @run)
+  def do_hold(action) = hold_until_file(action["file"], @run)
 end

@@ -13,12 +13,12 @@ def await_file(file, run)
   run.sleep(0.02) until File.exist?(file)
 end
 
-def hold(file, run)
+def hold_until_file(file, run)
   run.progress(done: 0, total: 1)
   await_file(file, run)
 end
 
-def once(run, outcome)
+def raise_on_first_run(run, outcome)
   return if run.checkpoint
 
   run.save_checkpoint(true)
@@ -32,10 +32,13 @@ Muster.register("sleep") { |args, run| args.tap { run.sleep(args["ms"] / 1000.0)
 Muster.register("block") { |args| sleep(args["ms"] / 1000.0) }
 Muster.register("ignore_stop") { sleep }
 Muster.register("crash") { Process.kill(:KILL, Process.pid) }
-Muster.register("snooze") { |args, run| once(run, Muster::Snooze.new(args["delay"])) || "awake" }
+Muster.register("snooze") do |args, run|
+  raise_on_first_run(run, Muster::Snooze.new(args["delay"])) || "awake"
+end
 
 Muster.register("throttled") do |args, run|
-  once(run, Muster::Hold.new(args["delay"], scope: args.fetch("scope", :group))) || "let through"
+  hold = Muster::Hold.new(args["delay"], scope: args.fetch("scope", :group))
+  raise_on_first_run(run, hold) || "let through"
 end
 
 Muster.register("describe") do |_args, run|
@@ -58,10 +61,10 @@ Muster.register("fail_with_cause") do |args|
   raise(error, cause:)
 end
 
-Muster.register("hold") { |args, run| hold(args["file"], run) }
+Muster.register("hold") { |args, run| hold_until_file(args["file"], run) }
 
 Muster.register("unstorable") do |args, run|
-  hold(args["file"], run) if args["file"]
+  hold_until_file(args["file"], run) if args["file"]
   { at: Time.now }
 end
 
@@ -136,7 +139,7 @@ Hook = Struct.new(:number, :plan, :file) do
   end
 end
 
-def with_class(hash)
+def with_job_class(hash)
   job = [Guarded, Report, Remind].find { _1.muster_kind == hash["job"] }
   hash.transform_keys(&:to_sym).merge({ job: }.compact)
 end
@@ -152,13 +155,14 @@ def request_page(command)
   { status:, headers: headers.transform_keys(&:downcase), body: body.join.force_encoding("UTF-8") }
 end
 
-def manage(command, name, options)
+def run_management(command, name, options)
   case command["do"]
-  when "put_schedule" then Muster.put_schedule(name, with_class(command["entry"]))
+  when "put_schedule" then Muster.put_schedule(name, with_job_class(command["entry"]))
   when "sync_schedules"
-    Muster.sync_schedules(name, command["entries"].transform_values { with_class(_1) }, **options)
+    Muster.sync_schedules(name, command["entries"].transform_values { with_job_class(_1) },
+                          **options)
   when "delete_schedule" then Muster.delete_schedule(name)
-  when "list_jobs" then Muster.list_jobs(**with_class(command["options"])).map(&:to_h)
+  when "list_jobs" then Muster.list_jobs(**with_job_class(command["options"])).map(&:to_h)
   when "list_queues" then Muster.list_queues.map(&:to_h)
   when "api" then Muster.api(*command.values_at("method", "path", "body"), **options)
   when "signal"
@@ -200,7 +204,7 @@ def run_command(command)
   when "batch" then { **Muster.batch(name).to_h, results: Muster.batch_results(name).map(&:result) }
   when "get" then Muster.find(id).to_h
   when "wait", "cancel" then Muster.public_send(command["do"], id).to_h
-  else manage(command, name, options)
+  else run_management(command, name, options)
   end
 end
 

@@ -36,10 +36,10 @@ const [role, value, settings = "{}"] = process.argv.slice(2);
 const met = [];
 
 /** Performs an action of the kind `steps`. */
-async function perform(action, file, run) {
+async function performAction(action, file, run) {
   const { step, id } = run;
   const { name, kind, args, options = {} } = action;
-  const inner = (next) => perform(next, file, run);
+  const inner = (next) => performAction(next, file, run);
   const note = (line) => appendFileSync(file, `${line}\n`);
   const actions = {
     async run() {
@@ -50,8 +50,8 @@ async function perform(action, file, run) {
     },
     sleep: () => step.sleep(name, action.time),
     wait: () => step.wait(name, { timeout: action.timeout }),
-    call: () => step.call(name, job(kind), args, camelCase(options)),
-    call_many: () => step.callMany(name, job(kind), args, camelCase(options)),
+    call: () => step.call(name, job(kind), args, camelCaseKeys(options)),
+    call_many: () => step.callMany(name, job(kind), args, camelCaseKeys(options)),
     together: () => Promise.all(action.actions.map(inner)),
     try: () =>
       inner(action.action).catch((error) => {
@@ -140,7 +140,7 @@ const handlers = {
   crash: () => process.kill(process.pid, "SIGKILL"),
   async steps({ script, file }, run) {
     const values = [];
-    for (const action of script) values.push(await perform(action, file, run));
+    for (const action of script) values.push(await performAction(action, file, run));
     return values;
   },
 };
@@ -163,12 +163,12 @@ jobs.push(
 );
 const fake = role === "fake" ? fakeJobs(jobs) : undefined;
 
-function camelCase(options) {
+function camelCaseKeys(options) {
   const rename = (key) => key.replace(/_(.)/g, (_, next) => next.toUpperCase());
   return Object.fromEntries(Object.entries(options).map(([key, value]) => [rename(key), value]));
 }
 
-function snakeCase(entry) {
+function snakeCaseKeys(entry) {
   const rename = (key) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   return Object.fromEntries(Object.entries(entry).map(([key, value]) => [rename(key), value]));
 }
@@ -178,12 +178,12 @@ function mapValues(object, change) {
 }
 
 /** Returns a schedule entry or a filter with the job's definition in place of its kind. */
-const withJob = (options) => ({
-  ...camelCase(options),
+const withJobDefinition = (options) => ({
+  ...camelCaseKeys(options),
   job: jobs.find(({ kind }) => kind === options.job),
 });
 
-function hook(file, number, name, action) {
+function makeScriptedHook(file, number, name, action) {
   return async () => {
     await sleep(1); // If the library does not await the hook, the line comes too late.
     appendFileSync(file, `${name} ${number}\n`);
@@ -192,28 +192,31 @@ function hook(file, number, name, action) {
   };
 }
 
-function told(outcome) {
+function outcomeAsJson(outcome) {
   const { id, duplicate, watchToken, code, message, mayExist } = outcome;
   if (outcome instanceof Error) return { thrown: { code, message, may_exist: mayExist } };
   return { id, duplicate, watch_token: watchToken };
 }
 
 const commands = {
-  submit: ({ kind, args, options }) => job(kind).submit(args, camelCase(options)).then(told),
+  submit: ({ kind, args, options }) =>
+    job(kind).submit(args, camelCaseKeys(options)).then(outcomeAsJson),
   async submit_many({ kind, args, options }) {
     try {
-      return (await job(kind).submitMany(args, camelCase(options))).map(told);
+      return (await job(kind).submitMany(args, camelCaseKeys(options))).map(outcomeAsJson);
     } catch (error) {
-      if (error instanceof SubmitManyError) return error.results.map(told);
+      if (error instanceof SubmitManyError) return error.results.map(outcomeAsJson);
       throw error;
     }
   },
   submit_mixed: ({ kind, args }) =>
     Promise.all(
-      args.map(([one, options]) => job(kind).submit(one, camelCase(options)).then(told, told)),
+      args.map(([one, options]) =>
+        job(kind).submit(one, camelCaseKeys(options)).then(outcomeAsJson, outcomeAsJson),
+      ),
     ),
   async result({ kind, args, options }) {
-    const sent = await job(kind).submit(args, camelCase(options));
+    const sent = await job(kind).submit(args, camelCaseKeys(options));
     return { result: await sent.result() };
   },
   get: ({ id }) => getJob(id),
@@ -225,11 +228,11 @@ const commands = {
     for await (const { result } of batchResults(name)) results.push(result);
     return { ...(await getBatch(name)), results };
   },
-  put_schedule: ({ name, entry }) => putSchedule(name, withJob(entry)).then(() => null),
+  put_schedule: ({ name, entry }) => putSchedule(name, withJobDefinition(entry)).then(() => null),
   sync_schedules: ({ name, entries, options }) =>
-    syncSchedules(name, mapValues(entries, withJob), camelCase(options)),
+    syncSchedules(name, mapValues(entries, withJobDefinition), camelCaseKeys(options)),
   delete_schedule: ({ name }) => deleteSchedule(name),
-  list_jobs: ({ options }) => listJobs(withJob(options)),
+  list_jobs: ({ options }) => listJobs(withJobDefinition(options)),
   list_queues: () => listQueues(),
   api: ({ method, path, body, options }) => api(method, path, body, options),
   async page({ method, path, headers, body, user }) {
@@ -239,18 +242,18 @@ const commands = {
     const { status } = reply;
     return { status, headers: Object.fromEntries(reply.headers), body: await reply.text() };
   },
-  schedules: () => mapValues(fake.schedules, snakeCase),
+  schedules: () => mapValues(fake.schedules, snakeCaseKeys),
   inline: () => (fake.inline = true),
   clear: () => fake.clear() ?? null,
 };
 
-async function obey(line) {
+async function answerCommand(line) {
   const command = JSON.parse(line);
   let answer: unknown;
   try {
     answer = await commands[command.do](command);
   } catch (error) {
-    answer = told(error);
+    answer = outcomeAsJson(error);
   }
   process.stdout.write(`${JSON.stringify({ n: command.n, answer })}\n`);
 }
@@ -260,12 +263,12 @@ if (role === "work") {
   const { queue_slots: queueSlots, hooks = [], file } = JSON.parse(settings);
   configure({
     hooks: hooks.map(({ start, stop }, i) => ({
-      start: hook(file, i + 1, "start", start),
-      stop: hook(file, i + 1, "stop", stop),
+      start: makeScriptedHook(file, i + 1, "start", start),
+      stop: makeScriptedHook(file, i + 1, "stop", stop),
     })),
   });
   work(jobs, { slots: Number(value), queueSlots });
 } else {
   if (!fake) configure({ timeout: value });
-  createInterface({ input: process.stdin }).on("line", obey).on("close", process.exit);
+  createInterface({ input: process.stdin }).on("line", answerCommand).on("close", process.exit);
 }

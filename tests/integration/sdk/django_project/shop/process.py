@@ -49,7 +49,7 @@ muster.job("job")(end), muster.job("ajob")(aend), task(end), task(aend)
 
 
 @muster.job("look")
-def look():
+def inspect_context():
     earlier = tenant.get()
     tenant.set("left over")
     return {"tenant": earlier, "main": threading.current_thread() is threading.main_thread(),
@@ -57,7 +57,7 @@ def look():
 
 
 @muster.job("alook")
-async def alook():
+async def ainspect_context():
     earlier = tenant.get()
     tenant.set("left over")
     return {"tenant": earlier, "main": threading.current_thread() is threading.main_thread()}

@@ -11,7 +11,7 @@ PAUSE = "/admin/jobs/v1/queues/mail~eu/pause"
 
 @override_settings(MUSTER_SEND_IN_TESTS=True)
 class Page(TestCase):
-    def clients(self, user=None):
+    def request_functions(self, user=None):
         """Yields a function that makes requests, for WSGI and for ASGI."""
         for cls, wrap in (Client, lambda call: call), (AsyncClient, async_to_sync):
             client = cls(enforce_csrf_checks=True)
@@ -20,7 +20,7 @@ class Page(TestCase):
             yield lambda method, path, **more: wrap(getattr(client, method))(path, **more)
 
     def test_staff(self):
-        for ask in self.clients(User.objects.create(username="zoë", is_staff=True)):
+        for ask in self.request_functions(User.objects.create(username="zoë", is_staff=True)):
             self.assertContains(ask("get", "/admin/jobs/"), "<title>muster</title>")
             self.assertEqual(ask("post", PAUSE, headers={"Origin": "http://a"}).status_code, 403)
             self.assertEqual(ask("get", "/admin/jobs/v1/%2e%2e/metrics").status_code, 400)
@@ -34,7 +34,7 @@ class Page(TestCase):
 
     def test_others(self):
         for user in None, User.objects.create(username="customer"):
-            for ask in self.clients(user):
+            for ask in self.request_functions(user):
                 for path in "", "home", "v1/jobs", "v1/events":
                     self.assertEqual(ask("get", f"/admin/jobs/{path}").status_code, 404)
                 self.assertEqual(ask("post", PAUSE, headers=OWN).status_code, 404)

@@ -22,7 +22,7 @@ class Planned(Exception):
     pass
 
 
-def sent(fake):
+def sent_echo_args(fake):
     return [args["args"][0] for args in fake.args_of("shop.tasks.echo")]
 
 
@@ -35,7 +35,8 @@ class Program:
         self.around, self.steps, self.mistimed = {}, [], []
 
     def run(self, depth=0):
-        nesting = [self.atomic] * 4 + [self.savepoint, self.manual, self.callback, self.callback]
+        nesting = [self.run_in_atomic] * 4 + [self.run_in_savepoint, self.run_without_autocommit,
+                                              self.run_on_commit, self.run_on_commit]
         failures = [self.fail, self.fail_in_sql, self.mark_for_rollback]
         steps = [self.submit] * 5 + failures + nesting * (depth < 4)
         for _ in range(self.random.randint(1, 4)):
@@ -49,7 +50,7 @@ class Program:
         name = str(len(self.steps))
         around = self.around[name] = [one for one in DATABASES if connections[one].in_atomic_block]
         self.random.choice([tasks.echo.enqueue] * 9 + [async_to_sync(tasks.echo.aenqueue)])(name)
-        if (name in sent(self.fake)) == bool(around):
+        if (name in sent_echo_args(self.fake)) == bool(around):
             self.mistimed.append(name)
         for database in around:
             Order.objects.using(database).create(item=name)
@@ -63,17 +64,17 @@ class Program:
     def mark_for_rollback(self, database, _depth):
         transaction.set_rollback(True, database)
 
-    def atomic(self, database, depth):
+    def run_in_atomic(self, database, depth):
         with transaction.atomic(database, savepoint=self.random.random() < 0.7):
             self.run(depth)
 
-    def savepoint(self, database, depth):
+    def run_in_savepoint(self, database, depth):
         savepoint = transaction.savepoint(database)
         self.run(depth)
         end = self.random.choice([transaction.savepoint_commit, transaction.savepoint_rollback])
         end(savepoint, database)
 
-    def manual(self, database, depth):
+    def run_without_autocommit(self, database, depth):
         if connections[database].in_atomic_block or not transaction.get_autocommit(database):
             return
         transaction.set_autocommit(False, database)
@@ -88,10 +89,10 @@ class Program:
             transaction.rollback(database)
             transaction.set_autocommit(True, database)
 
-    def callback(self, database, depth):
+    def run_on_commit(self, database, depth):
         transaction.on_commit(lambda: self.run(depth), database, self.random.random() < 0.2)
 
-    def committed(self):
+    def committed_submits(self):
         rows = {one: {order.item for order in Order.objects.using(one)} for one in DATABASES}
         return [name for name, around in self.around.items()
                 if all(name in rows[database] for database in around)]
@@ -110,7 +111,8 @@ class Transactions(TransactionTestCase):
                 program.run()
             steps = "\n".join([f"MUSTER_SEED={seed}", *(
                 f"{number:3} {step}" for number, step in enumerate(program.steps, 1))])
-            self.assertEqual(sorted(sent(fake), key=int), program.committed(), steps)
+            self.assertEqual(sorted(sent_echo_args(fake), key=int), program.committed_submits(),
+                             steps)
             self.assertEqual(program.mistimed, [], steps)
             for database in DATABASES:
                 Order.objects.using(database).all().delete()
@@ -122,7 +124,7 @@ class Transactions(TransactionTestCase):
             transaction.on_commit(lambda: tasks.echo.enqueue(3))
             transaction.on_commit(lambda: 1 / 0)
             tasks.echo.enqueue(4)
-        self.assertEqual(sent(fake), [1, 2, 3, 4])
+        self.assertEqual(sent_echo_args(fake), [1, 2, 3, 4])
 
     def test_a_task_can_ask_not_to_wait(self):
         with Fake() as fake, transaction.atomic():
@@ -141,4 +143,4 @@ class InATestCase(TestCase):
                 with transaction.atomic("ledger"):
                     tasks.echo.enqueue("rolled back")
                     transaction.set_rollback(True, "ledger")
-            self.assertEqual(sent(fake), ["kept"])
+            self.assertEqual(sent_echo_args(fake), ["kept"])

@@ -59,7 +59,7 @@ def wait_for_result(result):
     return result
 
 
-def with_options(**options):
+def patch_options(**options):
     return mock.patch.object(tasks.echo.func, "muster_options", options, create=True)
 
 
@@ -199,7 +199,7 @@ class Tasks(TransactionTestCase):
 
     def test_own_meta_leaves_the_nearest_priority_and_time(self):
         at = timezone.now().replace(microsecond=0) + timedelta(days=1)
-        with with_options(meta="ours"):
+        with patch_options(meta="ours"):
             result = tasks.echo.using(priority=50, run_after=at).enqueue()
         task = tasks.echo.get_result(result.id).task
         self.assertEqual((get_job(result.id).meta, task.priority, task.run_after), ("ours", 60, at))
@@ -303,7 +303,7 @@ class Tasks(TransactionTestCase):
                 chosen |= {"expect": 0}
             if "batch" in chosen:
                 chosen["batch"] = f"batch-{number}"
-            with self.subTest(chosen), with_options(**chosen):
+            with self.subTest(chosen), patch_options(**chosen):
                 task = tasks.echo.using(run_after=chance.choice([None, None, timezone.now()]))
                 refused.add(self.check_refused_before_the_commit(task.enqueue))
         self.assertEqual(refused, {False, True})
@@ -313,7 +313,7 @@ class Tasks(TransactionTestCase):
             def submit(self, submissions):
                 submissions[0].options["group_key"] = "tenant"
                 return contextlib.nullcontext()
-        with with_options(ordered=True), mock.patch("muster._config.config.hooks", [Tenant()]):
+        with patch_options(ordered=True), mock.patch("muster._config.config.hooks", [Tenant()]):
             self.assertFalse(self.check_refused_before_the_commit(tasks.echo.enqueue))
 
     def test_long_args_are_refused_before_the_commit(self):

@@ -60,8 +60,8 @@ module Muster
       def perform
         outer = Thread.current.thread_variable_get(:muster_attempt) # with an inline fake
         Thread.current.thread_variable_set(:muster_attempt, self)
-        execute
-        continue_later if @state
+        execute_job
+        checkpoint_and_snooze if @state
         raise Discard if @decision == "discard"
       ensure
         Thread.current.thread_variable_set(:muster_attempt, outer)
@@ -93,7 +93,7 @@ module Muster
 
       private
 
-      def continue_later
+      def checkpoint_and_snooze
         run.save_checkpoint({ "active_job" => @state })
         raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max
       end
@@ -104,17 +104,17 @@ module Muster
         (moved || JSON.generate(state).bytesize > MAX_STATE) && Muster.find(run.id).steps.empty?
       end
 
-      def execute
+      def execute_job
         ::ActiveJob::Base.execute(Literals.decode(@data))
       rescue Outcome
         raise
       rescue Exception => e # rubocop:disable Lint/RescueException
-        raise unless @decision == "retry_stopped" || cannot_continue?(e)
+        raise unless @decision == "retry_stopped" || continuation_error?(e)
 
         raise GivenUp.new(e.message, code: e.class.name)
       end
 
-      def cannot_continue?(error)
+      def continuation_error?(error)
         defined?(::ActiveJob::Continuation) && error.is_a?(::ActiveJob::Continuation::Error)
       end
     end

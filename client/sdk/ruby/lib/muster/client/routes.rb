@@ -7,7 +7,8 @@ module Muster
       MAX_PAGE = 1000 # jobs
 
       def api(method, route, body = nil, token: nil)
-        call(method, "/v1/#{route}", once: method == "POST", body:, token:) do |text, type|
+        once = method == "POST"
+        request_with_retries(method, "/v1/#{route}", once:, body:, token:) do |text, type|
           [type == "application/x-ndjson" ? text.lines.map { JSON.parse(_1) } : JSON.parse(text)]
         end.first
       end
@@ -22,7 +23,7 @@ module Muster
       end
 
       def sync_schedules(source, entries, allow_empty)
-        api("PUT", "schedules?#{query(source:, allow_empty:)}", JSON.generate(entries))
+        api("PUT", "schedules?#{encode_query(source:, allow_empty:)}", JSON.generate(entries))
       end
 
       # Sums the rows of each queue, since each broker reports its own part.
@@ -38,7 +39,8 @@ module Muster
       def list_jobs(filter, limit)
         jobs = []
         loop do
-          page = api("GET", "jobs?#{query(**filter, limit: [limit - jobs.size, MAX_PAGE].min)}")
+          page = api("GET",
+                     "jobs?#{encode_query(**filter, limit: [limit - jobs.size, MAX_PAGE].min)}")
           jobs.concat(page["jobs"].map { parse_job(_1) })
           return jobs if jobs.size >= limit || !page["next"]
 
@@ -49,7 +51,7 @@ module Muster
       private
 
       def schedule_route(name) = "schedules/#{name.gsub("/", "%2F")}"
-      def query(**values) = URI.encode_www_form(values)
+      def encode_query(**values) = URI.encode_www_form(values)
     end
   end
 end

@@ -22,7 +22,9 @@ module Muster
       def post_for_run(run, route, expected, fields)
         pauses ||= HTTP::Deadline.new(Float::INFINITY)
         @http.request("POST", "#{job_path(run.id)}/#{route}", HTTP::Deadline.new(@config.timeout),
-                      body: JSON.generate({ token: run.token, **fields })) { parse(_1, expected) }
+                      body: JSON.generate({ token: run.token, **fields })) do |text|
+          parse_answer(text, expected)
+        end
       rescue HTTP::Failure => e
         raise too_old_error(e) if UNSUPPORTED.include?(e.code)
 

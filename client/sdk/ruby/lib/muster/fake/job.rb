@@ -68,7 +68,7 @@ module Muster
 
       # Makes the job ready, or cancels it, if its batches say so. Returns whether its wait is over.
       def apply_verdict(batches)
-        code = verdict(batches) or return false
+        code = waiter_verdict(batches) or return false
         self.waiting = false
         self.state = code == "go" ? "ready" : "cancelled"
         self.error = { code:, message: nil } unless code == "go"
@@ -122,7 +122,7 @@ module Muster
           attempt: failures + 1, token: "#{id}.#{attempts.size + 1}" }
       end
 
-      def verdict(batches)
+      def waiter_verdict(batches)
         completed = batches.all? { _1.state == "completed" }
         pending, parked, lost = %i[pending parked lost].map { batches.sum(&_1).positive? }
         case options[:run_if]
@@ -146,7 +146,7 @@ module Muster
       def apply_answer(type, value = nil)
         outcome, self.state = OUTCOMES.fetch(type)
         fault = outcome == "failed" ? value : { code: nil, message: nil }
-        fail_with(fault) if outcome == "failed"
+        record_failure(fault) if outcome == "failed"
         self.awaited = nil unless type == :snooze
         self.error = nil if type == :ok
         self.result = Values.copy(value) if type == :ok
@@ -154,7 +154,7 @@ module Muster
         attempts << { attempt: attempts.size + 1, outcome:, log: @log, **fault }
       end
 
-      def fail_with(fault)
+      def record_failure(fault)
         self.error = fault
         self.failures += 1
         self.state = "parked" if failures >= options.fetch(:max_attempts, MAX_ATTEMPTS)

@@ -12,12 +12,12 @@ module Muster
       def api(*, **) = raise(Error, "the fake has no HTTP API; stub Muster.api in this test")
 
       def put_schedule(name, entry)
-        check_source(name, "app")
+        check_owner(name, "app")
         @schedules[name] = ["app", entry]
       end
 
       def delete_schedule(name)
-        check_source(name, "app")
+        check_owner(name, "app")
         !@schedules.delete(name).nil?
       end
 
@@ -27,7 +27,7 @@ module Muster
           raise Error, "an empty set would delete all schedules of #{source}; pass allow_empty"
         end
 
-        entries.each_key { check_source(_1, source) }
+        entries.each_key { check_owner(_1, source) }
         @schedules = @schedules.except(*deleted).merge(entries.transform_values { [source, _1] })
         { "schedules" => entries.keys, "deleted" => deleted }
       end
@@ -49,7 +49,7 @@ module Muster
 
       private
 
-      def check_source(name, source)
+      def check_owner(name, source)
         owner, = @schedules.fetch(name, [source])
         return if owner == source
 

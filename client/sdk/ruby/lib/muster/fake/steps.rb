@@ -54,7 +54,7 @@ module Muster
       end
 
       # Lets the wait with the first deadline time out. Returns its job, or nil if there is none.
-      def time_out
+      def time_out_first_wait
         job = all.select { _1.asleep? && _1.awaited[:until] }.min_by { _1.awaited[:until] }
         job&.tap { _1.awaited.merge!(state: "timeout", ended_at: Time.now) }
       end

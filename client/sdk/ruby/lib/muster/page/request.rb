@@ -11,7 +11,7 @@ module Muster
         @env = env
         @verb = env["REQUEST_METHOD"].sub(/\AHEAD\z/, "GET") # the server drops the body
         @path, @query = env.values_at("PATH_INFO", "QUERY_STRING").map { _1.to_s.b }
-        @route = decode(@path).squeeze("/").chomp("/")
+        @route = unescape(@path).squeeze("/").chomp("/")
       end
 
       # The status, code and detail with which to refuse the request, or nil.
@@ -19,7 +19,7 @@ module Muster
         if verb != "GET" && !same_origin?
           [403, "denied", "pages of other sites cannot change anything here"]
         elsif malformed? then [400, "invalid", "the address has .. or a character that is invalid"]
-        elsif route == "/v1/jobs/bulk" || @query.split(/[&;]/).any? { decode(_1) =~ /\Await\b/ }
+        elsif route == "/v1/jobs/bulk" || @query.split(/[&;]/).any? { unescape(_1) =~ /\Await\b/ }
           [400, "invalid", "the mounted page passes on neither wait= nor bulk submits"]
         elsif route == "/v1/session" && verb != "GET"
           [403, "denied", "sign in and out in the application"]
@@ -40,7 +40,7 @@ module Muster
       def target
         query = @query.split("&")
         if route.match?(%r{\A/v1/jobs/[^/]+/events\z})
-          query = query.reject { decode(_1) =~ /\Abrief\b/ } << "brief=true"
+          query = query.reject { unescape(_1) =~ /\Abrief\b/ } << "brief=true"
         end
         query.empty? ? @path : "#{@path}?#{query.join("&")}"
       end
@@ -49,7 +49,7 @@ module Muster
 
       private
 
-      def decode(text) = text.gsub(/%\h\h/) { _1[1, 2].hex.chr }
+      def unescape(text) = text.gsub(/%\h\h/) { _1[1, 2].hex.chr }
 
       # Whether the address is unsafe to pass on. No name in muster has a %, so one that is left
       # after decoding means that the path was encoded twice.

@@ -36,7 +36,7 @@ module Muster
         private
 
         def read_results(batch, ids)
-          check_batch(Muster.batch(batch))
+          check_batch_completed(Muster.batch(batch))
           kept = Muster.batch_results(batch).to_h { [_1.id, _1] }
           ids.map { |id| kept[id]&.result.tap { check_not_masked(_1, id) } }
         rescue Error => e
@@ -44,7 +44,7 @@ module Muster
           e.code == "disk_reserve" ? raise(Error.new(e.message, code: "batch_failed")) : raise
         end
 
-        def check_batch(batch)
+        def check_batch_completed(batch)
           if batch.lost.positive? || batch.state == "failed"
             raise Error.new("a job of batch #{batch.name} was cancelled, expired or deleted",
                             code: "batch_failed")

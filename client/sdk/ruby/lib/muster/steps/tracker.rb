@@ -19,12 +19,12 @@ module Muster
       # end: because the block has raised, or another step has.
       def track(name, type)
         begin
-          row = @lock.synchronize { enter(name, type) }
+          row = @lock.synchronize { begin_step(name, type) }
           value = yield row if row
         rescue Exception => e # rubocop:disable Lint/RescueException
           @lock.synchronize { @ending ||= e }
         ensure
-          ending = @lock.synchronize { leave(row) }
+          ending = @lock.synchronize { end_step(row) }
         end
         return value if row && !ending
 
@@ -51,7 +51,7 @@ module Muster
       private
 
       # Returns the step's row, or nil if it must not begin.
-      def enter(name, type)
+      def begin_step(name, type)
         warn "muster: job #{@run.id}: step #{name} was skipped: the run has ended" if @closed
         return if @closed || @ending
 
@@ -65,7 +65,7 @@ module Muster
         @used[name] = row
       end
 
-      def leave(row)
+      def end_step(row)
         @idle.broadcast if row && @active.delete(Fiber.current)
         @ending
       end
@@ -89,13 +89,14 @@ module Muster
 
       # Whether the row can serve this type of step. An early signal is stored as a closed wait,
       # which also skips a sleep of that name.
-      def fits?(row, type)
+      def row_fits_type?(row, type)
         row[:type] == type || (type == "sleep" && row[:type] == "wait" && row[:state] != "open")
       end
 
       def row_problem(row, type)
         if @used.key?(row[:name]) then "the name is used twice; in a loop, number the names"
-        elsif !fits?(row, type) then "it was stored as #{row[:type]}, not as #{type}; rename it"
+        elsif !row_fits_type?(row, type)
+          "it was stored as #{row[:type]}, not as #{type}; rename it"
         elsif @rows.size > MAX_STEPS then "a job may have #{MAX_STEPS} steps; split the job"
         end
       end
