@@ -65,7 +65,7 @@ static int run(const struct config *config)
 int main(int argc, char **argv)
 {
     struct config config;
-    signals_init();
+    signals_unignore_and_unblock();
     notify_open();
     enum options_verdict verdict = options_read(&config, argc, argv);
     int status = verdict == OPTIONS_DONE ? EXIT_STOPPED : EXIT_USAGE;

@@ -364,7 +364,7 @@ int main(int argc, char **argv)
     struct supervisor supervisor;
     int err;
 
-    signals_init();
+    signals_unignore_and_unblock();
     block_hangup(SIG_BLOCK); /* until it can be handled */
     has_terminal = isatty(STDIN_FILENO);
     notify_open();

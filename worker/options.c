@@ -40,10 +40,10 @@ _Noreturn static void complain_of_no_command(const char *file)
     char why[PATH_MAX + 300];
 
     if (!file)
-        program_refuse(&program,
-                       "nothing to run; set a command for at least one kind of job, such as\n"
-                       "  muster-worker --exec email.send=./send-mail\n"
-                       "or --exec '*=COMMAND' for every kind; see muster-worker --help");
+        program_exit_usage_error(
+            &program, "nothing to run; set a command for at least one kind of job, such as\n"
+                      "  muster-worker --exec email.send=./send-mail\n"
+                      "or --exec '*=COMMAND' for every kind; see muster-worker --help");
     (void)snprintf(
         why, sizeof why,
         "nothing to run: %s sets no command; add one for at least one kind of job, such as\n"
@@ -51,7 +51,7 @@ _Noreturn static void complain_of_no_command(const char *file)
         "    email.send: exec /opt/mail/send\n"
         "and start the worker again; all keys are the long options of muster-worker --help",
         file);
-    program_refuse(&program, why);
+    program_exit_usage_error(&program, why);
 }
 
 /* They are read again when the worker is created, but here an error counts as wrong usage. */
@@ -62,7 +62,7 @@ static void check_keys(const struct config *c)
     bool given;
 
     if (curve_client_read(c->key, c->server_key, &curve, &given, why, sizeof why))
-        program_refuse(&program, why);
+        program_exit_usage_error(&program, why);
     explicit_bzero(&curve, sizeof curve);
 }
 
@@ -71,15 +71,17 @@ static void check_app(const struct config *c)
     const char *token = getenv(APP_TOKEN_VARIABLE);
 
     if (!!c->exec_count + !!c->app + !!c->app_listen > 1)
-        program_refuse(&program, "a worker has either --app, or --app-listen, or commands of "
+        program_exit_usage_error(&program,
+                                 "a worker has either --app, or --app-listen, or commands of "
                                  "--exec and --serve; start a worker for each");
     if (c->processes && c->exec_count)
-        program_refuse(&program, "--processes is for --app; use --slots with --exec and --serve");
+        program_exit_usage_error(&program,
+                                 "--processes is for --app; use --slots with --exec and --serve");
     if (c->max_memory && !c->app)
-        program_refuse(&program, "--max-memory is only for --app");
+        program_exit_usage_error(&program, "--max-memory is only for --app");
     if (c->app_listen && (!token || !*token))
-        program_refuse(&program, "--app-listen needs a secret in " APP_TOKEN_VARIABLE
-                                 ", such as the output of `openssl rand -hex 16`");
+        program_exit_usage_error(&program, "--app-listen needs a secret in " APP_TOKEN_VARIABLE
+                                           ", such as the output of `openssl rand -hex 16`");
 }
 
 /* An application's hello may add to both, and is checked when it comes. */
@@ -88,19 +90,19 @@ static void check_queues(struct config *c)
     struct queue_list queues;
 
     if (!config_queues(c, &queues))
-        program_refuse(&program, "--queue-slots: " TOO_MANY_QUEUES);
+        program_exit_usage_error(&program, "--queue-slots: " TOO_MANY_QUEUES);
     if (c->exec_count && !c->slots)
         c->slots = cpu_count_usable();
     if (queue_list_total_slots(queues.count ? &queues : &c->queue_slots, (uint32_t)c->slots) >
         SLOTS_MAX)
-        program_refuse(&program, "--queue-slots: " TOO_MANY_SLOTS);
+        program_exit_usage_error(&program, "--queue-slots: " TOO_MANY_SLOTS);
 }
 
 void options_read(int argc, char **argv, struct config *ret)
 {
     struct config checked = {0};
     if (config_init(ret))
-        program_refuse(&program, "out of memory");
+        program_exit_usage_error(&program, "out of memory");
     const char *file = program_options_read(&program, argc, argv, ret, &checked);
     config_fini(&checked);
     check_keys(ret);

@@ -52,7 +52,7 @@ static inline struct group_verdict group_find_obstacle(const struct group_state 
     if ((ordered && g->active > 0) || (l->capped && g->active >= l->concurrency + g->idle))
         return (struct group_verdict){GROUP_FULL, UINT64_MAX};
     uint64_t reserved = g->reserved > g->idle ? g->reserved - g->idle : 0;
-    uint64_t rate_ms = l->rate_count ? rate_next_ms(l, g->paid_ns, reserved) : 0;
+    uint64_t rate_ms = l->rate_count ? rate_next_start_ms(l, g->paid_ns, reserved) : 0;
     if (g->hold.until_ms > now_ms && g->hold.until_ms >= rate_ms)
         return (struct group_verdict){GROUP_HELD, g->hold.until_ms};
     return (struct group_verdict){rate_ms > now_ms ? GROUP_RATE : GROUP_FREE, rate_ms};

@@ -117,7 +117,8 @@ static inline uint32_t limit_burst(const struct limit *l)
 
 /* Returns when the next job may start, if `reserved` others may start before it and are not charged
  * yet. UINT64_MAX: not before one of those is charged. */
-static inline uint64_t rate_next_ms(const struct limit *l, uint64_t paid_ns, uint64_t reserved)
+static inline uint64_t rate_next_start_ms(const struct limit *l, uint64_t paid_ns,
+                                          uint64_t reserved)
 {
     uint32_t burst = limit_burst(l);
     if (reserved >= burst)
@@ -134,7 +135,7 @@ static inline uint64_t rate_charge(const struct limit *l, uint64_t paid_ns, uint
 
 /* Returns the `paid_ns` at which no starts are saved up. A stored value beyond this stems from a
  * slower rate, or from a clock that was set back, and should be lowered to it. */
-static inline uint64_t rate_spent_ns(const struct limit *l, uint64_t now_ms)
+static inline uint64_t rate_max_paid_ns(const struct limit *l, uint64_t now_ms)
 {
     return now_ms * NS_PER_MS + rate_ns_for_starts(l, limit_burst(l));
 }

@@ -139,7 +139,7 @@ int keyring_read(const char *path, struct keyring **ret, char *why, size_t why_s
     int error = access_file_open(&file, path, why, why_size);
     if (!keys)
         error = MUSTER_ENOMEM;
-    while (!error && access_file_next(&file, &line, &error))
+    while (!error && access_file_next_line(&file, &line, &error))
         error = take_line(keys, &file, line);
     if (!error)
         error = check_whole(keys, &file);

@@ -9,7 +9,8 @@ static bool is_power_of_ten(uint64_t n)
     return n == 1;
 }
 
-bool refusals_add(struct refusals *r, uint64_t hash, uint64_t now_ms, uint64_t *ret_times)
+bool refusals_count_should_log(struct refusals *r, uint64_t hash, uint64_t now_ms,
+                               uint64_t *ret_times)
 {
     struct refused_peer *p = &r->peers[0];
     for (uint32_t i = 0; i < REFUSALS_KEPT && p->hash != hash; i++)

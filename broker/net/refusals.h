@@ -18,6 +18,7 @@ struct refusals {
 /* Counts a refusal; `hash` identifies the peer and the reason. Returns whether to log it, and sets
  * *ret_times to the count. If the table is full, the peer that has been quiet for longest is
  * replaced. */
-bool refusals_add(struct refusals *r, uint64_t hash, uint64_t now_ms, uint64_t *ret_times);
+bool refusals_count_should_log(struct refusals *r, uint64_t hash, uint64_t now_ms,
+                               uint64_t *ret_times);
 
 #endif

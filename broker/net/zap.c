@@ -153,7 +153,7 @@ static void tell(struct zap *z, struct zap_refusal *about)
     uint64_t hash = about->listener;
     for (size_t i = 0; i < sizeof who / sizeof who[0]; i++)
         hash = hash * 31 + hash_bytes(who[i]);
-    if (refusals_add(&z->refusals, hash, clock_ms(), &about->times))
+    if (refusals_count_should_log(&z->refusals, hash, clock_ms(), &about->times))
         z->on_refusal(z->user, about);
 }
 

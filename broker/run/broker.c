@@ -24,7 +24,7 @@ void broker_add_salvage_advice(const struct config *c, int error, char *why, siz
         salvage_append_advice(error, c->data, why, why_size);
 }
 
-void broker_check_store(struct broker *b)
+void broker_stop_if_store_failed(struct broker *b)
 {
     char why[1024];
     int error = store_thread_error(b->store, why, sizeof why);

@@ -102,7 +102,7 @@ void broker_begin_shutdown(struct broker *b, int status);
 /* SIGHUP asks for a reload in the next turn; other signals stop the broker. */
 void broker_read_signals(struct broker *b);
 /* If the store has failed, logs why, and ends the broker after this turn. */
-void broker_check_store(struct broker *b);
+void broker_stop_if_store_failed(struct broker *b);
 /* Appends to the reason for an error of the store what to do about damage. A damaged copy of
  * PostgreSQL's data needs nothing. */
 void broker_add_salvage_advice(const struct config *c, int error, char *why, size_t why_size);

@@ -75,7 +75,7 @@ static void take_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (fence_refuses_submit(b, frame)) {
+    if (fence_try_refuse_submit(b, frame)) {
         blob_unref(frame);
         return;
     }
@@ -135,7 +135,7 @@ static void read_store(struct broker *b)
         loop_step(b, &event);
         batch = next;
     }
-    broker_check_store(b);
+    broker_stop_if_store_failed(b);
 }
 
 /* ---- the feed ---- */
@@ -205,10 +205,10 @@ static void take_sql_submit(struct broker *b, struct intake_frame given)
 static void read_intake(struct broker *b)
 {
     uint64_t key_rate = b->translator.key_rate;
-    uint32_t count = intake_receive(b->intake);
+    uint32_t count = intake_poll_submit_count(b->intake);
     b->translator.key_rate = 0; /* the limit is for clients */
     for (uint32_t i = 0; i < count; i++)
-        take_sql_submit(b, intake_frame(b->intake, i));
+        take_sql_submit(b, intake_frame_or_withhold(b->intake, i));
     b->translator.key_rate = key_rate;
 }
 
@@ -310,7 +310,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     if (b->now_ms >= core_next_deadline(b->core))
         step_plain(b, EV_TICK);
     backup_task_turn(b);
-    outage_check(b);
+    outage_update_and_log(b);
     tell_second(b);
     resources_look(b);
     admission_open_feed(b);
@@ -335,7 +335,7 @@ int loop_run(struct broker *b)
     broker_read_clocks(b);
     while (b->exit_code == EXIT_NOT_YET) {
         wait(b, items);
-        if (!fence_may_send(b))
+        if (!fence_wait_for_lease(b))
             break;
         look_at_sleep(b, &slept_ms);
         turn(b, items);

@@ -314,7 +314,7 @@ static int restore_to_database(struct restore *r, const struct config *c, char *
         error = MUSTER_EINVAL;
     }
     if (!error)
-        error = pg_move_in(&move, why, REASON_BYTES);
+        error = pg_import_shard(&move, why, REASON_BYTES);
     folder_remove_data(folder);
     r->data = "the database";
     return error;
@@ -329,7 +329,7 @@ static int restore_from_database(struct restore *r, const struct config *c, char
                                  .warn = on_warning,
                                  .user = r->found.verify.user};
     r->backup = "the database";
-    return pg_move_out(&move, why, REASON_BYTES);
+    return pg_export_shard(&move, why, REASON_BYTES);
 }
 
 static void print_restored(const struct restore *r, const struct config *c)

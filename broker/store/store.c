@@ -240,7 +240,7 @@ int store_commit(struct store *s, struct batch **batches, size_t count, char *wh
 
 bool store_log_begin(struct store *s, char *why, size_t why_size)
 {
-    struct engine *wal = wal_begin(s->engine, &s->options, why, why_size);
+    struct engine *wal = wal_wrap_engine(s->engine, &s->options, why, why_size);
     s->logs = wal != NULL;
     if (wal)
         s->engine = wal;

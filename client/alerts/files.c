@@ -28,7 +28,7 @@ int rules_load_and_report(const char *path, struct rules *ret, bool to_log)
     int error = rules_read(path, ret, &faults);
     for (uint32_t i = 0; i < faults.count; i++) {
         yaml_fault_print(&faults.list[i], path, line, sizeof line);
-        (void)control_mask(line, "");
+        (void)control_chars_mask(line, "");
         if (to_log)
             log_line("error", "%s", line);
         else
@@ -66,7 +66,7 @@ void state_save(struct alerts *a)
         return;
     (void)snprintf(path, sizeof path, STATE_FILE, a->options->data);
     buf_init(&state, SAVED_MAX);
-    saved_write(&state, watches, a->rules->count, a->endpoints);
+    saved_encode_watches(&state, watches, a->rules->count, a->endpoints);
     replace_file_or_log(path, &state, true, &a->state_failed);
 }
 
@@ -79,7 +79,7 @@ static void state_load(struct alerts *a, uint64_t now_ms)
     int error = file_read(path, &state);
     const char *why = !error || errno == ENOENT ? NULL : file_error_text(error);
     for (size_t i = 0; i < a->rules->count && !error && !why; i++)
-        if (!saved_read(buf_slice(&state), &a->runners[i]->watch, a->endpoints, now_ms))
+        if (!saved_restore_watch(buf_slice(&state), &a->runners[i]->watch, a->endpoints, now_ms))
             why = "it is damaged";
     if (why)
         log_line("error", "cannot read %s: %s; what happened before now is not told", path, why);

@@ -139,7 +139,7 @@ static int connect_and_run(const struct options *o, struct rules *rules)
     muster_client_t *client = NULL;
     char why[WHY_BYTES] = "";
     /* Signals are blocked before the client starts its threads, which inherit that. */
-    int signal_fd = o->task == TASK_RUN ? signals_open() : -1;
+    int signal_fd = o->task == TASK_RUN ? signals_open_fd() : -1;
     int error = muster_client_new(&options, &client, why, sizeof why);
     struct sender *sender = error ? NULL : sender_new(client, o->page);
     if (!error && !sender)
@@ -148,7 +148,7 @@ static int connect_and_run(const struct options *o, struct rules *rules)
         error = o->task == TASK_TEST
                     ? test_rule(o, rules, client, sender, why)
                     : alerts_run(o, rules, client, sender, signal_fd, why, sizeof why);
-    (void)control_mask(why, "");
+    (void)control_chars_mask(why, "");
     if (error)
         fprintf(stderr, "muster-alerts: %s\n", *why ? why : err_text(error));
     (void)muster_client_destroy(&client);
@@ -160,7 +160,7 @@ int main(int argc, char **argv)
 {
     struct options options;
     struct rules rules;
-    signals_init();
+    signals_unignore_and_unblock();
     notify_open();
     (void)signal(SIGPIPE, SIG_IGN);
     options_read(argc, argv, &options);

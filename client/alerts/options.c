@@ -64,7 +64,7 @@ static void check_and_trim_page_url(char *url)
     size_t len = strlen(url);
     if ((strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0) ||
         len > PAGE_URL_MAX || strpbrk(url, " <>|&?#"))
-        program_refuse(&program, "page: an address such as https://jobs.example.org");
+        program_exit_usage_error(&program, "page: an address such as https://jobs.example.org");
     if (url[len - 1] == '/')
         url[len - 1] = '\0';
 }
@@ -73,10 +73,11 @@ void options_read(int argc, char **argv, struct options *ret)
 {
     *ret = (struct options){0};
     if (settings_init(&table, ret))
-        program_refuse(&program, "out of memory");
+        program_exit_usage_error(&program, "out of memory");
     (void)program_options_read(&program, argc, argv, ret, NULL);
     if (!ret->file || (ret->task == TASK_TEST && !ret->rule))
-        program_refuse(&program, "usage: muster alerts FILE, muster alerts check FILE, or "
+        program_exit_usage_error(&program,
+                                 "usage: muster alerts FILE, muster alerts check FILE, or "
                                  "muster alerts test FILE RULE");
     if (ret->page)
         check_and_trim_page_url(ret->page);

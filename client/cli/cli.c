@@ -62,7 +62,7 @@ enum cli_exit cli_exit_of(int error)
 void cli_put(FILE *out, const char *text, const char *kept)
 {
     for (struct slice rest = slice_str(text); rest.len;) {
-        size_t control = control_bytes(rest);
+        size_t control = control_char_length(rest);
         (void)fputc(control && !strchr(kept, *rest.data) ? '?' : *rest.data, out);
         slice_skip(&rest, control ? control : 1);
     }
@@ -277,7 +277,7 @@ void cli_tell_alike(const struct cli *cli)
 
 void cli_warn_of_list(const struct cli *cli, uint64_t wait_ms)
 {
-    const char *warning = brokers_list_warning(cli->client, wait_ms);
+    const char *warning = brokers_shard_order_warning(cli->client, wait_ms);
     if (warning)
         cli_remark(cli, "warning: %s", warning);
 }

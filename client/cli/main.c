@@ -170,7 +170,7 @@ static int run(struct cli *cli, struct line *l, int argc, char **argv)
 int main(int argc, char **argv)
 {
     int status;
-    signals_init();
+    signals_unignore_and_unblock();
     if (bench_child(argc, argv, &status))
         return status;
     struct cli cli = {0};

@@ -96,7 +96,8 @@ bool cron_format_quartz_weekdays(struct slice text, const struct cron *cron,
     return true;
 }
 
-bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, struct cron_error *ret)
+bool cron_detect_ambiguous_weekdays(struct slice text, const struct cron *cron,
+                                    struct cron_error *ret)
 {
     char here[CRON_QUARTZ_SIZE], there[CRON_QUARTZ_SIZE];
     size_t end = text.len, at = find_previous_field(text, &end), month_end = at;

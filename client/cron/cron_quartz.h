@@ -14,6 +14,7 @@ bool cron_format_quartz_weekdays(struct slice text, const struct cron *cron,
                                  char ret[CRON_QUARTZ_SIZE]);
 /* Returns true if a valid expression may come from Quartz, where it would mean other weekdays: it
  * has a "?", and numbers for weekdays. *ret then explains both meanings. */
-bool cron_check_quartz_weekdays(struct slice text, const struct cron *cron, struct cron_error *ret);
+bool cron_detect_ambiguous_weekdays(struct slice text, const struct cron *cron,
+                                    struct cron_error *ret);
 
 #endif

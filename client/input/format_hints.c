@@ -44,7 +44,8 @@ static bool has_trailing_commas(struct slice s)
     bool any = false;
     while (s.len) {
         struct slice line = next_line(&s);
-        bool comma = *line.data == '{' && line.data[line.len - 1] == ',' && !json_is_open(line);
+        bool comma =
+            *line.data == '{' && line.data[line.len - 1] == ',' && !json_is_unterminated(line);
         if (!comma && s.len)
             return false;
         any = any || comma;
@@ -65,7 +66,7 @@ static bool is_plain_text(struct slice s)
     return lines > 1;
 }
 
-const char *format_hint(struct slice begin)
+const char *format_hint_detect(struct slice begin)
 {
     struct slice text = skip_blanks(begin);
     return is_json_array(text)         ? "is a JSON array"

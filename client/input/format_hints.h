@@ -7,6 +7,6 @@
 
 /* Guesses the format from the beginning of a file. Returns words to print after the file's name,
  * such as "is a JSON array", or NULL if the file may have one job per line. */
-const char *format_hint(struct slice begin);
+const char *format_hint_detect(struct slice begin);
 
 #endif

@@ -44,7 +44,7 @@ bool brokers_get_info(muster_client_t *handle, size_t index, struct muster_broke
     return connected;
 }
 
-bool brokers_is_unready(muster_client_t *handle, size_t index)
+bool brokers_is_recently_unready(muster_client_t *handle, size_t index)
 {
     struct client *c;
     if (client_enter(handle, &c))
@@ -163,7 +163,7 @@ static const char *shard_order_warning(const struct client *c)
                            : NULL;
 }
 
-const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms)
+const char *brokers_shard_order_warning(muster_client_t *handle, uint64_t wait_ms)
 {
     struct client *c;
     uint64_t until_ms = client_until(wait_ms);

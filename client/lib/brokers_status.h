@@ -16,7 +16,7 @@ size_t brokers_await_and_count(muster_client_t *handle, uint64_t until_ms);
 bool brokers_get_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info);
 /* Whether the broker has recently said that it accepts no clients. Such a broker still answers
  * STATS. */
-bool brokers_is_unready(muster_client_t *handle, size_t index);
+bool brokers_is_recently_unready(muster_client_t *handle, size_t index);
 /* Sends a request to one broker, and waits for the reply. Returns 0 or an error. The caller
  * destroys *ret_reply, which may be NULL. */
 int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
@@ -42,6 +42,6 @@ bool brokers_find_same_shard(muster_client_t *handle, const char *ret_endpoints[
 /* Returns a warning if the list of brokers does not begin with shard 0, at most once per handle,
  * and otherwise NULL. Waits up to wait_ms to learn the shards; if that is too short, a later call
  * may return the warning. */
-const char *brokers_list_warning(muster_client_t *handle, uint64_t wait_ms);
+const char *brokers_shard_order_warning(muster_client_t *handle, uint64_t wait_ms);
 
 #endif

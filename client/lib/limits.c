@@ -51,7 +51,7 @@ static int parse_setting_value(struct msg_limit_set *to, enum limit_setting sett
     case LIMIT_CONCURRENCY:
         return parse_count(text, 0, COUNT_MAX, &to->concurrency, why);
     case LIMIT_RATE:
-        return rate_read(text, &to->rate_count, &to->rate_period_ms, why);
+        return rate_parse(text, &to->rate_count, &to->rate_period_ms, why);
     case LIMIT_BURST:
         return parse_count(text, 1, COUNT_MAX, &to->burst, why);
     case LIMIT_MAX_WAITING:

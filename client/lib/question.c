@@ -362,7 +362,7 @@ int client_ask_async(muster_client_t *client, const struct ask *a, question_fn *
     return error ? error : client_finish(c, question_send(c, a, on_answer, user, ret));
 }
 
-bool question_is_in_doubt(const struct question *q)
+bool question_has_unanswered_send(const struct question *q)
 {
     bool sent = false;
     client_lock(q->client);

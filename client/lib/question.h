@@ -113,6 +113,6 @@ int client_stop_asking_partial(muster_client_t *client, struct question *q,
                                muster_reply_t **ret_part);
 /* Whether the question was sent to a broker that has not answered, and so may yet be carried
  * out. */
-bool question_is_in_doubt(const struct question *q);
+bool question_has_unanswered_send(const struct question *q);
 
 #endif

@@ -52,9 +52,9 @@ static void explain(const struct job_options *options, enum submit_outcome outco
                     struct muster_ack *ack, char text[JOB_BATCH_WHY_SIZE])
 {
     char id[MUSTER_ID_TEXT_BYTES];
-    int error = job_batch_refusal(outcome, job_option_text(options, JOB_OPTION_batch),
-                                  job_option_text(options, JOB_OPTION_after),
-                                  options->values[JOB_OPTION_expect].number, text);
+    int error = job_batch_explain_refusal(outcome, job_option_text(options, JOB_OPTION_batch),
+                                          job_option_text(options, JOB_OPTION_after),
+                                          options->values[JOB_OPTION_expect].number, text);
     if (outcome == SUBMIT_QUEUE_FULL) {
         struct slice queue = job_option_text(options, JOB_OPTION_queue);
         error = MUSTER_EQUEUE_FULL;

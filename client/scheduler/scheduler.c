@@ -189,7 +189,7 @@ static void serve(struct scheduler *s)
     struct session *session = &s->session;
     while (!session->stop && !session->failed) {
         bool asked = session->reload;
-        const char *warning = brokers_list_warning(session->client, 0);
+        const char *warning = brokers_shard_order_warning(session->client, 0);
         if (warning)
             tell(s, "warn", warning);
         if (file_changed(s) || asked)

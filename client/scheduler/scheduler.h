@@ -19,7 +19,7 @@ enum scheduler_end {
     SCHEDULER_FAILED   /* *ret_error: it cannot continue; this was reported, too */
 };
 
-/* Runs until a signal says stop; signal_fd is from signals_open(). */
+/* Runs until a signal says stop; signal_fd is from signals_open_fd(). */
 enum scheduler_end scheduler_run(muster_client_t *client, int signal_fd,
                                  const struct scheduler_options *options, int *ret_error);
 

@@ -272,7 +272,7 @@ static void copy_line(char *to, size_t size, const char *from)
             len--;
     }
     (void)snprintf(to, len + 1, "%s", from);
-    (void)control_mask(to, "");
+    (void)control_chars_mask(to, "");
 }
 
 void session_notice(struct session *s, const char *source, const char *text)

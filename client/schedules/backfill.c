@@ -16,7 +16,7 @@ void backfill_init(struct backfill *b, const struct plan *plan, uint64_t from_ms
     *b = (struct backfill){.plan = *plan, .at = from - 1, .to = (int64_t)(to_ms / SECOND_MS)};
 }
 
-uint32_t backfill_fill(struct backfill *b)
+uint32_t backfill_fill_open_times(struct backfill *b)
 {
     struct occurrence next;
     while (!b->end && b->count < FIRE_MAX) {
@@ -31,7 +31,7 @@ uint32_t backfill_fill(struct backfill *b)
     return b->count;
 }
 
-void backfill_settle(struct backfill *b, uint64_t nominal_ms, enum fire_verdict verdict)
+void backfill_settle_unsure_time(struct backfill *b, uint64_t nominal_ms, enum fire_verdict verdict)
 {
     for (uint32_t i = 0; i < b->unsure_count; i++) {
         if (b->unsure_ms[i] != nominal_ms)
@@ -44,7 +44,7 @@ void backfill_settle(struct backfill *b, uint64_t nominal_ms, enum fire_verdict 
     }
 }
 
-void backfill_settle_rest(struct backfill *b)
+void backfill_count_unsure_as_known(struct backfill *b)
 {
     b->verdicts[VERDICT_KNOWN] += b->unsure_count;
     b->unsure_count = 0;
@@ -54,7 +54,7 @@ struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice ve
 {
     struct backfill_step step = {0};
     uint32_t left = 0;
-    backfill_settle_rest(b);
+    backfill_count_unsure_as_known(b);
     for (uint32_t i = 0; i < b->count; i++) {
         uint8_t verdict = i < verdicts.len ? verdicts.data[i] : VERDICT_LATER;
         if (verdict <= VERDICT_KNOWN || verdict == VERDICT_EARLY) {
@@ -74,13 +74,13 @@ struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice ve
     return step;
 }
 
-void backfill_write_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX])
+void backfill_write_times_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX])
 {
     for (uint32_t i = 0; i < b->count; i++)
         column_put_u64(column, i, (uint64_t)b->open[i].utc * SECOND_MS);
 }
 
-uint32_t backfill_find(const struct backfill *b, uint64_t nominal_ms)
+uint32_t backfill_find_time_index(const struct backfill *b, uint64_t nominal_ms)
 {
     uint32_t low = 0, high = b->count;
     while (low < high) {
@@ -131,7 +131,7 @@ static struct msg make_fire_request(struct backfill_run *run)
     struct msg m = {.type = MSG_FIRE};
     for (uint32_t i = 0; i < b->count; i++)
         column_put_u64(run->revisions, i, run->revision);
-    backfill_write_column(b, run->nominals_ms);
+    backfill_write_times_column(b, run->nominals_ms);
     m.fire.epoch = run->epoch;
     m.fire.count = b->count;
     m.fire.revisions = slice_of(run->revisions, (size_t)8 * b->count);
@@ -153,14 +153,14 @@ static void begin_reading_ledger(struct backfill_run *run, uint64_t first_ms, ui
 bool backfill_next_request(struct backfill_run *run, struct msg *ret)
 {
     struct backfill *b = &run->work;
-    if (!run->paging && !backfill_fill(b))
+    if (!run->paging && !backfill_fill_open_times(b))
         return false;
     if (!run->paging && run->dry_run) {
         memset(run->was, 0, sizeof run->was);
         begin_reading_ledger(run, (uint64_t)b->open[0].utc * SECOND_MS,
                              (uint64_t)b->open[b->count - 1].utc * SECOND_MS);
     }
-    *ret = run->paging ? ledger_request(run->name, run->from_ms, run->before_ms, LEDGER_PAGE)
+    *ret = run->paging ? ledger_make_request(run->name, run->from_ms, run->before_ms, LEDGER_PAGE)
                        : make_fire_request(run);
     return true;
 }
@@ -174,14 +174,14 @@ static void settle_from_ledger_row(struct backfill *b, struct slice row, uint64_
         field_number(row, "judged") < begun_ms)
         return;
     if (slice_is(verdict, fire_verdict_name(VERDICT_FIRED)))
-        backfill_settle(b, field_number(row, "nominal"), VERDICT_FIRED);
+        backfill_settle_unsure_time(b, field_number(row, "nominal"), VERDICT_FIRED);
     else if (slice_is(verdict, fire_verdict_name(VERDICT_WAITING)))
-        backfill_settle(b, field_number(row, "nominal"), VERDICT_WAITING);
+        backfill_settle_unsure_time(b, field_number(row, "nominal"), VERDICT_WAITING);
 }
 
 static void record_ledger_verdict(struct backfill_run *run, struct slice row)
 {
-    uint32_t at = backfill_find(&run->work, field_number(row, "nominal"));
+    uint32_t at = backfill_find_time_index(&run->work, field_number(row, "nominal"));
     struct slice verdict = field_text(row, "verdict");
     if (at < FIRE_MAX && verdict.len)
         (void)snprintf(run->was[at], sizeof run->was[at], "%.*s", SLICE_FMT(verdict));
@@ -216,7 +216,7 @@ static int on_ledger_page(struct backfill_run *run, struct slice body, bool more
     if (!run->paging && run->dry_run)
         report_dry_run_times(run);
     else if (!run->paging)
-        backfill_settle_rest(&run->work);
+        backfill_count_unsure_as_known(&run->work);
     return 0;
 }
 

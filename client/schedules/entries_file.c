@@ -327,8 +327,8 @@ static int read_entries(struct entries *ret, const char *path, bool optional, st
     bool absent = optional && access(path, F_OK) && errno == ENOENT;
     int error = absent ? 0 : read_tree(&tree, path, faults);
     if (!error && !absent)
-        error =
-            optional || sections_used(&tree, SECTION_SCHEDULES) ? take_section(&r) : take_root(&r);
+        error = optional || sections_are_used(&tree, SECTION_SCHEDULES) ? take_section(&r)
+                                                                        : take_root(&r);
     yaml_tree_fini(&tree);
     buf_fini(&r.args);
     yaml_faults_sort(faults);

@@ -560,7 +560,7 @@ void entry_doubts(const struct entry *e, struct zones *zones, int64_t now, entry
     char text[ENTRY_WHY_SIZE];
     if (!has(e, ENTRY_cron))
         return;
-    if (cron_check_quartz_weekdays(e->schedule.cron, &e->cron, &found)) {
+    if (cron_detect_ambiguous_weekdays(e->schedule.cron, &e->cron, &found)) {
         struct entry_fault fault = {.field = ENTRY_cron, .position = found.position};
         (void)snprintf(fault.text, sizeof fault.text, "%s: %s", name(&c, ENTRY_cron), found.text);
         tell_one(user, &fault);

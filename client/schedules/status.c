@@ -34,8 +34,8 @@ static void decode_definition(struct schedule_status *status, struct zones *zone
         (void)snprintf(status->why, sizeof status->why, "%s", err_text(error));
 }
 
-int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
-                         struct schedule_status *ret)
+int schedule_status_read_next(struct schedules_answer *answer, struct zones *zones,
+                              struct schedule_status *ret)
 {
     struct wire_reader ahead = answer->items;
     *ret = (struct schedule_status){.now_ms = answer->now_ms, .epoch = answer->epoch};
@@ -55,7 +55,7 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
     int more = 0, error = schedules_answer_read(reply_body(reply), &answer);
     if (!error && answer.reset && reader->forget)
         reader->forget(reader->user);
-    while (!error && (more = schedule_status_next(&answer, zones, &status)) == 1)
+    while (!error && (more = schedule_status_read_next(&answer, zones, &status)) == 1)
         error = reader->take(reader->user, &status);
     if (error || more < 0)
         return error ? error : MUSTER_EPROTO;
@@ -72,7 +72,7 @@ bool schedule_next_occurrence(const struct schedule_status *status, struct occur
     return status->planned && plan_next(&status->plan, (int64_t)(after / SECOND_MS), ret);
 }
 
-uint64_t schedule_first_due(const struct schedule_status *status)
+uint64_t schedule_first_overdue_ms(const struct schedule_status *status)
 {
     struct occurrence due;
     if (!status->planned || status->stored.paused || status->stored.through_ms >= status->now_ms ||
@@ -87,7 +87,7 @@ const char *schedule_state(const struct schedule_status *status)
     struct occurrence next;
     if (!status->planned)
         return "error";
-    if (!schedule_first_due(status) && !schedule_next_occurrence(status, &next))
+    if (!schedule_first_overdue_ms(status) && !schedule_next_occurrence(status, &next))
         return "ended";
     if (status->stored.paused)
         return "paused";
@@ -112,7 +112,7 @@ static json_t *time_json(uint64_t unix_ms)
     return unix_ms ? json_string(text) : json_null();
 }
 
-json_t *schedule_time_of(struct slice map, const char *key)
+json_t *schedule_time_field_json(struct slice map, const char *key)
 {
     return time_json(field_number(map, key));
 }
@@ -131,10 +131,11 @@ static json_t *verdict_json(struct slice row)
 {
     if (!field_pairs_of(row).left.data)
         return json_null();
-    return json_pack("{s:o, s:o, s:o, s:o, s:o}", "nominal_time", schedule_time_of(row, "nominal"),
-                     "verdict", schedule_field_json(row, "verdict"), "reason",
+    return json_pack("{s:o, s:o, s:o, s:o, s:o}", "nominal_time",
+                     schedule_time_field_json(row, "nominal"), "verdict",
+                     schedule_field_json(row, "verdict"), "reason",
                      schedule_field_json(row, "reason"), "job", schedule_field_json(row, "job"),
-                     "judged_at", schedule_time_of(row, "judged"));
+                     "judged_at", schedule_time_field_json(row, "judged"));
 }
 
 static json_t *next_times_json(const struct schedule_status *status, unsigned count)
@@ -151,28 +152,30 @@ json_t *schedule_json(const struct schedule_status *status, unsigned count)
 {
     struct slice state = status->raw;
     bool has_runs = field_entries_of(field_value(state, "runs")).left.data;
-    return json_pack(
-        "{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
-        schedule_field_json(state, "name"), "source", schedule_field_json(state, "source"),
-        "paused", status->stored.paused, "state", schedule_state(status), "through",
-        time_json(status->stored.through_ms), "owed_since", time_json(schedule_first_due(status)),
-        "waiting", schedule_time_of(state, "waiting"), "runs",
-        has_runs ? schedule_field_json(state, "runs") : json_null(), "last",
-        verdict_json(field_value(state, "last")), "next", next_times_json(status, count), "entry",
-        status->readable ? entry_view(&status->definition) : json_null(), "error",
-        status->planned ? NULL : status->why);
+    return json_pack("{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
+                     schedule_field_json(state, "name"), "source",
+                     schedule_field_json(state, "source"), "paused", status->stored.paused, "state",
+                     schedule_state(status), "through", time_json(status->stored.through_ms),
+                     "owed_since", time_json(schedule_first_overdue_ms(status)), "waiting",
+                     schedule_time_field_json(state, "waiting"), "runs",
+                     has_runs ? schedule_field_json(state, "runs") : json_null(), "last",
+                     verdict_json(field_value(state, "last")), "next",
+                     next_times_json(status, count), "entry",
+                     status->readable ? entry_view(&status->definition) : json_null(), "error",
+                     status->planned ? NULL : status->why);
 }
 
 json_t *schedule_ledger_json(struct slice row)
 {
     json_t *object = verdict_json(row);
     (void)json_object_set_new(object, "job_state", schedule_field_json(row, "job_state"));
-    (void)json_object_set_new(object, "first_time", schedule_time_of(row, "first"));
+    (void)json_object_set_new(object, "first_time", schedule_time_field_json(row, "first"));
     (void)json_object_set_new(object, "count", schedule_field_json(row, "count"));
     return object;
 }
 
-struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms, uint64_t limit)
+struct msg ledger_make_request(const char *name, uint64_t from_ms, uint64_t before_ms,
+                               uint64_t limit)
 {
     struct msg m = {.type = MSG_LEDGER};
     m.ledger.name = slice_str(name);

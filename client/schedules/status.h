@@ -29,8 +29,8 @@ struct schedule_status {
 
 /* Reads the next schedule of an answer into *ret. If `zones` is NULL, its definition is not
  * decoded. Returns 1 for a schedule, 0 at the end, or a negative error. */
-int schedule_status_next(struct schedules_answer *answer, struct zones *zones,
-                         struct schedule_status *ret);
+int schedule_status_read_next(struct schedules_answer *answer, struct zones *zones,
+                              struct schedule_status *ret);
 
 /* Callbacks that receive all schedules, by ascending revision. A schedule that changes during the
  * listing may arrive twice, and one that is deleted arrives marked as deleted. */
@@ -52,7 +52,7 @@ int schedules_page_read(const muster_reply_t *reply, struct zones *zones,
 bool schedule_next_occurrence(const struct schedule_status *status, struct occurrence *ret);
 /* Returns the earliest time at which the schedule was due and which has no verdict yet, in Unix ms,
  * or 0 if there is none. */
-uint64_t schedule_first_due(const struct schedule_status *status);
+uint64_t schedule_first_overdue_ms(const struct schedule_status *status);
 /* Returns the schedule's state for display: "error", "ended", "paused", "begins" (its start is in
  * the future) or "active". */
 const char *schedule_state(const struct schedule_status *status);
@@ -69,7 +69,8 @@ json_t *schedule_json(const struct schedule_status *status, unsigned count);
 
 /* Builds a LEDGER request for at most `limit` rows, newest first, with nominal times in [from_ms,
  * before_ms); 0 means no limit. The request borrows the name. */
-struct msg ledger_request(const char *name, uint64_t from_ms, uint64_t before_ms, uint64_t limit);
+struct msg ledger_make_request(const char *name, uint64_t from_ms, uint64_t before_ms,
+                               uint64_t limit);
 /* Reads a page of LEDGER, newest first, and moves *before_ms to where the next one begins. Returns
  * 0, or MUSTER_EPROTO and no rows if it cannot be read or the pages would never end. The rows are
  * borrowed from the body. */
@@ -79,7 +80,7 @@ int ledger_page_read(struct slice body, uint64_t *before_ms,
 json_t *schedule_ledger_json(struct slice row);
 /* Returns the map's value for `key`, which is in Unix ms, as a JSON string in RFC 3339 with
  * milliseconds, or null if it is 0. */
-json_t *schedule_time_of(struct slice map, const char *key);
+json_t *schedule_time_field_json(struct slice map, const char *key);
 /* Returns the value of a key as a new tree; null if the map has none. */
 json_t *schedule_field_json(struct slice map, const char *key);
 

@@ -5,7 +5,7 @@
 
 #include "proto/model/schedule.h"
 
-struct msg trigger_message(struct trigger *t, const struct schedule_status *status)
+struct msg trigger_make_fire_request(struct trigger *t, const struct schedule_status *status)
 {
     struct msg m = {.type = MSG_FIRE};
     if (!t->nominal_ms)

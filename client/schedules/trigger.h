@@ -24,7 +24,7 @@ enum trigger_step {
 
 /* Builds the FIRE request, which borrows from `t`. The first call chooses the run's nominal
  * time. */
-struct msg trigger_message(struct trigger *t, const struct schedule_status *status);
+struct msg trigger_make_fire_request(struct trigger *t, const struct schedule_status *status);
 /* Interprets the body of the reply to FIRE, and returns what the caller must do next. */
 enum trigger_step trigger_on_fire_reply(struct trigger *t, struct slice body);
 /* Takes the job's ID from the ledger's row for this run. Returns TRIGGER_AGAIN if the row is empty

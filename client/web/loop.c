@@ -77,7 +77,7 @@ static int on_signal(zloop_t *loop, zmq_pollitem_t *item, void *user)
     w->ending = true;
     w->end_ms = clock_ms() + END_MS;
     http_stop_listening(w->http);
-    pending_end(w, false);
+    pending_end_for_shutdown(w, false);
     return run_http(w);
 }
 
@@ -119,7 +119,7 @@ static void start_fast_timer(struct web *w, uint64_t until_ms)
 
 static void requests_tick(struct web *w, uint64_t now_ms)
 {
-    const char *warning = brokers_list_warning(w->client, 0);
+    const char *warning = brokers_shard_order_warning(w->client, 0);
     if (warning)
         log_line("warn", "%s", warning);
     notify_alive(now_ms);
@@ -190,9 +190,9 @@ int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
         (void)fflush(stdout);
         notify_state("READY=1");
         (void)zloop_start(w->loop);
-        pending_end(w, true);
-        (void)http_run(w->http); /* sends the answers that pending_end() has made */
-        pending_end(w, true);    /* for requests whose bodies arrived in this last turn */
+        pending_end_for_shutdown(w, true);
+        (void)http_run(w->http); /* sends the answers that pending_end_for_shutdown() has made */
+        pending_end_for_shutdown(w, true); /* for requests whose bodies arrived in this last turn */
     }
     samplers_end(w);
     events_end(w);

@@ -57,10 +57,10 @@ static int open_http_server(struct web *w, char *why, size_t why_size)
         .max_body = w->options.max_body,
         .max_connections = w->options.max_connections,
         .idle_ms = w->options.idle_ms,
-        .begin = routes_begin,
+        .begin = routes_on_headers,
         .handle = routes_handle,
-        .refuse = routes_refuse,
-        .end = routes_end,
+        .refuse = routes_answer_error,
+        .end = routes_on_request_end,
         .may_listen = admission_check_listen_address,
     };
     return http_new(&options, &w->http, why, why_size);
@@ -70,10 +70,10 @@ int main(int argc, char **argv)
 {
     struct web web = {0};
     char why[512] = "";
-    signals_init();
+    signals_unignore_and_unblock();
     notify_open();
     options_read(argc, argv, &web.options);
-    redact_set_keys(web.options.hide);
+    redact_set_hidden_keys(web.options.hide);
     list_init(&web.pending);
     list_init(&web.queued);
     for (size_t i = 0; i < TURNS_KINDS; i++)
@@ -81,7 +81,7 @@ int main(int argc, char **argv)
     ndjson_init(&web.line, web.options.max_body);
     web.line.only = true;
     (void)signal(SIGPIPE, SIG_IGN);
-    int signal_fd = signals_open(); /* before there are other threads */
+    int signal_fd = signals_open_fd(); /* before there are other threads */
     raise_open_file_limit(&web.options);
     if (web.options.key || web.options.tokens)
         (void)prctl(PR_SET_DUMPABLE, 0); /* a core dump would contain the secret key */

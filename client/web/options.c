@@ -60,7 +60,7 @@ static void check_curve_keys(const struct options *o)
     char why[512];
     bool given;
     if (curve_client_read(o->key, o->server_key, &curve, &given, why, sizeof why))
-        program_refuse(&program, why);
+        program_exit_usage_error(&program, why);
     explicit_bzero(&curve, sizeof curve);
 }
 
@@ -75,7 +75,8 @@ static void normalize_base_path(struct options *o)
     if (!path)
         return;
     if (*path != '/' || len >= BASE_PATH_BYTES || strspn(path, plain) != len || strstr(path, "//"))
-        program_refuse(&program, "base-path: a path such as /muster, of A-Z a-z 0-9 - . _ ~ /");
+        program_exit_usage_error(&program,
+                                 "base-path: a path such as /muster, of A-Z a-z 0-9 - . _ ~ /");
     if (path[len - 1] == '/')
         path[len - 1] = '\0';
 }
@@ -85,7 +86,7 @@ void options_read(int argc, char **argv, struct options *ret)
     struct options checked = {0};
     *ret = (struct options){0};
     if (settings_init(&table, ret))
-        program_refuse(&program, "out of memory");
+        program_exit_usage_error(&program, "out of memory");
     (void)program_options_read(&program, argc, argv, ret, &checked);
     options_fini(&checked);
     normalize_base_path(ret);

@@ -242,7 +242,7 @@ static void on_scope_schedule_reply(struct request *r, int error, muster_reply_t
 
 /* ---- for http.c ---- */
 
-void routes_begin(struct request *r)
+void routes_on_headers(struct request *r)
 {
     if (r->web->ending)
         answer_problem(r, MUSTER_ESHUTDOWN, "%s", "");
@@ -272,14 +272,14 @@ void routes_handle(struct request *r)
     }
 }
 
-void routes_end(struct request *r)
+void routes_on_request_end(struct request *r)
 {
     audit_record_status(r);
     buf_fini(&r->missing_shards);
     grant_release(&r->grant);
 }
 
-void routes_refuse(struct request *r, int error)
+void routes_answer_error(struct request *r, int error)
 {
     if (error == MUSTER_ETOOBIG)
         answer_problem(r, error, "the body may have %llu bytes (max-body)",

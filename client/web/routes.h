@@ -28,14 +28,14 @@ static inline bool route_has_prefix(const struct request *r, const char *path)
 
 /* Called when a request's headers have arrived. Finds the route and checks access and parameters,
  * or answers with an error. */
-void routes_begin(struct request *r);
+void routes_on_headers(struct request *r);
 /* Calls the route's handler. If the token is limited to some queues, first checks that the path's
  * job or schedule belongs to one of them; if not, answers that it does not exist. */
 void routes_handle(struct request *r);
 /* Answers a request whose URL or body the HTTP server could not accept. */
-void routes_refuse(struct request *r, int error);
+void routes_answer_error(struct request *r, int error);
 /* Releases what a request holds, once it has ended. */
-void routes_end(struct request *r);
+void routes_on_request_end(struct request *r);
 
 #define ROUTE(symbol, method, path, right, body, params) void web_##symbol(struct request *r);
 #include "client/web/routes.def"

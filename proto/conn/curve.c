@@ -43,7 +43,7 @@ int curve_parse(struct slice text, uint8_t ret[CURVE_KEY_BYTES])
     if (text.len != 2 * (size_t)CURVE_KEY_BYTES)
         return MUSTER_EINVAL;
     for (size_t i = 0; i < CURVE_KEY_BYTES; i++) {
-        int high = hex_value(text.data[2 * i]), low = hex_value(text.data[2 * i + 1]);
+        int high = hex_digit_value(text.data[2 * i]), low = hex_digit_value(text.data[2 * i + 1]);
         if (high < 0 || low < 0)
             return MUSTER_EINVAL;
         ret[i] = (uint8_t)(high << 4 | low);
@@ -134,7 +134,7 @@ int curve_read(const char *path, struct curve_identity *ret, char *why, size_t w
     buf_init(&text, FILE_MAX_BYTES);
     int error = file_read(path, &text);
     struct slice words = buf_slice(&text);
-    const char *other = encoding_check_start(&words);
+    const char *other = encoding_detect_or_skip_bom(&words);
     if (error)
         refuse(error, why, why_size, "cannot read %s: %s", path, file_error_text(error));
     else if (other)
@@ -175,7 +175,7 @@ static bool take_server_keys(const char *given, struct curve_client *ret)
 static bool only_digits(struct slice word)
 {
     for (size_t i = 0; i < word.len; i++)
-        if (hex_value(word.data[i]) < 0)
+        if (hex_digit_value(word.data[i]) < 0)
             return false;
     return word.len > 0;
 }
@@ -205,7 +205,7 @@ static int read_server_keys(const char *given, const char *from, struct curve_cl
     buf_init(&text, FILE_MAX_BYTES);
     int error = file_read(given, &text);
     struct slice words = buf_slice(&text);
-    const char *other = encoding_check_start(&words);
+    const char *other = encoding_detect_or_skip_bom(&words);
     if (error)
         refuse(error, why, why_size,
                "%s: \"%s\" is neither a public key (64 hex digits) nor a file with one", from,

@@ -31,7 +31,7 @@ int json_to_msgpack_wide(const char *text, size_t len, struct buf *out, char *wh
 /* Returns the minimum size of the msgpack value for a JSON text; much faster than converting it. */
 size_t json_least(struct slice text);
 /* Whether the text ends inside a string, an array or an object. */
-bool json_is_open(struct slice text);
+bool json_is_unterminated(struct slice text);
 /* Converts one msgpack value to compact JSON text, by the rules for handlers: bin becomes base64,
  * integers above 2^63-1 are kept, keys that are not strings become their JSON text, and invalid
  * UTF-8 becomes U+FFFD. Returns 0 or MUSTER_EPROTO. */

@@ -94,7 +94,7 @@ static bool read_unescaped_text(struct parser *p, struct slice *ret)
 {
     const uint8_t *start = p->left.data;
     for (;;) {
-        slice_skip(&p->left, json_plain_length(p->left));
+        slice_skip(&p->left, json_unescaped_ascii_length(p->left));
         size_t length = p->left.len > 0 && *p->left.data >= 0x80 ? utf8_sequence(p->left) : 0;
         if (length == 0)
             break;

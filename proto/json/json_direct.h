@@ -22,7 +22,7 @@ static inline int32_t json_parse_unicode_escape(struct slice text)
     if (text.len < JSON_UNICODE_ESCAPE_BYTES || memcmp(text.data, "\\u", 2) != 0)
         return -1;
     for (size_t i = 2; i < JSON_UNICODE_ESCAPE_BYTES; i++) {
-        int digit = hex_value(text.data[i]);
+        int digit = hex_digit_value(text.data[i]);
         if (digit < 0)
             return -1;
         unit = unit * 16 + digit;
@@ -31,7 +31,7 @@ static inline int32_t json_parse_unicode_escape(struct slice text)
 }
 
 /* Returns how many bytes at the start of `text` are ASCII that needs no escape in a string. */
-static inline size_t json_plain_length(struct slice text)
+static inline size_t json_unescaped_ascii_length(struct slice text)
 {
     const uint64_t ones = 0x0101010101010101u;
     size_t at = 0;

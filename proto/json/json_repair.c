@@ -215,7 +215,7 @@ int json_big_ints_to_floats(struct slice text, struct buf *out)
     return out->error;
 }
 
-bool json_is_open(struct slice text)
+bool json_is_unterminated(struct slice text)
 {
     size_t at = 0, depth = 0;
 

@@ -36,7 +36,7 @@ static void put_inside(struct buf *out, struct slice text)
 {
     size_t at = 0;
     while (at < text.len) {
-        size_t plain = json_plain_length(slice_of(text.data + at, text.len - at));
+        size_t plain = json_unescaped_ascii_length(slice_of(text.data + at, text.len - at));
         (void)buf_append(out, text.data + at, plain);
         at += plain;
         if (at == text.len)

@@ -105,8 +105,8 @@ static int explain_too_few_members(struct slice after, uint64_t expect, char *wh
         which, SHOWN(after));
 }
 
-int job_batch_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
-                      uint64_t expect, char why[JOB_BATCH_WHY_SIZE])
+int job_batch_explain_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
+                              uint64_t expect, char why[JOB_BATCH_WHY_SIZE])
 {
     struct slice named = batch.len ? batch : after;
     switch (outcome) {

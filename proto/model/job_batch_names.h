@@ -25,7 +25,7 @@ int job_batch_names_check(struct slice names, char why[JOB_BATCH_WHY_SIZE]) MUST
 
 /* Returns the error for a job with these options that a batch has refused, with a sentence that
  * says what to do; 0 for other outcomes. */
-int job_batch_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
-                      uint64_t expect, char why[JOB_BATCH_WHY_SIZE]);
+int job_batch_explain_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
+                              uint64_t expect, char why[JOB_BATCH_WHY_SIZE]);
 
 #endif

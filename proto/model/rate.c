@@ -24,8 +24,8 @@ static int parse_period(const char *text, uint64_t *ret_ms)
     return duration_parse(strlen(text) <= 2 && text[0] > '9' ? one : text, ret_ms);
 }
 
-int rate_read(const char *text, uint64_t *ret_count, uint64_t *ret_period_ms,
-              char why[RATE_WHY_SIZE])
+int rate_parse(const char *text, uint64_t *ret_count, uint64_t *ret_period_ms,
+               char why[RATE_WHY_SIZE])
 {
     char longest[DURATION_TEXT_BYTES], what[100];
     size_t digits = strspn(text, "0123456789");

@@ -12,8 +12,8 @@
 /* Reads "600/1m" or "5/s": 1 to RATE_COUNT_MAX starts in 1 to RATE_PERIOD_MAX_MS milliseconds.
  * Returns 0, or MUSTER_EINVAL with the mistake and what to write in `why`, in words that continue
  * the option's or field's name. */
-int rate_read(const char *text, uint64_t *ret_count, uint64_t *ret_period_ms,
-              char why[RATE_WHY_SIZE]);
+int rate_parse(const char *text, uint64_t *ret_count, uint64_t *ret_period_ms,
+               char why[RATE_WHY_SIZE]);
 /* Writes "600/1m" or "5/1s". */
 void rate_format(uint64_t count, uint64_t period_ms, char out[RATE_TEXT_BYTES]);
 

@@ -24,7 +24,7 @@ bool step_name_valid(struct slice name)
     if (name.len == 0 || name.len > STEP_NAME_MAX_BYTES)
         return false;
     for (; name.len > 0; slice_skip(&name, 1))
-        if (control_bytes(name) > 0)
+        if (control_char_length(name) > 0)
             return false;
     return true;
 }

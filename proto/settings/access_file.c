@@ -27,7 +27,7 @@ int access_file_open(struct access_file *f, const char *path, char *why, size_t 
     if (error)
         (void)snprintf(why, why_size, "cannot read %s: %s", path, file_error_text(error));
     f->rest = buf_slice(&f->text);
-    const char *other = error ? NULL : encoding_check_start(&f->rest);
+    const char *other = error ? NULL : encoding_detect_or_skip_bom(&f->rest);
     if (!other)
         return error;
     (void)snprintf(why, why_size, "%s is %s", path, other);
@@ -66,7 +66,7 @@ static int refuse_lookalike(struct access_file *f, struct slice line)
     return 0;
 }
 
-bool access_file_next(struct access_file *f, struct slice *ret_line, int *ret_error)
+bool access_file_next_line(struct access_file *f, struct slice *ret_line, int *ret_error)
 {
     *ret_error = 0;
     while (line_take(&f->rest, ret_line)) {

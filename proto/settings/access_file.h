@@ -33,7 +33,7 @@ void access_file_close(struct access_file *f);
 
 /* Returns the next line that has a word; false at the end, and after an error, which is in
  * *ret_error. */
-bool access_file_next(struct access_file *f, struct slice *ret_line, int *ret_error);
+bool access_file_next_line(struct access_file *f, struct slice *ret_line, int *ret_error);
 /* Writes the error to `why`, with the file and line before it. Returns MUSTER_EINVAL. */
 int access_file_refuse(struct access_file *f, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

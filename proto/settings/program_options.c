@@ -20,11 +20,11 @@ struct option_reader {
     const char *file;
 };
 
-void program_refuse(const struct program *p, const char *why)
+void program_exit_usage_error(const struct program *p, const char *why)
 {
     char text[PATH_MAX + 1024];
     (void)snprintf(text, sizeof text, "%s", why);
-    (void)control_mask(text, "\n"); /* the message may quote a value or a file's name */
+    (void)control_chars_mask(text, "\n"); /* the message may quote a value or a file's name */
     fprintf(stderr, "%s: %s\n", p->name, text);
     exit(STATUS_USAGE);
 }
@@ -88,7 +88,7 @@ static void read_flags(struct option_reader *r, int argc, char **argv)
     if (result == FLAGS_PRINTED)
         exit(EXIT_SUCCESS);
     if (result == FLAGS_WRONG)
-        program_refuse(p, why);
+        program_exit_usage_error(p, why);
 }
 
 static void read_environment(struct option_reader *r)
@@ -101,7 +101,7 @@ static void read_environment(struct option_reader *r)
             continue;
         if (r->program->store(r->config, &t->rows[i], value, why, sizeof why)) {
             (void)snprintf(what, sizeof what, "%s: %s", name, why);
-            program_refuse(r->program, what);
+            program_exit_usage_error(r->program, what);
         }
         r->given |= (uint32_t)1 << i;
     }
@@ -123,6 +123,6 @@ const char *program_options_read(const struct program *p, int argc, char **argv,
     read_flags(&r, argc, argv);
     read_environment(&r);
     if (r.file && settings_read_file(p->settings, r.file, store_file_value, &r, why, sizeof why))
-        program_refuse(p, why);
+        program_exit_usage_error(p, why);
     return r.file;
 }

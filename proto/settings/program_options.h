@@ -25,6 +25,6 @@ struct program {
 const char *program_options_read(const struct program *p, int argc, char **argv, void *config,
                                  void *checked);
 /* Prints what is wrong with the settings, and exits. */
-_Noreturn void program_refuse(const struct program *p, const char *why);
+_Noreturn void program_exit_usage_error(const struct program *p, const char *why);
 
 #endif

@@ -31,7 +31,7 @@ static enum section find_section_by_key(struct slice key)
 }
 
 /* An empty `broker` beside other keys is a setting in a worker's own file, and not a section. */
-bool sections_used(const struct yaml_tree *t, enum section except)
+bool sections_are_used(const struct yaml_tree *t, enum section except)
 {
     const struct yaml_node *root = yaml_root(t);
     struct yaml_pair pair = {0};

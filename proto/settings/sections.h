@@ -20,7 +20,7 @@ extern const char *const section_names[SECTION_COUNT];
 
 /* Whether the file has a section, not counting `except` (SECTION_COUNT: count all). In a separate
  * file, `broker` is never a map. An empty section counts if the file has no other kind of key. */
-bool sections_used(const struct yaml_tree *t, enum section except);
+bool sections_are_used(const struct yaml_tree *t, enum section except);
 /* Adds to `faults` what is wrong at the top level: other keys, and sections that are not maps. */
 void sections_check(const struct yaml_tree *t, struct yaml_faults *faults);
 /* Returns the section's map; NULL if it is missing, has no value, or is not a map. */

@@ -112,7 +112,7 @@ static int store_all_settings(struct reader *r)
 {
     const struct yaml_node *root = yaml_root(r->tree);
     struct yaml_pair pair = {0};
-    if (sections_used(r->tree, SECTION_COUNT)) {
+    if (sections_are_used(r->tree, SECTION_COUNT)) {
         sections_check(r->tree, r->faults);
         root = section_find(r->tree, r->table->section);
     }

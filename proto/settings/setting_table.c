@@ -208,7 +208,7 @@ const char *settings_nearest(const struct setting_table *t, struct slice key)
     return nearest.best;
 }
 
-int setting_default_data(char **ret, char *why, size_t why_size)
+int setting_default_data_dir(char **ret, char *why, size_t why_size)
 {
     const char *state = getenv("STATE_DIRECTORY"), *home = getenv("HOME");
     int printed = 0;

@@ -71,7 +71,7 @@ const char *settings_nearest(const struct setting_table *t, struct slice key);
 
 /* Makes the path of the broker's default data directory, which the caller frees. Returns 0, or
  * MUSTER_EINVAL or MUSTER_ENOMEM with `why`. */
-int setting_default_data(char **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
+int setting_default_data_dir(char **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 /* Stores one value. Returns the same as setting_set(). */
 typedef int setting_store_fn(void *user, const struct setting *row, const char *value, char *why,

@@ -29,7 +29,8 @@ static inline void put_number(struct map_writer *map, const char *key, uint64_t 
 }
 
 /* Writes the value, or nil if it is not known. */
-static inline void put_if_known(struct map_writer *map, const char *key, bool known, uint64_t value)
+static inline void put_number_or_nil(struct map_writer *map, const char *key, bool known,
+                                     uint64_t value)
 {
     struct buf *out = put_key(map, key);
     if (known)
@@ -41,7 +42,7 @@ static inline void put_if_known(struct map_writer *map, const char *key, bool kn
 /* Writes the value, or nil if it is 0. */
 static inline void put_nonzero(struct map_writer *map, const char *key, uint64_t value)
 {
-    put_if_known(map, key, value != 0, value);
+    put_number_or_nil(map, key, value != 0, value);
 }
 
 static inline void put_bool(struct map_writer *map, const char *key, bool value)

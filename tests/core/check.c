@@ -165,7 +165,7 @@ static bool band_check(const struct core *core, const struct band *band, struct 
     for (size_t i = 0; i < band->returned.count; i++)
         marked += CONTAINER_OF(band->returned.nodes[i], const struct job, node)->marked;
     uint32_t resident = list_length(&band->waiting) + (uint32_t)band->returned.count;
-    bool eligible = lane_open(band->lane) && !limiter_closed(band->lane->limiter) &&
+    bool eligible = lane_is_open(band->lane) && !limiter_is_closed(band->lane->limiter) &&
                     (band->loading || band->turns || band_head(band));
     MUST(resident == band->resident, "lane %u priority %u: %u resident, not %u", n, p, resident,
          band->resident);
@@ -179,7 +179,7 @@ static bool band_check(const struct core *core, const struct band *band, struct 
          n, p, eligible, heap_has(&band->node));
     MUST(band->ready == (eligible && band_ready(band)), "lane %u priority %u: ready is wrong", n,
          p);
-    MUST(lane_open(band->lane) || resident == 0, "lane %u is closed and has %u in its window", n,
+    MUST(lane_is_open(band->lane) || resident == 0, "lane %u is closed and has %u in its window", n,
          resident);
     t->bands_active += resident > 0;
     return true;

@@ -44,7 +44,7 @@ static void check_as_expression(struct slice text)
         check_suggestion_parses(&error);
         return;
     }
-    if (cron_check_quartz_weekdays(text, &plan.cron, &error))
+    if (cron_detect_ambiguous_weekdays(text, &plan.cron, &error))
         check_suggestion_parses(&error);
     CHECK(cron_next(&plan.cron, NOW_S, &next)); /* one that never fires is refused */
     check_occurrences(&plan, NOW_S);

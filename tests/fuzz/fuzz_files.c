@@ -97,13 +97,13 @@ static void fuzz_calendar(struct slice content)
     calendar_load(&again, path);
     size_t cursor = 0;
     for (struct calendar_entry *e; (e = strmap_next(&calendar.entries, &cursor));) {
-        const struct calendar_entry *twin = calendar_entry(&again, slice_str(e->name), false);
+        const struct calendar_entry *twin = calendar_find_or_add(&again, slice_str(e->name), false);
         json_t *shown = calendar_json(e, NULL, NOW_S * 1000);
         json_t *twin_shown = twin ? calendar_json(twin, NULL, NOW_S * 1000) : NULL;
         CHECK(shown && (!e->since_ms || json_equal(shown, twin_shown)));
         json_decref(shown);
         json_decref(twin_shown);
-        calendar_trim(e, NOW_S * 1000);
+        calendar_drop_old_cells(e, NOW_S * 1000);
         calendar_clear_from(e, NOW_S * 1000);
     }
     calendar_fini(&calendar);
@@ -130,7 +130,7 @@ static struct queue_history_row *write_fuzzed_row(struct queue_history_file *fil
                                                   struct slice *input)
 {
     struct queue_history_row *row =
-        &history->rows[queue_history_row_at(queue_history_spans, NOW_S)];
+        &history->rows[queue_history_row_index(queue_history_spans, NOW_S)];
     uint32_t at = fuzz_read_byte(input) * 2u % QUEUE_HISTORY_COLUMNS;
     struct queue_history_column *column = &history->columns[at];
     struct slice name = fuzz_read_line(input);

@@ -111,9 +111,9 @@ static struct buf parse_reports(struct slice text, bool in_pieces)
     run_enter(&job);
     report_lines_init(&lines, run_of(&job), &log);
     while (in_pieces && text.len)
-        report_lines_read(&lines, next_piece(&text));
-    report_lines_read(&lines, text);
-    report_lines_end(&lines);
+        report_lines_feed(&lines, next_piece(&text));
+    report_lines_feed(&lines, text);
+    report_lines_flush_last(&lines);
     report_lines_repeat_warnings(&lines);
     run_leave();
 

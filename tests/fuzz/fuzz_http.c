@@ -162,9 +162,9 @@ static void route_request(struct exchange *e, char *address, struct slice body)
     struct request *r = &e->request;
     r->body_size = body.len;
     if (query_parse(query_split_host(address, &e->host), r))
-        routes_refuse(r, MUSTER_EINVAL);
+        routes_answer_error(r, MUSTER_EINVAL);
     else
-        routes_begin(r);
+        routes_on_headers(r);
     if (e->status)
         return;
     check_has_credentials(r);
@@ -179,12 +179,12 @@ static void route_request(struct exchange *e, char *address, struct slice body)
 static void finish_request(struct exchange *e)
 {
     char block[16384];
-    pending_end(&web, true);
+    pending_end_for_shutdown(&web, true);
     if (e->fill)
         (void)e->fill(&e->request, block, sizeof block);
     if (e->request.on_end)
         e->request.on_end(&e->request);
-    routes_end(&e->request);
+    routes_on_request_end(&e->request);
     events_tick(&web, UINT64_MAX / 2);
 }
 

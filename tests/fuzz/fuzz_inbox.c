@@ -49,7 +49,7 @@ static void submit_draft(struct draft *draft)
     static const uint64_t ids[ROWS_MAX];
     const struct sender from = {.side = SIDE_CLIENT, .key = &principal_anyone};
     struct slice rows = slice_of(ids, draft->count * sizeof *ids);
-    struct blob *frame = draft_end(draft);
+    struct blob *frame = draft_encode_submit(draft);
     struct refusal refusal;
     struct event event;
     CHECK(frame); /* the intake would treat NULL as lack of memory, and retry forever */
@@ -68,10 +68,10 @@ static void submit_draft(struct draft *draft)
 static void add_row(struct draft *draft, const struct inbox_row *row)
 {
     char why[WHY_BYTES] = "";
-    int error = draft_add(draft, row, why, sizeof why);
+    int error = draft_add_row(draft, row, why, sizeof why);
     if (error == MUSTER_EFULL) {
         submit_draft(draft);
-        error = draft_add(draft, row, why, sizeof why);
+        error = draft_add_row(draft, row, why, sizeof why);
     }
     CHECK(!error || ((error == MUSTER_EINVAL || error == MUSTER_ETOOBIG) && *why));
 }

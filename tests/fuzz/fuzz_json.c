@@ -48,7 +48,7 @@ static void check_as_json(struct slice text)
                by_tree = parse_json_with(parse_json_by_tree, text);
     CHECK(slice_eq(buf_slice(&exact), buf_slice(&by_tree)));
     buf_fini(&by_tree);
-    CHECK(!exact.len || (json_least(text) <= exact.len && !json_is_open(text)));
+    CHECK(!exact.len || (json_least(text) <= exact.len && !json_is_unterminated(text)));
     reader *const lenient[] = {json_to_msgpack_near, json_to_msgpack_wide};
     for (size_t i = 0; i < 2; i++) {
         struct buf value = parse_json_with(lenient[i], text);

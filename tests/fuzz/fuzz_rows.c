@@ -100,7 +100,7 @@ static void parse_and_log_jobs(int fd, struct buf *log)
     lines_init(&lines, fd, 1024);
     ndjson_init(&job, MAX_BYTES);
     if (lines_ahead(&lines, &line) == 0)
-        (void)format_hint(line);
+        (void)format_hint_detect(line);
     for (int error; (error = lines_next(&lines, &line)) == 0 || error == MUSTER_ETOOBIG;) {
         char why[512] = "";
         (void)buf_u64(log, lines.offset);

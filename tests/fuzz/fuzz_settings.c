@@ -109,9 +109,9 @@ static void fuzz_value_parsers(const char *text)
         job_id_format(value, printed);
         CHECK(job_id_parse(printed, &again) == 0 && again == value);
     }
-    if (rate_read(text, &value, &period, why) == 0) {
+    if (rate_parse(text, &value, &period, why) == 0) {
         rate_format(value, period, printed);
-        CHECK(rate_read(printed, &again, &period_again, why) == 0);
+        CHECK(rate_parse(printed, &again, &period_again, why) == 0);
         CHECK(again == value && period_again == period);
     }
     if (backoff_read(text, &backoff, why) == 0)

@@ -45,9 +45,9 @@ static void check_as_schedules_reply(struct slice body)
     if (schedules_answer_read(body, &answer))
         return;
     CHECK(zones_new(&zones, FUZZ_NO_FOLDER) == 0);
-    while (schedule_status_next(&answer, zones, &status) == 1) {
+    while (schedule_status_read_next(&answer, zones, &status) == 1) {
         CHECK(schedule_state(&status) != NULL);
-        (void)schedule_first_due(&status);
+        (void)schedule_first_overdue_ms(&status);
         json_decref(schedule_json(&status, 2));
     }
     zones_free(zones);

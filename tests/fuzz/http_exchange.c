@@ -49,7 +49,7 @@ void http_answer(struct request *r, unsigned status, const char *type, struct bu
         buf_fini(body);
 }
 
-void http_stream(struct request *r, const char *type, http_fill_fn *fill)
+void http_answer_stream(struct request *r, const char *type, http_fill_fn *fill)
 {
     http_answer_text(r, 200, type, SLICE_EMPTY);
     exchange_of(r)->fill = fill;
@@ -65,7 +65,7 @@ void http_cache_forever(struct request *r)
     CHECK(http_status(r));
 }
 
-void http_wake(struct request *r)
+void http_resume_request(struct request *r)
 {
     (void)r;
 }

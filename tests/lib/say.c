@@ -245,7 +245,7 @@ static void reply_workers(struct buf *out, const struct namer *n, const struct a
         struct start_failure_view f;
         buf_printf(out, " %.*s%s%s:%u/%u", SLICE_FMT(w.name), states[w.state],
                    w.drained ? "(drained)" : "", w.out, w.credit);
-        for (size_t i = 0; core_worker_start_failure(n->core, at, &i, &f);)
+        for (size_t i = 0; core_next_start_failure(n->core, at, &i, &f);)
             buf_printf(out, " %s=%.*s:%.*s", f.retry_ms ? "failing" : "failed", SLICE_FMT(f.kind),
                        SLICE_FMT(f.code));
     }

@@ -147,14 +147,14 @@ static void handle_stored_batches(struct broker *b)
         batch->next = NULL;
         loop_step(b, &(struct event){.type = EV_STORED, .stored = {.batch = batch}});
     }
-    broker_check_store(b);
+    broker_stop_if_store_failed(b);
 }
 
 static void handle_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (fence_refuses_submit(b, frame))
+    if (fence_try_refuse_submit(b, frame))
         return;
     if (translate(&b->translator, &b->from, frame, &event, &b->refusal) != 0)
         fail_seed("simulator", "the broker refuses a peer's %s: %s", msg_type_name(b->refusal.type),
@@ -191,7 +191,7 @@ static void handle_events(struct host *h)
     if (b->now_ms >= core_next_deadline(b->core))
         step_plain_event(b, EV_TICK);
     if (world.plan.standby)
-        outage_check(b);
+        outage_update_and_log(b);
     if (core_wants_turn(b->core))
         step_plain_event(b, EV_TURN);
 }
@@ -217,7 +217,7 @@ static uint64_t run_turn(struct process *p)
         renew_lease(h);
     system_wait = wait_in_fence;
     broker_read_clocks(b);
-    if (b->exit_code == EXIT_NOT_YET && fence_may_send(b) && b->exit_code == EXIT_NOT_YET)
+    if (b->exit_code == EXIT_NOT_YET && fence_wait_for_lease(b) && b->exit_code == EXIT_NOT_YET)
         handle_events(h);
     if (b->exit_code == EXIT_NOT_YET)
         return next_turn_ms(h);

@@ -117,8 +117,8 @@ static void write_checkpoint(struct job *job)
     uint32_t number = job->report ? job->report->checkpoint_number + 1 : 1;
     int length = snprintf((char *)room + 1, sizeof room - 1, "%" PRIu32,
                           model_checkpoint_value(job->run, number));
-    if (report_checkpoint(job, add_msgpack_header(room, length)) != 0 ||
-        report_progress(job, &(struct progress){.done = number}) != 0)
+    if (report_store_checkpoint(job, add_msgpack_header(room, length)) != 0 ||
+        report_store_progress(job, &(struct progress){.done = number}) != 0)
         fail_seed("simulator", "out of memory");
 }
 

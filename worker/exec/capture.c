@@ -177,7 +177,7 @@ static bool is_meant_as_json(struct slice value)
     uint8_t last = value.len ? value.data[value.len - 1] : 0;
 
     return value.len && (*value.data == '{' || *value.data == '[') &&
-           (last == '}' || last == ']' || json_is_open(value));
+           (last == '}' || last == ']' || json_is_unterminated(value));
 }
 
 /* Tries to read it as JSON. Returns true if `out` has the value. Otherwise, if JSON was meant,
@@ -204,7 +204,7 @@ static bool json_result(struct slice value, uint64_t total, bool cut, size_t max
 int capture_result(const struct capture *c, size_t max, struct buf *out, char *why, size_t why_size)
 {
     struct slice all = capture_slice(c), value;
-    const char *other = encoding_check_start(&all);
+    const char *other = encoding_detect_or_skip_bom(&all);
     bool cut = c->total > c->limit;
 
     *why = 0;
@@ -229,7 +229,7 @@ static struct slice last_line(const struct capture *c, char *out, size_t out_siz
 {
     struct slice left = capture_slice(c);
 
-    (void)encoding_check_start(&left);
+    (void)encoding_detect_or_skip_bom(&left);
     *out = 0;
     while (left.len) {
         const uint8_t *end = memrchr(left.data, '\n', left.len);

@@ -248,7 +248,7 @@ static bool read_said_chunk(struct exec *x)
     ssize_t n = read(x->reaper.reports, chunk, sizeof chunk);
 
     if (n > 0)
-        report_lines_read(&x->reports, slice_of(chunk, (size_t)n));
+        report_lines_feed(&x->reports, slice_of(chunk, (size_t)n));
     return n > 0;
 }
 
@@ -257,7 +257,7 @@ static void read_said(struct exec *x)
 {
     while (x->reaper.reports >= 0 && read_said_chunk(x))
         continue;
-    report_lines_end(&x->reports);
+    report_lines_flush_last(&x->reports);
 }
 
 static void read_answer(struct exec *x)
@@ -319,7 +319,7 @@ static void read_rest(struct exec *x)
         continue;
     for (unsigned i = 0; i < DRAIN_MOST && x->reaper.reports >= 0 && read_said_chunk(x); i++)
         continue;
-    report_lines_end(&x->reports);
+    report_lines_flush_last(&x->reports);
 }
 
 /* ---- the job ---- */

@@ -88,7 +88,7 @@ static void apply_progress(struct report_lines *lines, const char *rule, const s
         warn_once_in_job_log(lines, backwards_rule, text);
     lines->last.done = p->done;
     lines->last.total = p->total;
-    if (report_progress(run_current(), p))
+    if (report_store_progress(run_current(), p))
         warn_once_in_job_log(lines, memory_rule, text);
 }
 
@@ -253,7 +253,7 @@ static void finish_line(struct report_lines *lines, struct slice part)
     buf_reset(&lines->line);
 }
 
-void report_lines_read(struct report_lines *lines, struct slice bytes)
+void report_lines_feed(struct report_lines *lines, struct slice bytes)
 {
     const uint8_t *end;
 
@@ -265,7 +265,7 @@ void report_lines_read(struct report_lines *lines, struct slice bytes)
     buffer_partial_line(lines, bytes);
 }
 
-void report_lines_end(struct report_lines *lines)
+void report_lines_flush_last(struct report_lines *lines)
 {
     if (lines->line.len)
         finish_line(lines, SLICE_EMPTY);

@@ -28,9 +28,9 @@ void report_lines_init(struct report_lines *lines, muster_run_t *run, struct cap
 void report_lines_fini(struct report_lines *lines);
 
 /* Handles bytes from descriptor 3. */
-void report_lines_read(struct report_lines *lines, struct slice bytes);
+void report_lines_feed(struct report_lines *lines, struct slice bytes);
 /* Handles a last line that has no newline. Call this when the command's output has ended. */
-void report_lines_end(struct report_lines *lines);
+void report_lines_flush_last(struct report_lines *lines);
 /* Applies the progress and checkpoint of a parsed line if it has this job's ID, and warns
  * otherwise. `line` is quoted in that warning. */
 void report_lines_apply_if_own(struct report_lines *lines, const struct serve_answer *answer,

@@ -45,7 +45,7 @@ int launcher_init(struct launcher *l, const char *const *commands, size_t count)
     if (!l->words)
         return MUSTER_ENOMEM;
     for (size_t i = 0; i < count; i++)
-        l->words[i] = no_shell_split(commands[i]);
+        l->words[i] = no_shell_split_simple_exec(commands[i]);
     return environment_init(&l->environment);
 }
 

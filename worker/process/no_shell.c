@@ -11,7 +11,7 @@
 static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
                             "/._-+,:=@%" BLANK;
 
-char **no_shell_split(const char *command)
+char **no_shell_split_simple_exec(const char *command)
 {
     size_t len = strlen(command), count = 0;
     char **words, *rest, *word;

@@ -4,6 +4,6 @@
 
 /* If a shell would only execute the words of `exec PATH WORD...`, returns them, with a final NULL,
  * in one allocation for the caller to free. Otherwise returns NULL. */
-char **no_shell_split(const char *command);
+char **no_shell_split_simple_exec(const char *command);
 
 #endif

@@ -372,10 +372,10 @@ static int read_object(struct slice line, struct buf *scratch, struct serve_answ
     int err;
 
     buf_reset(scratch);
-    if ((other = encoding_check_start(&line)))
+    if ((other = encoding_detect_or_skip_bom(&line)))
         return complain_is(c, other);
     err = json_to_msgpack_near((const char *)line.data, line.len, scratch, c->text, c->size);
-    if (err == MUSTER_EINVAL && json_is_open(line))
+    if (err == MUSTER_EINVAL && json_is_unterminated(line))
         return complain(c,
                         SERVE_LINE_RULE " without line breaks, and this line ends in the middle");
     if (err == MUSTER_EINVAL && line.len && *line.data != '{')
@@ -441,7 +441,7 @@ void serve_line_unended(struct slice line, char *out, size_t out_size)
 
 bool serve_line_blank(struct slice line)
 {
-    (void)encoding_check_start(&line);
+    (void)encoding_detect_or_skip_bom(&line);
     for (size_t i = 0; i < line.len; i++)
         if (!is_blank(line.data[i]))
             return false;

@@ -27,7 +27,7 @@ bool view_ended(const struct job_view *view);
 /* ---- waits.c ---- */
 /* Adds to the view a sentence about what holds the job back. Call view_overlay() first. `whole` is
  * true if the reader may see all queues. */
-void view_explain(struct core *core, struct job_view *view, bool whole);
+void view_explain_wait(struct core *core, struct job_view *view, bool whole);
 /* If no worker serves the lane, returns some other queues in which workers handle its kind, as "a,
  * b". Otherwise, or if there are none, the text is empty. It is valid during this step. */
 struct slice format_queues_serving_kind(struct core *core, const struct lane *lane);

@@ -100,9 +100,9 @@ static const struct limiter *find_closed_limiter(const struct core *core, const 
     const struct limiter *l = lane->queue->limiter;
     /* If both limiters are closed, prefer the one that is not closed by its rate, which says least
      * about when the job will start. */
-    if (!limiter_closed(l) || (l->closed == WAITS_RATE && limiter_closed(lane->limiter)))
+    if (!limiter_is_closed(l) || (l->closed == WAITS_RATE && limiter_is_closed(lane->limiter)))
         l = lane->limiter;
-    if (!limiter_closed(l))
+    if (!limiter_is_closed(l))
         return NULL;
     return l->closed != WAITS_HOLD || core_ms_until(core, l->row.hold.until_ms) ? l : NULL;
 }
@@ -351,7 +351,7 @@ static void explain_step(const struct explainer *ex)
                         SLICE_FMT(step->name), id, step->first_run, step->number);
 }
 
-void view_explain(struct core *core, struct job_view *view, bool whole)
+void view_explain_wait(struct core *core, struct job_view *view, bool whole)
 {
     const struct explainer ex = {core, view, whole};
     const struct lane *lane = view->error ? NULL : lane_at(core, view->head.lane);

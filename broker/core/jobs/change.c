@@ -72,7 +72,7 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
 /* Whether the store should return the args, because the job can be handed out soon. */
 static bool wants_args(const struct core *core, const struct job *job)
 {
-    return lane_open(lane_at(core, job->head.lane)) &&
+    return lane_is_open(lane_at(core, job->head.lane)) &&
            core->window_bytes < core->options.window_bytes;
 }
 

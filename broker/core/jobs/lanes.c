@@ -216,7 +216,7 @@ struct band *band_get(struct core *core, struct lane *lane, uint8_t priority)
 void band_refresh(struct core *core, struct band *band)
 {
     struct heap *open = &band->lane->queue->open;
-    bool eligible = lane_open(band->lane) && !limiter_closed(band->lane->limiter) &&
+    bool eligible = lane_is_open(band->lane) && !limiter_is_closed(band->lane->limiter) &&
                     (band->loading || band->turns || band_head(band));
     if (band->turns)
         unblock_check_band_later(core, band);
@@ -248,11 +248,11 @@ void lane_changed(struct core *core, struct lane *lane)
 {
     for (uint8_t p = 0; p < PRIORITY_COUNT; p++) {
         struct band *band = lane->bands[p];
-        if (!band && (lane->stored & 1u << p) && lane_open(lane))
+        if (!band && (lane->stored & 1u << p) && lane_is_open(lane))
             band = band_get(core, lane, p);
         if (!band)
             continue;
-        if (!lane_open(lane)) {
+        if (!lane_is_open(lane)) {
             window_evict(core, band);
         } else {
             window_fill(core, band);

@@ -62,7 +62,7 @@ static void refresh_limiter(struct core *core, struct limiter *l)
 {
     const struct limit *limit = &l->row.limit;
     uint64_t now = core_smooth_ms(core), until = l->row.hold.until_ms;
-    uint64_t next = limit->rate_count ? rate_next_ms(limit, l->paid_ns, l->unsent) : 0;
+    uint64_t next = limit->rate_count ? rate_next_start_ms(limit, l->paid_ns, l->unsent) : 0;
     /* A limiter whose hold is over stays closed until limiters_tick() has removed the hold. */
     if (until)
         set_wake_time(core, l, until);
@@ -78,7 +78,7 @@ static void refresh_limiter(struct core *core, struct limiter *l)
 
 /* A start that waits for a commit is charged to the rate only when the job is sent. Otherwise a
  * slow disk would release many jobs at once. */
-void limiter_count(struct core *core, struct limiter *l, enum limited_step step)
+void limiter_record_step(struct core *core, struct limiter *l, enum limited_step step)
 {
     switch (step) {
     case LIMITED_TAKES_SLOT:
@@ -185,8 +185,8 @@ static void set_limit_and_hold(struct core *core, struct limiter *l, const struc
         core->limiters.with_limits++;
     l->row.limit = to->limit;
     l->row.hold = to->hold;
-    if (to->limit.rate_count && l->paid_ns > rate_spent_ns(&to->limit, core_smooth_ms(core)))
-        l->paid_ns = rate_spent_ns(&to->limit, core_smooth_ms(core));
+    if (to->limit.rate_count && l->paid_ns > rate_max_paid_ns(&to->limit, core_smooth_ms(core)))
+        l->paid_ns = rate_max_paid_ns(&to->limit, core_smooth_ms(core));
     refresh_limiter(core, l);
     core->dispatch_wanted = true; /* even an open limiter may now have more room */
     if (!limit_is_set(&to->limit) && !to->hold.until_ms)

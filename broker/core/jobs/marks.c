@@ -97,7 +97,7 @@ void marks_advance(struct core *core)
         uint32_t ahead = band->marked + band->marked_coming;
         uint32_t want = ahead_wanted(core, lane_max_burst(band->lane));
         /* Half of it is enough, because otherwise every turn would write a mark for a few jobs. */
-        if (lane_open(band->lane) && want > 0 && ahead <= want / 2)
+        if (lane_is_open(band->lane) && want > 0 && ahead <= want / 2)
             mark_raise(core, band, seq_to_mark(band, want - ahead));
         const struct job *head = band_head(band);
         if (!band->unmarked && (!head || head->head.seq <= band->mark)) {

@@ -10,7 +10,7 @@
 
 /* A lane is open if it has a worker and its queue is not paused. Jobs of a closed lane are neither
  * handed out nor kept in memory. After a change, call lane_changed(). */
-static inline bool lane_open(const struct lane *lane)
+static inline bool lane_is_open(const struct lane *lane)
 {
     return lane->servers > 0 && !lane->queue->paused;
 }
@@ -18,7 +18,7 @@ static inline bool lane_open(const struct lane *lane)
 /* Whether the limiter, which may be NULL, lets no job start. Windows stay in memory meanwhile. A
  * queue's limiter is checked at each pick; a kind's keeps its bands out of their queues' `open`.
  * limiter.c notices all changes. */
-static inline bool limiter_closed(const struct limiter *l)
+static inline bool limiter_is_closed(const struct limiter *l)
 {
     return l && l->closed;
 }
@@ -62,7 +62,7 @@ static inline bool session_wants_jobs(const struct session *s)
  * This is checked at each pick. */
 static inline bool queue_has_room_at_session(const struct session *s, const struct queue *q)
 {
-    return !limiter_closed(q->limiter) && (!s->queue_slots || session_queue_room(s, q) > 0);
+    return !limiter_is_closed(q->limiter) && (!s->queue_slots || session_queue_room(s, q) > 0);
 }
 
 /* Whether the session may get the band's next job, considering the job's kind, the session's start

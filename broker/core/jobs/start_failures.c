@@ -223,8 +223,8 @@ uint64_t start_failures_deadline(const struct core *core)
     return core->faults_due_ms ? core->faults_due_ms + core->skipped_ms : UINT64_MAX;
 }
 
-bool core_worker_start_failure(const struct core *core, const void *cursor, size_t *at,
-                               struct start_failure_view *ret)
+bool core_next_start_failure(const struct core *core, const void *cursor, size_t *at,
+                             struct start_failure_view *ret)
 {
     const struct session *s = cursor;
     const struct start_failure *f = strmap_next(&s->faults, at);

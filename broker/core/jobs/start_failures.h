@@ -13,7 +13,7 @@ struct start_failure_view {
 };
 /* Iterates over the start failures of the worker at `cursor`, which is from core_worker_next(). Set
  * *at to 0 first. Returns false at the end. */
-bool core_worker_start_failure(const struct core *core, const void *cursor, size_t *at,
-                               struct start_failure_view *ret);
+bool core_next_start_failure(const struct core *core, const void *cursor, size_t *at,
+                             struct start_failure_view *ret);
 
 #endif

@@ -109,7 +109,7 @@ static uint64_t sum_unused_credit(const struct core *core, const struct lane *la
  * group is known to wait for the band, only the jobs that the open batch frees can be had. */
 static uint32_t count_jobs_wanted(const struct core *core, const struct band *band)
 {
-    if (!lane_open(band->lane) || !band->complete)
+    if (!lane_is_open(band->lane) || !band->complete)
         return 0;
     uint64_t wanted = 1 + min_u64(sum_unused_credit(core, band->lane), lane_room(band->lane));
     uint64_t has = (uint64_t)band->resident + band->unblocking;

@@ -15,7 +15,7 @@ static bool has_room(const struct core *core, const struct band *band)
 
 bool window_takes(const struct core *core, const struct band *band)
 {
-    return band->complete && lane_open(band->lane) && has_room(core, band);
+    return band->complete && lane_is_open(band->lane) && has_room(core, band);
 }
 
 static void enter_band(struct core *core, struct band *band, struct job *job, enum place place)
@@ -58,7 +58,7 @@ static void to_backlog(struct core *core, struct band *band, struct job *job)
 void window_place(struct core *core, struct job *job)
 {
     struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);
-    bool fits = lane_open(band->lane) && has_room(core, band) && job->blob;
+    bool fits = lane_is_open(band->lane) && has_room(core, band) && job->blob;
     bool beyond = job->head.seq > band->edge;
     if (!fits || (beyond && !band->complete)) {
         to_backlog(core, band, job);
@@ -82,8 +82,8 @@ void window_evict(struct core *core, struct band *band)
 
 void window_fill(struct core *core, struct band *band)
 {
-    if (band->complete || band->loading || !lane_open(band->lane) || band->resident >= LOW_WATER ||
-        !has_room(core, band))
+    if (band->complete || band->loading || !lane_is_open(band->lane) ||
+        band->resident >= LOW_WATER || !has_room(core, band))
         return;
     uint64_t share = core->options.window_bytes / 2 / (core->bands_active + 1);
     if (share < PAGE_BYTES_MIN)
@@ -127,7 +127,7 @@ void on_stored_page(struct core *core, struct op *op)
     if (band) {
         band->loading = false;
         /* A page that does not begin at the current edge belongs to an earlier window. */
-        if (op->page.after == band->edge && lane_open(lane)) {
+        if (op->page.after == band->edge && lane_is_open(lane)) {
             for (uint32_t i = 0; i < op->page.count; i++)
                 take_record(core, band, op, &op->page.records[i]);
             if (op->page.last > band->edge)

@@ -251,7 +251,7 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
         view_overlay(core, &views[i]);
     count = find_words(r, views, count);
     for (uint32_t i = 0; i < count; i++) {
-        view_explain(core, &views[i], r->whole);
+        view_explain_wait(core, &views[i], r->whole);
         views[i].order = i < r->effects.len ? r->effects.data[i] : ORDER_NONE;
     }
     struct action *a = core_emit(core, ACT_REPLY_JOBS, r->route, r->request);

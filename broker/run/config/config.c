@@ -163,7 +163,7 @@ int config_default_data(struct config *c, char *why, size_t why_size)
 {
     if (c->data)
         return 0;
-    return setting_default_data(&c->data, why, why_size);
+    return setting_default_data_dir(&c->data, why, why_size);
 }
 
 bool config_restores_database(const struct config *c)

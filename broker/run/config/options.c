@@ -193,7 +193,7 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
     if (result == FLAGS_PRINTED)
         return OPTIONS_DONE;
     if (result == FLAGS_WRONG) {
-        (void)control_mask(why, "");
+        (void)control_chars_mask(why, "");
         complain(why);
         return OPTIONS_WRONG;
     }

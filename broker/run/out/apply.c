@@ -28,7 +28,7 @@ static bool send(struct broker *b, enum side side, const struct action *a, struc
         return false;
     msg->request = a->request;
     buf_reset(&b->frame);
-    bool sent = wire_encode(&b->frame, msg) == 0 && fence_may_send(b) &&
+    bool sent = wire_encode(&b->frame, msg) == 0 && fence_wait_for_lease(b) &&
                 router_send(b->sides[side], a->route, buf_slice(&b->frame));
     if (b->frame.cap > BUFFER_KEPT && b->frame.len > BUFFER_KEPT)
         buf_fini(&b->frame);

@@ -11,7 +11,7 @@ static void write_limit(struct buf *out, const struct limit_view *view)
     put_text(&map, "kind", of_kind ? row->name : SLICE_EMPTY);
     put_text(&map, "group_key", row->group);
     put_bool(&map, "each_group", each_group);
-    put_if_known(&map, "used", !each_group, view->used);
+    put_number_or_nil(&map, "used", !each_group, view->used);
     put_limit_and_hold(&map, &row->limit, &row->hold);
     put_nonzero(&map, "max_waiting", row->limit.max_waiting);
     wire_map_end(&map);

@@ -54,7 +54,7 @@ static inline void put_limit_and_hold(struct map_writer *map, const struct limit
     char rate[RATE_TEXT_BYTES] = "";
     if (l->rate_count)
         rate_format(l->rate_count, l->rate_period_ms, rate);
-    put_if_known(map, "concurrency", l->capped, l->concurrency);
+    put_number_or_nil(map, "concurrency", l->capped, l->concurrency);
     put_text(map, "rate", slice_str(rate));
     put_nonzero(map, "burst", l->burst);
     put_time(map, "held_until", hold->until_ms);

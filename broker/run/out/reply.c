@@ -63,7 +63,7 @@ static void put_progress(struct map_writer *map, const struct progress *p)
         return;
     }
     struct map_writer inner = wire_map_begin(out);
-    put_if_known(&inner, "done", p->total != 0, p->done);
+    put_number_or_nil(&inner, "done", p->total != 0, p->done);
     put_nonzero(&inner, "total", p->total == PROGRESS_COUNT ? 0 : p->total);
     put_percent(&inner, "percent", p->done, p->total);
     put_text(&inner, "text", p->text);
@@ -100,7 +100,7 @@ static void put_attempt(struct buf *out, const struct attempt *a)
              a->outcome < ATTEMPT_OUTCOME_COUNT ? attempt_outcomes[a->outcome] : NULL);
     put_text(&map, "code", a->code);
     put_text(&map, "message", a->message);
-    put_if_known(&map, "exit_status", a->exit_status >= 0, (uint64_t)a->exit_status);
+    put_number_or_nil(&map, "exit_status", a->exit_status >= 0, (uint64_t)a->exit_status);
     put_text(&map, "signal", a->signal);
     put_log(&map, a->log);
     put_progress(&map, &a->progress);
@@ -490,11 +490,11 @@ static void put_failing(struct map_writer *map, const struct core *core, const v
 {
     struct start_failure_view view;
     uint32_t count = 0;
-    for (size_t at = 0; core_worker_start_failure(core, cursor, &at, &view);)
+    for (size_t at = 0; core_next_start_failure(core, cursor, &at, &view);)
         count++;
     struct buf *out = put_key(map, "failing");
     wire_array(out, count);
-    for (size_t at = 0; core_worker_start_failure(core, cursor, &at, &view);) {
+    for (size_t at = 0; core_next_start_failure(core, cursor, &at, &view);) {
         struct map_writer inner = wire_map_begin(out);
         put_text(&inner, "kind", view.kind);
         put_text(&inner, "code", view.code);

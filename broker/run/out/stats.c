@@ -182,9 +182,9 @@ static void put_sql_jobs(struct map_writer *map, const struct broker *b,
     }
     struct map_writer inner = wire_map_begin(out);
     put_seconds(&inner, "stopped_s", true, s->stopped_ms);
-    put_if_known(&inner, "waiting", s->waiting || !s->stopped_ms, s->waiting);
+    put_number_or_nil(&inner, "waiting", s->waiting || !s->stopped_ms, s->waiting);
     put_seconds(&inner, "oldest_s", s->waiting || !s->stopped_ms, s->oldest_ms);
-    put_if_known(&inner, "refused", s->refused || !s->stopped_ms, s->refused);
+    put_number_or_nil(&inner, "refused", s->refused || !s->stopped_ms, s->refused);
     wire_map_end(&inner);
 }
 

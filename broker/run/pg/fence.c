@@ -127,7 +127,7 @@ static bool decode_frame(struct broker *b, const struct blob *frame)
     return wire_decode(frame->bytes, &b->fence->msg, why, sizeof why) == 0;
 }
 
-bool fence_refuses_submit(struct broker *b, struct blob *frame)
+bool fence_try_refuse_submit(struct broker *b, struct blob *frame)
 {
     if (!b->outage.reported || b->from.side != SIDE_CLIENT || !b->from.key)
         return false;
@@ -147,7 +147,7 @@ static void answer_clients(struct broker *b)
     route_t route;
     if (b->zap)
         zap_serve(b->zap, HANDSHAKES_PER_TURN, b->full);
-    outage_check(b);
+    outage_update_and_log(b);
     refuse_pending_hellos(b);
     for (int i = 0; i < FRAMES_MAX; i++) {
         if (!router_receive(b->sides[SIDE_CLIENT], &route, &key, &frame))
@@ -160,7 +160,7 @@ static void answer_clients(struct broker *b)
 
 /* ---- waiting ---- */
 
-bool fence_may_send(struct broker *b)
+bool fence_wait_for_lease(struct broker *b)
 {
     struct pollfd signals = {.fd = b->signal_fd, .events = POLLIN};
     if (serving_lease_is_valid(&b->serving))
@@ -172,7 +172,7 @@ bool fence_may_send(struct broker *b)
             broker_read_signals(b);
         if (clock_ms() - since_ms > BRIEF_OUTAGE_MS)
             answer_clients(b);
-        broker_check_store(b);
+        broker_stop_if_store_failed(b);
         if (b->stopping) {
             b->exit_code = b->stop_status;
         } else if (b->serving.over) {

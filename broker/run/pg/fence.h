@@ -15,9 +15,9 @@ void fence_free(struct fence *f);
 /* Call this before sending anything. If another broker may have taken over, waits until the
  * database says which one serves. Returns false if this broker must not send; it then exits after
  * this turn. */
-bool fence_may_send(struct broker *b);
+bool fence_wait_for_lease(struct broker *b);
 /* Call for each frame of b->from while the broker serves. Returns true if nothing can be committed
  * and the frame was a SUBMIT, which has been answered with BUSY. */
-bool fence_refuses_submit(struct broker *b, struct blob *frame);
+bool fence_try_refuse_submit(struct broker *b, struct blob *frame);
 
 #endif

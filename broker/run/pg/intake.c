@@ -142,7 +142,7 @@ static int count_inbox_if_due(struct intake *x, uint64_t now_ms)
         log_write(LEVEL_WARN, "more jobs from SQL were refused; see muster.inbox",
                   LOG_FIELDS(log_number("count", x->refusals - LINES_MAX)));
     x->refusals = 0;
-    int error = inbox_count(x->inbox, x->held_ms != 0, &counts);
+    int error = inbox_clean_and_count(x->inbox, x->held_ms != 0, &counts);
     if (error)
         return error;
     x->count_ms = now_ms + COUNT_MS + PAUSE_FACTOR * (clock_ms() - now_ms);
@@ -157,7 +157,7 @@ static int count_inbox_if_due(struct intake *x, uint64_t now_ms)
 
 static int refuse_row(struct intake *x, uint64_t id, struct slice kind, const char *why)
 {
-    int error = inbox_refuse(x->inbox, id, why);
+    int error = inbox_mark_refused(x->inbox, id, why);
     if (error)
         return error;
     x->refusals++;
@@ -180,7 +180,7 @@ static int add_draft_as_submit(struct intake *x)
     snprintf(s->batch, sizeof s->batch, "%.*s", SLICE_FMT(x->draft.asked.batch));
     snprintf(s->after, sizeof s->after, "%.*s", SLICE_FMT(x->draft.asked.after));
     s->expect = x->draft.asked.expect;
-    s->frame = draft_end(&x->draft);
+    s->frame = draft_encode_submit(&x->draft);
     if (!s->frame)
         return MUSTER_ENOMEM;
     x->count++;
@@ -225,11 +225,11 @@ static int on_inbox_row(void *user, const struct inbox_row *row)
     }
     int error = x->one_by_one ? add_draft_as_submit(x) : 0;
     if (!error)
-        error = draft_add(&x->draft, row, why, sizeof why);
+        error = draft_add_row(&x->draft, row, why, sizeof why);
     if (error == MUSTER_EFULL) {
         error = add_draft_as_submit(x);
         if (!error)
-            error = draft_add(&x->draft, row, why, sizeof why);
+            error = draft_add_row(&x->draft, row, why, sizeof why);
     }
     if (error == MUSTER_EINVAL || error == MUSTER_ETOOBIG)
         return refuse_row(x, row->id, row->kind, why);
@@ -293,8 +293,8 @@ static int process_submit_answer(struct intake *x, const struct submit *s, bool 
         else if (x->outcomes[i] == SUBMIT_CONFLICT)
             error =
                 refuse_job_at(x, s, i, "another job of this queue has the same idempotency key");
-        else if (job_batch_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after),
-                                   s->expect, why))
+        else if (job_batch_explain_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after),
+                                           s->expect, why))
             error = refuse_job_at(x, s, i, why);
     }
     return error;
@@ -334,9 +334,9 @@ static void plan_next_read(struct intake *x)
     uint64_t limit = 2 * (uint64_t)x->limit;
     if (!x->one_by_one && x->awaited_count && is_blocking_row_stored(x)) {
         limit = min_u64(2 * (uint64_t)x->last_taken, PER_TAKEN * (x->ids.len / 8));
-        inbox_step_back(x->inbox);
+        inbox_rewind_last_read(x->inbox);
     } else if (x->one_by_one || (x->awaited_count && cut_short)) {
-        inbox_step_back(x->inbox);
+        inbox_rewind_last_read(x->inbox);
     } else if (x->awaited_count) {
         x->full_scan_ms = min_u64(x->full_scan_ms, clock_ms() + (x->held_ms ? HELD_MS : PASSED_MS));
     }
@@ -370,7 +370,7 @@ static int begin_full_scan_if_due(struct intake *x, uint64_t now_ms)
 {
     if (x->found || now_ms < x->full_scan_ms) /* the current read continues to its end first */
         return 0;
-    int error = inbox_begin(x->inbox);
+    int error = inbox_begin_full_scan(x->inbox);
     x->began_ms = now_ms;
     x->full_scan_ms = now_ms + FULL_SCAN_MS;
     return error ? error : inbox_set_asleep(x->inbox, x->asleep);
@@ -489,7 +489,7 @@ int intake_fd(const struct intake *x)
     return x ? x->submits_fd : -1;
 }
 
-uint32_t intake_receive(struct intake *x)
+uint32_t intake_poll_submit_count(struct intake *x)
 {
     eventfd_t given;
     if (eventfd_read(x->submits_fd, &given))
@@ -500,7 +500,7 @@ uint32_t intake_receive(struct intake *x)
     return count;
 }
 
-struct intake_frame intake_frame(struct intake *x, uint32_t at)
+struct intake_frame intake_frame_or_withhold(struct intake *x, uint32_t at)
 {
     struct submit *s = &x->submits[at];
     if (s->follows && x->any_refused) {

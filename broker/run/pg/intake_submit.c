@@ -221,7 +221,7 @@ static int args_to_msgpack(struct draft *d, struct slice json, char *why, size_t
     return error;
 }
 
-int draft_add(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
+int draft_add_row(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
 {
     int error = args_to_msgpack(d, row->args, why, why_size);
     if (!error && !d->count)
@@ -238,7 +238,7 @@ int draft_add(struct draft *d, const struct inbox_row *row, char *why, size_t wh
     return added ? 0 : MUSTER_ENOMEM;
 }
 
-struct blob *draft_end(struct draft *d)
+struct blob *draft_encode_submit(struct draft *d)
 {
     struct msg msg = {.type = MSG_SUBMIT, .submit = d->asked};
     msg.submit.number = 1; /* the loop sets the real one */

@@ -30,9 +30,9 @@ void draft_reset(struct draft *d);
 /* Adds a row to the draft. Returns MUSTER_EFULL if the row needs another SUBMIT than those before
  * it; MUSTER_EINVAL or MUSTER_ETOOBIG, with `why`, if it can never be accepted; or
  * MUSTER_ENOMEM. */
-int draft_add(struct draft *d, const struct inbox_row *row, char *why,
-              size_t why_size) MUSTER_MUSTCHECK;
+int draft_add_row(struct draft *d, const struct inbox_row *row, char *why,
+                  size_t why_size) MUSTER_MUSTCHECK;
 /* Returns all rows that were added as a frame, and starts an empty SUBMIT. NULL: out of memory. */
-struct blob *draft_end(struct draft *d);
+struct blob *draft_encode_submit(struct draft *d);
 
 #endif

@@ -10,7 +10,7 @@
 
 #define REPORT_AFTER_MS 1000 /* shorter interruptions are not reported */
 
-void outage_check(struct broker *b)
+void outage_update_and_log(struct broker *b)
 {
     struct outage *outage = &b->outage;
     char why[SERVING_WHY_BYTES] = "";

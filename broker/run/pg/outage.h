@@ -15,7 +15,7 @@ struct outage {
 
 /* Checks whether the database has been unusable for long enough to report that to clients and in
  * the log. Call once per turn. */
-void outage_check(struct broker *b);
+void outage_update_and_log(struct broker *b);
 /* Returns the description of the current outage, or NULL if there is none. */
 const char *outage_reason(const struct broker *b);
 /* Returns the time since the last outage ended; 0 during an outage. */

@@ -48,7 +48,7 @@ static void *standby_thread_main(void *arg)
             notify_state("EXTEND_TIMEOUT_USEC=60000000"); /* loading the copy may take long */
         }
         exit_on_stop_signal(s->broker->signal_fd);
-        outage_check(s->broker);
+        outage_update_and_log(s->broker);
         probe_record_heartbeat(s->broker->config->data, current_probe_state(s->broker), clock_ms());
     }
     return NULL;

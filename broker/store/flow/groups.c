@@ -40,7 +40,7 @@ static void expire_hold_and_rate(const struct store *s, struct group_edit *g)
 {
     struct group_state *state = &g->record.state;
     struct limit limit = group_limit(state, &g->each_group);
-    uint64_t most_ns = limit.rate_count ? rate_spent_ns(&limit, s->smooth_ms) : 0;
+    uint64_t most_ns = limit.rate_count ? rate_max_paid_ns(&limit, s->smooth_ms) : 0;
     if (state->paid_ns > most_ns)
         state->paid_ns = most_ns;
     if (state->hold.until_ms <= s->smooth_ms)

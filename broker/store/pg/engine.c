@@ -192,7 +192,7 @@ static int open_connections(struct pg_engine *p, const struct pg_options *option
  * however long this takes. */
 static int catch_up_local_copy(struct pg_engine *p, const struct pg_options *options)
 {
-    int error = local_copy_follow(&p->copy, &p->log.db, options->shard);
+    int error = local_copy_catch_up(&p->copy, &p->log.db, options->shard);
     p->recorder.base.copy = p->copy.engine;
     p->log.shard = options->shard;
     p->log.epoch = p->beat.epoch;
@@ -247,7 +247,7 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     p->copy.warn = pg->warn;
     p->copy.user = pg->user;
     if (!error)
-        error = local_copy_follow(&p->copy, &p->log.db, pg->shard);
+        error = local_copy_catch_up(&p->copy, &p->log.db, pg->shard);
     if (!error)
         error = takeover_wait_for_shard(&p->copy, &p->log.db, &p->beat.db, pg, &p->beat.epoch);
     if (error)
@@ -256,8 +256,8 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     return error ? error : begin_snapshots(p, pg);
 }
 
-int engine_pg(struct engine **ret, const struct store_options *options, const struct pg_options *pg,
-              char *why, size_t why_size)
+int engine_pg_open(struct engine **ret, const struct store_options *options,
+                   const struct pg_options *pg, char *why, size_t why_size)
 {
     struct pg_engine *p = calloc(1, sizeof *p);
     if (!p) {

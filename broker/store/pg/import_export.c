@@ -114,7 +114,7 @@ static int write_first_snapshot(struct moving *x, struct engine *from)
                         shard, number, epoch);
 }
 
-int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
+int pg_import_shard(const struct pg_move *m, char *why, size_t why_size)
 {
     struct moving x = move_init(m, why, why_size);
     struct engine *from;
@@ -189,7 +189,7 @@ static int load_and_verify_copy(struct moving *x, struct local_copy *c)
     c->warn = x->m->warn;
     c->user = x->m->user;
     if (!error)
-        error = local_copy_follow(c, &x->s.db, x->m->shard);
+        error = local_copy_catch_up(c, &x->s.db, x->m->shard);
     local_copy_close(c);
     if (error)
         return fail_with_reason(x, error, c->why);
@@ -216,7 +216,7 @@ static int mark_as_moved(struct moving *x, const char *place)
 
 /* The shard is recorded as moved before the data file appears. After a crash in between, nobody
  * serves the jobs until the move is repeated, which is better than two brokers serving them. */
-int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
+int pg_export_shard(const struct pg_move *m, char *why, size_t why_size)
 {
     struct moving x = move_init(m, why, why_size);
     struct local_copy copy;

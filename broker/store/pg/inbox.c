@@ -97,7 +97,7 @@ static int set_snapshot_text(struct buf *snapshot, const char *text)
     return buf_append(snapshot, text, strlen(text) + 1);
 }
 
-int inbox_begin(struct inbox *i)
+int inbox_begin_full_scan(struct inbox *i)
 {
     int error = ensure_connected(i);
     i->in_pass = false;
@@ -209,7 +209,7 @@ static int delete_stored_rows(struct inbox *i)
                   " (SELECT FROM muster.inbox WHERE id = s.id AND tx = s.tx OFFSET 0)");
 }
 
-int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+int inbox_clean_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     PGresult *rows;
     const struct place *at = skipped_too || !i->in_pass ? &first_place : &i->at;
@@ -231,13 +231,13 @@ int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
     return 0;
 }
 
-void inbox_step_back(struct inbox *i)
+void inbox_rewind_last_read(struct inbox *i)
 {
     i->at = i->before;
 }
 
 /* A reason may quote bytes that the database's encoding lacks, or half of a character. */
-int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
+int inbox_mark_refused(struct inbox *i, uint64_t id, const char *why)
 {
     char ascii[REASON_BYTES];
     snprintf(ascii, sizeof ascii, "%s", why);

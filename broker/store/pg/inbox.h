@@ -43,20 +43,21 @@ void inbox_free(struct inbox *i);
 const char *inbox_error(const struct inbox *i);
 
 /* Reconnects if necessary, and starts from the first row. */
-int inbox_begin(struct inbox *i) MUSTER_MUSTCHECK;
+int inbox_begin_full_scan(struct inbox *i) MUSTER_MUSTCHECK;
 /* Calls `row` for the next rows, at most `limit`. Rows that the store has not taken by the next
- * call are skipped until inbox_begin(). A call that finds no row ends the pass; the next one also
- * finds rows that were committed since. */
+ * call are skipped until inbox_begin_full_scan(). A call that finds no row ends the pass; the next
+ * one also finds rows that were committed since. */
 int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user) MUSTER_MUSTCHECK;
 /* Makes the next read start where the last one did. */
-void inbox_step_back(struct inbox *i);
+void inbox_rewind_last_read(struct inbox *i);
 /* Records in the row why it is refused. The row stays in the table, and is never read again. A row
  * that another session has locked is left as it is. */
-int inbox_refuse(struct inbox *i, uint64_t id, const char *why) MUSTER_MUSTCHECK;
+int inbox_mark_refused(struct inbox *i, uint64_t id, const char *why) MUSTER_MUSTCHECK;
 /* Deletes rows that were locked when their jobs were stored, and counts the others. Rows that were
  * read and skipped count as waiting only with `skipped_too`, which is slow while an old transaction
  * keeps deleted rows in the table. */
-int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret) MUSTER_MUSTCHECK;
+int inbox_clean_and_count(struct inbox *i, bool skipped_too,
+                          struct inbox_counts *ret) MUSTER_MUSTCHECK;
 
 /* Sets whether muster.submit() has to notify inbox_wait(). */
 int inbox_set_asleep(struct inbox *i, bool asleep) MUSTER_MUSTCHECK;

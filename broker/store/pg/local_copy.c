@@ -375,7 +375,7 @@ static int load_from_snapshot(struct local_copy *c, struct db *db, uint32_t shar
     return error ? error : db_run(db, "COMMIT");
 }
 
-int local_copy_follow(struct local_copy *c, struct db *db, uint32_t shard)
+int local_copy_catch_up(struct local_copy *c, struct db *db, uint32_t shard)
 {
     c->why[0] = '\0';
     int error = c->engine ? apply_new_commits(c, db, shard) : MUSTER_EGONE;

@@ -11,7 +11,7 @@
 #include "proto/base/buf.h"
 
 struct local_copy {
-    struct engine *engine;        /* NULL until local_copy_follow() if the copy cannot be trusted */
+    struct engine *engine; /* NULL until local_copy_catch_up() if the copy cannot be trusted */
     struct store_options options; /* of the engine, with the copy's own folder */
     const char *data;             /* the data directory that contains this folder */
     char directory[FILE_PATH_BYTES];
@@ -34,7 +34,7 @@ void local_copy_invalidate(const char *data);
 /* Applies new commits from the log, and rebuilds the copy if it does not match the log. A copy with
  * commits that the database has lost is first kept aside. Errors are as in db.h and engine.h, with
  * the reason in c->why. */
-int local_copy_follow(struct local_copy *c, struct db *db, uint32_t shard) MUSTER_MUSTCHECK;
+int local_copy_catch_up(struct local_copy *c, struct db *db, uint32_t shard) MUSTER_MUSTCHECK;
 
 /* Closes the copy, and makes it the data file of its data directory. */
 int local_copy_promote(struct local_copy *c) MUSTER_MUSTCHECK;

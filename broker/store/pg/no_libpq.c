@@ -19,8 +19,8 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
     return report_no_libpq(why, why_size);
 }
 
-int engine_pg(struct engine **ret, const struct store_options *options, const struct pg_options *pg,
-              char *why, size_t why_size)
+int engine_pg_open(struct engine **ret, const struct store_options *options,
+                   const struct pg_options *pg, char *why, size_t why_size)
 {
     (void)ret, (void)options, (void)pg;
     return report_no_libpq(why, why_size);
@@ -40,13 +40,13 @@ int pg_migrate(const char *address, struct buf *ret_text)
     return error;
 }
 
-int pg_move_in(const struct pg_move *m, char *why, size_t why_size)
+int pg_import_shard(const struct pg_move *m, char *why, size_t why_size)
 {
     (void)m;
     return report_no_libpq(why, why_size);
 }
 
-int pg_move_out(const struct pg_move *m, char *why, size_t why_size)
+int pg_export_shard(const struct pg_move *m, char *why, size_t why_size)
 {
     (void)m;
     return report_no_libpq(why, why_size);
@@ -78,7 +78,7 @@ const char *inbox_error(const struct inbox *i)
     return "";
 }
 
-int inbox_begin(struct inbox *i)
+int inbox_begin_full_scan(struct inbox *i)
 {
     (void)i;
     return MUSTER_ENOTFOUND;
@@ -90,18 +90,18 @@ int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
     return MUSTER_ENOTFOUND;
 }
 
-void inbox_step_back(struct inbox *i)
+void inbox_rewind_last_read(struct inbox *i)
 {
     (void)i;
 }
 
-int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
+int inbox_mark_refused(struct inbox *i, uint64_t id, const char *why)
 {
     (void)i, (void)id, (void)why;
     return MUSTER_ENOTFOUND;
 }
 
-int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+int inbox_clean_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     (void)i, (void)skipped_too, (void)ret;
     return MUSTER_ENOTFOUND;

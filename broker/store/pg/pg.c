@@ -12,7 +12,7 @@ static int open_and_boot_store(struct store **ret, struct boot *ret_boot,
                                char *why, size_t why_size)
 {
     struct engine *engine;
-    int error = engine_pg(&engine, options, pg, why, why_size);
+    int error = engine_pg_open(&engine, options, pg, why, why_size);
     if (!error)
         error = store_open_engine(ret, engine, options, why, why_size);
     if (error)

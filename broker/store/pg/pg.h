@@ -26,8 +26,8 @@ struct pg_options {
 int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_options *options,
                   const struct pg_options *pg, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Like store_open_pg(), but opens only the engine. */
-int engine_pg(struct engine **ret, const struct store_options *options, const struct pg_options *pg,
-              char *why, size_t why_size) MUSTER_MUSTCHECK;
+int engine_pg_open(struct engine **ret, const struct store_options *options,
+                   const struct pg_options *pg, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 /* Makes the next start build a new local copy. Call after an open store has returned
  * MUSTER_EDAMAGED. */
@@ -42,7 +42,7 @@ int pg_migrate(const char *address, struct buf *ret_text) MUSTER_MUSTCHECK;
 struct pg_move {
     const char *address, *data;
     uint32_t shard;
-    struct inspection *found; /* set by pg_move_out(): what the new data file holds */
+    struct inspection *found; /* set by pg_export_shard(): what the new data file holds */
     void (*warn)(void *user, const char *text);
     void *user;
 };
@@ -50,11 +50,11 @@ struct pg_move {
 /* Stores the contents of the data directory, which must not be in use, as the shard's. Errors:
  * MUSTER_EINUSE (a broker serves the shard), MUSTER_EINVAL (the database already has jobs of it);
  * otherwise as in store_open_pg(). */
-int pg_move_in(const struct pg_move *m, char *why, size_t why_size) MUSTER_MUSTCHECK;
+int pg_import_shard(const struct pg_move *m, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Makes the data directory's data file from the shard's jobs. From then on, no broker serves them
  * from the database. Errors as above; MUSTER_EINVAL: the directory has jobs, the database has
  * none, or jobs from SQL wait. */
-int pg_move_out(const struct pg_move *m, char *why, size_t why_size) MUSTER_MUSTCHECK;
+int pg_export_shard(const struct pg_move *m, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Whether a connection string contains a password, or another value that libpq calls secret. */
 bool pg_has_password(const char *address);
 

@@ -112,7 +112,7 @@ static int try_take_over(struct standby *s, uint64_t *ret_epoch)
     else if (!error)
         error = watch_serving_broker(s, found[1]);
     return error || found[0] ? forward_lock_error(s, error)
-                             : local_copy_follow(s->copy, s->log, shard);
+                             : local_copy_catch_up(s->copy, s->log, shard);
 }
 
 /* Tries until both connections are back. */

@@ -25,7 +25,7 @@ bool local_copy_has_disk_room(const struct local_copy *c, uint64_t bytes);
 /* Applies the log through `log` while another broker serves, and takes over when that stops or
  * falls silent. Then `lock` holds the shard's lock, and no other broker can commit any more. The
  * copy may still lack the last commits. Waits for an unavailable database. Other errors as in
- * local_copy_follow(). */
+ * local_copy_catch_up(). */
 int takeover_wait_for_shard(struct local_copy *c, struct db *log, struct db *lock,
                             const struct pg_options *options, uint64_t *ret_epoch) MUSTER_MUSTCHECK;
 

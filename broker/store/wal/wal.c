@@ -232,8 +232,8 @@ static const struct engine_type wal_type = {
     .destroy = wal_destroy,
 };
 
-struct engine *wal_begin(struct engine *lmdb, const struct store_options *options, char *why,
-                         size_t why_size)
+struct engine *wal_wrap_engine(struct engine *lmdb, const struct store_options *options, char *why,
+                               size_t why_size)
 {
     if (folder_disk(options->directory).free < 2 * WAL_BYTES) {
         snprintf(why, why_size, "%.150s has less than %u MiB free", options->directory,

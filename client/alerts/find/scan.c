@@ -166,7 +166,7 @@ static void scan_next_job_batch(struct scan *scan)
         (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(field_text(scan->entry, "failed_job")));
         scan->member_ms = field_time_ms(scan->entry, "failed_at");
         scan->states_searched = 0;
-        if ((watch_covers(scan->watch, scan->broker, scan->member_ms) ||
+        if ((watch_scan_covers_time(scan->watch, scan->broker, scan->member_ms) ||
              needs_member_search(scan)) &&
             !job_id_parse(text, &scan->member)) {
             request_member(scan);
@@ -187,7 +187,7 @@ static void request_next_failed_members(struct scan *scan)
     if (scan->states_searched < count) {
         list.state = slice_str(states[scan->states_searched++]);
         set_next_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_member_list_reply);
-    } else if (watch_covers(scan->watch, scan->broker, scan->member_ms)) {
+    } else if (watch_scan_covers_time(scan->watch, scan->broker, scan->member_ms)) {
         request_member(scan);
     } else {
         scan_next_job_batch(scan);
@@ -222,7 +222,7 @@ static int on_member_reply(struct scan *scan, muster_reply_t **reply)
     if (gone) {
         g.queue = field_text(scan->entry, "queue");
         matches = access_covers(&scan->watch->rule->queues, g.queue) &&
-                  watch_covers(scan->watch, scan->broker, scan->member_ms);
+                  watch_scan_covers_time(scan->watch, scan->broker, scan->member_ms);
     } else if (!g.code.len) {
         g.code = field_text(field_first_entry(*reply), "state");
     }
@@ -312,11 +312,11 @@ static int report_schedule_if_late(void *user, const struct schedule_status *see
     struct scan *scan = user;
     const struct msg_schedule *s = &seen->definition;
     const struct message_group g = {.name = s->name, .queue = s->queue, .kind = s->kind};
-    uint64_t due_ms = schedule_first_due(seen);
+    uint64_t due_ms = schedule_first_overdue_ms(seen);
     /* The rule's `for` counts from now, because schedulers need time to reconnect after an outage
      * of the broker. */
     if (due_ms && seen->now_ms - due_ms >= LATE_MS && matches_rule(scan, &g))
-        (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+        (void)watch_record_condition(scan->watch, scan->broker, &g, scan->began_ms);
     return 0;
 }
 
@@ -358,10 +358,10 @@ static int on_queues_reply(struct scan *scan, muster_reply_t **reply)
             if (!matches_rule(scan, &g) || rules_is_alert_job(scan->rules, g.queue, g.kind))
                 continue;
             if (rule->on == ON_QUEUE_WAITING && waited_ms >= (double)rule->for_ms)
-                (void)watch_report_condition(scan->watch, scan->broker, &g,
+                (void)watch_record_condition(scan->watch, scan->broker, &g,
                                              scan->began_ms - rule->for_ms);
             else if (rule->on == ON_QUEUE_NO_WORKER && field_bool(kind, "no_worker", false))
-                (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+                (void)watch_record_condition(scan->watch, scan->broker, &g, scan->began_ms);
         }
     }
     scan->on_reply = NULL;
@@ -375,19 +375,19 @@ static void report_broker_conditions(struct scan *scan, const struct broker_stat
     struct message_group g = {.name = slice_str(broker_status->endpoint)};
     if (scan->watch->rule->on == ON_BROKER_DOWN && !broker_status->stats.len) {
         g.error = slice_str(broker_status->why_silent);
-        (void)watch_report_condition(scan->watch, scan->broker, &g, broker_status->silent_ms);
+        (void)watch_record_condition(scan->watch, scan->broker, &g, broker_status->silent_ms);
     } else if (scan->watch->rule->on == ON_BROKER_UNHEALTHY &&
                !field_bool(health, "healthy", true)) {
         (void)field_list_next(&reasons, &reason);
         g.code = field_text(reason, "code");
         g.error = field_text(reason, "text");
-        (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+        (void)watch_record_condition(scan->watch, scan->broker, &g, scan->began_ms);
     } else if (scan->watch->rule->on == ON_BROKER_WARNING) {
         struct field_list warnings = field_entries_of(field_value(health, "warnings"));
         for (struct slice warning; field_list_next(&warnings, &warning);) {
             g.code = field_text(warning, "code");
             g.error = field_text(warning, "text");
-            (void)watch_report_condition(scan->watch, scan->broker, &g, scan->began_ms);
+            (void)watch_record_condition(scan->watch, scan->broker, &g, scan->began_ms);
         }
     }
 }

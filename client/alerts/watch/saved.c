@@ -34,8 +34,8 @@ static void write_subjects(struct buf *out, const struct watch *w, size_t broker
     }
 }
 
-void saved_write(struct buf *out, const struct watch *const *watches, size_t count,
-                 const char *const *endpoints)
+void saved_encode_watches(struct buf *out, const struct watch *const *watches, size_t count,
+                          const char *const *endpoints)
 {
     wire_array(out, count ? (uint32_t)(count * watches[0]->broker_count) : 0);
     for (size_t i = 0; i < count; i++) {
@@ -61,7 +61,7 @@ static void restore_subject(struct slice map, struct watch *w, size_t broker)
                                     .name = field_text(map, "name"),
                                     .code = field_text(map, "code"),
                                     .error = field_text(map, "error")};
-    struct subject *s = watch_report_condition(w, broker, &g, field_number(map, "since"));
+    struct subject *s = watch_record_condition(w, broker, &g, field_number(map, "since"));
     if (s)
         s->state = (enum subject_state)(field_number(map, "state") % SUBJECT_STATES);
 }
@@ -78,7 +78,8 @@ static void restore_broker_state(struct slice map, struct watch *w, size_t broke
         restore_subject(subject, w, broker);
 }
 
-bool saved_read(struct slice saved, struct watch *w, const char *const *endpoints, uint64_t now_ms)
+bool saved_restore_watch(struct slice saved, struct watch *w, const char *const *endpoints,
+                         uint64_t now_ms)
 {
     struct field_list entries = field_entries_of(saved);
     if (wire_value_check(saved) || !entries.left.data)

@@ -10,9 +10,10 @@
 #define SAVED_MAX (256u << 20)
 
 /* Appends the state of the watches to `out`, which records any error. */
-void saved_write(struct buf *out, const struct watch *const *watches, size_t count,
-                 const char *const *endpoints);
+void saved_encode_watches(struct buf *out, const struct watch *const *watches, size_t count,
+                          const char *const *endpoints);
 /* Restores a new watch from the saved state. Returns false if that state is damaged. */
-bool saved_read(struct slice saved, struct watch *w, const char *const *endpoints, uint64_t now_ms);
+bool saved_restore_watch(struct slice saved, struct watch *w, const char *const *endpoints,
+                         uint64_t now_ms);
 
 #endif

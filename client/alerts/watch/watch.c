@@ -88,14 +88,14 @@ bool watch_begin_scan(struct watch *w, size_t broker, uint64_t now_ms)
     return true;
 }
 
-bool watch_covers(const struct watch *w, size_t broker, uint64_t at_ms)
+bool watch_scan_covers_time(const struct watch *w, size_t broker, uint64_t at_ms)
 {
     return at_ms >= w->positions[broker].read_ms && at_ms < w->positions[broker].reading_ms;
 }
 
 void watch_add_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms)
 {
-    if (watch_covers(w, broker, at_ms))
+    if (watch_scan_covers_time(w, broker, at_ms))
         digest_add(&w->digest, g, at_ms);
 }
 
@@ -105,7 +105,7 @@ static uint64_t warning_code_hash(const struct watch *w, const struct message_gr
     return w->rule->on == ON_BROKER_WARNING ? hash_bytes(g->code) : 0;
 }
 
-struct subject *watch_report_condition(struct watch *w, size_t broker,
+struct subject *watch_record_condition(struct watch *w, size_t broker,
                                        const struct message_group *g, uint64_t since_ms)
 {
     uint64_t key = group_hash(g, broker + warning_code_hash(w, g));

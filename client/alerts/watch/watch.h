@@ -79,12 +79,12 @@ void watch_on_broker_time(struct watch *w, size_t broker, uint64_t broker_ms, ui
  * what it finds, and calls watch_end_scan() if it has read everything. */
 bool watch_begin_scan(struct watch *w, size_t broker, uint64_t now_ms);
 /* Whether events of this time belong to the current scan. */
-bool watch_covers(const struct watch *w, size_t broker, uint64_t at_ms);
+bool watch_scan_covers_time(const struct watch *w, size_t broker, uint64_t at_ms);
 /* Reports g->count events that happened at `at_ms`. Events outside the current scan are ignored. */
 void watch_add_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms);
 /* Reports that the condition has held for `g` since `since_ms` or earlier. Returns its subject, or
  * NULL if the watch already has WATCH_SUBJECTS_MAX or memory runs out. */
-struct subject *watch_report_condition(struct watch *w, size_t broker,
+struct subject *watch_record_condition(struct watch *w, size_t broker,
                                        const struct message_group *g, uint64_t since_ms);
 void watch_end_scan(struct watch *w, size_t broker, uint64_t now_ms);
 

@@ -57,7 +57,7 @@ static int run_create_token(struct cli *cli, const void *values, char **args, in
     token.role = (enum web_role)role;
     token.queues = (struct access){.patterns = queues.each, .count = queues.count};
     token.schedules = (struct access){.patterns = schedules.each, .count = schedules.count};
-    if (token_make(text, token.hash))
+    if (token_generate(text, token.hash))
         return cli_error(cli, MUSTER_EIO, "the system provides no random numbers");
     int error = tokens_add(v->file, &token, why, sizeof why);
     if (error)

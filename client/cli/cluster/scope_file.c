@@ -45,7 +45,7 @@ static void parse_file(struct scope_file *f, const struct scope_form *form)
 {
     struct yaml_pair pair = {0};
     const struct yaml_node *root = yaml_root(&f->tree);
-    if (sections_used(&f->tree, SECTION_COUNT)) {
+    if (sections_are_used(&f->tree, SECTION_COUNT)) {
         sections_check(&f->tree, &f->faults);
         root = section_find(&f->tree, form->section);
     } else if (!root || root->kind != YAML_MAP) {

@@ -41,7 +41,7 @@ static int take(struct triggering *t, const muster_reply_t *reply)
 static int fire(struct triggering *t, const struct schedule_status *seen)
 {
     muster_reply_t *reply;
-    struct msg m = trigger_message(&t->trigger, seen);
+    struct msg m = trigger_make_fire_request(&t->trigger, seen);
     int error = schedules_ask(t->cli, &m, &reply);
     int status = error ? cli_reply_error(t->cli, error, reply, t->name) : take(t, reply);
     muster_reply_destroy(&reply);

@@ -73,7 +73,7 @@ static int run_scheduler(struct cli *cli, const void *values, char **args, int c
     int status = check_source(cli, &options, v->source != NULL);
     if (status)
         return status;
-    int signal_fd = signals_open(); /* before the client has threads */
+    int signal_fd = signals_open_fd(); /* before the client has threads */
     if (signal_fd < 0)
         return cli_error(cli, signal_fd, "cannot handle signals");
     status = open_client(cli, v->name);

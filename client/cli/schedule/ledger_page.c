@@ -10,8 +10,8 @@ int ledger_read(struct cli *cli, struct ledger_question *q, ledger_row_fn *take,
         muster_reply_t *reply;
         struct field_list rows = {0};
         uint64_t left = q->limit - q->taken;
-        struct msg m = ledger_request(q->name, q->from_ms, q->before_ms,
-                                      left < LEDGER_PAGE_ROWS ? left : LEDGER_PAGE_ROWS);
+        struct msg m = ledger_make_request(q->name, q->from_ms, q->before_ms,
+                                           left < LEDGER_PAGE_ROWS ? left : LEDGER_PAGE_ROWS);
         int error = schedules_ask(cli, &m, &reply);
         if (error == MUSTER_ENOTFOUND)
             status = schedules_not_found(cli, q->name);

@@ -53,7 +53,7 @@ json_t *schedule_rule(const struct msg_schedule *s, bool brief)
 
 uint64_t schedule_overdue(const struct schedule_status *seen)
 {
-    uint64_t owed_ms = schedule_first_due(seen);
+    uint64_t owed_ms = schedule_first_overdue_ms(seen);
     return owed_ms && seen->now_ms - owed_ms >= OVERDUE_MS ? seen->now_ms - owed_ms : 0;
 }
 

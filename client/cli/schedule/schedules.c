@@ -42,7 +42,7 @@ int schedules_find(struct cli *cli, struct zones *zones, const char *name,
     if (error)
         return cli_reply_error(cli, error, *ret_reply, "");
     if (schedules_answer_read(reply_body(*ret_reply), &answer) ||
-        schedule_status_next(&answer, zones, ret) != 1)
+        schedule_status_read_next(&answer, zones, ret) != 1)
         return cli_unreadable(cli);
     return ret->stored.deleted ? schedules_not_found(cli, name) : 0;
 }

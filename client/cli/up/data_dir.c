@@ -97,7 +97,7 @@ int data_dir_open(struct up *up)
                          "data directory %s: write the full path instead of ~", path);
     if (path && *path)
         return create_and_lock(up, path);
-    if (setting_default_data(&usual, why, sizeof why))
+    if (setting_default_data_dir(&usual, why, sizeof why))
         return cli_usage(up->cli, up_command_name(up), "%s", why);
     int status = create_and_lock(up, usual);
     free(usual);
@@ -124,7 +124,7 @@ static bool read_token(struct up *up)
         return false;
     bool whole = read(fd, text, sizeof text - 1) == sizeof text - 1;
     (void)close(fd);
-    if (whole && token_has_prefix(slice_str(text)))
+    if (whole && token_has_secret_prefix(slice_str(text)))
         memcpy(up->token, text, sizeof text);
     return *up->token;
 }
@@ -134,7 +134,7 @@ static int make_token(struct up *up)
 {
     struct token token = {.name = "admin", .role = WEB_ROLE_OPERATE};
     char path[PATH_MAX], why[PATH_MAX + 200];
-    if (token_make(up->token, token.hash))
+    if (token_generate(up->token, token.hash))
         return cli_error(up->cli, MUSTER_EIO, "the system provides no random numbers");
     (void)unlink(data_dir_tokens_path(up, path));
     int status = write_one_line_file(up, token_file_name(up), up->token, 0600);

@@ -73,7 +73,7 @@ void dev_log(const struct up *up, const char *level, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    (void)control_mask(text, "");
+    (void)control_chars_mask(text, "");
     if (!up->dev) {
         log_line(level, "%s", text);
     } else if (fd_is_writable(STDERR_FILENO, 0)) {

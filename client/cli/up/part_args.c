@@ -152,7 +152,7 @@ static void build_limits_args(struct words *w, const struct up *up)
 static void build_scheduler_args(struct words *w, const struct up *up)
 {
     add_muster_command(w, up, "scheduler");
-    if (!up->dev && !sections_used(&up->config.tree, SECTION_COUNT))
+    if (!up->dev && !sections_are_used(&up->config.tree, SECTION_COUNT))
         return;
     add_option(w, "source", CONFIG_FILE_NAME);
     add_word(w, "--force"); /* this broker has no other scheduler with the file */

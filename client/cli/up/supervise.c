@@ -140,9 +140,9 @@ static void begin_shutdown(struct up *up)
  * signal, since it watches the file. */
 static void read_config_again(struct up *up)
 {
-    bool had_file = sections_used(&up->config.tree, SECTION_COUNT);
+    bool had_file = sections_are_used(&up->config.tree, SECTION_COUNT);
     if (config_file_read(&up->config, up->cli, had_file) && !had_file &&
-        up->parts[PART_SCHEDULER].pid && sections_used(&up->config.tree, SECTION_COUNT))
+        up->parts[PART_SCHEDULER].pid && sections_are_used(&up->config.tree, SECTION_COUNT))
         part_stop(up, PART_SCHEDULER);
     if (up->parts[PART_ALERTS].pid && !part_is_wanted(up, PART_ALERTS))
         part_stop(up, PART_ALERTS);

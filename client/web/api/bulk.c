@@ -220,7 +220,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
     if (!b->request && b->unacked == 0)
         bulk_free(b);
     else if (b->request && b->answering)
-        http_wake(b->request);
+        http_resume_request(b->request);
 }
 
 /* ---- lines ---- */
@@ -335,7 +335,7 @@ static bool process_line(struct bulk *b, struct slice text)
 static bool process_buffered_line(struct bulk *b)
 {
     if (!process_line(b, buf_slice(&b->line))) {
-        submit_queue_wait(b->web, &b->queued);
+        submit_queue_add(b->web, &b->queued);
         return false;
     }
     buf_reset(&b->line);
@@ -383,14 +383,15 @@ static void finish_upload(struct bulk *b)
     if ((b->line.len || b->long_line) && !process_buffered_line(b))
         return;
     b->answering = true;
-    http_stream(b->request, "application/x-ndjson", stream_result_lines);
+    http_answer_stream(b->request, "application/x-ndjson", stream_result_lines);
 }
 
 /* Answers with an error, and returns true, if the first bytes show that the body is not one job per
  * line. */
 static bool refuse_if_not_ndjson(struct request *r, struct slice begin)
 {
-    const char *other = encoding_check_start(&begin), *what = other ? NULL : format_hint(begin);
+    const char *other = encoding_detect_or_skip_bom(&begin),
+               *what = other ? NULL : format_hint_detect(begin);
     if (other)
         answer_problem(r, MUSTER_EINVAL, "the body is %s", other);
     else if (what)
@@ -423,7 +424,7 @@ static void resume_upload(struct bulk *b)
     if (b->complete && !b->answering)
         finish_upload(b);
     else
-        http_wake(b->request);
+        http_resume_request(b->request);
 }
 
 static bool retry_buffered_line(struct queued_submit *waiting)

@@ -75,7 +75,7 @@ static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
     }
     l->begun = true;
     while (!error && field_list_next(&jobs, &job)) {
-        if (!grant_reaches(&r->grant, field_text(job, "queue")))
+        if (!grant_reaches_queue(&r->grant, field_text(job, "queue")))
             continue;
         l->left--;
         l->looked++;

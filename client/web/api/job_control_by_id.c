@@ -226,7 +226,7 @@ static bool job_exists_in_scope(const struct request *r, struct slice job,
     if (!field_is_job(job, reply, ret_error))
         return false;
     *ret_error = MUSTER_EGONE;
-    return grant_reaches(&r->grant, field_text(job, "queue"));
+    return grant_reaches_queue(&r->grant, field_text(job, "queue"));
 }
 
 /* Refuses the jobs that are missing, out of the token's scope, or in the wrong state for a delete,

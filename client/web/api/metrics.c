@@ -101,7 +101,7 @@ static size_t count_answerable_questions(muster_client_t *client, size_t broker)
     struct muster_broker_info info;
     if (brokers_get_info(client, broker, &info))
         return broker ? METRICS_SCHEDULES : METRICS_ASKS; /* only the first broker has schedules */
-    return brokers_is_unready(client, broker) ? METRICS_STATS + 1 : 0;
+    return brokers_is_recently_unready(client, broker) ? METRICS_STATS + 1 : 0;
 }
 
 /* Sends one broker the questions for the metrics. A broker that does not answer is reported as

@@ -13,8 +13,8 @@ static bool update_max_overdue(struct overdue *o, struct zones *zones,
 {
     struct schedule_status status;
     int more;
-    while ((more = schedule_status_next(page, zones, &status)) == 1) {
-        uint64_t since_ms = schedule_first_due(&status),
+    while ((more = schedule_status_read_next(page, zones, &status)) == 1) {
+        uint64_t since_ms = schedule_first_overdue_ms(&status),
                  ms = since_ms ? status.now_ms - since_ms : 0;
         o->ms = ms > o->ms ? ms : o->ms;
     }

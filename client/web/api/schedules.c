@@ -43,7 +43,7 @@ bool schedule_parse_reply(struct request *r, int error, const muster_reply_t *re
 {
     struct schedules_answer answer;
     if (!error && (schedules_answer_read(reply_body(reply), &answer) ||
-                   schedule_status_next(&answer, r->web->zones, ret) != 1)) {
+                   schedule_status_read_next(&answer, r->web->zones, ret) != 1)) {
         answer_broker_error(r, MUSTER_EPROTO, NULL, "");
         return false;
     }
@@ -210,7 +210,8 @@ static void on_runs_reply(struct request *r, int error, muster_reply_t *reply)
     json_t *runs = json_array();
     while (field_list_next(&rows, &row))
         (void)json_array_append_new(runs, schedule_ledger_json(row));
-    json_t *next = muster_reply_more(reply, NULL) ? schedule_time_of(row, "nominal") : json_null();
+    json_t *next =
+        muster_reply_more(reply, NULL) ? schedule_time_field_json(row, "nominal") : json_null();
     answer_json(r, json_pack("{s:o, s:o}", "runs", runs, "next", next));
 }
 
@@ -221,7 +222,7 @@ void web_runs(struct request *r)
         !param_number(r, "limit", 1, LIST_MAX, &limit) || !param_time(r, "before", &before_ms) ||
         !param_time(r, "from", &from_ms))
         return;
-    struct msg m = ledger_request(r->name, from_ms, before_ms, limit);
+    struct msg m = ledger_make_request(r->name, from_ms, before_ms, limit);
     struct ask a = ask_first(&m);
     pending_ask(r, &a, on_runs_reply);
 }
@@ -253,7 +254,7 @@ static void ask_trigger_ledger_row(struct request *r)
 {
     const struct manual_run *t = r->state;
     uint64_t nominal_ms = t->trigger.nominal_ms;
-    struct msg m = ledger_request(r->name, nominal_ms, nominal_ms + 1, 1);
+    struct msg m = ledger_make_request(r->name, nominal_ms, nominal_ms + 1, 1);
     struct ask a = ask_first(&m);
     pending_ask(r, &a, on_ledger_reply);
 }
@@ -313,7 +314,7 @@ static void send_fire(struct request *r, int error, muster_reply_t *reply)
         return;
     if (!t->trigger.nominal_ms && r->web->triggered_ms < status.now_ms + TRIGGERED_AHEAD_MS)
         t->trigger.after_ms = r->web->triggered_ms;
-    struct msg m = trigger_message(&t->trigger, &status);
+    struct msg m = trigger_make_fire_request(&t->trigger, &status);
     r->web->triggered_ms = t->trigger.nominal_ms;
     struct ask a = ask_first(&m);
     pending_ask(r, &a, on_fire_reply);

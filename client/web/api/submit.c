@@ -211,7 +211,7 @@ static bool send_job(struct submit *s, struct new_job *job)
     error = error ? error : job_batch_scope_check(&s->scope, r, job, why, sizeof why);
     error = error ? error : submit_send(r->web, job, why, sizeof why);
     if (error == MUSTER_EFULL) {
-        submit_queue_wait(r->web, &s->queued);
+        submit_queue_add(r->web, &s->queued);
         return false;
     }
     list_remove(&s->queued.link);

@@ -150,7 +150,7 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
     case CREDENTIAL_HEADER:
         return authenticate_header(rules, r->authorization, now_unix, v);
     case CREDENTIAL_URL:
-        if (token_has_prefix(r->token))
+        if (token_has_secret_prefix(r->token))
             return deny_request(v, 401,
                                 "addresses are written into logs: only a watch token may stand "
                                 "there, others in \"Authorization: Bearer TOKEN\"");

@@ -14,7 +14,7 @@ bool grant_is_valid(const struct grant *g, uint64_t now_unix)
     return g->token && !g->token->revoked && (!g->until_unix || now_unix < g->until_unix);
 }
 
-bool grant_reaches(const struct grant *g, struct slice queue)
+bool grant_reaches_queue(const struct grant *g, struct slice queue)
 {
     return g->token && !g->job && access_is_whole(&g->token->schedules) &&
            access_covers(&g->token->queues, queue);
@@ -32,7 +32,7 @@ bool grant_is_unrestricted(const struct grant *g)
            access_is_whole(&g->token->queues);
 }
 
-const char *grant_name(const struct grant *g)
+const char *grant_token_name(const struct grant *g)
 {
     return !g->token ? "nobody" : *g->token->name ? g->token->name : "this-machine";
 }

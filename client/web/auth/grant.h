@@ -17,7 +17,7 @@ void grant_release(struct grant *g);
 bool grant_is_valid(const struct grant *g, uint64_t now_unix);
 /* Whether the grant gives access to a queue's jobs and statistics. A watch token never does: it is
  * checked against its job's ID instead. */
-bool grant_reaches(const struct grant *g, struct slice queue);
+bool grant_reaches_queue(const struct grant *g, struct slice queue);
 /* Whether the grant gives access to the schedule `name`, whose jobs go to `queue`. */
 bool grant_reaches_schedule(const struct grant *g, struct slice name, struct slice queue);
 /* Whether the grant covers all queues and schedules, which is necessary for statistics that do not
@@ -25,7 +25,7 @@ bool grant_reaches_schedule(const struct grant *g, struct slice name, struct sli
 bool grant_is_unrestricted(const struct grant *g);
 /* Returns a name for the log: the token's, "this-machine" on a server without tokens, or
  * "nobody". */
-const char *grant_name(const struct grant *g);
+const char *grant_token_name(const struct grant *g);
 /* Creates a watch token for the job's owner. The grant must have a token, and `job` must not be
  * 0. */
 void grant_make_watch_token(const struct grant *g, uint64_t job, uint64_t until_unix,

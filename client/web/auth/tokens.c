@@ -43,7 +43,7 @@ void token_release(struct token *token)
     free(token);
 }
 
-bool token_has_prefix(struct slice text)
+bool token_has_secret_prefix(struct slice text)
 {
     const size_t len = strlen(TOKEN_PREFIX);
     return text.len >= len && memcmp(text.data, TOKEN_PREFIX, len) == 0;
@@ -79,7 +79,7 @@ void token_hash(struct slice text, uint8_t ret[TOKEN_HASH_BYTES])
     (void)crypto_hash_sha256(ret, text.data, text.len);
 }
 
-int token_make(char ret_text[TOKEN_TEXT_BYTES], uint8_t ret_hash[TOKEN_HASH_BYTES])
+int token_generate(char ret_text[TOKEN_TEXT_BYTES], uint8_t ret_hash[TOKEN_HASH_BYTES])
 {
     uint8_t secret[SECRET_BYTES];
     if (sodium_init() < 0)
@@ -143,7 +143,7 @@ static int parse_token_line(struct reader *r, struct slice line, struct token *t
     if (which < 0)
         return which;
     token->role = (enum web_role)which;
-    if (token_has_prefix(hash))
+    if (token_has_secret_prefix(hash))
         return access_file_refuse(
             f, "%s: this is the token itself, but its hash is needed: printf %%s TOKEN | sha256sum",
             token->name);
@@ -197,7 +197,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
         error = check_file_is_private(&r.file);
     if (!r.tokens || sodium_init() < 0)
         error = MUSTER_ENOMEM;
-    while (!error && access_file_next(&r.file, &line, &error))
+    while (!error && access_file_next_line(&r.file, &line, &error))
         error = add_token_from_line(&r, line);
     if (!error && r.file.text.len)
         error = access_file_check_complete(&r.file);
@@ -301,7 +301,7 @@ static bool is_well_formed_token(struct slice text)
 {
     const size_t before = strlen(TOKEN_PREFIX);
     uint8_t secret[SECRET_BYTES];
-    bool is = text.len == TOKEN_TEXT_BYTES - 1 && token_has_prefix(text) &&
+    bool is = text.len == TOKEN_TEXT_BYTES - 1 && token_has_secret_prefix(text) &&
               curve_parse(slice_of(text.data + before, text.len - before), secret) == 0;
     sodium_memzero(secret, sizeof secret);
     return is;

@@ -59,7 +59,7 @@ void tokens_free(struct tokens **tokens);
 void tokens_replace(struct tokens *tokens, struct tokens **newer);
 
 /* Whether a text begins with TOKEN_PREFIX, and so is meant to be a token. */
-bool token_has_prefix(struct slice text);
+bool token_has_secret_prefix(struct slice text);
 /* Returns the token with this text, or NULL. The time that this takes does not depend on which
  * token matches. The table keeps the reference. */
 struct token *tokens_find(const struct tokens *tokens, struct slice text);
@@ -69,8 +69,8 @@ void token_release(struct token *token); /* may be NULL */
 
 void token_hash(struct slice text, uint8_t ret[TOKEN_HASH_BYTES]);
 /* Creates the text and hash of a new token. MUSTER_EIO: no random numbers are available. */
-int token_make(char ret_text[TOKEN_TEXT_BYTES],
-               uint8_t ret_hash[TOKEN_HASH_BYTES]) MUSTER_MUSTCHECK;
+int token_generate(char ret_text[TOKEN_TEXT_BYTES],
+                   uint8_t ret_hash[TOKEN_HASH_BYTES]) MUSTER_MUSTCHECK;
 /* Adds a token to the file, and creates the file if necessary. On an error, nothing changes:
  * MUSTER_EINUSE (the name exists), MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with `why`. */
 int tokens_add(const char *path, const struct token *token, char *why,

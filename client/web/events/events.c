@@ -43,7 +43,7 @@ static struct events *events_of(const struct reader *r)
 static bool may_see_queue(const struct reader *r, struct slice queue)
 {
     const struct grant *g = &r->stream.request->grant;
-    return queue.len ? grant_reaches(g, queue) : grant_is_unrestricted(g);
+    return queue.len ? grant_reaches_queue(g, queue) : grant_is_unrestricted(g);
 }
 
 /* ---- sending events ---- */

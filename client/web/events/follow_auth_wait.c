@@ -34,7 +34,7 @@ static bool put_missing_job_events(struct stream *s)
     if (!u->absent)
         return false;
     buf_init(&text, JOB_JSON_MAX);
-    job_json_absent(u->id, "", &text);
+    job_json_format_missing(u->id, "", &text);
     stream_print(s, "event: state\ndata: %.*s\n\n", SLICE_FMT(buf_slice(&text)));
     stream_print(s, "event: end\ndata: %.*s\n\n", SLICE_FMT(buf_slice(&text)));
     buf_fini(&text);
@@ -71,7 +71,7 @@ static void on_job_reply(void *user, int error, muster_reply_t *reply)
     bool known = exists || (job.len && problem_status(error) < 503);
     u->question = NULL;
     u->ask_ms = clock_ms() + RETRY_MS;
-    if (known && !(exists && grant_reaches(g, field_text(job, "queue")))) {
+    if (known && !(exists && grant_reaches_queue(g, field_text(job, "queue")))) {
         u->absent = true;
         list_remove(&u->link);
         stream_wake(&u->stream);

@@ -255,9 +255,9 @@ static void on_job_unavailable(struct follow *f, int error)
     if ((error != MUSTER_ENOTFOUND && error != MUSTER_EGONE) || f->ended)
         return;
     job_texts_init(&texts);
-    job_json_absent(f->id, f->last, &texts.whole);
-    job_json_absent(f->id, f->last, &texts.limited);
-    job_json_absent(f->id, f->last, &texts.watched);
+    job_json_format_missing(f->id, f->last, &texts.whole);
+    job_json_format_missing(f->id, f->last, &texts.limited);
+    job_json_format_missing(f->id, f->last, &texts.watched);
     store_job_state(f, &texts, true);
     wake_followers(f);
 }

@@ -70,7 +70,7 @@ int job_texts_format(struct slice job, struct job_texts *texts)
     return error ? error : format_watched_job(job, &texts->watched);
 }
 
-void job_json_absent(uint64_t id, const char *last_event, struct buf *out)
+void job_json_format_missing(uint64_t id, const char *last_event, struct buf *out)
 {
     char text[MUSTER_ID_TEXT_BYTES];
     enum job_state last;

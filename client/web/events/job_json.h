@@ -19,6 +19,6 @@ void job_texts_fini(struct job_texts *texts);
 int job_texts_format(struct slice job, struct job_texts *texts) MUSTER_MUSTCHECK;
 /* Formats a job that no longer exists. `last_event` is the type of its latest event, or "". If that
  * names a final state, it becomes the job's state; otherwise the state is null. */
-void job_json_absent(uint64_t id, const char *last_event, struct buf *out);
+void job_json_format_missing(uint64_t id, const char *last_event, struct buf *out);
 
 #endif

@@ -36,7 +36,7 @@ void calendar_remove_entry(struct calendar *c, struct calendar_entry *e)
     entry_free(e);
 }
 
-struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, bool make)
+struct calendar_entry *calendar_find_or_add(struct calendar *c, struct slice name, bool make)
 {
     struct calendar_entry *e = strmap_get(&c->entries, name);
     if (e || !make || !name_valid(name) || c->entries.count >= CALENDAR_SCHEDULES)
@@ -79,7 +79,7 @@ void calendar_clear_from(struct calendar_entry *e, uint64_t from_ms)
     e->slot = 0;
 }
 
-void calendar_trim(struct calendar_entry *e, uint64_t now_ms)
+void calendar_drop_old_cells(struct calendar_entry *e, uint64_t now_ms)
 {
     const uint64_t kept_ms = CALENDAR_DAYS * CIVIL_DAY_SECONDS * 1000ull;
     uint64_t begin_ms = now_ms > kept_ms ? now_ms - kept_ms : 0;

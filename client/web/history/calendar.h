@@ -51,7 +51,7 @@ void calendar_init(struct calendar *c);
 void calendar_fini(struct calendar *c);
 /* Finds the entry of a schedule; with `make`, creates a missing one. Returns NULL if there is none,
  * or no room for it. */
-struct calendar_entry *calendar_entry(struct calendar *c, struct slice name, bool make);
+struct calendar_entry *calendar_find_or_add(struct calendar *c, struct slice name, bool make);
 void calendar_remove_entry(struct calendar *c, struct calendar_entry *e);
 
 /* Replaces the entry's cells with a copy of saved ones. Returns 0 or MUSTER_ENOMEM. */
@@ -61,7 +61,7 @@ int calendar_load_cells(struct calendar_entry *e, const void *cells,
  * 0: forgets everything. */
 void calendar_clear_from(struct calendar_entry *e, uint64_t from_ms);
 /* Drops everything older than CALENDAR_DAYS. */
-void calendar_trim(struct calendar_entry *e, uint64_t now_ms);
+void calendar_drop_old_cells(struct calendar_entry *e, uint64_t now_ms);
 /* Counts a row of the ledger, which was read from `begin_ms` on. A row for several times is counted
  * at each time when a run was due, unless that was already counted. Returns 0 or MUSTER_ENOMEM. */
 int calendar_count_row(struct calendar_entry *e, struct slice row) MUSTER_MUSTCHECK;

@@ -78,7 +78,7 @@ static bool load_schedule_record(struct calendar *c, struct slice *left, bool fi
     record.name[NAME_MAX_BYTES] = '\0';
     if (left->len < bytes)
         return false;
-    struct calendar_entry *e = calendar_entry(c, slice_str(record.name), true);
+    struct calendar_entry *e = calendar_find_or_add(c, slice_str(record.name), true);
     if (e && calendar_load_cells(e, left->data, record.count) == 0) {
         e->since_ms = record.since_ms;
         e->read_ms = record.read_ms;

@@ -115,7 +115,7 @@ static void finish_calendar_refresh(struct calendar_sampler *s)
     do {
         size_t cursor = 0;
         while ((gone = strmap_next(&s->calendar.entries, &cursor)) && gone->listed == s->reading)
-            calendar_trim(gone, s->now_ms);
+            calendar_drop_old_cells(gone, s->now_ms);
         if (gone)
             calendar_remove_entry(&s->calendar, gone);
     } while (gone);
@@ -132,7 +132,8 @@ static void on_ledger_reply(void *state, int error, muster_reply_t *reply);
 
 static void ask_ledger(struct calendar_sampler *s)
 {
-    struct msg m = ledger_request(s->entry->name, s->entry->begin_ms, s->before_ms, LEDGER_PAGE);
+    struct msg m =
+        ledger_make_request(s->entry->name, s->entry->begin_ms, s->before_ms, LEDGER_PAGE);
     sampler_ask(&s->sampler, ask_first(&m), on_ledger_reply);
 }
 
@@ -209,7 +210,7 @@ static uint64_t earliest_change_ms(const struct calendar_sampler *s, const struc
  * all. */
 static void plan_ledger_read(struct calendar_sampler *s, const struct schedule_status *status)
 {
-    struct calendar_entry *e = calendar_entry(&s->calendar, status->stored.name, true);
+    struct calendar_entry *e = calendar_find_or_add(&s->calendar, status->stored.name, true);
     if (!e)
         return;
     uint64_t status_hash = hash_bytes(status->raw), kept_ms = backfill_ledger_start_ms(status);
@@ -243,7 +244,7 @@ static void plan_ledger_read(struct calendar_sampler *s, const struct schedule_s
  * has started a scheduler. */
 static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_status *status)
 {
-    uint64_t due_ms = schedule_first_due(status);
+    uint64_t due_ms = schedule_first_overdue_ms(status);
     if (!due_ms || status->now_ms - due_ms < OVERDUE_MS || s->warned == s->reading)
         return;
     s->warned = s->reading;
@@ -298,7 +299,8 @@ static void on_schedule_event(struct subscriber *e, const json_t *event)
     struct calendar_sampler *s = CONTAINER_OF(e, struct calendar_sampler, sampler.subscriber);
     const char *name = json_string_value(json_object_get(event, "schedule"));
     const char *time = json_string_value(json_object_get(event, "nominal_time"));
-    struct calendar_entry *one = name ? calendar_entry(&s->calendar, slice_str(name), false) : NULL;
+    struct calendar_entry *one =
+        name ? calendar_find_or_add(&s->calendar, slice_str(name), false) : NULL;
     uint64_t nominal_ms;
     if (one && time && !time_parse(time, &nominal_ms) && nominal_ms < one->changed_ms)
         one->changed_ms = nominal_ms;
@@ -315,7 +317,7 @@ static void on_events_missed(struct subscriber *e)
 void calendar_mark_stale(struct web *w, const char *schedule)
 {
     struct calendar_sampler *s = w->samplers[SAMPLER_CALENDAR];
-    struct calendar_entry *e = calendar_entry(&s->calendar, slice_str(schedule), false);
+    struct calendar_entry *e = calendar_find_or_add(&s->calendar, slice_str(schedule), false);
     if (e)
         e->whole_ms = 0;
 }

@@ -115,7 +115,7 @@ int queue_history_rebuild_index(struct queue_history *h)
 
 /* ---- samples ---- */
 
-uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t unix_s)
+uint32_t queue_history_row_index(const struct queue_history_span *span, uint64_t unix_s)
 {
     return span->first + (uint32_t)(unix_s / span->step_s % span->steps);
 }
@@ -123,7 +123,7 @@ uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t un
 static struct queue_history_row *current_row(const struct queue_history *h,
                                              const struct queue_history_span *span)
 {
-    return &h->rows[queue_history_row_at(span, h->now_s)];
+    return &h->rows[queue_history_row_index(span, h->now_s)];
 }
 
 static void clear_cells(struct queue_history_row *row, uint32_t from, uint32_t to)
@@ -208,7 +208,7 @@ struct queue_history_view queue_history_view_of(const struct queue_history *h,
                                                 uint64_t unix_s, uint32_t points)
 {
     /* the current step may not have a sample yet */
-    bool sampled = h->rows[queue_history_row_at(span, unix_s)].step == unix_s / span->step_s;
+    bool sampled = h->rows[queue_history_row_index(span, unix_s)].step == unix_s / span->step_s;
     uint64_t end = unix_s / span->step_s + (sampled ? 1 : 0);
     uint32_t merged = points < span->steps ? (span->steps + points - 1) / points : 1;
     uint64_t last = (end + merged - 1) / merged; /* points are also counted from 1970 */

@@ -73,7 +73,7 @@ void queue_history_add(struct queue_history *h, struct slice queue,
                        const struct queue_history_cell *cell);
 void queue_history_end_sample(struct queue_history *h);
 /* Returns the index of the span's row for this time. */
-uint32_t queue_history_row_at(const struct queue_history_span *span, uint64_t unix_s);
+uint32_t queue_history_row_index(const struct queue_history_span *span, uint64_t unix_s);
 
 /* A part of a span for a chart, with points of `merged` steps each. Points start at round times, so
  * that they stay the same as time passes. */

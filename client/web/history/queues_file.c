@@ -277,5 +277,5 @@ void queue_history_file_write(struct queue_history_file *f, struct queue_history
         h->renamed[i] = !write_at(f, column, sizeof *column, COLUMNS_AT + i * sizeof *column);
     }
     for (int i = 0; i < QUEUE_HISTORY_SPANS; i++)
-        write_row(f, h, queue_history_row_at(&queue_history_spans[i], h->now_s));
+        write_row(f, h, queue_history_row_index(&queue_history_spans[i], h->now_s));
 }

@@ -178,7 +178,7 @@ static void put_queues(struct answer *a, const struct request *r)
     for (uint32_t c = 1; c < a->history->used; c++) {
         const struct queue_history_column *column = &a->history->columns[c];
         struct slice name = slice_of(column->name, column->length);
-        if (!name.len || !grant_reaches(&r->grant, name) || (only && !slice_is(name, only)))
+        if (!name.len || !grant_reaches_queue(&r->grant, name) || (only && !slice_is(name, only)))
             continue;
         (void)buf_printf(&a->text, "%s\n{\"queue\":\"%.*s\"", comma, SLICE_FMT(name));
         put_figures(a, c, true);

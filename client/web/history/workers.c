@@ -26,8 +26,8 @@ uint64_t worker_history_oldest_step(const struct worker_history *r)
     return r->now >= r->first + WORKER_HISTORY_STEPS ? r->now - WORKER_HISTORY_STEPS + 1 : r->first;
 }
 
-uint32_t worker_history_running(const struct worker_history *r,
-                                const struct worker_history_entry *w, uint64_t step)
+uint32_t worker_history_running_at(const struct worker_history *r,
+                                   const struct worker_history_entry *w, uint64_t step)
 {
     bool kept = step >= worker_history_oldest_step(r) && step >= w->first && step <= w->last;
     return kept ? w->running[step % WORKER_HISTORY_STEPS] : WORKER_HISTORY_ABSENT;

@@ -56,8 +56,8 @@ void worker_history_add_event(struct worker_history *r, const struct worker_hist
 
 /* Returns how many jobs the worker ran in this step, or WORKER_HISTORY_ABSENT if it was absent or
  * there is no sample. */
-uint32_t worker_history_running(const struct worker_history *r,
-                                const struct worker_history_entry *w, uint64_t step);
+uint32_t worker_history_running_at(const struct worker_history *r,
+                                   const struct worker_history_entry *w, uint64_t step);
 uint64_t worker_history_oldest_step(const struct worker_history *r);
 
 #endif

@@ -113,7 +113,7 @@ static json_t *worker_json(const struct worker_history *r, const struct worker_h
 {
     json_t *running = json_array(), *lasting = json_array();
     for (uint64_t step = worker_history_oldest_step(r); r->now && step <= r->now; step++) {
-        uint32_t number = worker_history_running(r, w, step);
+        uint32_t number = worker_history_running_at(r, w, step);
         (void)json_array_append_new(running, number == WORKER_HISTORY_ABSENT
                                                  ? json_null()
                                                  : json_integer((json_int_t)number));

@@ -180,7 +180,7 @@ static void set_response(struct request *r, unsigned status, const char *type,
         http_add_header(r, "Access-Control-Allow-Origin", "*");
     if (r->missing_shards.len)
         http_add_header(r, "Muster-Missing-Shards", (const char *)r->missing_shards.data);
-    http_wake(r);
+    http_resume_request(r);
 }
 
 static void refuse_request(struct exchange *e, int error)
@@ -247,7 +247,7 @@ static void suspend_connection(struct exchange *e)
     MHD_suspend_connection(e->connection);
 }
 
-void http_wake(struct request *r)
+void http_resume_request(struct request *r)
 {
     struct exchange *e = exchange_of(r);
     if (!e->suspended)
@@ -268,7 +268,7 @@ static ssize_t fill_stream_response(void *user, uint64_t at, char *to, size_t ma
     return count == HTTP_STREAM_END ? (ssize_t)MHD_CONTENT_READER_END_OF_STREAM : count;
 }
 
-void http_stream(struct request *r, const char *type, http_fill_fn *fill)
+void http_answer_stream(struct request *r, const char *type, http_fill_fn *fill)
 {
     struct exchange *e = exchange_of(r);
     if (e->response)
@@ -291,7 +291,7 @@ void http_end_revoked_streams(struct http *h, bool (*is_valid)(const struct requ
         if (!e->fill || !e->request.endless || e->revoked || is_valid(&e->request))
             continue;
         e->revoked = true;
-        http_wake(&e->request);
+        http_resume_request(&e->request);
     }
 }
 
@@ -503,7 +503,7 @@ void http_free(struct http **http)
     LIST_FOREACH (it, &h->exchanges) {
         struct exchange *e = CONTAINER_OF(it, struct exchange, link);
         connection_hang_up(e->peer);
-        http_wake(&e->request);
+        http_resume_request(&e->request);
     }
     (void)http_run(h);
     MHD_stop_daemon(h->daemon);

@@ -46,8 +46,8 @@ struct request {
     bool endless; /* its stream is endless, so shutting down does not wait for it */
     void (*on_end)(struct request *r); /* the request has ended, or the client is gone */
     /* Takes parts of the body as they arrive, and returns the number of bytes taken. If that is not
-     * everything, the client has to wait for http_wake(). An empty part is the end. To be set
-     * before the body is read (ROUTE_UPLOAD). */
+     * everything, the client has to wait for http_resume_request(). An empty part is the end. To be
+     * set before the body is read (ROUTE_UPLOAD). */
     size_t (*on_body)(struct request *r, struct slice part);
 };
 
@@ -110,12 +110,12 @@ void http_add_header(struct request *r, const char *name, const char *value);
 void http_cache_forever(struct request *r);
 
 /* Answers with a stream. `fill` writes up to `max` bytes whenever the client can accept some, and
- * returns their number. 0: nothing now; it is called again after http_wake(). HTTP_STREAM_END: the
- * stream is complete. Write something now and then, since a lost client is only noticed by writing.
- * `r->on_end` is called at the end in any case. */
+ * returns their number. 0: nothing now; it is called again after http_resume_request().
+ * HTTP_STREAM_END: the stream is complete. Write something now and then, since a lost client is
+ * only noticed by writing. `r->on_end` is called at the end in any case. */
 typedef long http_fill_fn(struct request *r, char *to, size_t max);
-void http_stream(struct request *r, const char *type, http_fill_fn *fill);
+void http_answer_stream(struct request *r, const char *type, http_fill_fn *fill);
 /* Continues a stream or body that had to wait; otherwise does nothing. */
-void http_wake(struct request *r);
+void http_resume_request(struct request *r);
 
 #endif

@@ -10,7 +10,7 @@ int query_percent_decode(char *text, bool plus)
     char *to = text;
     for (const char *at = text; *at; at++) {
         if (*at == '%') {
-            int high = hex_value(at[1]), low = high < 0 ? -1 : hex_value(at[2]);
+            int high = hex_digit_value(at[1]), low = high < 0 ? -1 : hex_digit_value(at[2]);
             if (low < 0 || (high | low) == 0)
                 return MUSTER_EINVAL;
             *to++ = (char)(high << 4 | low);

@@ -89,7 +89,7 @@ void stream_begin(struct stream *s, struct list *streams)
     s->begun_ms = s->wrote_ms = clock_ms();
     (void)buf_printf(&s->rest, "retry: 2000\n\n");
     list_push_back(streams, &s->link);
-    http_stream(s->request, "text/event-stream", fill_stream);
+    http_answer_stream(s->request, "text/event-stream", fill_stream);
     /* These headers keep proxies from delaying events: nginx, and those that compress, such as
      * Next.js. */
     http_add_header(s->request, "X-Accel-Buffering", "no");
@@ -111,7 +111,7 @@ void stream_take_over(struct stream *s, struct stream *begun)
 
 void stream_wake(struct stream *s)
 {
-    http_wake(s->request);
+    http_resume_request(s->request);
 }
 
 void stream_wake_idle_or_expired(struct list *streams, uint64_t now_ms)
@@ -122,6 +122,6 @@ void stream_wake_idle_or_expired(struct list *streams, uint64_t now_ms)
         if (!s->expired && now_ms < s->wrote_ms + BEAT_MS)
             continue;
         s->idle = true;
-        http_wake(s->request);
+        http_resume_request(s->request);
     }
 }

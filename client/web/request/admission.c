@@ -141,11 +141,11 @@ static void log_order(struct request *r)
     bool one = *r->name != '\0';
     if (!token || r->route->right < RIGHT_ORDER || strcmp(r->method, "GET") == 0 ||
         strcmp(r->method, "HEAD") == 0 ||
-        (one && !consume_log_quota(&token->orders, grant_name(&r->grant))))
+        (one && !consume_log_quota(&token->orders, grant_token_name(&r->grant))))
         return;
     format_order(r, order);
     audit_record_order(r);
-    log_line("info", "audit: order token=%s%s order=\"%s\"", grant_name(&r->grant),
+    log_line("info", "audit: order token=%s%s order=\"%s\"", grant_token_name(&r->grant),
              format_user_field(r, user), order);
 }
 

@@ -16,7 +16,7 @@ void admission_end_revoked(struct web *w);
 listen_check_fn admission_check_listen_address;
 
 /* Whether r->route may be used; otherwise answers the request. Sets r->grant: handlers must check
- * whatever they find by ID or list with grant_reaches(). Logs orders. */
+ * whatever they find by ID or list with grant_reaches_queue(). Logs orders. */
 bool admission_check(struct request *r);
 /* Logs that a request was refused. Handlers that refuse it later call this, too. */
 void admission_log_refusal(const struct request *r, const char *why);

@@ -42,7 +42,7 @@ void audit_record_order(const struct request *r)
     size_t used = 0;
     audit.open += o->open ? 0 : 1;
     *o = (struct order){.at_ms = clock_wall_ms(), .open = r, .route = r->route};
-    (void)snprintf(o->who, sizeof o->who, "%s", grant_name(&r->grant));
+    (void)snprintf(o->who, sizeof o->who, "%s", grant_token_name(&r->grant));
     memcpy(o->user, r->user, sizeof o->user);
     (void)snprintf(o->name, sizeof o->name, "%s", r->name);
     for (size_t i = 0; i < r->param_count && used < sizeof o->params; i++)

@@ -26,7 +26,8 @@ static void on_batch_reply(void *user, int error, muster_reply_t *reply)
     s->question = NULL;
     s->error = error == MUSTER_ENOTFOUND ? 0 : error;
     s->missing = s->missing || error == MUSTER_ENOTFOUND;
-    if (!error && !grant_reaches(&s->request->grant, field_text(field_first_entry(reply), "queue")))
+    if (!error &&
+        !grant_reaches_queue(&s->request->grant, field_text(field_first_entry(reply), "queue")))
         s->error = MUSTER_EDENIED;
     muster_reply_destroy(&reply);
 }
@@ -55,7 +56,7 @@ int job_batch_scope_check(struct job_batch_scope *s, const struct request *r, st
     if (s->error == MUSTER_EDENIED) {
         (void)snprintf(why, why_size,
                        "the job names a batch of a queue that the token %s is not for",
-                       grant_name(&r->grant));
+                       grant_token_name(&r->grant));
         admission_log_refusal(r, why);
     }
     int error = s->question ? MUSTER_EFULL : s->error;

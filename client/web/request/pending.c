@@ -42,7 +42,7 @@ void pending_expire_overdue(struct web *w, uint64_t now_ms)
     }
 }
 
-void pending_end(struct web *w, bool all)
+void pending_end_for_shutdown(struct web *w, bool all)
 {
     LIST_FOREACH_SAFE (it, &w->pending) {
         struct pending *p = CONTAINER_OF(it, struct pending, link);
@@ -176,7 +176,7 @@ static void on_timeout(struct pending *p, int error)
     struct pending_question *a = CONTAINER_OF(p, struct pending_question, pending);
     muster_reply_t *part = NULL;
     muster_reply_t **wanted = a->is_order && !error ? &part : NULL;
-    if (a->is_order && a->question && question_is_in_doubt(a->question))
+    if (a->is_order && a->question && question_has_unanswered_send(a->question))
         p->request->in_doubt = true;
     int why = a->question ? client_stop_asking_partial(p->request->web->client, a->question, wanted)
               : a->error  ? a->error

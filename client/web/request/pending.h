@@ -30,7 +30,7 @@ void pending_remove(struct pending *p);
 void pending_expire_overdue(struct web *w, uint64_t now_ms);
 /* Ends waits with MUSTER_ESHUTDOWN: the held ones, as after SIGTERM, or `all` before the program
  * exits. */
-void pending_end(struct web *w, bool all);
+void pending_end_for_shutdown(struct web *w, bool all);
 /* Ends the held waits of requests whose token has expired or was revoked. */
 void pending_end_revoked(struct web *w);
 

@@ -10,7 +10,7 @@
 
 static const char *hidden_keys; /* global, like the setting */
 
-void redact_set_keys(const char *keys)
+void redact_set_hidden_keys(const char *keys)
 {
     hidden_keys = keys;
 }

@@ -12,7 +12,7 @@
 
 /* Sets the keys from the setting `hide` at the start: "password,token", or NULL. The caller keeps
  * ownership. They apply to args, results and checkpoints, at any depth, ignoring case. */
-void redact_set_keys(const char *keys);
+void redact_set_hidden_keys(const char *keys);
 /* Like msgpack_to_json(), for jobs, events and anything that contains users' data. */
 int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
 /* Like redact_to_json(). If the reader's token covers only `some_queues`, it also leaves out which

@@ -8,7 +8,7 @@
  * slow broker does not hold up the jobs for the others. */
 #define FAILURES_MAX 100
 
-void submit_queue_wait(struct web *w, struct queued_submit *r)
+void submit_queue_add(struct web *w, struct queued_submit *r)
 {
     if (list_empty(&r->link))
         list_push_back(&w->queued, &r->link);

@@ -16,7 +16,7 @@ struct queued_submit {
 };
 
 /* Call after MUSTER_EFULL. A job that is already waiting keeps its place. */
-void submit_queue_wait(struct web *w, struct queued_submit *r);
+void submit_queue_add(struct web *w, struct queued_submit *r);
 /* Call when there may be room: retries waiting jobs. */
 void submit_queue_retry(struct web *w);
 

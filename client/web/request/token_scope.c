@@ -14,10 +14,10 @@
 bool token_scope_allows_queue(const struct request *r, struct slice queue, char *why,
                               size_t why_size)
 {
-    if (grant_reaches(&r->grant, queue))
+    if (grant_reaches_queue(&r->grant, queue))
         return true;
-    (void)snprintf(why, why_size, "the token %s is not for the queue %.*s", grant_name(&r->grant),
-                   SLICE_FMT(queue));
+    (void)snprintf(why, why_size, "the token %s is not for the queue %.*s",
+                   grant_token_name(&r->grant), SLICE_FMT(queue));
     admission_log_refusal(r, why);
     return false;
 }
@@ -70,7 +70,7 @@ bool token_scope_require_all_queues(struct request *r, const char *what)
     if (grant_is_unrestricted(&r->grant))
         return true;
     (void)snprintf(why, sizeof why, "%s of all queues, and the token %s is not", what,
-                   grant_name(&r->grant));
+                   grant_token_name(&r->grant));
     admission_log_refusal(r, why);
     answer_problem(r, MUSTER_EDENIED, "%s", why);
     return false;
@@ -88,7 +88,7 @@ bool token_scope_allows_submit(const struct request *r, const struct new_job *jo
 static bool next_entry_in_scope(const struct request *r, struct field_list *from, struct slice *ret)
 {
     while (field_list_next(from, ret))
-        if (grant_reaches(&r->grant, field_text(*ret, "queue")))
+        if (grant_reaches_queue(&r->grant, field_text(*ret, "queue")))
             return true;
     return false;
 }

@@ -27,7 +27,7 @@ void log_line(const char *level, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(line + head, sizeof line - head - 1, format, args);
     va_end(args);
-    size_t len = head + control_mask(line + head, "");
+    size_t len = head + control_chars_mask(line + head, "");
     line[len] = '\n';
     /* A blocked write would keep the program from answering requests, so the line is dropped
      * instead. */

@@ -23,7 +23,7 @@ static bool may_stay_ignored(int number)
     return number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGPIPE;
 }
 
-void signals_init(void)
+void signals_unignore_and_unblock(void)
 {
     struct sigaction now;
 
@@ -36,7 +36,7 @@ void signals_init(void)
     unblock_all();
 }
 
-int signals_open(void)
+int signals_open_fd(void)
 {
     sigset_t set;
 

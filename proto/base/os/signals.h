@@ -10,10 +10,10 @@
 /* Call this first in main(). It unblocks all signals, and ignores only those that are ignored for a
  * reason: SIGHUP (nohup), SIGINT and SIGQUIT (background jobs of a shell), SIGPIPE (service
  * managers). */
-void signals_init(void);
+void signals_unignore_and_unblock(void);
 /* Blocks SIGTERM, SIGINT and SIGHUP in this thread and those that it creates from now on, and
  * returns a signalfd that reports them, or MUSTER_EIO. */
-int signals_open(void);
+int signals_open_fd(void);
 /* Unblocks all signals and restores their default handling, for a child that will run another
  * program. */
 void signals_reset_to_default(void);

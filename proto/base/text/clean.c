@@ -77,7 +77,7 @@ size_t clean_line(struct slice in, char *out, size_t out_size)
     while (in.len && room) {
         if ((skipped = clean_escape(in)))
             slice_skip(&in, skipped);
-        else if (!(skipped = *in.data == ' ' ? 1 : control_bytes(in)))
+        else if (!(skipped = *in.data == ' ' ? 1 : control_char_length(in)))
             room = put(out, out_size, &at, clean_character(&in));
         else if (slice_skip(&in, skipped), at)
             room = put(out, out_size, &at, slice_str(" "));

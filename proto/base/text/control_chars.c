@@ -1,7 +1,7 @@
 /* control_chars.c: characters that a terminal obeys instead of showing them. */
 #include "proto/base/text/text.h"
 
-size_t control_bytes(struct slice text)
+size_t control_char_length(struct slice text)
 {
     const uint8_t *p = text.data;
     if (text.len && (p[0] < 0x20 || p[0] == 0x7f))
@@ -16,11 +16,11 @@ size_t control_bytes(struct slice text)
     return changes_direction ? 3 : 0;
 }
 
-size_t control_mask(char *text, const char *kept)
+size_t control_chars_mask(char *text, const char *kept)
 {
     char *to = text;
     for (struct slice rest = slice_str(text); rest.len;) {
-        size_t control = control_bytes(rest);
+        size_t control = control_char_length(rest);
         char c = (char)*rest.data;
         *to++ = control && !strchr(kept, c) ? '?' : c;
         slice_skip(&rest, control ? control : 1);

@@ -11,7 +11,7 @@ void hex_format(struct slice bytes, char *out)
     *out = '\0';
 }
 
-int hex_value(int c)
+int hex_digit_value(int c)
 {
     if (c >= '0' && c <= '9')
         return c - '0';

@@ -19,9 +19,9 @@ bool name_valid(struct slice name);
 
 /* The length of the control character at the beginning of the text; 0 if there is none. Those that
  * change the direction of text count, too. */
-size_t control_bytes(struct slice text);
+size_t control_char_length(struct slice text);
 /* Replaces each of them with "?", except those in `kept`. Returns the new length. */
-size_t control_mask(char *text, const char *kept);
+size_t control_chars_mask(char *text, const char *kept);
 
 /* "1024", "256KiB", "1GiB", "64MB". Returns 0 or MUSTER_EINVAL. */
 int size_parse(const char *text, uint64_t *ret_bytes);
@@ -30,7 +30,7 @@ void size_format(uint64_t bytes, char *out, size_t out_size);
 /* Two lowercase hexadecimal digits for each byte, and a NUL. */
 void hex_format(struct slice bytes, char *out);
 /* The value of such a digit, which may be upper case, too; -1 for other characters. */
-int hex_value(int c);
+int hex_digit_value(int c);
 
 /* 13 characters of lowercase Crockford base32. Parsing also accepts upper case, and i, l and o as
  * Crockford does. */

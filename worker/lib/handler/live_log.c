@@ -14,7 +14,7 @@ void live_log_fini(struct live_log *l)
     pthread_mutex_destroy(&l->lock);
 }
 
-void live_log_begin(struct live_log *l, const struct job *job, struct capture *log)
+void live_log_attach(struct live_log *l, const struct job *job, struct capture *log)
 {
     log->live = l;
     pthread_mutex_lock(&l->lock);
@@ -24,7 +24,7 @@ void live_log_begin(struct live_log *l, const struct job *job, struct capture *l
     pthread_mutex_unlock(&l->lock);
 }
 
-uint64_t live_log_end(struct capture *log)
+uint64_t live_log_detach(struct capture *log)
 {
     struct live_log *l = log->live;
     bool was_read;

@@ -24,12 +24,12 @@ struct live_log {
 void live_log_init(struct live_log *l, void (*on_append)(void *ctx), void *ctx);
 void live_log_fini(struct live_log *l);
 
-/* Lets other threads read `log` as the job's log, until live_log_end(). Call both in the handler's
- * thread. */
-void live_log_begin(struct live_log *l, const struct job *job, struct capture *log);
+/* Lets other threads read `log` as the job's log, until live_log_detach(). Call both in the
+ * handler's thread. */
+void live_log_attach(struct live_log *l, const struct job *job, struct capture *log);
 /* Ends the reading of `log`. Returns the size of everything that was logged if a client has read a
  * part of it, otherwise 0. */
-uint64_t live_log_end(struct capture *log);
+uint64_t live_log_detach(struct capture *log);
 /* Call these around each change of a log that others can read. */
 void live_log_lock(struct live_log *l);
 void live_log_unlock_and_notify(struct live_log *l);

@@ -36,7 +36,7 @@ static void announce_report(struct report *r)
     r->is_announced = true;
 }
 
-int report_progress(struct job *job, const struct progress *progress)
+int report_store_progress(struct job *job, const struct progress *progress)
 {
     struct report *r = get_or_create_report(job);
 
@@ -50,7 +50,7 @@ int report_progress(struct job *job, const struct progress *progress)
     return 0;
 }
 
-int report_checkpoint(struct job *job, struct slice value)
+int report_store_checkpoint(struct job *job, struct slice value)
 {
     struct report *r = get_or_create_report(job);
     uint8_t *copy = r ? malloc(value.len) : NULL, *old;

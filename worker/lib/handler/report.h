@@ -36,10 +36,10 @@ struct report {
 
 /* Replaces the job's progress with a copy of this one. Call this in the handler's thread. Returns
  * 0, or MUSTER_ENOMEM and changes nothing. */
-int report_progress(struct job *job, const struct progress *progress);
-/* Like report_progress(), for the checkpoint. `value` is one msgpack value of up to
+int report_store_progress(struct job *job, const struct progress *progress);
+/* Like report_store_progress(), for the checkpoint. `value` is one msgpack value of up to
  * CHECKPOINT_MAX_BYTES. */
-int report_checkpoint(struct job *job, struct slice value);
+int report_store_checkpoint(struct job *job, struct slice value);
 /* Restarts the job's stall timeout after a sign of life, such as a log line. */
 void report_mark_alive(struct job *job);
 

@@ -247,7 +247,7 @@ int muster_run_progress(muster_run_t *run, uint64_t done, uint64_t total, const 
     if (!total)
         return MUSTER_EINVAL;
     p.text_len = (uint32_t)clean_line(slice_str(text), p.text, sizeof p.text);
-    return report_progress(job, &p);
+    return report_store_progress(job, &p);
 }
 
 int muster_run_checkpoint(muster_run_t *run, const void *value, size_t value_bytes)
@@ -261,7 +261,7 @@ int muster_run_checkpoint(muster_run_t *run, const void *value, size_t value_byt
         return MUSTER_ETOOBIG;
     if (!value || wire_value_check(slice_of(value, value_bytes)))
         return MUSTER_EINVAL;
-    return report_checkpoint(job, slice_of(value, value_bytes));
+    return report_store_checkpoint(job, slice_of(value, value_bytes));
 }
 
 /* ---- outcomes ---- */
@@ -429,12 +429,12 @@ int muster_run_set_log(muster_run_t *run, const void *log, size_t log_bytes)
 
 void run_show_log(struct capture *log)
 {
-    live_log_begin(pool_log(current), current, log);
+    live_log_attach(pool_log(current), current, log);
 }
 
 void run_hide_log(struct capture *log)
 {
-    uint64_t all = live_log_end(log);
+    uint64_t all = live_log_detach(log);
 
     /* For a job with reports, always records the size of its log, so that the missing part is
      * known. Other jobs do not need this, and it would require a newer data format. */

@@ -249,7 +249,7 @@ static void set_all_due(struct report_sender *sender, bool due)
     sender->due = due;
 }
 
-bool report_sender_next(struct report_sender *sender, uint64_t now, struct msg *ret)
+bool report_sender_next_message(struct report_sender *sender, uint64_t now, struct msg *ret)
 {
     if (now >= sender->beat_ms) {
         sender->beat_ms = now + REPORT_SENDER_BEAT_MS;

@@ -44,8 +44,9 @@ void report_sender_on_run_end(struct report_sender *sender, struct job *job, boo
 void report_sender_remove(struct report_sender *sender, const struct job *job);
 
 /* Returns the next message to send now, or false. It is borrowed until the next call. */
-bool report_sender_next(struct report_sender *sender, uint64_t now_ms, struct msg *ret);
-/* Returns when to call report_sender_next() again if nothing else happens; UINT64_MAX: never. */
+bool report_sender_next_message(struct report_sender *sender, uint64_t now_ms, struct msg *ret);
+/* Returns when to call report_sender_next_message() again if nothing else happens; UINT64_MAX:
+ * never. */
 uint64_t report_sender_next_due_ms(const struct report_sender *sender);
 /* Records which checkpoints the broker has stored. Entries for other runs are ignored. */
 void report_sender_on_checkpoint_ack(struct report_sender *sender,

@@ -373,7 +373,7 @@ static void send_reports(struct worker_core *c, uint64_t now)
 {
     struct msg m;
 
-    while (c->takes_reports && report_sender_next(&c->reports, now, &m))
+    while (c->takes_reports && report_sender_next_message(&c->reports, now, &m))
         c->ops->send(c->ctx, &m);
 }
 

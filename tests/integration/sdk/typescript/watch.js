@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { ask, browse, end, open } from "../../../page/browser.js";
+import { end, openPage, runInBrowser, runPythonStep } from "../../../page/browser.js";
 
 const folder = process.argv[2];
 const jobs = JSON.parse(process.argv[3]);
@@ -24,11 +24,11 @@ const site = createServer(({ url }, response) => {
 await once(site.listen(0, "127.0.0.1"), "listening");
 const address = `http://127.0.0.1:${site.address().port}/`;
 
-await browse(address, async (first, more) => {
+await runInBrowser(address, async (first, more) => {
   const tabs = [first, await more(), await more(), await more()];
   // This tab has no Web Locks, like a page that is served without HTTPS.
   await tabs[3].addInitScript("delete Navigator.prototype.locks");
-  for (const tab of tabs.slice(1)) await open(tab, address);
+  for (const tab of tabs.slice(1)) await openPage(tab, address);
   for (const tab of tabs)
     await tab.waitForFunction("views.every(({ progress }) => progress?.percent === 50)");
   await first.evaluate(`fetch("${jobs[0].url}/healthz", { mode: "no-cors" })`);
@@ -38,7 +38,7 @@ await browse(address, async (first, more) => {
   await first.close();
   await Promise.any(streams);
 
-  await ask("open the gate");
+  await runPythonStep("open the gate");
   for (const tab of tabs.slice(1)) {
     await tab.waitForFunction("views.every(({ state }) => state === 'completed')");
     assert.deepEqual(

@@ -24,7 +24,7 @@ static int add_and_count_logged(uint64_t hash, int tries, uint64_t now_ms, uint6
     uint64_t n;
     int count = 0;
     for (int i = 0; i < tries; i++) {
-        if (refusals_add(&refusals, hash, now_ms, &n)) {
+        if (refusals_count_should_log(&refusals, hash, now_ms, &n)) {
             count++;
             *times = n;
         }

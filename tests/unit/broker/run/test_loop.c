@@ -62,7 +62,7 @@ static void a_reload_of_keys_waits_for_the_next_turn(void **state)
     const struct signalfd_siginfo hangup = {.ssi_signo = SIGHUP};
     assert_int_equal(write(fds[1], &hangup, sizeof hangup), sizeof hangup);
     b.serving.over = "another broker serves"; /* so that it does not wait for ever */
-    assert_false(fence_may_send(&b));
+    assert_false(fence_wait_for_lease(&b));
     core_actions(h.core, &after);
     assert_int_equal(after, before);
     assert_true(b.reload_wanted);

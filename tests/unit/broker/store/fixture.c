@@ -30,7 +30,7 @@ static void open_store(struct fixture *fx)
 {
     int error = 0;
     if (fx->pg.address)
-        error = engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof(fx->why));
+        error = engine_pg_open(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof(fx->why));
     else if (fx->lmdb)
         error = engine_lmdb(&fx->engine, &fx->options, fx->why, sizeof(fx->why));
     else if (!fx->engine)

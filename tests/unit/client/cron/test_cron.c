@@ -397,7 +397,7 @@ static void test_days_that_may_be_others(void **state)
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct cron cron = parsed(cases[i].text);
         struct cron_error doubt = {.text = ""};
-        if (cron_check_quartz_weekdays(slice_str(cases[i].text), &cron, &doubt) !=
+        if (cron_detect_ambiguous_weekdays(slice_str(cases[i].text), &cron, &doubt) !=
                 (cases[i].here != NULL) ||
             (cases[i].here &&
              (!strstr(doubt.text, cases[i].here) || !strstr(doubt.text, cases[i].there))))

@@ -219,7 +219,7 @@ static void test_files_that_are_no_lines(void **state)
         {"", ""},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        const char *what = format_hint(slice_str(rows[i][0]));
+        const char *what = format_hint_detect(slice_str(rows[i][0]));
         assert_string_equal(what ? what : "", rows[i][1]);
     }
 }

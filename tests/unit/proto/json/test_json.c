@@ -255,12 +255,12 @@ static void test_near_refuses(void **state)
 static void test_open(void **state)
 {
     (void)state;
-    assert_true(json_is_open(slice_str("{")));
-    assert_true(json_is_open(slice_str("[{\"a]}\": 1")));
-    assert_true(json_is_open(slice_str("\"a\\\"")));
-    assert_false(json_is_open(slice_str("{\"a]\": [1]}")));
-    assert_false(json_is_open(slice_str("text")));
-    assert_false(json_is_open(slice_str("}")));
+    assert_true(json_is_unterminated(slice_str("{")));
+    assert_true(json_is_unterminated(slice_str("[{\"a]}\": 1")));
+    assert_true(json_is_unterminated(slice_str("\"a\\\"")));
+    assert_false(json_is_unterminated(slice_str("{\"a]\": [1]}")));
+    assert_false(json_is_unterminated(slice_str("text")));
+    assert_false(json_is_unterminated(slice_str("}")));
 }
 
 static void test_bounds(void **state)

@@ -152,7 +152,7 @@ static void test_plain_text_ends_at_each_special_byte(void **state)
             uint8_t text[19];
             memset(text, at % 2 ? ' ' : '#', sizeof text); /* one above a control byte, a quote */
             text[at] = (uint8_t)byte;
-            assert_int_equal(json_plain_length(slice_of(text, 19)), special ? at : 19);
+            assert_int_equal(json_unescaped_ascii_length(slice_of(text, 19)), special ? at : 19);
         }
     }
 }

@@ -33,7 +33,7 @@ static void test_rates_are_printed_or_explained(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char text[RATE_WHY_SIZE];
         uint64_t count, period_ms;
-        if (rate_read(cases[i][0], &count, &period_ms, text) == 0) {
+        if (rate_parse(cases[i][0], &count, &period_ms, text) == 0) {
             rate_format(count, period_ms, text);
             assert_string_equal(text, cases[i][1]);
         } else if (cases[i][1][0] <= '9' || !strstr(text, cases[i][1])) {

@@ -14,7 +14,7 @@
  * shell. */
 static void expect_split(const char *command, const char *wanted)
 {
-    char **words = no_shell_split(command), text[200] = "";
+    char **words = no_shell_split_simple_exec(command), text[200] = "";
 
     for (char **word = words; word && *word; word++)
         snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", *text ? "|" : "", *word);

@@ -41,7 +41,7 @@ static void assert_explanation(struct job_view *view, bool whole, const char *wo
     view->id = SELF;
     view->head.lane = lane;
     view->queue = slice_str("q");
-    view_explain(crowd.h.core, view, whole);
+    view_explain_wait(crowd.h.core, view, whole);
     struct slice said = view->waits_text;
     if (words ? !said.len || !memmem(said.data, said.len, words, strlen(words)) : said.len > 0)
         fail_msg("expected \"%s\" in \"%.*s\"", words ? words : "", SLICE_FMT(said));

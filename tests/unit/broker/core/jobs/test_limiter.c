@@ -394,7 +394,8 @@ static void test_a_count_below_zero_fails_the_core(void **state)
     struct limit_change change = {LIMIT_CONCURRENCY,
                                   {LIMIT_OF_KIND, slice_str("idle"), .limit.capped = true}};
     assert_int_equal(limiter_change(core, &change), WHY_NONE);
-    limiter_count(core, limiter_find(core, LIMIT_OF_KIND, change.to.name), LIMITED_FREES_SLOT);
+    limiter_record_step(core, limiter_find(core, LIMIT_OF_KIND, change.to.name),
+                        LIMITED_FREES_SLOT);
     assert_true(core->failed);
 }
 
@@ -404,9 +405,9 @@ static void test_the_largest_rates_do_not_overflow(void **state)
     const uint64_t now = HARNESS_START_WALL_MS, year = 31622400000;
     struct limit slow = {.rate_count = 1, .rate_period_ms = year, .burst = 1000000};
     struct limit fast = {.rate_count = 1000000000, .rate_period_ms = 1};
-    assert_true(rate_next_ms(&slow, rate_spent_ns(&slow, now), 0) > now);
-    assert_true(rate_next_ms(&slow, rate_charge(&slow, 0, now), 0) <= now);
-    assert_true(rate_next_ms(&fast, rate_charge(&fast, 0, now), 0) <= now);
+    assert_true(rate_next_start_ms(&slow, rate_max_paid_ns(&slow, now), 0) > now);
+    assert_true(rate_next_start_ms(&slow, rate_charge(&slow, 0, now), 0) <= now);
+    assert_true(rate_next_start_ms(&fast, rate_charge(&fast, 0, now), 0) <= now);
 }
 
 int main(void)

@@ -64,7 +64,7 @@ const char *inbox_error(const struct inbox *i)
     return "";
 }
 
-int inbox_begin(struct inbox *i)
+int inbox_begin_full_scan(struct inbox *i)
 {
     i->at = 0;
     table.passes++;
@@ -94,12 +94,12 @@ int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
     return error;
 }
 
-void inbox_step_back(struct inbox *i)
+void inbox_rewind_last_read(struct inbox *i)
 {
     i->at = i->before;
 }
 
-int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
+int inbox_mark_refused(struct inbox *i, uint64_t id, const char *why)
 {
     (void)i;
     (void)id;
@@ -108,7 +108,7 @@ int inbox_refuse(struct inbox *i, uint64_t id, const char *why)
     return 0;
 }
 
-int inbox_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+int inbox_clean_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     (void)i;
     (void)skipped_too;
@@ -229,8 +229,8 @@ static uint32_t store_all_and_count_commits(void)
     for (uint32_t stored = 0; stored < table.count; commits++) {
         struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
         assert_int_equal(poll(&given, 1, 10000), 1);
-        for (uint32_t at = 0, count = intake_receive(intake); at < count; at++) {
-            struct intake_frame submit = intake_frame(intake, at);
+        for (uint32_t at = 0, count = intake_poll_submit_count(intake); at < count; at++) {
+            struct intake_frame submit = intake_frame_or_withhold(intake, at);
             for (size_t n = 0; n < submit.rows.len / 8; n++, stored++)
                 table.stored[slice_u64_at(submit.rows, n)] = true;
             blob_unref(submit.frame);
@@ -284,9 +284,9 @@ static void convert_row_to_submit(const char *args, const char *options, struct 
     struct msg msg;
     char why[200] = "";
     draft_init(&d, config.max_payload, MEMORY);
-    if (draft_add(&d, &row, why, sizeof why) != 0)
+    if (draft_add_row(&d, &row, why, sizeof why) != 0)
         fail_msg("%s: %s", args, why);
-    struct blob *frame = draft_end(&d);
+    struct blob *frame = draft_encode_submit(&d);
     assert_non_null(frame);
     assert_int_equal(wire_decode(frame->bytes, &msg, why, sizeof why), 0);
     assert_int_equal(msgpack_to_json(msg.submit.args, ret_args), 0);
@@ -359,9 +359,9 @@ static void rows_share_a_submit_unless_their_times_differ(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct inbox_row row = {
             .kind = slice_str("k"), .args = slice_str("1"), .options = slice_str(cases[i].options)};
-        assert_int_equal(draft_add(&d, &row, why, sizeof why), 0);
+        assert_int_equal(draft_add_row(&d, &row, why, sizeof why), 0);
         row.waited_ms = cases[i].later_ms;
-        assert_int_equal(draft_add(&d, &row, why, sizeof why), cases[i].error);
+        assert_int_equal(draft_add_row(&d, &row, why, sizeof why), cases[i].error);
         draft_reset(&d);
     }
     draft_fini(&d);

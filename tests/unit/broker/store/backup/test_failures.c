@@ -236,7 +236,7 @@ static int move_to_pg(struct fixture *fx)
 {
     (void)fx;
     struct pg_move m = {.address = db.address, .data = target, .shard = ++shard};
-    return pg_move_in(&m, why, sizeof why);
+    return pg_import_shard(&m, why, sizeof why);
 }
 
 static void check_move_to_pg(struct fixture *fx, int error)
@@ -257,7 +257,7 @@ static int move_from_pg(struct fixture *fx)
     (void)fx;
     struct inspection found = {0};
     struct pg_move m = {.address = db.address, .data = target, .shard = shard, .found = &found};
-    return pg_move_out(&m, why, sizeof why);
+    return pg_export_shard(&m, why, sizeof why);
 }
 
 static void check_move_from_pg(struct fixture *fx, int error)
@@ -295,7 +295,7 @@ static int follow_shard(struct fixture *fx, uint32_t number)
     options.directory = target;
     int error = local_copy_open(&copy, &options);
     if (!error)
-        error = local_copy_follow(&copy, &db, number);
+        error = local_copy_catch_up(&copy, &db, number);
     local_copy_close(&copy);
     snprintf(why, sizeof why, "%s", copy.why);
     return error;

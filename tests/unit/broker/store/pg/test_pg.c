@@ -124,12 +124,13 @@ static void an_interrupted_load_of_a_snapshot_can_be_repeated(void **state)
                             " FROM muster.snap WHERE shard = %u",
                             fx->pg.shard),
                      0);
-    assert_int_equal(local_copy_follow(&copy, &db, fx->pg.shard), MUSTER_EDAMAGED);
+    assert_int_equal(local_copy_catch_up(&copy, &db, fx->pg.shard), MUSTER_EDAMAGED);
     assert_int_equal(db_reopen(&db), 0);
     assert_int_equal(db_run(&db, "DELETE FROM muster.snap WHERE part = -1"), 0);
-    assert_int_equal(local_copy_follow(&copy, &db, fx->pg.shard), 0);
+    assert_int_equal(local_copy_catch_up(&copy, &db, fx->pg.shard), 0);
     local_copy_close(&copy);
-    assert_int_equal(engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why), 0);
+    assert_int_equal(engine_pg_open(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why),
+                     0);
     assert_int_equal(checksum_of_rows(fx), sum);
     assert_int_equal(
         store_open_engine(&fx->store, fx->engine, &fx->options, fx->why, sizeof fx->why), 0);
@@ -148,7 +149,8 @@ static void a_copy_of_lost_commits_is_made_anew(void **state)
     assert_int_equal(db_run(&db, "DELETE FROM muster.log WHERE shard = %u AND number > %llu",
                             fx->pg.shard, (unsigned long long)last),
                      0);
-    assert_int_equal(engine_pg(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why), 0);
+    assert_int_equal(engine_pg_open(&fx->engine, &fx->options, &fx->pg, fx->why, sizeof fx->why),
+                     0);
     assert_int_equal(checksum_of_rows(fx), sum);
     assert_int_equal(
         store_open_engine(&fx->store, fx->engine, &fx->options, fx->why, sizeof fx->why), 0);
@@ -316,7 +318,7 @@ static void a_newer_schema_is_refused(void **state)
     struct engine *engine;
     char why[256];
     assert_int_equal(db_run(&db, "INSERT INTO muster.version VALUES (999)"), 0);
-    int error = engine_pg(&engine, &fx->options, &fx->pg, why, sizeof why);
+    int error = engine_pg_open(&engine, &fx->options, &fx->pg, why, sizeof why);
     int migrated = migrate_schema();
     assert_int_equal(db_run(&db, "DELETE FROM muster.version WHERE version = 999"), 0);
     assert_int_equal(error, MUSTER_ENEWER);

@@ -377,7 +377,7 @@ static void random_transactions_match_a_model_across_crashes(void **state)
     for (int life = 0; life < 12; life++) {
         if (wal_open_lmdb(&lmdb, &fx->options, fx->why, sizeof fx->why) != 0)
             fail_msg("%s", fx->why);
-        struct engine *e = wal_begin(lmdb, &fx->options, fx->why, sizeof fx->why);
+        struct engine *e = wal_wrap_engine(lmdb, &fx->options, fx->why, sizeof fx->why);
         for (int n = 0; n < 100; n++) {
             run_random_transaction(e, model, &seed);
             if (rand_r(&seed) % 50 == 0)

@@ -57,7 +57,7 @@ static bool draw_fault(struct world *x, uint64_t one_in)
 static void save_watch(struct world *x)
 {
     buf_reset(&x->saved);
-    saved_write(&x->saved, (const struct watch *[]){&x->watch}, 1, endpoints);
+    saved_encode_watches(&x->saved, (const struct watch *[]){&x->watch}, 1, endpoints);
     x->watch.unsaved = false;
 }
 
@@ -65,7 +65,8 @@ static void restart_watch(struct world *x)
 {
     watch_fini(&x->watch);
     assert_int_equal(watch_init(&x->watch, &x->rule, BROKERS, x->now_ms), 0);
-    assert_true(!x->saved.len || saved_read(buf_slice(&x->saved), &x->watch, endpoints, x->now_ms));
+    assert_true(!x->saved.len ||
+                saved_restore_watch(buf_slice(&x->saved), &x->watch, endpoints, x->now_ms));
     save_watch(x);
     x->sending = NULL;
     x->failed_ms = 0;
@@ -87,7 +88,7 @@ static void report_conditions(struct world *x, size_t broker)
         struct thing *t = &x->things[i];
         const struct message_group g = make_group(name, i);
         if (t->holds)
-            assert_non_null(watch_report_condition(&x->watch, broker, &g, x->now_ms));
+            assert_non_null(watch_record_condition(&x->watch, broker, &g, x->now_ms));
         t->seen_ms = !t->holds ? 0 : t->seen_ms ? t->seen_ms : x->now_ms;
         bool lasts = t->holds && x->now_ms >= t->seen_ms + FOR_MS;
         t->lasted = t->lasted || lasts;
@@ -106,7 +107,8 @@ static void scan_broker(struct world *x, size_t broker)
     if (triggers[x->rule.on].condition)
         report_conditions(x, broker);
     for (size_t i = 0; i < x->event_count; i++) {
-        if (x->events[i].broker != broker || !watch_covers(&x->watch, broker, x->events[i].at_ms))
+        if (x->events[i].broker != broker ||
+            !watch_scan_covers_time(&x->watch, broker, x->events[i].at_ms))
             continue;
         if (draw_fault(x, 40))
             return;

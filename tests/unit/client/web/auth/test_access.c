@@ -58,7 +58,7 @@ static int set_up(void **state)
         return -1;
     for (size_t i = 0; known[i].line; i++) {
         char line[200] = "", *end = strstr(known[i].line, "%s") ? line : NULL;
-        assert_int_equal(token_make(known[i].text, hash), 0);
+        assert_int_equal(token_generate(known[i].text, hash), 0);
         curve_format(hash, hash_text);
         size_t before = (size_t)(strstr(known[i].line, "%s") - known[i].line);
         (void)snprintf(end, sizeof line, "%.*s%s%s", (int)before, known[i].line, hash_text,
@@ -144,7 +144,7 @@ static void check_access_verdicts(const struct row *rows, size_t count, bool ope
         };
         struct access_verdict verdict;
         access_decide(&rules, &request, NOW, &verdict);
-        const char *text = verdict.status ? verdict.why : grant_name(&verdict.grant);
+        const char *text = verdict.status ? verdict.why : grant_token_name(&verdict.grant);
         if (verdict.status != row->status || !strstr(text, row->expected_text))
             fail_msg("row %zu: %u, not %u; \"%s\", not \"%s\"", i, verdict.status, row->status,
                      text, row->expected_text);
@@ -515,16 +515,16 @@ static void a_grant_is_limited_by_its_token_and_its_time(void **state)
     struct grant nobody = {0}, root = {.token = token_named("root")},
                  shop = {.token = token_named("shop")}, cron = {.token = token_named("cron")},
                  watch = {token_named("root"), 7, NOW};
-    assert_true(grant_is_unrestricted(&root) && grant_reaches(&root, other));
-    assert_true(!grant_is_unrestricted(&shop) && grant_reaches(&shop, mail));
-    assert_false(grant_reaches(&shop, other));
+    assert_true(grant_is_unrestricted(&root) && grant_reaches_queue(&root, other));
+    assert_true(!grant_is_unrestricted(&shop) && grant_reaches_queue(&shop, mail));
+    assert_false(grant_reaches_queue(&shop, other));
     assert_true(grant_reaches_schedule(&shop, nightly, mail));
     assert_false(grant_reaches_schedule(&shop, nightly, other));
     assert_true(grant_reaches_schedule(&cron, nightly, other));
     assert_false(grant_reaches_schedule(&cron, other, other));
-    assert_false(grant_is_unrestricted(&cron) || grant_reaches(&cron, mail));
-    assert_false(grant_is_unrestricted(&watch) || grant_reaches(&watch, mail));
-    assert_false(grant_is_unrestricted(&nobody) || grant_reaches(&nobody, mail));
+    assert_false(grant_is_unrestricted(&cron) || grant_reaches_queue(&cron, mail));
+    assert_false(grant_is_unrestricted(&watch) || grant_reaches_queue(&watch, mail));
+    assert_false(grant_is_unrestricted(&nobody) || grant_reaches_queue(&nobody, mail));
     assert_true(grant_is_valid(&root, NOW) && grant_is_valid(&watch, NOW - 1));
     assert_false(grant_is_valid(&watch, NOW) || grant_is_valid(&nobody, NOW));
     root.token->revoked = true;

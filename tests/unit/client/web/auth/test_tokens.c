@@ -100,7 +100,7 @@ static void a_token_is_found_by_the_sha256_of_its_text(void **state)
 
     char text[TOKEN_TEXT_BYTES], digits[CURVE_TEXT_BYTES], line[200];
     uint8_t hash[TOKEN_HASH_BYTES];
-    assert_int_equal(token_make(text, hash), 0);
+    assert_int_equal(token_generate(text, hash), 0);
     assert_int_equal(strlen(text), TOKEN_TEXT_BYTES - 1);
     curve_format(hash, digits);
     (void)snprintf(line, sizeof line, "other read %s\nx read %s\n", HASH("1"), digits);
@@ -196,7 +196,7 @@ static int add_token(const char *name, const char *pattern)
     struct token token = {.role = WEB_ROLE_SUBMIT};
     struct slice queue = slice_str(pattern);
     char text[TOKEN_TEXT_BYTES];
-    assert_int_equal(token_make(text, token.hash), 0);
+    assert_int_equal(token_generate(text, token.hash), 0);
     (void)snprintf(token.name, sizeof token.name, "%s", name);
     if (pattern)
         token.queues = (struct access){.patterns = &queue, .count = 1};

@@ -27,7 +27,7 @@ static void test_an_absent_job_has_a_state_only_after_an_end_event(void **state)
         struct buf text, want;
         buf_init(&text, 200);
         buf_init(&want, 200);
-        job_json_absent(0, rows[i][0], &text);
+        job_json_format_missing(0, rows[i][0], &text);
         assert_int_equal(buf_printf(&want, "{\"id\":\"0000000000000\",\"state\":%s}", rows[i][1]),
                          0);
         assert_true(slice_eq(buf_slice(&text), buf_slice(&want)));

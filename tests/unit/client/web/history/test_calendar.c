@@ -23,7 +23,7 @@ static int setup(void **state)
 {
     (void)state;
     calendar_init(&calendar);
-    entry = calendar_entry(&calendar, slice_str("nightly"), true);
+    entry = calendar_find_or_add(&calendar, slice_str("nightly"), true);
     entry->plan.every_s = 12 * HOUR;
     entry->planned = true;
     return 0;
@@ -49,7 +49,7 @@ static void add_ledger_row(const char *verdict, const char *reason, int64_t at, 
     put_cstr(&map, "job_state", job_state);
     put_number(&map, "nominal", (uint64_t)(MIDNIGHT + at) * 1000 + (count != 0));
     put_number(&map, "judged", (uint64_t)(MIDNIGHT + 100 * HOUR) * 1000);
-    put_if_known(&map, "first", count != 0, (uint64_t)(MIDNIGHT + first) * 1000);
+    put_number_or_nil(&map, "first", count != 0, (uint64_t)(MIDNIGHT + first) * 1000);
     put_nonzero(&map, "count", (uint64_t)count);
     wire_map_end(&map);
     assert_int_equal(calendar_count_row(entry, buf_slice(&one)), 0);
@@ -102,7 +102,7 @@ static void test_cleared_days_are_recounted_and_old_ones_trimmed(void **state)
     assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0},"
                 "{\"date\":\"2026-03-29\",\"fired\":1,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
                 "2026-03-28");
-    calendar_trim(entry, (uint64_t)(MIDNIGHT + (CALENDAR_DAYS * 24 + 30) * HOUR) * 1000);
+    calendar_drop_old_cells(entry, (uint64_t)(MIDNIGHT + (CALENDAR_DAYS * 24 + 30) * HOUR) * 1000);
     assert_days("[{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":1,\"waiting\":0}]",
                 "2026-03-28");
 }

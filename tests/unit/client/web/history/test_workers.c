@@ -34,7 +34,7 @@ static void add_worker(const char *session, uint32_t running)
 static uint32_t running_at(const char *session, uint64_t step)
 {
     const struct worker_history_entry *w = strmap_get(&history.workers, slice_str(session));
-    return w ? worker_history_running(&history, w, step) : WORKER_HISTORY_ABSENT;
+    return w ? worker_history_running_at(&history, w, step) : WORKER_HISTORY_ABSENT;
 }
 
 static void test_running_jobs_are_kept_per_step_until_they_age_out(void **state)

@@ -12,7 +12,7 @@ static void check_redacted(const char *keys, const char *given, const char *want
 {
     struct buf packed, text;
     char why[200];
-    redact_set_keys(keys);
+    redact_set_hidden_keys(keys);
     buf_init(&packed, 1000);
     buf_init(&text, 1000);
     assert_int_equal(json_to_msgpack(given, strlen(given), &packed, why, sizeof why), 0);

@@ -47,7 +47,7 @@ static void set_up_queue(struct web *w, size_t brokers, struct job jobs[COUNT])
     for (int i = 0; i < COUNT; i++) {
         jobs[i] = (struct job){.queued.again = fake_retry, .fits = i > 0};
         list_init(&jobs[i].queued.link);
-        submit_queue_wait(w, &jobs[i].queued);
+        submit_queue_add(w, &jobs[i].queued);
     }
 }
 

@@ -42,7 +42,7 @@ static void test_control_characters(void **state)
         {"\xC2", "", "\xC2"},
     };
     for (size_t i = 0; i < COUNT(rows); i++) {
-        assert_int_equal(control_mask(rows[i].text, rows[i].kept), strlen(rows[i].shown));
+        assert_int_equal(control_chars_mask(rows[i].text, rows[i].kept), strlen(rows[i].shown));
         assert_string_equal(rows[i].text, rows[i].shown);
     }
 }
@@ -155,12 +155,12 @@ static void test_hex(void **state)
     char text[7] = "x";
     hex_format(slice_of("\x00\x9f\xfa", 3), text);
     assert_string_equal(text, "009ffa");
-    assert_int_equal(hex_value('0'), 0);
-    assert_int_equal(hex_value('f'), 15);
-    assert_int_equal(hex_value('A'), 10);
-    assert_int_equal(hex_value('g'), -1);
-    assert_int_equal(hex_value('\0'), -1);
-    assert_int_equal(hex_value(-'a'), -1);
+    assert_int_equal(hex_digit_value('0'), 0);
+    assert_int_equal(hex_digit_value('f'), 15);
+    assert_int_equal(hex_digit_value('A'), 10);
+    assert_int_equal(hex_digit_value('g'), -1);
+    assert_int_equal(hex_digit_value('\0'), -1);
+    assert_int_equal(hex_digit_value(-'a'), -1);
     hex_format(SLICE_EMPTY, text);
     assert_string_equal(text, "");
 }

@@ -46,7 +46,7 @@ static void parts_are_read_by_their_offsets(void **state)
     live_log_init(&l, count_news, NULL);
     assert_int_equal(capture_init(&log, 6, true), 0);
     expect_read(&l, 0, 0, ""); /* it has not begun */
-    live_log_begin(&l, &job, &log);
+    live_log_attach(&l, &job, &log);
     capture_add(&log, "abcd", 4);
     assert_int_equal(atomic_load(&news), 1);
     expect_read(&l, 1, 1, "bcd");
@@ -56,10 +56,10 @@ static void parts_are_read_by_their_offsets(void **state)
     assert_int_equal(atomic_load(&news), 2);
     expect_read(&l, 1, 3, "defg");
     expect_read(&l, 99, 3, "defg"); /* an offset beyond the end */
-    assert_int_equal(live_log_end(&log), 9);
+    assert_int_equal(live_log_detach(&log), 9);
     expect_read(&l, 0, 0, "");
-    live_log_begin(&l, &job, &log);
-    assert_int_equal(live_log_end(&log), 0); /* nobody has read it */
+    live_log_attach(&l, &job, &log);
+    assert_int_equal(live_log_detach(&log), 0); /* nobody has read it */
     capture_fini(&log);
     live_log_fini(&l);
 }
@@ -73,13 +73,13 @@ static void a_waiting_reader_is_woken_even_after_another_has_read(void **state)
     atomic_store(&news, 0);
     live_log_init(&l, count_news, NULL);
     assert_int_equal(capture_init(&log, 6, true), 0);
-    live_log_begin(&l, &job, &log);
+    live_log_attach(&l, &job, &log);
     capture_add(&log, "abc", 3);
     expect_read(&l, 3, 3, "");
     expect_read(&l, 0, 0, "abc");
     capture_add(&log, "d", 1);
     assert_int_equal(atomic_load(&news), 1);
-    (void)live_log_end(&log);
+    (void)live_log_detach(&log);
     capture_fini(&log);
     live_log_fini(&l);
 }
@@ -109,7 +109,7 @@ static void a_concurrent_reader_gets_the_bytes_of_its_offset(void **state)
     (void)state;
     live_log_init(&l, count_news, NULL);
     assert_int_equal(capture_init(&log, 4096, true), 0);
-    live_log_begin(&l, &job, &log);
+    live_log_attach(&l, &job, &log);
     buf_init(&out, 4096);
     assert_int_equal(pthread_create(&writer, NULL, write_lines, &log), 0);
     while (offset < (uint64_t)LINES * LINE_BYTES) {
@@ -123,7 +123,7 @@ static void a_concurrent_reader_gets_the_bytes_of_its_offset(void **state)
         offset += out.len;
     }
     assert_int_equal(pthread_join(writer, NULL), 0);
-    assert_int_equal(live_log_end(&log), (uint64_t)LINES * LINE_BYTES);
+    assert_int_equal(live_log_detach(&log), (uint64_t)LINES * LINE_BYTES);
     buf_fini(&out);
     capture_fini(&log);
     live_log_fini(&l);
