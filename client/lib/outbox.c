@@ -249,14 +249,15 @@ static bool is_used(const struct outbox_column *column, struct slice value)
     return value.len || column->lengths.len;
 }
 
-/* When a column gets its first value, the `count` earlier jobs get empty ones. */
+/* When a column gets its first value, the `count` earlier jobs get empty ones: all of them or none,
+ * since the batch is also sent after a failure here. */
 static bool reserve_value(struct outbox_column *column, uint32_t count, struct slice value)
 {
+    if (!buf_reserve(&column->lengths, (count + 1) * sizeof(uint32_t) - column->lengths.len))
+        return false;
     while (column->lengths.len < count * sizeof(uint32_t))
-        if (buf_u32(&column->lengths, 0))
-            return false;
-    return buf_reserve(&column->lengths, 4) &&
-           (!value.len || buf_reserve(&column->values, value.len));
+        (void)buf_u32(&column->lengths, 0);
+    return !value.len || buf_reserve(&column->values, value.len);
 }
 
 static bool reserve_job(struct outbox_batch *b)
