@@ -249,9 +249,14 @@ static void commit_update(struct model *m, const struct op *op)
 
 static void mark_job_advanced(const struct model *m, const struct checkpoint *c)
 {
-    struct known_job *j = c->known ? model_find_job(m, c->id) : NULL;
-    if (j)
+    struct known_job *j = model_find_job(m, c->id);
+    if (!j)
+        return;
+    if (c->known)
         j->advanced = true;
+    uint32_t value = model_checkpoint_value(c->run, c->number);
+    if (value > j->committed_checkpoint)
+        j->committed_checkpoint = value;
 }
 
 static void commit_end(struct model *m, const struct end_row *row)
@@ -335,8 +340,11 @@ void model_on_checkpoint_acked(struct model *m, const struct action *a, uint64_t
         struct known_job *j = model_find_job(m, slice_u64_at(a->checkpoint.ids, i));
         uint32_t run = slice_u32_at(a->checkpoint.runs, i);
         uint32_t value = model_checkpoint_value(run, slice_u32_at(a->checkpoint.numbers, i));
-        if (j && !j->ended && j->run == run && j->granted_to == key && value > j->checkpoint)
-            j->checkpoint = value;
+        if (!j || j->ended || j->run != run || j->granted_to != key || value <= j->checkpoint)
+            continue;
+        if (value > j->committed_checkpoint)
+            model_fail("checkpoint %u of job %s is acknowledged before its commit", value, j->args);
+        j->checkpoint = value;
     }
 }
 
