@@ -33,7 +33,7 @@ class Stay(urllib.request.HTTPRedirectHandler):
         return None
 
 
-def call(args: dict[str, Any]) -> dict[str, Any]:
+def call_route(args: dict[str, Any]) -> dict[str, Any]:
     base = os.environ["APP_URL"].rstrip("/")
     headers = {
         "Authorization": f"Bearer {os.environ['CRON_SECRET']}",
@@ -51,17 +51,17 @@ def call(args: dict[str, Any]) -> dict[str, Any]:
     with urllib.request.build_opener(Stay).open(request, timeout=300) as answer:
         text = answer.read(ANSWER_BYTES).decode(errors="replace")
         return {"status": answer.status, "seconds": round(time.monotonic() - begun, 3),
-                "answer": value(text)}
+                "answer": parse_json_or_text(text)}
 
 
-def value(text: str) -> Any:
+def parse_json_or_text(text: str) -> Any:
     try:
         return json.loads(text)
     except ValueError:
         return text
 
 
-def end(status: int, why: str) -> NoReturn:
+def exit_with_error(status: int, why: str) -> NoReturn:
     print(why, file=sys.stderr)  # becomes the error message
     sys.exit(status)
 
@@ -69,18 +69,19 @@ def end(status: int, why: str) -> NoReturn:
 def main() -> None:
     args = json.load(sys.stdin)
     if not isinstance(args, dict) or not str(args.get("path", "")).startswith("/"):
-        end(65, 'args need a "path" that begins with /')
+        exit_with_error(65, 'args need a "path" that begins with /')
     for name in ("APP_URL", "CRON_SECRET"):
         if not os.environ.get(name):
-            end(78, f"the worker's environment has no {name}")
+            exit_with_error(78, f"the worker's environment has no {name}")
     try:
-        print(json.dumps(call(args)))
+        print(json.dumps(call_route(args)))
     except urllib.error.HTTPError as error:
         about = error.read(500).decode(errors="replace").strip()
         again = error.code >= 500 or error.code in AGAIN
-        end(1 if again else 65, f"{args['path']}: {error.code} {error.reason} {about}".strip())
+        exit_with_error(1 if again else 65,
+                        f"{args['path']}: {error.code} {error.reason} {about}".strip())
     except OSError as error:  # no connection, or no answer in time
-        end(1, f"{args['path']}: {error}")
+        exit_with_error(1, f"{args['path']}: {error}")
 
 
 if __name__ == "__main__":

@@ -33,7 +33,7 @@ class Api(ThreadingHTTPServer):
         self.pages: list[int] = []  # the keys that were asked for
         self.items: dict[int, Item] = {}
         while len(self.items) < items:
-            self.put(self.random.randrange(1, items * 3))
+            self.put_random_item(self.random.randrange(1, items * 3))
 
     def handle_error(self, request: object, client_address: object) -> None:
         """The client was killed before it had its answer, which is expected here."""
@@ -42,23 +42,24 @@ class Api(ThreadingHTTPServer):
     def url(self) -> str:
         return f"http://127.0.0.1:{self.server_port}/items"
 
-    def put(self, key: int) -> None:
+    def put_random_item(self, key: int) -> None:
         name = " ".join(self.random.choices(WORDS, k=2))
         self.items[key] = {"id": key, "name": name, "price": self.random.randrange(10000)}
 
-    def change(self) -> None:
+    def change_random_item(self) -> None:
         """Changes an item anywhere: before the next page, in it, or after it."""
         known = self.random.choice(list(self.items))
         what = self.random.choice(("new", "changed", "gone"))
         if what == "gone":
             del self.items[known]
         else:
-            self.put(known if what == "changed" else self.random.randrange(1, max(self.items) + 9))
+            self.put_random_item(known if what == "changed"
+                                 else self.random.randrange(1, max(self.items) + 9))
 
-    def page(self, after: int, limit: int) -> dict[str, object]:
+    def change_and_read_page(self, after: int, limit: int) -> dict[str, object]:
         for _ in range(min(5, self.changes)):
             self.changes -= 1
-            self.change()
+            self.change_random_item()
         keys = sorted(key for key in self.items if key > after)
         return {"items": [self.items[key] for key in keys[:limit]],
                 "next": keys[limit - 1] if len(keys) > limit else None, "total": len(self.items)}
@@ -86,7 +87,7 @@ class Answer(BaseHTTPRequestHandler):
             else:
                 fault = api.next_fault()
                 api.pages.append(query.get("after", 0))
-                found = api.page(query.get("after", 0), query.get("limit", 100))
+                found = api.change_and_read_page(query.get("after", 0), query.get("limit", 100))
         if url.path != "/all":
             api.never.wait(api.delay * (20 if fault == "slow" else 1))
         body = json.dumps(found).encode()

@@ -25,8 +25,8 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 130' HUP INT TERM
 
-# start NAME COMMAND...: returns when the program is ready, with its process ID in $!
-start() {
+# start_and_wait NAME COMMAND...: returns when the program is ready, with its process ID in $!
+start_and_wait() {
     name=$1
     shift
     : >"$work/$name.out" # it may be read before the program starts
@@ -38,40 +38,42 @@ start() {
     done
 }
 
-# pages: number of pages requested so far
-pages() {
+# count_pages: number of pages requested so far
+count_pages() {
     grep -c 'GET /items' "$work/api.log" || true
 }
 
-start api python3 -B api.py --items 5000 --seed 17 --delay 0.1
+start_and_wait api python3 -B api.py --items 5000 --seed 17 --delay 0.1
 url=$(sed 's/.* //' "$work/api.out")
-start musterd musterd --data "$work/data" --frontend 'tcp://127.0.0.1:*' \
+start_and_wait musterd musterd --data "$work/data" --frontend 'tcp://127.0.0.1:*' \
     --backend 'tcp://127.0.0.1:*' --feed 'tcp://127.0.0.1:*' --lease 3s
 MUSTER_BROKER=$(sed 's/.* frontend=\([^ ]*\).*/\1/' "$work/musterd.out")
 backend=$(sed 's/.* backend=\([^ ]*\).*/\1/' "$work/musterd.out")
 export MUSTER_BROKER
 
-worker() {
-    start "$1" muster-worker --broker "$backend" --name "$1" --exec "data.sync=exec ./$program"
+start_worker() {
+    start_and_wait "$1" muster-worker --broker "$backend" --name "$1" \
+        --exec "data.sync=exec ./$program"
 }
-night() {
+submit_sync() {
     muster submit data.sync "{\"url\": \"$url\", \"table\": \"$work/items.db\"}" \
         --backoff exponential:500ms:1m "$@"
 }
 
-worker worker-1
+start_worker worker-1
 echo "First night: 5,000 items on 50 pages. The API fails now and then, and its data changes."
-job=$(night)
-until [ "$(pages)" -ge 25 ]; do sleep 0.1; done
+job=$(submit_sync)
+until [ "$(count_pages)" -ge 25 ]; do sleep 0.1; done
 kill -KILL $! # worker-1, which was started last
-echo "Killed the worker after $(pages) pages. Another one continues when its lease ends, after 3 s."
-worker worker-2
+echo "Killed the worker after $(count_pages) pages." \
+    "Another one continues when its lease ends, after 3 s."
+start_worker worker-2
 muster wait "$job"
 muster show "$job" | grep -E '^(result|ATTEMPT| +[0-9]+ )'
-echo "$(pages) pages were requested in total."
+echo "$(count_pages) pages were requested in total."
 
 echo "The second night finds what changed meanwhile:"
-night --wait
+submit_sync --wait
 
 python3 - "$url" "$work/items.db" <<'END'
 import json, sqlite3, sys, urllib.request

@@ -8,50 +8,50 @@ const fs = require("node:fs");
 
 const { env } = process;
 const args = JSON.parse(fs.readFileSync(0, "utf8"));
-const job = quote(env.MUSTER_JOB_ID ?? `by hand ${Date.now()}`);
+const job = quoteSql(env.MUSTER_JOB_ID ?? `by hand ${Date.now()}`);
 let stopping = false;
 process.on("SIGTERM", () => { stopping = true; });
 
 async function sync() {
-  let state = begin();
+  let state = beginOrResumeRun();
   while (state.next !== null) {
-    const page = await get(`${args.url}?after=${state.next}&limit=100`);
+    const page = await fetchJson(`${args.url}?after=${state.next}&limit=100`);
     state = { ...state, next: page.next, done: state.done + page.items.length };
-    write(page.items); // a transaction; writing the same page again does no harm
-    tell(`checkpoint ${JSON.stringify(state)}`);
-    tell(`progress ${state.done}/${Math.max(state.done, page.total)} items`);
+    upsertItems(page.items); // a transaction; writing the same page again does no harm
+    reportToWorker(`checkpoint ${JSON.stringify(state)}`);
+    reportToWorker(`progress ${state.done}/${Math.max(state.done, page.total)} items`);
     if (stopping) process.exit(75); // not done yet: continue later; this is no failure
   }
   // All pages were read, so items not seen since the first one no longer exist.
-  sql(`DELETE FROM item WHERE walk < ${state.walk};
+  runSql(`DELETE FROM item WHERE walk < ${state.walk};
     UPDATE run SET gone = gone + changes() WHERE job = ${job}`);
-  return sql(RECORD)[0];
+  return runSql(RECORD)[0];
 }
 
 // Returns the checkpoint if it belongs to this table. Another machine may have another table.
-function begin() {
+function beginOrResumeRun() {
   let state = JSON.parse(env.MUSTER_CHECKPOINT ?? "null");
-  if (!state || !sql(`SELECT 1 FROM run WHERE job = ${job} AND walk = ${state.walk}`).length) {
+  if (!state || !runSql(`SELECT 1 FROM run WHERE job = ${job} AND walk = ${state.walk}`).length) {
     state = { walk: Date.now(), next: 0, done: 0 };
   }
-  sql(`INSERT INTO run (job, walk, started)
+  runSql(`INSERT INTO run (job, walk, started)
     VALUES (${job}, ${state.walk}, strftime('%Y-%m-%dT%H:%M:%SZ', 'now'))
     ON CONFLICT (job) DO UPDATE SET walk = excluded.walk, attempts = attempts + 1`);
   return state;
 }
 
-async function get(url) {
+async function fetchJson(url) {
   const answer = await fetch(url, { signal: AbortSignal.timeout(20000) });
   if (!answer.ok) throw new Error(`HTTP Error ${answer.status}`);
   return answer.json();
 }
 
 // All items are passed as one JSON text, so that only one value needs quoting.
-function write(items) {
-  sql(`INSERT INTO item
+function upsertItems(items) {
+  runSql(`INSERT INTO item
     SELECT json_extract(value, '$.id'), json_extract(value, '$.name'),
       json_extract(value, '$.price'), ${job}, ${job}, (SELECT max(walk) FROM run)
-    FROM json_each(${quote(JSON.stringify(items))}) WHERE true
+    FROM json_each(${quoteSql(JSON.stringify(items))}) WHERE true
     ON CONFLICT (id) DO UPDATE SET
       changed = iif((name, price) IS (excluded.name, excluded.price), changed, excluded.changed),
       name = excluded.name, price = excluded.price, walk = excluded.walk`);
@@ -59,18 +59,18 @@ function write(items) {
 
 // Runs SQL as one transaction, and returns its rows. setsid takes sqlite3 out of the job's process
 // group, so that the worker's SIGTERM does not interrupt the page.
-function sql(text) {
+function runSql(text) {
   const command = ["sqlite3", "-bail", "-json", "-cmd", ".timeout 30000", args.table];
   const input = `BEGIN IMMEDIATE; ${text}; COMMIT;`;
   return JSON.parse(execFileSync("setsid", command, { input, encoding: "utf8" }) || "[]");
 }
 
-function quote(text) {
+function quoteSql(text) {
   return `'${text.replaceAll("'", "''")}'`;
 }
 
 // Reports to the worker, or to the terminal if this was started by hand.
-function tell(line) {
+function reportToWorker(line) {
   if (env.MUSTER_CONTROL) fs.appendFileSync(env.MUSTER_CONTROL, `${line}\n`);
   else console.error(line);
 }
@@ -94,11 +94,11 @@ async function main() {
     console.error('args need "url" and "table"');
     process.exit(65); // retrying cannot help
   }
-  sql(TABLES);
+  runSql(TABLES);
   try {
     console.log(JSON.stringify(await sync()));
   } catch (error) {
-    sql(`UPDATE run SET errors = errors + 1, last_error = ${quote(error.message)}
+    runSql(`UPDATE run SET errors = errors + 1, last_error = ${quoteSql(error.message)}
       WHERE job = ${job}`);
     throw error;
   }

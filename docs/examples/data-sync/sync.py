@@ -24,14 +24,14 @@ stopping = False
 
 
 def sync(db: sqlite3.Connection, job: str, url: str) -> dict[str, Any]:
-    state = begin(db, job)
+    state = begin_or_resume_run(db, job)
     while state["next"] is not None:
-        page = fetch(f"{url}?after={state['next']}&limit=100")
+        page = fetch_json(f"{url}?after={state['next']}&limit=100")
         state = {**state, "next": page["next"], "done": state["done"] + len(page["items"])}
         with db:  # a transaction; writing the same page again does no harm
             db.executemany(WRITE, [{**item, "job": job} for item in page["items"]])
-        tell(f"checkpoint {json.dumps(state)}")
-        tell(f"progress {state['done']}/{max(state['done'], page['total'])} items")
+        report_to_worker(f"checkpoint {json.dumps(state)}")
+        report_to_worker(f"progress {state['done']}/{max(state['done'], page['total'])} items")
         if stopping:
             sys.exit(75)  # not done yet: continue later; this does not count as a failure
     with db:  # all pages were read, so items not seen since the first one no longer exist
@@ -40,7 +40,7 @@ def sync(db: sqlite3.Connection, job: str, url: str) -> dict[str, Any]:
     return dict(db.execute(RECORD, (job,)).fetchone())
 
 
-def begin(db: sqlite3.Connection, job: str) -> dict[str, Any]:
+def begin_or_resume_run(db: sqlite3.Connection, job: str) -> dict[str, Any]:
     """The checkpoint, if it belongs to this table. Another machine may have another table."""
     state = json.loads(os.environ.get("MUSTER_CHECKPOINT", "null"))
     known = "SELECT 1 FROM run WHERE job = ? AND walk = ?"
@@ -51,12 +51,12 @@ def begin(db: sqlite3.Connection, job: str) -> dict[str, Any]:
     return state
 
 
-def fetch(url: str) -> dict[str, Any]:
+def fetch_json(url: str) -> dict[str, Any]:
     with urllib.request.urlopen(url, timeout=20) as answer:
         return json.load(answer)
 
 
-def tell(line: str) -> None:
+def report_to_worker(line: str) -> None:
     """Reports to the worker, or to the terminal if this was started by hand."""
     if "MUSTER_CONTROL" not in os.environ:
         print(line, file=sys.stderr)
@@ -65,13 +65,13 @@ def tell(line: str) -> None:
         control.write(f"{line}\n")
 
 
-def stop(*_: object) -> None:
+def request_stop(*_: object) -> None:
     global stopping
     stopping = True
 
 
 def main() -> None:
-    signal.signal(signal.SIGTERM, stop)
+    signal.signal(signal.SIGTERM, request_stop)
     args = json.load(sys.stdin)
     if not {"url", "table"} <= args.keys():
         print('args need "url" and "table"', file=sys.stderr)

@@ -24,22 +24,22 @@ class App(http.server.BaseHTTPRequestHandler):
         job = json.dumps({"kind": "customers.export", "max_attempts": 3}).encode()
         try:
             with urllib.request.urlopen(f"{MUSTER}/v1/jobs", job, timeout=10) as answer:
-                self.answer(201, "text/plain", json.load(answer)["id"].encode())
+                self.reply(201, "text/plain", json.load(answer)["id"].encode())
         except OSError as error:
-            self.answer(503, "text/plain", f"cannot start an export now: {error}\n".encode())
+            self.reply(503, "text/plain", f"cannot start an export now: {error}\n".encode())
 
     def do_GET(self) -> None:
         folder, _, name = self.path[1:].partition("/")
         if not folder:
-            self.answer(200, "text/html", (HERE / "index.html").read_bytes())
+            self.reply(200, "text/html", (HERE / "index.html").read_bytes())
         elif folder == "exports" and name.isalnum():
-            self.follow(name)
+            self.relay_job_events(name)
         elif folder == "files" and (file := FILES / name) in FILES.glob("*"):
-            self.answer(200, "text/csv", file.read_bytes())
+            self.reply(200, "text/csv", file.read_bytes())
         else:
             self.send_error(404)
 
-    def follow(self, job: str) -> None:
+    def relay_job_events(self, job: str) -> None:
         """Passes on the job's events as they arrive."""
         last = {"Last-Event-ID": self.headers.get("Last-Event-ID", "")}
         request = urllib.request.Request(f"{MUSTER}/v1/jobs/{job}/events", headers=last)
@@ -56,7 +56,7 @@ class App(http.server.BaseHTTPRequestHandler):
         except (OSError, http.client.HTTPException):
             pass  # the browser is gone, or will reconnect
 
-    def answer(self, status: int, kind: str, body: bytes) -> None:
+    def reply(self, status: int, kind: str, body: bytes) -> None:
         self.send_response(status)
         self.send_header("Content-Type", kind)
         self.end_headers()

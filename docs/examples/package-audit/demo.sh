@@ -74,8 +74,8 @@ fail() {
     exit 1
 }
 
-# ready FILE PID NAME: waits until a program prints that it is ready
-ready() {
+# wait_ready FILE PID NAME: waits until a program prints that it is ready
+wait_ready() {
     patience=200
     until grep -q ': ready ' "$1" 2>/dev/null; do
         kill -0 "$2" 2>/dev/null || fail "$3 ended before it was ready"
@@ -89,25 +89,25 @@ muster() {
     "$bin/muster" --broker "$frontend" --no-color "$@"
 }
 
-# objects KEY: prints each object of the JSON array on stdin on a line of its own. KEY is the first
-# key of each. This is enough for the output of muster, so the demo needs no JSON library.
-objects() {
+# split_objects KEY: prints each object of the JSON array on stdin on a line of its own. KEY is
+# the first key of each. This is enough for the output of muster, so the demo needs no JSON library.
+split_objects() {
     tr -d '\n' | sed "s/{[[:space:]]*\"$1\":/\n&/g" | grep "^{[[:space:]]*\"$1\":"
 }
 
-# pages COMMAND...: the whole output of a list command, 1,000 at a time, one object per line
-pages() {
+# list_all_pages COMMAND...: prints all that a list command finds, 1,000 at a time, one per line
+list_all_pages() {
     after=
     while :; do
         muster "$@" --limit 1000 ${after:+--after "$after"} --json >"$work/page" ||
             fail "muster $* failed"
-        objects id <"$work/page" || break
-        after=$(objects id <"$work/page" | tail -n 1 | sed 's/^[^:]*: *"\([^"]*\)".*/\1/')
+        split_objects id <"$work/page" || break
+        after=$(split_objects id <"$work/page" | tail -n 1 | sed 's/^[^:]*: *"\([^"]*\)".*/\1/')
     done
 }
 
-# number NAME: prints the first number with this name on stdin
-number() {
+# json_number NAME: prints the first number with this name on stdin
+json_number() {
     tr -d '\n' | sed -n "s/^[^{]*{[^{]*\"$1\": *\([0-9][0-9]*\).*/\1/p"
 }
 
@@ -133,8 +133,8 @@ echo "$packages installed packages with checksums, $((kib / 1024)) MiB, smallest
 [ "$left_out" -eq 0 ] ||
     echo "without the $left_out largest, $((left_kib / 1024)) MiB (./run demo --all includes them)"
 
-# plant PACKAGE: copies its files into a folder of its own, and changes one byte
-plant() {
+# plant_damaged_copy PACKAGE: copies its files into a folder of its own, and changes one byte
+plant_damaged_copy() {
     planted=$work/planted
     info=$planted/var/lib/dpkg/info
     rm -rf "$planted"
@@ -153,7 +153,7 @@ plant() {
     printf %s "$byte" | dd of="$planted/$changed" bs=1 conv=notrunc 2>/dev/null
 }
 while read -r package; do
-    [ -e "$database/info/$package.md5sums" ] && plant "$package" && break
+    [ -e "$database/info/$package.md5sums" ] && plant_damaged_copy "$package" && break
 done <"$work/packages"
 [ -n "$changed" ] || fail "no package has a file that can be copied"
 echo "planted: a copy of $package with one byte changed in ${changed##*/}"
@@ -179,27 +179,27 @@ start_worker() {
 "$bin/musterd" --data "$work/data" --frontend 'tcp://127.0.0.1:*' --backend 'tcp://127.0.0.1:*' \
     --feed 'tcp://127.0.0.1:*' --lease 3s >"$work/musterd.out" 2>"$work/musterd.log" </dev/null &
 broker=$!
-ready "$work/musterd.out" "$broker" musterd
+wait_ready "$work/musterd.out" "$broker" musterd
 frontend=$(sed -n 's/.* frontend=\([^ ]*\).*/\1/p' "$work/musterd.out")
 backend=$(sed -n 's/.* backend=\([^ ]*\).*/\1/p' "$work/musterd.out")
 
 echo "a broker at $frontend"
 
-# typed WORD...: shows a command of muster, and runs it
-typed() {
+# show_and_run WORD...: shows a command of muster, and runs it
+show_and_run() {
     echo "\$ muster $*" | fold -s -w 76 | sed '$!s/$/\\/; 1!s/^/    /'
     (cd "$work" && muster "$@") >"$work/said" 2>&1 || fail "$(cat "$work/said")"
     cat "$work/said"
 }
 echo
-typed import packages.csv --kind package.verify --each --queue "$QUEUE" --batch "$QUEUE" \
+show_and_run import packages.csv --kind package.verify --each --queue "$QUEUE" --batch "$QUEUE" \
     --keep-result --max-attempts 3 --backoff fixed:1s
 # --then would wait until all jobs have completed, but the planted job will be parked.
-typed submit package.report --after "$QUEUE" --run-if ended --max-attempts 1
+show_and_run submit package.report --after "$QUEUE" --run-if ended --max-attempts 1
 report=$(cat "$work/said")
-typed limit set --queue "$QUEUE" --rate "$RATE"
+show_and_run limit set --queue "$QUEUE" --rate "$RATE"
 echo
-pages list --queue "$QUEUE" |
+list_all_pages list --queue "$QUEUE" |
     sed 's/^[^:]*: *"\([^"]*\)".*"package": *"\([^"]*\)".*/\1 \2/' >"$work/names"
 
 # The function above is not used here: $! would be its shell, not the program.
@@ -221,9 +221,9 @@ start_worker 2
 worker_2=$!
 start_worker 3
 worker_3=$!
-ready "$work/worker-1.out" "$worker_1" worker-1
-ready "$work/worker-2.out" "$worker_2" worker-2
-ready "$work/worker-3.out" "$worker_3" worker-3
+wait_ready "$work/worker-1.out" "$worker_1" worker-1
+wait_ready "$work/worker-2.out" "$worker_2" worker-2
+wait_ready "$work/worker-3.out" "$worker_3" worker-3
 echo "three workers: worker-1 worker-2 worker-3"
 
 # The schedule has a queue of its own, so that its runs do not wait for the audit.
@@ -239,7 +239,7 @@ END
 "$bin/muster" --broker "$frontend" scheduler "$work/schedules.yaml" >"$work/scheduler.out" \
     2>"$work/scheduler.log" </dev/null &
 scheduler=$!
-ready "$work/scheduler.out" "$scheduler" 'the scheduler'
+wait_ready "$work/scheduler.out" "$scheduler" 'the scheduler'
 echo "a scheduler: $SCHEDULE verifies $package every second"
 
 # ---- the display: a bar with the latest events below; plain lines if this is not a terminal ----
@@ -259,8 +259,8 @@ if [ -t 1 ]; then
     [ "${width:-0}" -ge 40 ] || width=80
 fi
 
-# feed: adds the new events, with the package instead of the kind, which is the same for all jobs
-feed() {
+# update_feed: adds the new events, with the package instead of the kind, which all jobs share
+update_feed() {
     lines=$(wc -l <"$work/events")
     sed -n "$((seen + 1)),${lines}p" "$work/events" | awk -v names="$work/names" -v queue="$QUEUE" \
         -v schedule="$SCHEDULE" '
@@ -278,9 +278,9 @@ feed() {
 }
 
 show_progress() {
-    feed
+    update_feed
     if [ -t 1 ]; then
-        undraw
+        erase_progress
         note=", limit $RATE"
         [ -z "$lifted" ] || note=
         awk -v done="$finished" -v total="$total" -v cells=$((width - 32)) -v note="$note" 'BEGIN {
@@ -302,37 +302,37 @@ show_progress() {
     fi
 }
 
-# undraw: moves the cursor back to the bar, so that the next output replaces it
-undraw() {
+# erase_progress: moves the cursor back to the bar, so that the next output replaces it
+erase_progress() {
     [ "$drawn" -eq 0 ] || printf '\033[%dA\033[J' "$drawn"
     drawn=0
 }
 
 # ---- lifting the limit ----
 
-# pace JOBS MILLISECONDS: prints the rate of jobs
-pace() {
+# format_rate JOBS MILLISECONDS: prints the rate of jobs
+format_rate() {
     awk -v jobs="$1" -v ms="$2" 'BEGIN {
         printf "%d jobs in %.1f s, %.1f a second", jobs, ms / 1000, jobs * 1000 / ms }'
 }
 
 lift_limit() {
     lifted=$(date +%s%3N) limited=$finished
-    undraw
-    echo "with the limit: $(pace "$limited" $((lifted - began)))"
-    typed limit unset --queue "$QUEUE"
+    erase_progress
+    echo "with the limit: $(format_rate "$limited" $((lifted - began)))"
+    show_and_run limit unset --queue "$QUEUE"
 }
 
 # ---- killing a worker: halfway, while it holds a job ----
 
-# held_by WORKER: prints the IDs of the worker's jobs
-held_by() {
-    muster workers --json | objects name | grep "\"name\": *\"$1\"" |
+# jobs_held_by WORKER: prints the IDs of the worker's jobs
+jobs_held_by() {
+    muster workers --json | split_objects name | grep "\"name\": *\"$1\"" |
         sed 's/.*"jobs": *\[//; s/\].*//' | grep -o '[0-9a-z]\{13\}'
 }
 
-# name_of ID: prints the package of this job
-name_of() {
+# package_of ID: prints the package of this job
+package_of() {
     sed -n "s/^$1 //p" "$work/names" | grep . || echo "$SCHEDULE"
 }
 
@@ -342,17 +342,17 @@ kill_worker_2() {
     # Suspend it first, so that its jobs cannot change before the kill. Results that it has just
     # sent still count, so ask twice.
     kill -STOP "$worker_2"
-    held_by worker-2 >/dev/null
-    held=$(held_by worker-2)
+    jobs_held_by worker-2 >/dev/null
+    held=$(jobs_held_by worker-2)
     if ! cut -d ' ' -f 1 "$work/names" | grep -qxF "$held"; then
         held=
         kill -CONT "$worker_2"
         return
     fi
     kill -KILL "$worker_2"
-    undraw
+    erase_progress
     echo "killed worker-2 with SIGKILL at $finished of $total jobs, while it held:"
-    for id in $held; do echo "  $id ($(name_of "$id"))"; done
+    for id in $held; do echo "  $id ($(package_of "$id"))"; done
     wait "$worker_2" 2>/dev/null
     worker_2=
 }
@@ -362,8 +362,8 @@ kill_worker_2() {
 quiet=0
 while [ "$finished" -lt "$total" ]; do
     state=$(muster queues --json) || fail "the broker does not answer"
-    state=$(echo "$state" | objects queue | grep "\"queue\": *\"$QUEUE\"")
-    completed=$(echo "$state" | number completed) parked=$(echo "$state" | number parked)
+    state=$(echo "$state" | split_objects queue | grep "\"queue\": *\"$QUEUE\"")
+    completed=$(echo "$state" | json_number completed) parked=$(echo "$state" | json_number parked)
     now=$((${completed:-0} + ${parked:-0}))
     if [ "$now" -gt "$finished" ]; then quiet=0; else quiet=$((quiet + 1)); fi
     [ "$quiet" -lt 300 ] || fail "no job has finished for a minute: $state"
@@ -381,7 +381,7 @@ show_progress
 # ---- results ----
 
 echo
-echo "without the limit: $(pace $((total - limited)) $((ended - lifted)))"
+echo "without the limit: $(format_rate $((total - limited)) $((ended - lifted)))"
 again=0
 for id in $held; do
     job=$(muster show "$id" --json | tr -d '\n')
@@ -389,34 +389,35 @@ for id in $held; do
     case $job in
     *'"lost"'* | *'"released"'*)
         again=$((again + 1))
-        echo "$id ($(name_of "$id")) ran again on ${by:-another worker}"
+        echo "$id ($(package_of "$id")) ran again on ${by:-another worker}"
         ;;
-    *) echo "$id ($(name_of "$id")): worker-2 had sent its result just before" ;;
+    *) echo "$id ($(package_of "$id")): worker-2 had sent its result just before" ;;
     esac
 done
 
 muster schedule history "$SCHEDULE" --limit 100000 --json >"$work/ledger" ||
     fail "muster schedule history failed"
-fired=$(objects nominal_time <"$work/ledger" | grep -c '"verdict": *"fired"')
+fired=$(split_objects nominal_time <"$work/ledger" | grep -c '"verdict": *"fired"')
 [ "$fired" -gt 0 ] || fail "the schedule $SCHEDULE has not fired"
-others=$(objects nominal_time <"$work/ledger" | grep -vc '"verdict": *"fired"')
+others=$(split_objects nominal_time <"$work/ledger" | grep -vc '"verdict": *"fired"')
 echo "the schedule $SCHEDULE: fired $fired times, $others skipped or missed"
 echo
 
 muster show "$report" --json >"$work/report" || fail "muster show failed"
-pages parked list --queue "$QUEUE" >"$work/parked"
-# sum NAME: prints this figure of the report
-sum() {
+list_all_pages parked list --queue "$QUEUE" >"$work/parked"
+# report_figure NAME: prints this figure of the report
+report_figure() {
     grep -o "\"$1\": *[0-9]*" "$work/report" | tr -cd 0-9
 }
 grep -q "\"root\": *\"$planted\"" "$work/parked" || fail "the planted change was not detected"
 
 echo "the report of job $report, which waited for the whole import:"
-echo "$(sum verified) packages verified, $(sum files) files, $(sum bytes) bytes," \
+echo "$(report_figure verified) packages verified, $(report_figure files) files," \
+    "$(report_figure bytes) bytes," \
     "$(awk -v ms=$((ended - began)) 'BEGIN { printf "%.1f", ms / 1000 }') s"
-echo "$(sum excluded) files excluded, $(sum unreadable) not readable"
-[ "$(sum stripped)" -eq 0 ] ||
-    echo "$(sum stripped) files in doc, info, locale and man were removed from this image"
+echo "$(report_figure excluded) files excluded, $(report_figure unreadable) not readable"
+[ "$(report_figure stripped)" -eq 0 ] ||
+    echo "$(report_figure stripped) files in doc, info, locale and man were removed from this image"
 echo
 echo "jobs that ran again after worker-2 was killed: $again"
 echo "$(wc -l <"$work/parked") parked"
@@ -439,7 +440,7 @@ if [ -n "$keep" ]; then
         "$bin/muster-web" --broker "$frontend" --listen '127.0.0.1:*' >"$work/web.out" \
             2>"$work/web.log" </dev/null &
         web=$!
-        ready "$work/web.out" "$web" 'muster web'
+        wait_ready "$work/web.out" "$web" 'muster web'
         url=$(sed -n 's/.* url=\([^ ]*\).*/\1/p' "$work/web.out")
         echo "open $url in your browser"
     fi

@@ -13,7 +13,7 @@
 set -u
 export LC_ALL=C
 
-park() {
+exit_parked() {
     echo "$1" >&2
     exit 65
 }
@@ -21,26 +21,28 @@ park() {
 # ---- the args: for two plain strings, no JSON library is needed; anything else is refused ----
 
 args=$(tr -d '\n')
-field() {
+string_arg() {
     printf '%s\n' "$args" |
         sed -n "s/^{\(.*,\)\{0,1\} *\"$1\": *\"\([^\"\\\\]*\)\" *\(,.*\)\{0,1\}}\$/\2/p"
 }
-package=$(field package)
-root=$(field root)
+package=$(string_arg package)
+root=$(string_arg root)
 case $package in
-'' | *[!a-z0-9+.:-]*) park "args need a package's name: {\"package\": \"bash\"}, not $args" ;;
+'' | *[!a-z0-9+.:-]*)
+    exit_parked "args need a package's name: {\"package\": \"bash\"}, not $args"
+    ;;
 esac
 case $root in
 / | '') root= ;;
 /*) root=${root%/} ;;
-*) park "root is not an absolute path: $root" ;;
+*) exit_parked "root is not an absolute path: $root" ;;
 esac
 
 database=$root/var/lib/dpkg
 sums=$database/info/$package.md5sums
 [ -e "$sums" ] || sums=$database/info/$package:$(dpkg --print-architecture).md5sums
 [ -e "$sums" ] || sums=$database/info/${package%:*}.md5sums
-[ -e "$sums" ] || park "dpkg has no checksums for $package: $sums"
+[ -e "$sums" ] || exit_parked "dpkg has no checksums for $package: $sums"
 
 work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
@@ -48,8 +50,8 @@ trap 'exit 1' HUP INT TERM
 
 # ---- what dpkg knows: rules that leave files out, and diverted files ----
 
-# rules: prints dpkg's path-exclude and path-include as lines: exclude PATTERN
-rules() {
+# print_path_rules: prints dpkg's path-exclude and path-include as lines: exclude PATTERN
+print_path_rules() {
     for config in "$root"/etc/dpkg/dpkg.cfg.d/* "$root/etc/dpkg/dpkg.cfg"; do
         case ${config##*/} in
         dpkg.cfg) ;;
@@ -61,9 +63,9 @@ rules() {
     done | sed "s/[[:space:]]*\$//; s/^\([^ ]*\) [\"']\(.*\)[\"']\$/\1 \2/; s/\[^/[!/g"
 }
 
-# excluded PATH: true if dpkg leaves this file out; the last rule that matches decides
-excluded() {
-    [ -e "$work/rules" ] || rules >"$work/rules" # only now, as most packages do not need them
+# is_excluded PATH: true if dpkg leaves this file out; the last rule that matches decides
+is_excluded() {
+    [ -e "$work/rules" ] || print_path_rules >"$work/rules" # only now: few packages need them
     verdict=include
     while read -r rule pattern; do
         # shellcheck disable=SC2254  # it is meant as a pattern
@@ -74,9 +76,9 @@ excluded() {
 
 diversions=$(dpkg-divert --admindir "$database" --list) || exit 1
 
-# diverted PATH: prints where this package's file is now, if another package or the administrator
-# (LOCAL) moved it
-diverted() {
+# diverted_path PATH: prints where this package's file is now, if another package or the
+# administrator (LOCAL) moved it
+diverted_path() {
     if [ "$(dpkg-divert --admindir "$database" --listpackage "$1")" = "${package%:*}" ]; then
         echo "$1"
     else
@@ -84,16 +86,16 @@ diverted() {
     fi
 }
 
-# hidden PATH: true if this user may not enter a folder above it
-hidden() {
+# is_unreachable PATH: true if this user may not enter a folder above it
+is_unreachable() {
     folder=${1%/*}
     until [ -d "${folder:-/}" ]; do folder=${folder%/*}; done
     [ ! -x "${folder:-/}" ]
 }
 
-# slimmed FOLDER: true if usr/share/FOLDER was emptied to make an image smaller. Then most of the
-# base system's files there are missing.
-slimmed() {
+# is_stripped FOLDER: true if usr/share/FOLDER was emptied to make an image smaller. Then most of
+# the base system's files there are missing.
+is_stripped() {
     for base in bash coreutils dpkg sed util-linux; do
         [ -r "$database/info/$base.md5sums" ] && cat "$database/info/$base.md5sums"
     done | sed -n "/\/copyright\$/d; s|^[0-9a-f]*  \(usr/share/$1/.*\)|\1|p" >"$work/base"
@@ -108,8 +110,8 @@ slimmed() {
 
 files=0 excluded=0 unreadable=0 stripped=0 wrong=0 first=
 
-# wrong PATH WHY: records a file that fails the check
-wrong() {
+# record_bad_file PATH WHY: records a file that fails the check
+record_bad_file() {
     echo "$root$1: $2" >&2
     wrong=$((wrong + 1))
     first=${first:-$root$1: $2}
@@ -117,7 +119,7 @@ wrong() {
 
 while read -r sum path || [ -n "$path" ]; do
     case $diversions in
-    *"diversion of /$path to "*) file=$(diverted "/$path") ;;
+    *"diversion of /$path to "*) file=$(diverted_path "/$path") ;;
     *) file=/$path ;;
     esac
     if [ -f "$root$file" ] && [ -r "$root$file" ]; then
@@ -126,10 +128,10 @@ while read -r sum path || [ -n "$path" ]; do
     elif [ -f "$root$file" ]; then
         unreadable=$((unreadable + 1))
     elif [ -e "$root$file" ]; then
-        wrong "$file" 'is not a regular file'
-    elif excluded "/$path"; then
+        record_bad_file "$file" 'is not a regular file'
+    elif is_excluded "/$path"; then
         excluded=$((excluded + 1))
-    elif hidden "$root$file"; then
+    elif is_unreachable "$root$file"; then
         unreadable=$((unreadable + 1))
     else
         case $file in
@@ -138,17 +140,17 @@ while read -r sum path || [ -n "$path" ]; do
             rest=${file#/usr/share/}
             echo "$file" >>"$work/${rest%%/*}"
             ;;
-        *) wrong "$file" 'is missing' ;;
+        *) record_bad_file "$file" 'is missing' ;;
         esac
     fi
 done <"$sums" >"$work/check"
 
 for folder in doc info lintian locale man; do
     [ -s "$work/$folder" ] || continue
-    if slimmed "$folder"; then
+    if is_stripped "$folder"; then
         stripped=$((stripped + $(wc -l <"$work/$folder")))
     else
-        while read -r file; do wrong "$file" 'is missing'; done <"$work/$folder"
+        while read -r file; do record_bad_file "$file" 'is missing'; done <"$work/$folder"
     fi
 done
 
@@ -161,7 +163,7 @@ if [ -s "$work/check" ] && ! md5sum -c --quiet "$work/check" >"$work/differ" 2>/
         path=${file#"$root/"}
         # Another package that replaces this one may have installed its own version of the file.
         grep -Fxqs "${actual%% *}  $path" "$database"/info/*.md5sums ||
-            wrong "/$path" "differs from the original in $package"
+            record_bad_file "/$path" "differs from the original in $package"
     done <"$work/again"
 fi
 

@@ -24,19 +24,19 @@ def tell(job, **what)
 end
 
 # JSON takes only UTF-8.
-def text(error)
+def utf8_message(error)
   error.message.dup.force_encoding("UTF-8").scrub
 end
 
 def answer_to(job, handlers)
   JSON.generate(id: job["id"], ok: handlers.fetch(job["kind"]).call(job["args"], job))
 rescue Snooze => e
-  JSON.generate(id: job["id"], snooze: text(e))
+  JSON.generate(id: job["id"], snooze: utf8_message(e))
 rescue Park => e
-  JSON.generate(id: job["id"], park: { code: "Park", message: text(e) })
+  JSON.generate(id: job["id"], park: { code: "Park", message: utf8_message(e) })
 rescue StandardError, NotImplementedError => e # this attempt has failed
   warn e.full_message(highlight: false)
-  JSON.generate(id: job["id"], error: { code: e.class.name, message: text(e) })
+  JSON.generate(id: job["id"], error: { code: e.class.name, message: utf8_message(e) })
 end
 
 # Reads jobs and writes answers, one per line, until there are no more jobs.

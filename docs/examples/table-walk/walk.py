@@ -25,21 +25,21 @@ STEP, BATCH = 1000, 100
 stopping = False
 
 
-def walk(db: sqlite3.Connection, job: str, table: str) -> dict[str, int]:
+def submit_all_slices(db: sqlite3.Connection, job: str, table: str) -> dict[str, int]:
     state = json.loads(os.environ.get("MUSTER_CHECKPOINT", '{"after": 0, "slices": 0}'))
-    while slices := next_slices(db, state["after"]):
-        submit([{"args": {"table": table, "from": first, "to": first + STEP - 1},
-                 "idempotency_key": f"{job}/{first}"} for first in slices])
+    while slices := next_slice_starts(db, state["after"]):
+        submit_slice_jobs([{"args": {"table": table, "from": first, "to": first + STEP - 1},
+                            "idempotency_key": f"{job}/{first}"} for first in slices])
         state = {"after": slices[-1] + STEP - 1, "slices": state["slices"] + len(slices)}
-        tell(f"checkpoint {json.dumps(state)}")
+        report_to_worker(f"checkpoint {json.dumps(state)}")
         last = db.execute("SELECT max(id) FROM customer").fetchone()[0] or 0
-        tell(f"progress {state['after']}/{max(state['after'], last)} keys")
+        report_to_worker(f"progress {state['after']}/{max(state['after'], last)} keys")
         if stopping:
             sys.exit(75)  # not done yet: continue later; this does not count as a failure
     return {"slices": state["slices"]}
 
 
-def next_slices(db: sqlite3.Connection, after: int) -> list[int]:
+def next_slice_starts(db: sqlite3.Connection, after: int) -> list[int]:
     """The first IDs of the next slices that have rows. Gaps between IDs cost nothing."""
     found: list[int] = []
     while len(found) < BATCH:
@@ -51,7 +51,7 @@ def next_slices(db: sqlite3.Connection, after: int) -> list[int]:
     return found
 
 
-def submit(jobs: list[dict[str, object]]) -> None:
+def submit_slice_jobs(jobs: list[dict[str, object]]) -> None:
     """Returns when all jobs are on the broker's disk. The worker sends SIGTERM to the whole process
     group; in a session of its own, this command can still finish."""
     subprocess.run(["muster", "submit", "table.slice", "--file", "-"], check=True, text=True,
@@ -59,7 +59,7 @@ def submit(jobs: list[dict[str, object]]) -> None:
                    start_new_session=True)
 
 
-def tell(line: str) -> None:
+def report_to_worker(line: str) -> None:
     """Reports to the worker, or to the terminal if this was started by hand."""
     if "MUSTER_CONTROL" not in os.environ:
         print(line, file=sys.stderr)
@@ -68,13 +68,13 @@ def tell(line: str) -> None:
         control.write(f"{line}\n")
 
 
-def stop(*_: object) -> None:
+def request_stop(*_: object) -> None:
     global stopping
     stopping = True
 
 
 if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, stop)
+    signal.signal(signal.SIGTERM, request_stop)
     path = json.load(sys.stdin)["table"]
     with sqlite3.connect(path, timeout=30) as connection:
-        print(json.dumps(walk(connection, os.environ["MUSTER_JOB_ID"], path)))
+        print(json.dumps(submit_all_slices(connection, os.environ["MUSTER_JOB_ID"], path)))

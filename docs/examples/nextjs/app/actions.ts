@@ -1,6 +1,6 @@
 "use server";
 import { exportCustomers, fulfilOrder, type NewCustomer, syncCustomers, updateTiers } from "@/jobs";
-import { readCustomers, submitImport } from "@/lib/upload";
+import { parseCustomersCsv, submitImport } from "@/lib/upload";
 
 // Where browsers reach `muster web`. A watch token lets them read only its job or batch.
 const url = process.env.MUSTER_PUBLIC_URL ?? "http://127.0.0.1:7680";
@@ -28,7 +28,7 @@ export async function placeOrder() {
 export async function startImport(_: unknown, form: FormData) {
   let rows: NewCustomer[];
   try {
-    rows = readCustomers(await (form.get("file") as File).text());
+    rows = parseCustomersCsv(await (form.get("file") as File).text());
   } catch (error) {
     return { error: (error as Error).message };
   }

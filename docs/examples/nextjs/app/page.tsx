@@ -3,14 +3,14 @@ import { Export } from "@/app/export";
 import { Import } from "@/app/import";
 import { JobForm } from "@/app/job-form";
 import { Order } from "@/app/order";
-import { reports, totals } from "@/lib/db";
+import { customerTotals, latestReports } from "@/lib/db";
 
 export const dynamic = "force-dynamic";
 
 export default function Page() {
   return (
     <main>
-      <h1>Shop: {totals().customers} customers</h1>
+      <h1>Shop: {customerTotals().customers} customers</h1>
       <section>
         <h2>Sync</h2>
         <p>Fetches the customers from a CRM that often fails, then sends a mail.</p>
@@ -50,7 +50,7 @@ export default function Page() {
         <h2>Daily reports</h2>
         <p>Written at 9:00 in Tokyo. For one right now, use “Run now” on muster’s web page.</p>
         <ul>
-          {reports().map(({ day, customers, spent }) => (
+          {latestReports().map(({ day, customers, spent }) => (
             <li key={day}>
               {day}: {customers} customers have spent ¥{spent.toLocaleString("en")}
             </li>

@@ -4,8 +4,8 @@ import { beforeEach, test } from "node:test";
 import { sendSignal } from "muster-jobs";
 import { fakeJobs } from "muster-jobs/testing";
 import { dailyReport, fulfilOrder, sendMail, syncCustomers, updateTiers } from "@/jobs/handlers";
-import { customerPages, db, reports, writeAll } from "@/lib/db";
-import { readCustomers, submitImport } from "@/lib/upload";
+import { customerPages, db, latestReports, writeAll } from "@/lib/db";
+import { parseCustomersCsv, submitImport } from "@/lib/upload";
 
 process.env.DATABASE = ":memory:";
 beforeEach(() => db().exec("DELETE FROM customers"));
@@ -68,20 +68,20 @@ test("the report has the day in Tokyo", async (t) => {
   writeAll(insert, [ada, grace]);
   await dailyReport.submit();
   await jobs.run();
-  assert.deepEqual(reports(), [{ day: "2030-01-02", customers: 2, spent: 720 }]);
+  assert.deepEqual(latestReports(), [{ day: "2030-01-02", customers: 2, spent: 720 }]);
 });
 
 test("an import skips duplicates, and is reported once however often it is uploaded", async () => {
   using jobs = fakeJobs();
   writeAll(insert, [ada]);
-  const rows = readCustomers('id,name,spent\n1,Ada,0\n2,"Hopper, Grace",20\n2,Grace,20\n');
+  const rows = parseCustomersCsv('id,name,spent\n1,Ada,0\n2,"Hopper, Grace",20\n2,Grace,20\n');
   await submitImport(rows, notify);
   await submitImport(rows, notify);
   await jobs.run();
   assert.deepEqual(jobs.of(sendMail), [
     { to: notify, subject: "Import finished", text: "Customers added: 1. Duplicates skipped: 2." },
   ]);
-  assert.throws(() => readCustomers("id,name,spent\n1,Ada,0\n2,Grace,\n"), /line 3, spent/);
+  assert.throws(() => parseCustomersCsv("id,name,spent\n1,Ada,0\n2,Grace,\n"), /line 3, spent/);
 });
 
 test("an order is shipped once it is approved, and otherwise refunded", async () => {

@@ -7,7 +7,7 @@ import { Hold, Park } from "muster-jobs";
 import { createTransport } from "nodemailer";
 import { z } from "zod";
 import * as jobs from "@/jobs";
-import { addSlice, customerPages, db, importTotals, totals, writeAll } from "@/lib/db";
+import { addSlice, customerPages, customerTotals, db, importTotals, writeAll } from "@/lib/db";
 
 const CRM_URL = process.env.CRM_URL ?? "http://localhost:3000/demo-crm";
 const SMTP_URL = process.env.SMTP_URL;
@@ -45,7 +45,7 @@ export const dailyReport = jobs.dailyReport.handle(async (_, { nominalTime }) =>
   const day = (nominalTime ?? new Date()).toLocaleDateString("sv", { timeZone: "Asia/Tokyo" });
   db()
     .prepare("INSERT OR REPLACE INTO reports VALUES (:day, :customers, :spent)")
-    .run({ day, ...totals() });
+    .run({ day, ...customerTotals() });
   return { day };
 });
 
@@ -54,7 +54,7 @@ const cursor = z.object({ after: z.int(), done: z.int() }).default({ after: 0, d
 export const updateTiers = jobs.updateTiers.handle(async (_, run) => {
   // After a crash or a deployment, the next attempt gets the last checkpoint.
   const resumed = cursor.parse(run.checkpoint);
-  const total = totals().customers;
+  const total = customerTotals().customers;
   let done = resumed.done;
   for (const rows of customerPages(resumed.after)) {
     const tiers = rows.map(({ id, spent }) => ({ id, tier: spent >= 500 ? "gold" : "basic" }));
@@ -73,7 +73,7 @@ export const exportCustomers = jobs.exportCustomers.handle(async (_, { progress,
   const columns = ["id", "name", "spent", "tier"];
   await mkdir("data/exports", { recursive: true });
   await writeFile(`data/exports/${name}`, stringify([columns]));
-  const total = totals().customers;
+  const total = customerTotals().customers;
   let done = 0;
   for (const rows of customerPages()) {
     await appendFile(`data/exports/${name}`, stringify(rows, { columns, escape_formulas: true }));

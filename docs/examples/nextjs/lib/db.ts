@@ -20,13 +20,13 @@ export function db(): Database.Database {
   return open;
 }
 
-export function totals(): Omit<Report, "day"> {
+export function customerTotals(): Omit<Report, "day"> {
   const sql = "SELECT count(*) AS customers, coalesce(sum(spent), 0) AS spent FROM customers";
   const { customers, spent } = db().prepare(sql).get() as Report;
   return { customers, spent };
 }
 
-export function reports(): Report[] {
+export function latestReports(): Report[] {
   return db().prepare("SELECT * FROM reports ORDER BY day DESC LIMIT 7").all() as Report[];
 }
 

@@ -9,7 +9,7 @@ const number = z.string().regex(/^\d+$/, "not a whole number").transform(Number)
 const csvRow = z.object({ id: number, name: z.string().max(200), spent: number }).pipe(newCustomer);
 
 /** Checks the whole file. The error names the first wrong line. */
-export function readCustomers(csv: string): NewCustomer[] {
+export function parseCustomersCsv(csv: string): NewCustomer[] {
   const rows = parse<NewCustomer, unknown>(csv, {
     columns: true,
     bom: true,
