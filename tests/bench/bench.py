@@ -66,7 +66,7 @@ def options():
                      "this folder")
     if args.language and not args.older:
         args.runs = [run for run in args.runs if not run.name.endswith(runs.OLDER)]
-    elif args.language and not on_library.sdk_around(args.older):
+    elif args.language and not on_library.find_sdk_folder(args.older):
         parser.error(f"--older {args.older}: no folder above it has client/sdk; name the build/bin "
                      "of a checkout")
     return parser, args
@@ -106,7 +106,7 @@ def versions(bench, chosen, skipped):
                      if run.on_library and run.name not in skipped}:
         found.update(on_library.LANGUAGES[language].versions(bench))
         if bench.older:
-            found["the older library from"] = str(on_library.sdk_around(bench.older))
+            found["the older library from"] = str(on_library.find_sdk_folder(bench.older))
     for run in chosen:
         if run.server and run.name not in skipped and run.server not in found:
             found[run.server] = servers.version(bench.packages, run.server)

@@ -14,7 +14,7 @@ WORKLOADS = {"plain": ["--jobs=1000000"], "--single": ["--jobs=200000", "--singl
              "--curve": ["--jobs=1000000", "--curve"], "--exec": []}
 
 
-def jobs_per_s(programs: pathlib.Path, workload: str) -> float:
+def measure_jobs_per_s(programs: pathlib.Path, workload: str) -> float:
     if workload == "--exec":
         report = subprocess.check_output(
             [sys.executable, "-B", HERE / "bench.py", "--build", programs.parent, "--rounds=1",
@@ -33,7 +33,7 @@ def main() -> None:
         shares = []
         for number in range(options.rounds):
             order = options.programs[::-1] if number % 2 else options.programs
-            rates = {programs: jobs_per_s(programs, workload) for programs in order}
+            rates = {programs: measure_jobs_per_s(programs, workload) for programs in order}
             shares.append(rates[options.programs[0]] / rates[options.programs[1]])
         print(f"{workload:9} {statistics.median(shares):.2f}  ({min(shares):.2f} to "
               f"{max(shares):.2f})", flush=True)

@@ -14,7 +14,7 @@ ANYWHERE = "tcp://127.0.0.1:*"
 
 
 @contextlib.contextmanager
-def started(command, folder, env):
+def running_program(command, folder, env):
     """Starts a program, yields its PID and its "ready" line, and stops it afterwards."""
     log = folder / f"{os.path.basename(command[0])}.log"
     with open(log, "wb") as out:
@@ -31,22 +31,22 @@ def started(command, folder, env):
 
 
 @contextlib.contextmanager
-def broker(programs, folder):
+def running_broker(programs, folder):
     """Runs a broker, and yields the environment for its clients and workers."""
     command = [programs / "musterd", f"--data={folder}/data", f"--frontend={ANYWHERE}",
                f"--backend={ANYWHERE}", f"--feed={ANYWHERE}"]
-    with started(command, folder, None) as (pid, ready):
+    with running_program(command, folder, None) as (pid, ready):
         ends = dict(re.findall(r"(\w+)=(tcp:\S+)", ready))
         yield {**os.environ, "MUSTER_BROKER": ends["frontend"], "MUSTER_BACKEND": ends["backend"],
                "BROKER_PID": str(pid)}
 
 
-def muster(programs, folder, command, jobs, seconds):
+def measure_muster(programs, folder, command, jobs, seconds):
     """Jobs a second, from the first submit to the last end."""
-    with broker(programs, folder) as env:
+    with running_broker(programs, folder) as env:
         submit = [str(programs / "muster"), "submit"]
         (folder / "jobs").write_text('{"kind": "x"}\n' * (jobs - 1))
-        with started([programs / "muster-worker", f"--exec=x={command}"], folder, env):
+        with running_program([programs / "muster-worker", f"--exec=x={command}"], folder, env):
             begin = time.monotonic()
             if jobs > 1:
                 servers.call([*submit, "--file", str(folder / "jobs")], seconds, env)
@@ -59,7 +59,7 @@ def muster(programs, folder, command, jobs, seconds):
         return jobs / took
 
 
-def xargs(words, jobs, seconds):
+def measure_xargs(words, jobs, seconds):
     """Returns the processes a second that xargs runs, with as many at once as a worker has
     slots."""
     at_once = len(os.sched_getaffinity(0))

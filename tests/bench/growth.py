@@ -48,19 +48,19 @@ def new_cluster() -> Iterator[Cluster]:
         cluster.remove()
 
 
-def intake_s(statement: str) -> float:
+def measure_intake_cpu_s(statement: str) -> float:
     """PostgreSQL's processor time for a broker that starts and takes these jobs."""
     with contextlib.closing(Postgres(autovacuum="off")) as server, new_cluster() as cluster:
         cluster.settings["store"] = server.address
         subprocess.run([*cluster.broker_command(), "--migrate"], check=True, capture_output=True)
         server.sql(statement)
         rows = int(server.sql("SELECT count(*) FROM muster.inbox"))
-        begun = processor_s(server.family())
+        begun = processor_s(server.process_ids())
         cluster.start_broker()
         client = cluster.client()
         while sum(queue["ready"] + queue["blocked"] for queue in client.ask("QUEUES")[0]) < rows:
             time.sleep(0.05)
-        return processor_s(server.family()) - begun
+        return processor_s(server.process_ids()) - begun
 
 
 def fail_jobs(cluster: Cluster, count: int, outcome: int) -> None:
@@ -81,7 +81,7 @@ def fail_jobs(cluster: Cluster, count: int, outcome: int) -> None:
 
 
 @contextlib.contextmanager
-def broker_and_web() -> Iterator[tuple[Cluster, str]]:
+def running_broker_and_web() -> Iterator[tuple[Cluster, str]]:
     with new_cluster() as cluster:
         cluster.start_broker()
         program = cluster.start("web", [bin_folder() / "muster-web", "--listen=127.0.0.1:*",
@@ -89,7 +89,7 @@ def broker_and_web() -> Iterator[tuple[Cluster, str]]:
         yield cluster, program.wait_ready(web.READY)[1]
 
 
-def print_request(cluster: Cluster, url: str, path: str) -> None:
+def print_request_cpu_time(cluster: Cluster, url: str, path: str) -> None:
     opener, times = urllib.request.build_opener(urllib.request.ProxyHandler({})), []
     for _ in range(3):
         begun = processor_s([cluster.broker.pid])
@@ -100,36 +100,36 @@ def print_request(cluster: Cluster, url: str, path: str) -> None:
     print(f"  {path}: {statistics.median(times) * 1000:.1f} ms of the broker, {found} of 3 jobs")
 
 
-def print_alert(cluster: Cluster, trigger: str, outcome: int, **rule: int) -> None:
+def print_alert_delay(cluster: Cluster, trigger: str, outcome: int, **rule: int) -> None:
     alerts = Alerts(cluster, rule={"on": trigger, **rule})
     alerts.start()
     begun = time.time()
     fail_jobs(cluster, 1, outcome)
-    delay_s = alerts.wait("rule")["arrived"] - begun
+    delay_s = alerts.wait_message("rule")["arrived"] - begun
     print(f"  {trigger}: the first failure is alerted after {delay_s:.1f} s")
 
 
-def beside_scheduled(jobs: int) -> None:
+def measure_beside_scheduled(jobs: int) -> None:
     print(f"beside {jobs:,} scheduled jobs:")
-    with broker_and_web() as (cluster, url):
+    with running_broker_and_web() as (cluster, url):
         fail_jobs(cluster, 3, wire.FAILED)
         client = cluster.client()
         for _ in range(jobs // MESSAGE_JOBS):
             client.submit("waits", [b"\x80"] * MESSAGE_JOBS, delay_ms=HOUR_MS)
         for path in ("/v1/jobs?failing=1", "/v1/jobs?state=failed", "/v1/errors?failing=1"):
-            print_request(cluster, url, path)
-        print_alert(cluster, "job.failing", wire.FAILED, failures=1)
+            print_request_cpu_time(cluster, url, path)
+        print_alert_delay(cluster, "job.failing", wire.FAILED, failures=1)
 
 
-def beside_parked(jobs: int) -> None:
+def measure_beside_parked(jobs: int) -> None:
     print(f"beside {jobs:,} parked jobs:")
-    with broker_and_web() as (cluster, url):
+    with running_broker_and_web() as (cluster, url):
         fail_jobs(cluster, jobs, wire.PARKED)
         after = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(milliseconds=1)
         since = after.strftime("%FT%T.%f")[:-3]
         fail_jobs(cluster, 3, wire.PARKED)
-        print_request(cluster, url, f"/v1/errors?since={since}Z")
-        print_alert(cluster, "job.parked", wire.PARKED)
+        print_request_cpu_time(cluster, url, f"/v1/errors?since={since}Z")
+        print_alert_delay(cluster, "job.parked", wire.PARKED)
 
 
 def main() -> None:
@@ -142,13 +142,13 @@ def main() -> None:
     os.environ["MUSTER_BIN"] = os.path.abspath(args.programs)
     for steps in args.steps:
         print(f"an SQL chain of {steps:,} steps over two queues: "
-              f"{intake_s(CHAIN.format(steps)):.2f} s of PostgreSQL")
+              f"{measure_intake_cpu_s(CHAIN.format(steps)):.2f} s of PostgreSQL")
     if args.steps:
         print(f"{BULK_ROWS:,} plain jobs from SQL: "
-              f"{intake_s(BULK.format(BULK_ROWS)):.2f} s of PostgreSQL")
+              f"{measure_intake_cpu_s(BULK.format(BULK_ROWS)):.2f} s of PostgreSQL")
     if args.jobs:
-        beside_scheduled(args.jobs)
-        beside_parked(args.jobs)
+        measure_beside_scheduled(args.jobs)
+        measure_beside_parked(args.jobs)
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ const settings = JSON.parse(process.argv[3]);
 const { jobs, warmUp, callers, batch, slots, sleepMs, groups } = settings;
 const data = settings.order ?? "x".repeat(settings.payload - '{"n":100000,"data":""}'.length);
 
-async function muster() {
+async function makeMusterDriver() {
     const { job } = await import(`${settings.library}/node.js`);
     const empty = job("empty", groups ? { groupKey: ({ n }) => `tenant-${n % groups}` } : {});
     return {
@@ -30,7 +30,7 @@ async function muster() {
 }
 
 // Unlike muster, it keeps nothing of finished jobs and nearly no events, which makes it faster.
-async function bullmq() {
+async function makeBullmqDriver() {
     const { Queue, Worker } = createRequire(`${settings.modules}/`)("bullmq");
     const connection = { host: "127.0.0.1", port: settings.redis, enableAutoPipelining: true };
     const options = {
@@ -51,31 +51,31 @@ async function bullmq() {
 }
 
 /** Submits the jobs `from` up to `to`, and returns when the server has stored all their ends. */
-async function pass(system, from, to) {
+async function submitAndWait(system, from, to) {
     let next = from;
     const args = () => ({ n: next++, data });
-    async function caller() {
+    async function submitRemaining() {
         while (next < to) {
             if (batch === 1) await system.submit(args());
             else await system.submitMany(Array.from({ length: Math.min(batch, to - next) }, args));
         }
     }
-    await Promise.all(Array.from({ length: callers }, caller));
+    await Promise.all(Array.from({ length: callers }, submitRemaining));
     while (!(await system.isDone(to))) await sleep(10);
 }
 
 /** Waits until on_library.py has read the processor times. */
-function report(line) {
+function printAndAwaitReply(line) {
     console.log(line);
     readSync(0, Buffer.alloc(1));
 }
 
 async function submit(system) {
-    await pass(system, 0, warmUp);
-    report("warm");
+    await submitAndWait(system, 0, warmUp);
+    printAndAwaitReply("warm");
     const began = performance.now();
-    await pass(system, warmUp, warmUp + jobs);
-    report(JSON.stringify({ jobs, seconds: (performance.now() - began) / 1000 }));
+    await submitAndWait(system, warmUp, warmUp + jobs);
+    printAndAwaitReply(JSON.stringify({ jobs, seconds: (performance.now() - began) / 1000 }));
     process.exit();
 }
 
@@ -96,4 +96,5 @@ async function work(system) {
     console.log("working");
 }
 
-await { submit, work }[role](await { muster, bullmq }[settings.system]());
+const makeDriver = { muster: makeMusterDriver, bullmq: makeBullmqDriver }[settings.system];
+await { submit, work }[role](await makeDriver());

@@ -55,20 +55,21 @@ def make_order(size: int) -> dict[str, Any]:
     """Returns realistic args: a shop's order of about `size` bytes, the same in each run."""
     seeded = random.Random(1)
 
-    def word(letters: int) -> str:
+    def random_word(letters: int) -> str:
         return "".join(seeded.choices(string.ascii_lowercase, k=letters))
 
-    order: dict[str, Any] = {"user_id": 4_711_815, "email": f"{word(8)}@example.org",
+    order: dict[str, Any] = {"user_id": 4_711_815, "email": f"{random_word(8)}@example.org",
                              "locale": "en-GB", "urgent": False, "items": []}
     while len(json.dumps(order, separators=(",", ":"))) < size - 80:  # half an item
         order["items"].append({
-            "sku": word(10), "title": " ".join(word(seeded.randint(3, 9)) for _ in range(5)),
+            "sku": random_word(10),
+            "title": " ".join(random_word(seeded.randint(3, 9)) for _ in range(5)),
             "quantity": seeded.randint(1, 9), "price": seeded.randint(100, 99_999) / 100,
-            "tags": [word(4), word(6)]})
+            "tags": [random_word(4), random_word(6)]})
     return order
 
 
-def sdk_around(programs: pathlib.Path) -> pathlib.Path | None:
+def find_sdk_folder(programs: pathlib.Path) -> pathlib.Path | None:
     """The libraries of the checkout in which these programs were built."""
     folders = (parent / "client/sdk" for parent in programs.resolve().parents)
     return next(filter(pathlib.Path.is_dir, folders), None)
@@ -87,7 +88,7 @@ def build_typescript(sdk: pathlib.Path, folder: pathlib.Path) -> str:
     return str(folder / "esm")
 
 
-def thread_ns(schedstat: pathlib.Path) -> int:
+def thread_cpu_ns(schedstat: pathlib.Path) -> int:
     with contextlib.suppress(OSError):  # the thread has ended
         return int(schedstat.read_text().split()[0])
     return 0
@@ -117,11 +118,11 @@ class Stage(contextlib.ExitStack):
 
     def processor_ns(self) -> dict[str, int]:
         """How long the threads of each process have run."""
-        return {name: sum(thread_ns(path) for pid in pids
+        return {name: sum(thread_cpu_ns(path) for pid in pids
                           for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
                 for name, pids in self.pids.items()}
 
-    def worker_megabytes(self) -> float:
+    def worker_peak_mb(self) -> float:
         """Returns the sum of the peak memory of the worker's processes. Memory that they share
         counts once for each."""
         status = "".join(pathlib.Path(f"/proc/{pid}/status").read_text()
@@ -175,23 +176,24 @@ def ruby_path(sdk: pathlib.Path = SDK) -> str:
     return ":".join(map(str, [sdk / "ruby/lib", *NEWER_GEMS.glob("*/lib")]))
 
 
-def ruby_version(library: str, constant: str) -> str:
+def read_ruby_constant(library: str, constant: str) -> str:
     code = f'require "logger"; require "{library}"; print {constant}'
     return str(packages.run("ruby", "-I", ruby_path(), "-e", code)[1])
 
 
 def prepare_ruby(stage: Stage) -> None:
     stage.environment["RUBYLIB"] = ruby_path(stage.sdk)
-    if stage.settings["system"] == "sidekiq" and not ruby_version("sidekiq", "Sidekiq::VERSION"):
+    if stage.settings["system"] == "sidekiq" and \
+            not read_ruby_constant("sidekiq", "Sidekiq::VERSION"):
         raise packages.Unavailable("apt-get install ruby-sidekiq has not been done")
-    if stage.settings["rails"] and not ruby_version("rails", "Rails.version"):
+    if stage.settings["rails"] and not read_ruby_constant("rails", "Rails.version"):
         raise packages.Unavailable("apt-get install ruby-railties ruby-activejob has not been done")
 
 
 def ruby_versions(_bench: Any) -> dict[str, str]:
-    return {"Ruby": ruby_version("json", "RUBY_VERSION"),
-            "Rails": ruby_version("rails", "Rails.version"),
-            "Sidekiq": ruby_version("sidekiq", "Sidekiq::VERSION")}
+    return {"Ruby": read_ruby_constant("json", "RUBY_VERSION"),
+            "Rails": read_ruby_constant("rails", "Rails.version"),
+            "Sidekiq": read_ruby_constant("sidekiq", "Sidekiq::VERSION")}
 
 
 LANGUAGES = {
@@ -205,7 +207,7 @@ LANGUAGES = {
 def start_muster(stage: Stage, language: Language) -> None:
     programs, server = stage.programs, None
     if stage.settings["postgres"]:
-        server = stage.enter_context(on_postgres.serving(stage.folder))
+        server = stage.enter_context(on_postgres.running_postgres(stage.folder))
         stage.environment["MUSTERD_STORE"] = server.address
         on_postgres.migrate(programs, server.address, stage.folder / "data")
     broker = stage.start("broker", programs / "musterd", "--data=data", *(
@@ -217,10 +219,10 @@ def start_muster(stage: Stage, language: Language) -> None:
     stage.start_worker(programs / "muster-worker", f"--broker={backend}",
                        "--app=exec " + shlex.join(language.command("work", stage)))
     if server:
-        stage.pids["postgres"] = server.family()
+        stage.pids["postgres"] = server.process_ids()
 
 
-def start_peer(stage: Stage, language: Language) -> None:
+def start_redis_and_worker(stage: Stage, language: Language) -> None:
     stage.settings["redis"] = stage.enter_context(
         servers.serving(stage.bench.packages, "redis-server", stage.folder, "always"))
     stage.start_worker(*language.command("work", stage))
@@ -239,14 +241,14 @@ def run_caller(stage: Stage, language: Language) -> tuple[str, dict[str, int]]:
     stage.callback(limit.cancel)
     limit.start()
 
-    def next_line() -> tuple[str, dict[str, int]]:
+    def read_line_and_cpu_times() -> tuple[str, dict[str, int]]:
         if not (line := caller.stdout.readline().decode()):
             raise servers.Failed(f"the caller ended with {caller.wait()}: {log.read_text()[-500:]}")
         spent = stage.processor_ns()
         os.write(caller.stdin.fileno(), b"\n")
         return line, spent
 
-    (_, before), (result, after) = next_line(), next_line()
+    (_, before), (result, after) = read_line_and_cpu_times(), read_line_and_cpu_times()
     return result, {name: after[name] - before[name] for name in PROCESSES if name in after}
 
 
@@ -262,13 +264,13 @@ def measure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
                 "groups": load.groups, "postgres": load.postgres}
     if not shutil.which(language.script[0]):
         raise packages.Unavailable(f"{language.script[0]} is not installed")
-    sdk = sdk_around(programs) if programs == bench.older else SDK
+    sdk = find_sdk_folder(programs) if programs == bench.older else SDK
     try:
         with Stage(bench, folder, settings, programs, sdk) as stage:
             language.prepare(stage)
-            (start_muster if load.system == "muster" else start_peer)(stage, language)
+            (start_muster if load.system == "muster" else start_redis_and_worker)(stage, language)
             printed, spent = run_caller(stage, language)
-            megabytes = stage.worker_megabytes()
+            megabytes = stage.worker_peak_mb()
         tally = json.loads((folder / "tally.json").read_text())
     except (AssertionError, OSError) as why:
         raise servers.Failed(str(why))

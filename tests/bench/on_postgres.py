@@ -22,7 +22,7 @@ SETTINGS = {"fsync": "on", "shared_buffers": "256MB", "max_wal_size": "4GB"}
 
 
 @contextlib.contextmanager
-def serving(folder: pathlib.Path) -> Iterator[postgres.Postgres]:
+def running_postgres(folder: pathlib.Path) -> Iterator[postgres.Postgres]:
     if not postgres.BINARIES:
         raise packages.Unavailable("PostgreSQL is not installed (Debian: postgresql)")
     folder.chmod(0o711)  # the server's user is another one when we are root
@@ -35,18 +35,18 @@ def migrate(programs: pathlib.Path, address: str, data: pathlib.Path) -> None:
                  {**os.environ, "MUSTERD_STORE": address})
 
 
-def muster(bench: Any, run: Any, address: str, folder: pathlib.Path) -> float:
+def measure_muster(bench: Any, run: Any, address: str, folder: pathlib.Path) -> float:
     migrate(bench.programs, address, folder)
     return float(bench.muster(run, folder, {**os.environ, "MUSTERD_STORE": address}))
 
 
-def skip_locked(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> float:
+def measure_skip_locked(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> float:
     command = [str(bench.load_programs / "skip_locked"), address, str(bench.jobs(run)),
                *run.on_postgres[1:], "100"]
     return float(bench.rate(run, servers.call(command, RUN_S)))
 
 
-def from_npm(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> float:
+def measure_npm_queue(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> float:
     name = run.on_postgres[0]
     command = ["node", str(HERE / "pg_queues.mjs"), name, address, str(bench.jobs(run)),
                str(bench.packages.npm(name))]
@@ -55,10 +55,11 @@ def from_npm(bench: Any, run: Any, address: str, _folder: pathlib.Path) -> float
 
 
 QUEUES: dict[str, Callable[[Any, Any, str, pathlib.Path], float]] = {
-    "muster": muster, "skip-locked": skip_locked, "graphile-worker": from_npm, "pg-boss": from_npm}
+    "muster": measure_muster, "skip-locked": measure_skip_locked,
+    "graphile-worker": measure_npm_queue, "pg-boss": measure_npm_queue}
 
 
 def measure(bench: Any, run: Any, folder: pathlib.Path) -> float:
     """Jobs a second."""
-    with serving(folder) as server:
+    with running_postgres(folder) as server:
         return QUEUES[run.on_postgres[0]](bench, run, server.address, folder)

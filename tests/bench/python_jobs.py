@@ -15,7 +15,7 @@ DATA = SETTINGS["order"] or "x" * (SETTINGS["payload"] - len('{"n":100000,"data"
 RUNS = mmap.mmap(-1, WARM_UP + JOBS)  # shared, since Celery's pool is forked
 
 
-def empty(n: int, data: Any) -> None:
+def count_run(n: int, data: Any) -> None:
     RUNS[n] += 1
 
 
@@ -24,7 +24,7 @@ class Muster:
         import muster
         groups = SETTINGS["groups"]
         options = {"group_key": lambda args: f"tenant-{args['n'] % groups}"} if groups else {}
-        self.muster, self.job = muster, muster.job("empty", **options)(empty)
+        self.muster, self.job = muster, muster.job("empty", **options)(count_run)
 
     def submit(self, numbers: range) -> None:
         if BATCH == 1:
@@ -51,7 +51,7 @@ class Celery:
         self.app = celery.Celery(broker=f"redis://127.0.0.1:{SETTINGS['redis']}")
         self.app.conf.update(task_acks_late=True, task_ignore_result=True,
                              worker_prefetch_multiplier=100)
-        self.task = self.app.task(name="empty")(empty)
+        self.task = self.app.task(name="empty")(count_run)
 
     def submit(self, numbers: range) -> None:
         """Celery has no call for many jobs: a group, too, sends them one by one."""
@@ -69,7 +69,7 @@ class Celery:
                               "--without-gossip", "--without-mingle", "--without-heartbeat"])
 
 
-def run_pass(system: Any, numbers: range) -> None:
+def submit_and_wait(system: Any, numbers: range) -> None:
     """Submits these jobs, and returns when the server has stored all their ends."""
     for first in range(0, len(numbers), BATCH):
         system.submit(numbers[first:first + BATCH])
@@ -77,21 +77,21 @@ def run_pass(system: Any, numbers: range) -> None:
         time.sleep(0.01)
 
 
-def report(line: str) -> None:
+def print_and_await_reply(line: str) -> None:
     """Waits until on_library.py has read the processor times."""
     print(line, flush=True)
     sys.stdin.readline()
 
 
-def submit(system: Any) -> None:
-    run_pass(system, range(WARM_UP))
-    report("warm")
+def measure_submits(system: Any) -> None:
+    submit_and_wait(system, range(WARM_UP))
+    print_and_await_reply("warm")
     began = time.perf_counter()
-    run_pass(system, range(WARM_UP, WARM_UP + JOBS))
-    report(json.dumps({"jobs": JOBS, "seconds": time.perf_counter() - began}))
+    submit_and_wait(system, range(WARM_UP, WARM_UP + JOBS))
+    print_and_await_reply(json.dumps({"jobs": JOBS, "seconds": time.perf_counter() - began}))
 
 
-def work(system: Any) -> None:
+def work_and_save_tally(system: Any) -> None:
     try:
         system.work()
     finally:
@@ -100,5 +100,5 @@ def work(system: Any) -> None:
 
 
 if __name__ == "__main__":
-    role = {"submit": submit, "work": work}[sys.argv[1]]
+    role = {"submit": measure_submits, "work": work_and_save_tally}[sys.argv[1]]
     role({"muster": Muster, "celery": Celery}[SETTINGS["system"]]())

@@ -24,12 +24,12 @@ def idle(n: int) -> None:
 
 
 @muster.job("submits")
-def submits(count: int) -> list[float]:
+def time_submits(count: int) -> list[float]:
     return time_each(count, idle.submit)
 
 
 @muster.job("steps")
-def run_steps(count: int) -> dict[str, Any]:
+def time_steps(count: int) -> dict[str, Any]:
     began, steps = time.time(), muster.current().steps
     RUNS.append(time_each(count, lambda n: steps.run(f"step-{n}", lambda _key: {"n": n})))
     steps.wait("go")
@@ -40,4 +40,4 @@ def run_steps(count: int) -> dict[str, Any]:
 
 if __name__ == "__main__":
     print("working", flush=True)
-    muster.work([submits, run_steps])
+    muster.work([time_submits, time_steps])

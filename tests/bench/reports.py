@@ -58,7 +58,7 @@ def measure_progress(cluster, crowd, seconds):
     return (processor_s(cluster.broker) - used) / (time.monotonic() - begun)
 
 
-def checkpoint(worker, runs, number):
+def send_checkpoints(worker, runs, number):
     ids = list(runs)[:CHECKPOINTS]
     value = b"\xcf" + number.to_bytes(8, "big")
     worker.send("CHECKPOINT", ids=ids, runs=[runs[job] for job in ids], numbers=[number] * len(ids),
@@ -73,14 +73,14 @@ def measure_checkpoints(crowd, seconds):
     for at, (worker, runs) in enumerate(crowd):
         for _ in range(ON_THE_WAY):
             number[at] += 1
-            checkpoint(worker, runs, number[at])
+            send_checkpoints(worker, runs, number[at])
     while time.monotonic() < begun + seconds:
         for at, (worker, runs) in enumerate(crowd):
             while message := worker.receive(0):
                 if message.symbol == "CHECKPOINT_ACK":
                     stored += len(message.ids)
                     number[at] += 1
-                    checkpoint(worker, runs, number[at])
+                    send_checkpoints(worker, runs, number[at])
     return stored / (time.monotonic() - begun)
 
 

@@ -100,7 +100,7 @@ else
 end
 
 # Submits these jobs, and returns when the server knows that all have run.
-def pass(numbers)
+def submit_and_wait(numbers)
   numbers.each_slice(SETTINGS[:batch]) do |slice|
     lists = slice.map { [_1, DATA] }
     SETTINGS[:batch] == 1 ? EmptyJob.perform_async(*lists.first) : EmptyJob.perform_bulk(lists)
@@ -111,7 +111,7 @@ end
 def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
 # Waits until on_library.py has read the processor times.
-def report(line)
+def print_and_await_reply(line)
   puts line
   $stdin.gets
 end
@@ -122,9 +122,9 @@ if ROLE == "work"
   SYSTEM.work
 else
   jobs, warm_up = SETTINGS.values_at(:jobs, :warmUp)
-  pass(0...warm_up)
-  report "warm"
+  submit_and_wait(0...warm_up)
+  print_and_await_reply "warm"
   began = now
-  pass(warm_up...(warm_up + jobs))
-  report JSON.generate(jobs:, seconds: now - began)
+  submit_and_wait(warm_up...(warm_up + jobs))
+  print_and_await_reply JSON.generate(jobs:, seconds: now - began)
 end

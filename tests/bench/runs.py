@@ -164,43 +164,46 @@ def flow_run(name, jobs, what, workload, beside="", unit="jobs/s", **more):
 FLOW_RUNS = (
     Run("plain", 2_000_000, "synced", "muster bench", bench=(), beside="plain" + OLDER),
     Run("plain" + OLDER, 2_000_000, "synced", "the same with the programs of --older", bench=()),
-    flow_run("limit-none", 2_000_000, "no limit", flow.throughput),
-    flow_run("limit-loose", 2_000_000, "a concurrency that does not bind", flow.throughput,
+    flow_run("limit-none", 2_000_000, "no limit", flow.measure_throughput),
+    flow_run("limit-loose", 2_000_000, "a concurrency that does not bind", flow.measure_throughput,
              "limit-none", limit=["--concurrency=1000000"]),
-    flow_run("groups-100", 1_000_000, "100 groups with backlogs", flow.throughput, key="group_key",
-             keys=100, backlog=True),
-    flow_run("each-group", 1_000_000, "a group for each job", flow.throughput, "each-key",
+    flow_run("groups-100", 1_000_000, "100 groups with backlogs", flow.measure_throughput,
+             key="group_key", keys=100, backlog=True),
+    flow_run("each-group", 1_000_000, "a group for each job", flow.measure_throughput, "each-key",
              key="group_key"),
-    flow_run("each-key", 1_000_000, "an idempotency key for each job", flow.throughput,
+    flow_run("each-key", 1_000_000, "an idempotency key for each job", flow.measure_throughput,
              key="idempotency_key"),
-    flow_run("ordered", 5_000, "one ordered group", flow.throughput, key="group_key", keys=1,
-             option="ordered=true"),
-    flow_run("waiting-blocked", 10_000_000, "blocked jobs, ten in a group", flow.waiting, unit="MB",
-             groups=True),
-    flow_run("waiting-paused", 10_000_000, "plain jobs in a paused queue", flow.waiting, unit="MB",
-             groups=False),
-    flow_run("newcomer", 1_000_000, "one job beside a tenant's backlog", flow.newcomer,
+    flow_run("ordered", 5_000, "one ordered group", flow.measure_throughput, key="group_key",
+             keys=1, option="ordered=true"),
+    flow_run("waiting-blocked", 10_000_000, "blocked jobs, ten in a group",
+             flow.measure_waiting_memory, unit="MB", groups=True),
+    flow_run("waiting-paused", 10_000_000, "plain jobs in a paused queue",
+             flow.measure_waiting_memory, unit="MB", groups=False),
+    flow_run("newcomer", 1_000_000, "one job beside a tenant's backlog", flow.measure_newcomer_wait,
              unit="slot"),
-    flow_run("rate-10/s", 100, "a queue's rate", flow.rate, unit="%", per_s=10),
-    flow_run("rate-1000/s", 10_000, "a queue's rate", flow.rate, unit="%", per_s=1000),
-    flow_run("batch-none", 1_000_000, "jobs in no batch", flow.throughput),
-    flow_run("batch-members", 1_000_000, "members of one batch", flow.throughput, "batch-none",
-             key="batch", keys=1),
-    flow_run("batch-results", 1_000_000, "members that keep their results", flow.throughput,
+    flow_run("rate-10/s", 100, "a queue's rate", flow.measure_rate_limit_use, unit="%", per_s=10),
+    flow_run("rate-1000/s", 10_000, "a queue's rate", flow.measure_rate_limit_use, unit="%",
+             per_s=1000),
+    flow_run("batch-none", 1_000_000, "jobs in no batch", flow.measure_throughput),
+    flow_run("batch-members", 1_000_000, "members of one batch", flow.measure_throughput,
+             "batch-none", key="batch", keys=1),
+    flow_run("batch-results", 1_000_000, "members that keep their results", flow.measure_throughput,
              "batch-none", key="batch", keys=1, option="keep_result=true"),
-    flow_run("batch-callback", 20, "from the last result to the callback", flow.callback,
-             unit="commits"),
-    flow_run("batch-waiters", 1_000_000, "waiters of one batch become ready", flow.waiters),
-    flow_run("disk", 1_000_000, "plain jobs that wait", flow.disk, "disk" + OLDER, unit="MB"),
-    flow_run("disk" + OLDER, 1_000_000, "the same with the broker of --older", flow.disk,
+    flow_run("batch-callback", 20, "from the last result to the callback",
+             flow.measure_callback_commits, unit="commits"),
+    flow_run("batch-waiters", 1_000_000, "waiters of one batch become ready",
+             flow.measure_waiter_release),
+    flow_run("disk", 1_000_000, "plain jobs that wait", flow.measure_disk_use, "disk" + OLDER,
              unit="MB"),
+    flow_run("disk" + OLDER, 1_000_000, "the same with the broker of --older",
+             flow.measure_disk_use, unit="MB"),
 )
 IMPORT_RUNS = (
-    flow_run("import", 10_000_000, "muster import, until all is on disk", imports.convert, "mlr",
-             "rows/s", words=("--kind=x", "--timeout=1m")),
-    flow_run("import-dry", 10_000_000, "the same with --dry-run, to JSON", imports.convert, "mlr",
-             "rows/s", words=("--kind=x", "--dry-run")),
-    flow_run("mlr", 10_000_000, "Miller, to JSON", imports.convert, unit="rows/s"),
+    flow_run("import", 10_000_000, "muster import, until all is on disk", imports.measure_import,
+             "mlr", "rows/s", words=("--kind=x", "--timeout=1m")),
+    flow_run("import-dry", 10_000_000, "the same with --dry-run, to JSON", imports.measure_import,
+             "mlr", "rows/s", words=("--kind=x", "--dry-run")),
+    flow_run("mlr", 10_000_000, "Miller, to JSON", imports.measure_import, unit="rows/s"),
 )
 
 
@@ -208,7 +211,7 @@ def library_step_runs(language):
     def run(name, what, beside=""):
         return Run(f"{language}-{name}", steps.STEPS_MAX, "synced", what, unit="µs",
                    beside=beside and f"{language}-{beside}",
-                   steps=steps.Figure(steps.in_library, language, name))
+                   steps=steps.Figure(steps.measure_library, language, name))
     return (run("submit", "a single submit from a handler"), run("step", "a step", "submit"),
             run("first", "one of a job's first 5 % of steps"),
             run("last", "one of its last 5 %", "first"),
@@ -219,7 +222,7 @@ def library_step_runs(language):
 def waiting_runs(how, beside=""):
     def run(name, what, unit, **more):
         return Run(f"{how}-{name}", 1_000_000, "synced", what, unit=unit,
-                   steps=steps.Figure(steps.beside_waiting, how, name), **more)
+                   steps=steps.Figure(steps.measure_beside_waiting, how, name), **more)
     return (run("memory", f"the broker with {how} jobs", "MB"),
             run("restarted", "the same after a restart", "MB"),
             run("speed", "as many plain jobs beside them", "jobs/s", beside=beside))
@@ -275,9 +278,10 @@ class Bench:
             if run.bench is not None:
                 return self.muster(run, folder)
             if run.command:
-                return commands.muster(self.programs, folder, run.command, self.jobs(run), RUN_S)
+                return commands.measure_muster(self.programs, folder, run.command, self.jobs(run),
+                                               RUN_S)
             if run.xargs:
-                return commands.xargs(run.xargs, self.jobs(run), RUN_S)
+                return commands.measure_xargs(run.xargs, self.jobs(run), RUN_S)
             if run.per_frame:
                 command = [str(self.load_programs / "bare_limit"), str(folder),
                            str(self.jobs(run)), str(run.per_frame), str(PAYLOAD)]

@@ -41,30 +41,30 @@ static PGresult *run_sql(PGconn *c, const char *sql, const struct buf *argument)
     return r;
 }
 
-static void put_number(struct buf *b, uint32_t number)
+static void append_be32(struct buf *b, uint32_t number)
 {
     uint32_t big = htobe32(number);
     (void)buf_append(b, &big, sizeof big);
 }
 
 /* Encodes the jobs in PostgreSQL's binary format for a bytea[]. */
-static void put_batch(struct buf *b, const struct load *l, uint64_t first, uint32_t count)
+static void encode_batch(struct buf *b, const struct load *l, uint64_t first, uint32_t count)
 {
     static uint8_t body[65536];
     buf_reset(b);
-    put_number(b, 1); /* dimensions */
-    put_number(b, 0); /* without NULL */
-    put_number(b, BYTEA_OID);
-    put_number(b, count);
-    put_number(b, 1); /* the first index */
+    append_be32(b, 1); /* dimensions */
+    append_be32(b, 0); /* without NULL */
+    append_be32(b, BYTEA_OID);
+    append_be32(b, count);
+    append_be32(b, 1); /* the first index */
     for (uint64_t index = first; index < first + count; index++) {
-        put_number(b, l->payload);
+        append_be32(b, l->payload);
         memcpy(body, &index, sizeof index);
         (void)buf_append(b, body, l->payload);
     }
 }
 
-static void submit(const struct load *l)
+static void insert_all_jobs(const struct load *l)
 {
     PGconn *c = connect(l->connection);
     uint64_t jobs = l->tally->jobs;
@@ -73,7 +73,7 @@ static void submit(const struct load *l)
     l->tally->first_submit_us = clock_us();
     for (uint64_t sent = 0; sent < jobs; sent += l->batch) {
         uint32_t count = jobs - sent < l->batch ? (uint32_t)(jobs - sent) : l->batch;
-        put_batch(&batch, l, sent, count);
+        encode_batch(&batch, l, sent, count);
         PQclear(run_sql(c, "INSERT INTO queue (body) SELECT unnest($1::bytea[])", &batch));
     }
     buf_fini(&batch);
@@ -119,6 +119,6 @@ int main(int argc, char **argv)
     PQfinish(c);
     pid_t worker = tally_fork(run_worker, &l);
     tally_await_ready(l.tally, worker);
-    submit(&l);
+    insert_all_jobs(&l);
     return tally_finish(l.tally, worker);
 }

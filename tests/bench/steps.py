@@ -50,12 +50,12 @@ class Web:
             if queue["failed"] or queue["parked"]:
                 raise servers.Failed(str(self.call(f"/v1/jobs/{job}")["error"]))
             return bool(queue[state] == count)
-        flow.wait(reached, f"a job does not become {state}", LOOK_S)
+        flow.wait_until(reached, f"a job does not become {state}", LOOK_S)
 
     def submit(self, kind: str, count: int) -> str:
         return str(self.call("/v1/jobs", {"kind": kind, "args": {"count": count}})["id"])
 
-    def result(self, job: str) -> Any:
+    def await_result(self, job: str) -> Any:
         self.completed += 1
         self.await_count("completed", self.completed, job)
         return self.call(f"/v1/jobs/{job}")["result"]
@@ -66,7 +66,7 @@ class Web:
         self.await_count("scheduled", 1, job)
         self.call(f"/v1/jobs/{job}/signals", {"name": "go"})
         acknowledged = time.time()
-        result = self.result(job)
+        result = self.await_result(job)
         return {**result, "signal": result["woke_at"] - acknowledged}
 
 
@@ -75,7 +75,7 @@ def time_library(web: Web, steps: int) -> Figures:
     is its wait."""
     count, submits, jobs = max(1, min(steps, STEPS_MAX) - 1), [], []
     for _ in range(1 + REPEATS):
-        submits.append(web.result(web.submit("submits", count)))
+        submits.append(web.await_result(web.submit("submits", count)))
         jobs.append(web.run_steps(count))
     del submits[0], jobs[0]  # the first round loads and compiles code
     edge = max(1, count // 20)
@@ -88,7 +88,8 @@ def time_library(web: Web, steps: int) -> Figures:
     return {name: statistics.median(times) * 1e6 for name, times in seconds.items()}
 
 
-def in_library(bench: Any, name: str, folder: pathlib.Path, steps: int, _payload: int) -> Figures:
+def measure_library(bench: Any, name: str, folder: pathlib.Path, steps: int,
+                    _payload: int) -> Figures:
     usual = on_library.LANGUAGES[name]
     language = dataclasses.replace(usual, script=(*usual.script[:-1], str(HERE / SCRIPTS[name])))
     if not shutil.which(language.script[0]):
@@ -103,21 +104,22 @@ def in_library(bench: Any, name: str, folder: pathlib.Path, steps: int, _payload
         raise servers.Failed(str(why))
 
 
-def beside_waiting(bench: Any, how: str, folder: pathlib.Path, jobs: int, payload: int) -> Figures:
+def measure_beside_waiting(bench: Any, how: str, folder: pathlib.Path, jobs: int,
+                           payload: int) -> Figures:
     """The broker's memory with jobs that are `sleeping` or `delayed`, and how fast it is then."""
     broker = flow.Broker(bench, bench.programs, folder, payload)
     with broker.stack:
-        broker.start()
+        broker.restart()
         servers.call([on_library.PYTHON, "-B", str(HERE / "waiting_jobs.py"), how, str(jobs),
                       str(payload)], flow.RUN_S, broker.env)
-        filled = broker.megabytes()
-        broker.start()
+        filled = broker.memory_mb()
+        broker.restart()
         broker.start_worker()
-        restarted, rates = broker.megabytes(), []
+        restarted, rates = broker.memory_mb(), []
         for number in range(1, REPEATS + 1):
             begun = time.monotonic()
             broker.submit(jobs)
-            broker.load("completed", number * jobs)
+            broker.run_load("completed", number * jobs)
             rates.append(jobs / (time.monotonic() - begun))
     return {"memory": filled, "restarted": restarted, "speed": statistics.median(rates)}
 

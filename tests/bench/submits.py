@@ -36,7 +36,7 @@ class Peers:
         self.packages = packages.Packages(build / "peers")
 
     @contextlib.contextmanager
-    def program(self, *command, port=r"^(\d+)$"):
+    def running_server(self, *command, port=r"^(\d+)$"):
         """Starts a server that prints its port; gives the port."""
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                    text=True, preexec_fn=servers.die_with_parent)
@@ -49,32 +49,33 @@ class Peers:
             servers.stop(process)
 
     @contextlib.contextmanager
-    def muster(self):
+    def running_muster(self):
         os.environ["MUSTER_BIN"] = str(self.build / "bin")
         cluster = Cluster()
         cluster.data = self.folder / "muster"
         try:
             cluster.start_broker()
-            with self.program(self.build / "bin/muster-web", "--listen=127.0.0.1:*",
-                              f"--broker={cluster.endpoints['frontend']}", port=READY) as port:
+            with self.running_server(self.build / "bin/muster-web", "--listen=127.0.0.1:*",
+                                     f"--broker={cluster.endpoints['frontend']}",
+                                     port=READY) as port:
                 yield port
         finally:
             cluster.close()
 
-    def bare(self):
-        return self.program(self.build / "bench/bare_http")
+    def running_bare_http(self):
+        return self.running_server(self.build / "bench/bare_http")
 
     @contextlib.contextmanager
-    def bullmq(self, appendfsync):
+    def running_bullmq(self, appendfsync):
         modules = self.packages.npm("bullmq", "ioredis")
         with servers.serving(self.packages, "redis-server", self.folder, appendfsync) as redis, \
-                self.program("node", HERE / "bullmq_http.mjs", str(redis), modules) as port:
+                self.running_server("node", HERE / "bullmq_http.mjs", str(redis), modules) as port:
             yield port
 
-    def all(self):
-        return {"muster": self.muster, "libmicrohttpd": self.bare,
-                "bullmq-always": lambda: self.bullmq("always"),
-                "bullmq-everysec": lambda: self.bullmq("everysec")}
+    def starters_by_name(self):
+        return {"muster": self.running_muster, "libmicrohttpd": self.running_bare_http,
+                "bullmq-always": lambda: self.running_bullmq("always"),
+                "bullmq-everysec": lambda: self.running_bullmq("everysec")}
 
 
 def run_wrk(port, args, script):
@@ -99,7 +100,7 @@ def main():
         with servers.data_folder(args.build) as folder:
             script = folder / "request.lua"
             script.write_text(REQUEST)
-            for name, serve in Peers(args.build, folder).all().items():
+            for name, serve in Peers(args.build, folder).starters_by_name().items():
                 with serve() as port:
                     rates.setdefault(name, []).append(run_wrk(port, args, script))
     for name, found in rates.items():

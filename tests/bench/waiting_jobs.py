@@ -19,7 +19,7 @@ PATIENCE_S = 60
 ID = struct.Struct(">Q")  # as msgpack writes it
 
 
-def open_sleeps(client: wire.Client, runs: dict[int, int]) -> None:
+def open_sleep_steps(client: wire.Client, runs: dict[int, int]) -> None:
     """Sends all requests before it reads an answer, so that they share commits. To encode and
     decode each of them would take most of the time."""
     first = next(iter(runs))
@@ -48,7 +48,7 @@ def main() -> None:
         if sleeping:
             worker.credit(MESSAGE_JOBS)
             runs = worker.jobs(count, PATIENCE_S)
-            open_sleeps(client, runs)
+            open_sleep_steps(client, runs)
             worker.results(number, runs, wire.SNOOZED, detail_lengths=[len(snooze)] * count,
                            details=snooze * count)
             worker.expect("RESULTS_ACK", timeout=PATIENCE_S)

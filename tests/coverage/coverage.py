@@ -92,19 +92,20 @@ def run_gcovr(summary: pathlib.Path) -> bool:
                "--html-details", PAGE, "--json-summary", summary, BUILD)
 
 
-def shares(files: list[dict]) -> tuple[Share, Share]:
+def line_and_branch_shares(files: list[dict]) -> tuple[Share, Share]:
     lines, branches = (Share(sum(file[f"{what}_covered"] for file in files),
                              sum(file[f"{what}_total"] for file in files))
                        for what in ("line", "branch"))
     return lines, branches
 
 
-def report(files: list[dict]) -> bool:
+def print_and_check_coverage(files: list[dict]) -> bool:
     """Prints the figures, and returns whether they are high enough."""
     enough = True
     print(f"{'':40} {'lines':>21} {'branches':>21}")
     for part in PARTS:
-        lines, branches = shares([file for file in files if file["filename"].startswith(part)])
+        lines, branches = line_and_branch_shares([file for file in files
+                                                  if file["filename"].startswith(part)])
         good = (lines.total > 0 and lines.percent() >= LEAST_LINES
                 and branches.percent() >= LEAST_BRANCHES)
         print(f"{part:40} {lines} {branches}{'' if good else '  too low'}")
@@ -112,7 +113,7 @@ def report(files: list[dict]) -> bool:
     print("\nmost branches not taken:")
     files.sort(key=lambda file: file["branch_covered"] - file["branch_total"])
     for file in files[:FILES_SHOWN]:
-        print(f"{file['filename']:40}", *shares([file]))
+        print(f"{file['filename']:40}", *line_and_branch_shares([file]))
     lost = len(list(UNSAVED.iterdir()))
     if lost:
         print(f"\nbrokers that ended without saving their counts, which are missing above: {lost}")
@@ -144,7 +145,7 @@ def main() -> int:
     passed = run_tests(tests, jobs)
     if not run_gcovr(summary):
         return 1
-    enough = report(json.loads(summary.read_text())["files"])
+    enough = print_and_check_coverage(json.loads(summary.read_text())["files"])
     return 0 if passed and enough else 1
 
 

@@ -10,21 +10,21 @@ const {CronExpressionParser} = require('cron-parser');
 const {Cron} = require('croner');
 const {CronosExpression} = require('cronosjs');
 
-function cronParser(ask) {
+function cronParserTimes(ask) {
     const options = {currentDate: new Date(ask.from * 1000), tz: ask.zone};
     const iterator = CronExpressionParser.parse(ask.expression, options);
     return Array.from({length: ask.count},
                       () => (ask.previous ? iterator.prev() : iterator.next()).toDate());
 }
 
-function croner(ask, rule) {
+function cronerTimes(ask, rule) {
     const expression = ask.expression.replace(/([a-z0-9]+)L$/i, '$1#L');
     const cron = new Cron(expression, {timezone: ask.zone, paused: true, fixedTimeRule: rule});
     const from = new Date(ask.from * 1000);
     return ask.previous ? cron.previousRuns(ask.count, from) : cron.nextRuns(ask.count, from);
 }
 
-function cronos(ask, options) {
+function cronosTimes(ask, options) {
     return ask.previous ? null
         : CronosExpression.parse(ask.expression, {timezone: ask.zone, ...options})
               .nextNDates(new Date(ask.from * 1000), ask.count);
@@ -32,11 +32,11 @@ function cronos(ask, options) {
 
 // As they come, and (the second of each) with the options that are nearest to our rule.
 const libraries = {
-    'cron-parser': cronParser,
-    'croner': ask => croner(ask, 'single-value'),
-    'croner/no-wildcard': ask => croner(ask, 'no-wildcard'),
-    'cronosjs': ask => cronos(ask, {}),
-    'cronosjs/vixie': ask => cronos(ask, ask.wildcard
+    'cron-parser': cronParserTimes,
+    'croner': ask => cronerTimes(ask, 'single-value'),
+    'croner/no-wildcard': ask => cronerTimes(ask, 'no-wildcard'),
+    'cronosjs': ask => cronosTimes(ask, {}),
+    'cronosjs/vixie': ask => cronosTimes(ask, ask.wildcard
         ? {missingHour: 'skip', skipRepeatedHour: false}
         : {missingHour: 'insert', skipRepeatedHour: true}),
 };

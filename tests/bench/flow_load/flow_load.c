@@ -39,7 +39,7 @@ static const char *split_value(char *word)
     return equals + 1;
 }
 
-static void submit(muster_client_t *client, uint64_t jobs, char **words, int count)
+static void submit_jobs(muster_client_t *client, uint64_t jobs, char **words, int count)
 {
     muster_job_t *job;
     size_t payload = strtoul(words[0], NULL, 10);
@@ -88,7 +88,7 @@ int main(int argc, char **argv)
     exit_on_error(muster_client_new(&options, &client, NULL, 0), broker);
     exit_on_error(muster_client_ready(client, BENCH_PATIENCE_MS, NULL), broker);
     if (submits)
-        submit(client, strtoull(argv[3], NULL, 10), argv + 4, argc - 4);
+        submit_jobs(client, strtoull(argv[3], NULL, 10), argv + 4, argc - 4);
     else
         wait_for_count(client, argv[2], strtoull(argv[3], NULL, 10));
     muster_client_destroy(&client);
