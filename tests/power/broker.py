@@ -48,30 +48,31 @@ class Host:
         self.peers: list[wire.Peer] = []
         self.environment = {"ASAN_OPTIONS": "exitcode=99:detect_leaks=0"}
 
-    def load(self, image: disk.Image) -> None:
+    def load_image(self, image: disk.Image) -> None:
         """Replaces all files of the disk."""
         if self.disk.exists():
             shutil.rmtree(self.disk)
         disk.write_image(image, self.disk)
 
-    def start(self, *command: str | pathlib.Path) -> "subprocess.Popen[bytes]":
+    def start_process(self, *command: str | pathlib.Path) -> "subprocess.Popen[bytes]":
         with open(self.folder / "log", "wb") as log:
             return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log,
                                     env=self.environment)
 
-    def failure(self, what: str, status: int, output: bytes = b"") -> Broken:
+    def make_exit_error(self, what: str, status: int, output: bytes = b"") -> Broken:
         text = (output + (self.folder / "log").read_bytes()).decode(errors="replace").strip()
         return BY_STATUS.get(status, Broken)(f"{what} ends with status {status}: {text[:2000]}")
 
-    def run(self, flag: str, data: str = DATA) -> None:
+    def run_musterd(self, flag: str, data: str = DATA) -> None:
         """Runs musterd with a flag that only works on files, such as --verify."""
-        with self.start(bin_folder() / "musterd", flag, f"--data={self.disk / data}") as process:
+        with self.start_process(bin_folder() / "musterd", flag,
+                                f"--data={self.disk / data}") as process:
             try:
                 output, _ = process.communicate(timeout=PATIENCE)
             finally:
                 process.kill()
         if process.returncode:
-            raise self.failure(f"musterd {flag}", process.returncode, output)
+            raise self.make_exit_error(f"musterd {flag}", process.returncode, output)
 
     @contextlib.contextmanager
     def serving(self, *flags: str, data: str = DATA, program: pathlib.Path | None = None
@@ -81,12 +82,13 @@ class Host:
         words = [f"--data={self.disk / data}", f"--frontend={self.frontend}",
                  f"--backend={self.backend}", f"--feed={self.feed}",
                  *map("=".join, settings.items())]
-        with self.start(*DIE_WITH_US, program or bin_folder() / "musterd", *words) as process:
+        with self.start_process(*DIE_WITH_US, program or bin_folder() / "musterd",
+                                *words) as process:
             try:
                 if not select.select([process.stdout], [], [], PATIENCE)[0]:
                     raise Broken(f"the broker is not ready after {PATIENCE} s")
                 if not process.stdout.readline():
-                    raise self.failure("the broker's start", process.wait())
+                    raise self.make_exit_error("the broker's start", process.wait())
                 self.process = process
                 yield process
             finally:
@@ -102,7 +104,7 @@ class Host:
             def _read(self, timeout: float) -> wire.Message | None:
                 message = super()._read(timeout)
                 if message is None and host.process.poll() is not None:
-                    raise host.failure("the broker", host.process.returncode)
+                    raise host.make_exit_error("the broker", host.process.returncode)
                 return message
         self.peers.append(Peer(self.frontend if role is wire.Client else self.backend))
         return self.peers[-1].hello(**hello)

@@ -21,7 +21,7 @@ class File:
     size: int = 0
     blocks: dict[int, bytes] = dataclasses.field(default_factory=dict)
 
-    def put(self, offset: int, data: bytes) -> None:
+    def write_blocks(self, offset: int, data: bytes) -> None:
         """Writes the data into the blocks, without changing the file's size."""
         for number in range(offset // BLOCK, -(-(offset + len(data)) // BLOCK)):
             start = number * BLOCK - offset
@@ -37,7 +37,7 @@ class File:
     def truncate(self, size: int) -> None:
         self.size = size
         self.blocks = {n: block for n, block in self.blocks.items() if n * BLOCK < size}
-        self.put(size, bytes(-size % BLOCK))
+        self.write_blocks(size, bytes(-size % BLOCK))
 
     def digest(self) -> int:
         return hash((self.size, frozenset(self.blocks.items())))
@@ -59,16 +59,17 @@ class Write(Change):
     data: bytes
 
     def apply(self, file: File) -> None:
-        file.put(self.offset, self.data)
+        file.write_blocks(self.offset, self.data)
         file.size = max(file.size, self.offset + len(self.data))
 
-    def tear(self, file: File, rng: random.Random) -> None:
+    def apply_torn(self, file: File, rng: random.Random) -> None:
         end = self.offset + len(self.data)
         edges = [self.offset, *range(self.offset // SECTOR * SECTOR + SECTOR, end, SECTOR), end]
         count = len(edges) - 1
         split = rng.randint(0, count)
         for n in rng.choice((range(split), range(split, count), rng.sample(range(count), split))):
-            file.put(edges[n], self.data[edges[n] - self.offset:edges[n + 1] - self.offset])
+            file.write_blocks(edges[n],
+                              self.data[edges[n] - self.offset:edges[n + 1] - self.offset])
         file.size = max(file.size, rng.choice((0, end, end, rng.choice(edges))))
 
 
@@ -110,19 +111,19 @@ Fate = Callable[[int], tuple[set[int], set[int]]]
 
 
 def random_fate(rng: random.Random) -> Fate:
-    def fate(count: int) -> tuple[set[int], set[int]]:
+    def pick_kept_and_torn(count: int) -> tuple[set[int], set[int]]:
         every, one = range(count), rng.randrange(count)
         kept = set(rng.choice(((), (), every, every, every[:one], every[one:], (one,),
                                set(every) - {one}, rng.sample(every, one))))
         return kept, rng.choice((set(), {one}, set(rng.sample(every, one + 1))))
-    return fate
+    return pick_kept_and_torn
 
 
-def nothing_lost(count: int) -> tuple[set[int], set[int]]:
+def keep_all_changes(count: int) -> tuple[set[int], set[int]]:
     return set(range(count)), set()
 
 
-def rebuild(node: Node, moment: int, fate: Fate, rng: random.Random) -> File | Entries:
+def rebuild_after_cut(node: Node, moment: int, fate: Fate, rng: random.Random) -> File | Entries:
     changes = [change for change in node.changes if change.moment < moment]
     unsafe = sum(change.safe_from >= moment for change in changes)
     kept, torn = fate(unsafe) if unsafe else (set(), set())
@@ -132,7 +133,7 @@ def rebuild(node: Node, moment: int, fate: Fate, rng: random.Random) -> File | E
         safe = change.safe_from < moment
         number += not safe
         if not safe and number in torn and isinstance(change, Write):
-            change.tear(state, rng)
+            change.apply_torn(state, rng)
         elif safe or number in kept:
             change.apply(state)
     if isinstance(state, File):
@@ -140,17 +141,18 @@ def rebuild(node: Node, moment: int, fate: Fate, rng: random.Random) -> File | E
     return state
 
 
-def cut(root: Node, moment: int, rng: random.Random | None) -> dict[str, tuple[Node, File | None]]:
+def simulate_cut(root: Node, moment: int,
+                 rng: random.Random | None) -> dict[str, tuple[Node, File | None]]:
     """What is left if the power fails just before `moment`. Without `rng`, nothing is lost."""
-    file_fate = random_fate(rng) if rng else nothing_lost
+    file_fate = random_fate(rng) if rng else keep_all_changes
     # Half of the cuts lose no name, since a lost directory hides what has happened to its files.
-    directory_fate = file_fate if rng and rng.random() < 0.5 else nothing_lost
+    directory_fate = file_fate if rng and rng.random() < 0.5 else keep_all_changes
     states: dict[Node, File | Entries] = {}  # all names of a file have the same contents
 
     def walk(node: Node, path: str) -> Iterator[tuple[str, tuple[Node, File | None]]]:
         if node not in states:
             fate = directory_fate if node.is_directory else file_fate
-            states[node] = rebuild(node, moment, fate, rng or random.Random(0))
+            states[node] = rebuild_after_cut(node, moment, fate, rng or random.Random(0))
         state = states[node]
         yield path, (node, state if isinstance(state, File) else None)
         if isinstance(state, dict):
@@ -176,6 +178,6 @@ def read_image(folder: pathlib.Path) -> Image:
     for path in sorted(folder.rglob("*")):
         file = None if path.is_dir() else File(path.stat().st_size)
         if file:
-            file.put(0, path.read_bytes())
+            file.write_blocks(0, path.read_bytes())
         image[str(path.relative_to(folder))] = file
     return image

@@ -17,9 +17,9 @@ class Cut:
 
     def __init__(self, past: Past, seed: int, number: int) -> None:
         self.past, self.number = past, number
-        self.moment = past.moments[(seed + number) % len(past.moments)]
+        self.moment = past.cut_moments[(seed + number) % len(past.cut_moments)]
         rng = random.Random(f"{seed} {number}")
-        self.left = disk.cut(past.recording.root, self.moment, rng)
+        self.left = disk.simulate_cut(past.recording.root, self.moment, rng)
         self.verify_first = rng.random() < 0.5
 
     def image(self) -> disk.Image:
@@ -34,7 +34,7 @@ class Cut:
     def promise_count(self) -> int:
         """Counts the promises made before the cut. The same files can be right at one moment, and
         lack something that was promised by a later one."""
-        return sum(moment < self.moment for moment in self.past.promises.moments())
+        return sum(moment < self.moment for moment in self.past.promises.ack_moments())
 
 
 class Judge(Host):
@@ -44,7 +44,7 @@ class Judge(Host):
 
     def check(self, cut: Cut) -> None:
         """Raises Broken unless the files that the cut has left keep all promises."""
-        self.load(cut.image())
+        self.load_image(cut.image())
         restore = cut.past.promises.restore
         if restore and restore.acknowledged >= cut.moment:
             self.check_unfinished_restore(cut)
@@ -59,31 +59,31 @@ class Judge(Host):
                 self.good_backups.add(key)
 
     @contextlib.contextmanager
-    def client(self, data: str = DATA) -> Iterator[wire.Client]:
+    def serving_client(self, data: str = DATA) -> Iterator[wire.Client]:
         with self.serving(data=data):
             yield self.connect(wire.Client)
 
     def check_data(self, cut: Cut) -> None:
         """Once a broker has served, --verify must pass both before and after the next start."""
         promises = cut.past.promises
-        epoch = promises.epoch(cut.moment)
+        epoch = promises.epoch_before(cut.moment)
         verify_first = cut.verify_first and epoch > 0
         if verify_first:
-            self.run("--verify")
-        with self.client() as client:
+            self.run_musterd("--verify")
+        with self.serving_client() as client:
             state = read_state(client, promises)
             promises.check(state, cut.moment, cut.moment)
             if client.welcome.epoch <= epoch:
                 raise Broken(f"epoch {client.welcome.epoch} follows epoch {epoch}")
             check_new_job(client, state)
         if not verify_first:
-            self.run("--verify")
+            self.run_musterd("--verify")
 
     def check_unfinished_restore(self, cut: Cut) -> None:
         """Checks that a restore which the cut interrupted is refused, has left nothing, or is
         complete."""
         try:
-            with self.client() as client:
+            with self.serving_client() as client:
                 state = read_state(client, cut.past.promises)
         except Refused as refusal:
             if "unfinished restore" not in str(refusal):
@@ -91,18 +91,18 @@ class Judge(Host):
             return
         if state:
             cut.past.promises.check(state, cut.moment, cut.moment)
-        self.run("--verify")
+        self.run_musterd("--verify")
 
     def check_backup(self, cut: Cut, path: str, promise: Promise) -> None:
         """Restoring a backup may be refused only if the backup was not yet reported as done. If it
         is accepted, it must be complete."""
         try:
-            self.run(f"--restore={self.disk / path}", data=f"{path}.restored")
+            self.run_musterd(f"--restore={self.disk / path}", data=f"{path}.restored")
         except Refused:
             if promise.acknowledged < cut.moment:
                 raise
             return
-        with self.client(f"{path}.restored") as client:
+        with self.serving_client(f"{path}.restored") as client:
             state = read_state(client, cut.past.promises)
         cut.past.promises.check(state, promise.asked, min(promise.acknowledged, cut.moment))
 

@@ -22,7 +22,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration")
 import disk  # noqa: E402
 from judge import Cut, Judge  # noqa: E402
 from promises import Broken  # noqa: E402
-from scenarios import RELEASE_OF_FORMAT, SCENARIOS, released_broker  # noqa: E402
+from scenarios import RELEASE_OF_FORMAT, SCENARIOS, build_released_broker  # noqa: E402
 from session import Past, Session  # noqa: E402
 
 CUTS_PER_RECORDING = 100
@@ -32,14 +32,14 @@ FAILURES = (Broken, AssertionError, subprocess.TimeoutExpired)  # the latter two
 failed = multiprocessing.Event()
 
 
-def record(scenario: str, seed: int) -> Past:
+def record_scenario(scenario: str, seed: int) -> Past:
     with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
         session = Session(pathlib.Path(folder), random.Random(f"{scenario} {seed}"))
         SCENARIOS[scenario](session)
-        return session.finish()
+        return session.finish_recording()
 
 
-def first_failure(past: Past, seed: int, count: int, images: set[int]) -> tuple[Cut, str] | None:
+def find_failing_cut(past: Past, seed: int, count: int, images: set[int]) -> tuple[Cut, str] | None:
     """Checks cuts until `images` has `count` digests."""
     checked: dict[int, int] = {}  # by digest: the highest demands
     with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
@@ -73,11 +73,11 @@ def run_round(scenario: str, seed: int, count: int, build: pathlib.Path) -> set[
     """Returns the digests of the images that were checked."""
     images: set[int] = set()
     try:
-        past = record(scenario, seed)
+        past = record_scenario(scenario, seed)
     except FAILURES as error:
         raise Broken(f"scenario {scenario}, seed {seed}, while recording: {error}\n"
                      f"  again: {sys.argv[0]} {build} --seed {seed} {scenario}") from error
-    if failure := first_failure(past, seed, count, images):
+    if failure := find_failing_cut(past, seed, count, images):
         cut, why = failure
         folder = save_cut(cut)
         raise Broken(f"scenario {scenario}, seed {seed}, cut {cut.number}: {why}\n"
@@ -86,7 +86,7 @@ def run_round(scenario: str, seed: int, count: int, build: pathlib.Path) -> set[
     return images
 
 
-def rounds(options: argparse.Namespace) -> Iterator[tuple[str, int]]:
+def scenario_seed_pairs(options: argparse.Namespace) -> Iterator[tuple[str, int]]:
     for seed in itertools.count(options.seed):
         yield from ((scenario, seed) for scenario in options.scenarios)
 
@@ -94,8 +94,8 @@ def rounds(options: argparse.Namespace) -> Iterator[tuple[str, int]]:
 def run_cuts(options: argparse.Namespace) -> None:
     for level in RELEASE_OF_FORMAT:
         if f"upgrade-{level}" in options.scenarios:
-            released_broker(level)  # builds it
-    began, todo = time.monotonic(), rounds(options)
+            build_released_broker(level)  # builds it
+    began, todo = time.monotonic(), scenario_seed_pairs(options)
     share = min(CUTS_PER_RECORDING, -(-options.cuts // len(options.scenarios)))
     images: set[int] = set()
     counts: collections.Counter[str] = collections.Counter()
@@ -120,10 +120,10 @@ def run_cuts(options: argparse.Namespace) -> None:
           "nothing acknowledged was lost")
 
 
-def drop_syncs(options: argparse.Namespace) -> None:
+def check_syncs_are_needed(options: argparse.Namespace) -> None:
     """Tests the test: without any one sort of sync that makes something safe, a cut must fail."""
     for scenario in options.scenarios:
-        past = record(scenario, options.seed)
+        past = record_scenario(scenario, options.seed)
         syncs = past.recording.syncs
         sorts = {sync.sort for sync in syncs if sync.moment >= past.begin
                  and any(change.safe_from == sync.moment for change in sync.covered)}
@@ -132,37 +132,37 @@ def drop_syncs(options: argparse.Namespace) -> None:
         for sort in sorted(sorts):
             past.recording.mark_safe_changes([sync for sync in syncs
                                               if sync.sort != sort or sync.moment < past.begin])
-            failure = first_failure(past, options.seed, options.cuts, set())
+            failure = find_failing_cut(past, options.seed, options.cuts, set())
             if not failure:
                 raise Broken(f"scenario {scenario}, seed {options.seed}: no cut fails without "
                              f"{sort}; either they are needless, or the test is blind")
             print(f"{scenario} without {sort}: cut {failure[0].number}: {failure[1]:.100}")
 
 
-def replay(options: argparse.Namespace) -> None:
+def replay_saved_cut(options: argparse.Namespace) -> None:
     with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
         Judge(pathlib.Path(folder)).check(pickle.loads(options.replay.read_bytes()))
     print("nothing acknowledged was lost")
 
 
-def positive(text: str) -> int:
+def parse_positive_int(text: str) -> int:
     if not text.isdecimal() or int(text) == 0:
         raise argparse.ArgumentTypeError(f"expected a whole number from 1 on, not {text!r}")
     return int(text)
 
 
-def parse() -> argparse.Namespace:
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=pathlib.Path, metavar="BUILD_FOLDER",
                         help="where the targets musterd and record_files are built")
     parser.add_argument("scenarios", nargs="*", metavar="SCENARIO",
                         help=f"{', '.join(SCENARIOS)} (default: all)")
-    parser.add_argument("--cuts", type=positive, default=1000, metavar="COUNT",
+    parser.add_argument("--cuts", type=parse_positive_int, default=1000, metavar="COUNT",
                         help="check at least this many distinct images (default: 1000)")
-    parser.add_argument("--seed", type=positive, default=1, metavar="N",
+    parser.add_argument("--seed", type=parse_positive_int, default=1, metavar="N",
                         help="of the first recording of each scenario (default: 1)")
-    parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)), metavar="J",
-                        help="processes (default: one for each core)")
+    parser.add_argument("--jobs", type=parse_positive_int, default=len(os.sched_getaffinity(0)),
+                        metavar="J", help="processes (default: one for each core)")
     parser.add_argument("--drop-syncs", action="store_true",
                         help="take each sort of sync out of a recording, and expect a failure")
     parser.add_argument("--replay", type=lambda text: pathlib.Path(text, "cut.pickle"),
@@ -180,10 +180,11 @@ def parse() -> argparse.Namespace:
 
 
 def main() -> int:
-    options = parse()
+    options = parse_options()
     os.environ["MUSTER_BIN"] = str(options.build.resolve() / "bin")
     try:
-        (replay if options.replay else drop_syncs if options.drop_syncs else run_cuts)(options)
+        (replay_saved_cut if options.replay else check_syncs_are_needed if options.drop_syncs
+         else run_cuts)(options)
     except FAILURES as error:
         print(f"FAILED: {error}")
         return 1

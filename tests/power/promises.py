@@ -31,13 +31,13 @@ class Promises:
     backups: dict[str, Promise] = dataclasses.field(default_factory=dict)  # by path
     restore: Promise | None = None
 
-    def moments(self) -> list[int]:
+    def ack_moments(self) -> list[int]:
         """Returns the moments at which something was acknowledged."""
         every = [*self.changes, *self.backups.values(), *filter(None, [self.restore])]
         return [int(one.acknowledged) for one in every if one.acknowledged < math.inf] + [
             moment for moment, _ in self.epochs]
 
-    def epoch(self, moment: int) -> int:
+    def epoch_before(self, moment: int) -> int:
         """Returns the highest epoch that a peer has seen before the moment; 0 if no broker has
         served yet."""
         return max((epoch for told, epoch in self.epochs if told < moment), default=0)
@@ -48,7 +48,7 @@ class Promises:
                 for (what, number), value in change.values.items()
                 if what == "ID of job" and isinstance(value, str)}
 
-    def allowed(self, earliest: float, latest: float) -> dict[Key, list[Any]]:
+    def allowed_values(self, earliest: float, latest: float) -> dict[Key, list[Any]]:
         """The values that each key may have in a state from between these moments."""
         allowed: dict[Key, list[Any]] = {}
         for change in self.changes:
@@ -60,22 +60,22 @@ class Promises:
         return allowed
 
     def check(self, state: State, earliest: float, latest: float) -> None:
-        allowed = self.allowed(earliest, latest)
+        allowed = self.allowed_values(earliest, latest)
         for key in {**allowed, **state}:
             values = allowed.get(key, [None])
             if state.get(key) not in values:
-                raise Broken(f"{key[0]} {key[1]} is ({show(state.get(key))}), but must be "
-                             + " or ".join(f"({show(value)})" for value in values))
+                raise Broken(f"{key[0]} {key[1]} is ({format_value(state.get(key))}), but must be "
+                             + " or ".join(f"({format_value(value)})" for value in values))
 
     def after_cut(self, moment: int) -> "Promises":
         """Returns the promises that still hold in a new recording that begins with the files of a
         cut at this moment."""
         return Promises(
             [Promise(BEFORE, one.values, BEFORE if one.acknowledged < moment else math.inf)
-             for one in self.changes if one.asked < moment], [(BEFORE, self.epoch(moment))])
+             for one in self.changes if one.asked < moment], [(BEFORE, self.epoch_before(moment))])
 
 
-def show(value: Any) -> str:
+def format_value(value: Any) -> str:
     if isinstance(value, tuple):
         return ", ".join(f"{name}={reprlib.repr(part)}" for name, part in value._asdict().items())
     return "missing" if value is None else str(value)

@@ -85,7 +85,7 @@ static int unlock_recording(int result)
     return result;
 }
 
-static void record(struct head head, const void *data)
+static void append_record(struct head head, const void *data)
 {
     const struct iovec parts[] = {{&head, sizeof(head)}, {(void *)data, head.bytes}};
     if (!head.inode && head.kind != SENT)
@@ -128,7 +128,8 @@ ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t offset, int
     if (bytes) {
         bool synced = fcntl(fd, F_GETFL) & O_DSYNC || flags & (RWF_DSYNC | RWF_SYNC);
         off_t at = offset < 0 ? lseek(fd, 0, SEEK_CUR) - written : offset;
-        record((struct head){synced ? SYNCED_WRITE : WRITE, file, (uint64_t)at, 0, left}, bytes);
+        append_record((struct head){synced ? SYNCED_WRITE : WRITE, file, (uint64_t)at, 0, left},
+                      bytes);
     }
     free(bytes);
     unlock_recording(0);
@@ -158,7 +159,7 @@ ssize_t write(int fd, const void *data, size_t bytes)
 static int record_change(int result, enum kind kind, uint64_t file, off_t a, off_t b)
 {
     if (result == 0)
-        record((struct head){kind, file, (uint64_t)a, (uint64_t)b, 0}, NULL);
+        append_record((struct head){kind, file, (uint64_t)a, (uint64_t)b, 0}, NULL);
     return result;
 }
 
@@ -237,24 +238,25 @@ static struct entry entry_at(int directory, const char *path)
     return entry;
 }
 
-static int record_name(int result, enum kind kind, int directory, const char *path)
+static int record_entry_change(int result, enum kind kind, int directory, const char *path)
 {
     if (result < 0)
         return result;
     struct entry entry = entry_at(directory, path);
-    record((struct head){kind, entry.directory, inode_at(directory, path), 0, strlen(entry.name)},
-           entry.name);
+    append_record(
+        (struct head){kind, entry.directory, inode_at(directory, path), 0, strlen(entry.name)},
+        entry.name);
     return result;
 }
 
-static int open_file(int directory, const char *path, int flags, va_list rest)
+static int open_and_record(int directory, const char *path, int flags, va_list rest)
 {
     mode_t mode = flags & O_CREAT ? va_arg(rest, mode_t) : 0;
     lock_recording();
     bool is_new = flags & O_CREAT && !inode_at(directory, path);
     int fd = (int)syscall(SYS_openat, directory, path, flags, mode);
     if (is_new)
-        record_name(fd, LINK, directory, path);
+        record_entry_change(fd, LINK, directory, path);
     else if (fd >= 0 && flags & O_TRUNC)
         record_change(0, TRUNCATE, inode_at(fd, ""), 0, 0);
     return unlock_recording(fd);
@@ -264,7 +266,7 @@ int openat(int directory, const char *path, int flags, ...)
 {
     va_list rest;
     va_start(rest, flags);
-    int fd = open_file(directory, path, flags, rest);
+    int fd = open_and_record(directory, path, flags, rest);
     va_end(rest);
     return fd;
 }
@@ -273,7 +275,7 @@ int open(const char *path, int flags, ...)
 {
     va_list rest;
     va_start(rest, flags);
-    int fd = open_file(AT_FDCWD, path, flags, rest);
+    int fd = open_and_record(AT_FDCWD, path, flags, rest);
     va_end(rest);
     return fd;
 }
@@ -282,20 +284,21 @@ int mkdirat(int directory, const char *path, mode_t mode)
 {
     lock_recording();
     return unlock_recording(
-        record_name(REAL(mkdirat)(directory, path, mode), MKDIR, directory, path));
+        record_entry_change(REAL(mkdirat)(directory, path, mode), MKDIR, directory, path));
 }
 
 int linkat(int from, const char *old, int to, const char *new, int flags)
 {
     lock_recording();
-    return unlock_recording(record_name(REAL(linkat)(from, old, to, new, flags), LINK, to, new));
+    return unlock_recording(
+        record_entry_change(REAL(linkat)(from, old, to, new, flags), LINK, to, new));
 }
 
 int unlinkat(int directory, const char *path, int flags)
 {
     lock_recording();
     return unlock_recording(
-        record_name(REAL(unlinkat)(directory, path, flags), UNLINK, directory, path));
+        record_entry_change(REAL(unlinkat)(directory, path, flags), UNLINK, directory, path));
 }
 
 int renameat(int from, const char *old, int to, const char *new)
@@ -306,7 +309,8 @@ int renameat(int from, const char *old, int to, const char *new)
     lock_recording();
     int result = REAL(renameat)(from, old, to, new);
     if (result == 0)
-        record((struct head){RENAME, before.directory, after.directory, 0, (size_t)length}, names);
+        append_record((struct head){RENAME, before.directory, after.directory, 0, (size_t)length},
+                      names);
     return unlock_recording(result);
 }
 
@@ -339,6 +343,6 @@ int rename(const char *old, const char *new)
 
 int zmq_msg_send(zmq_msg_t *frame, void *socket, int flags)
 {
-    record((struct head){.kind = SENT, .bytes = zmq_msg_size(frame)}, zmq_msg_data(frame));
+    append_record((struct head){.kind = SENT, .bytes = zmq_msg_size(frame)}, zmq_msg_data(frame));
     return REAL(zmq_msg_send)(frame, socket, flags);
 }

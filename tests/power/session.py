@@ -14,7 +14,7 @@ from broker import Host
 from lib import wire
 from lib.programs import PATIENCE, bin_folder, preloaded
 from promises import Broken, Promise, Promises, State
-from recording import Kind, Recording, records
+from recording import Kind, Recording, parse_records
 
 
 @dataclasses.dataclass
@@ -25,11 +25,11 @@ class Past:
     begin: int
 
     @functools.cached_property
-    def moments(self) -> list[int]:
+    def cut_moments(self) -> list[int]:
         """Returns the moments worth cutting at, shuffled. The most can be lost just before a sync
         ends, and the most is promised just after an acknowledgement. Other moments add no cases."""
         moments = {self.recording.end, *(sync.moment for sync in self.recording.syncs),
-                   *(moment + 1 for moment in self.promises.moments())}
+                   *(moment + 1 for moment in self.promises.ack_moments())}
         shuffled = sorted(moment for moment in moments if moment >= self.begin)
         random.Random(0).shuffle(shuffled)
         return shuffled
@@ -43,28 +43,29 @@ class Session(Host):
         self.environment = preloaded(bin_folder().parent / "tests/librecord_files.so",
                                      RECORD_FILE=str(self.log))
         self.environment["ASAN_OPTIONS"] += ":detect_leaks=0"
-        self.boot({"": None, "backups": None}, Promises())
+        self.begin_recording({"": None, "backups": None}, Promises())
 
-    def boot(self, image: disk.Image, promises: Promises) -> None:
+    def begin_recording(self, image: disk.Image, promises: Promises) -> None:
         """Begins a new recording with these files."""
-        self.load(image)
+        self.load_image(image)
         self.log.write_bytes(b"")
         self.recording, self.promises, self.begin = Recording(self.disk), promises, 0
 
-    def sync_everything(self) -> None:
+    def restart_recording(self) -> None:
         """Begins a new recording with the files as they are."""
-        self.boot(disk.read_image(self.disk), self.promises.after_cut(self.now()))
+        self.begin_recording(disk.read_image(self.disk),
+                             self.promises.after_cut(self.current_moment()))
 
-    def now(self) -> int:
+    def current_moment(self) -> int:
         return self.log.stat().st_size
 
-    def cut_from_here(self) -> None:
+    def allow_cuts_from_now(self) -> None:
         """Allows cuts only from now on. The earlier work merely prepares the files."""
-        self.begin = self.now()
+        self.begin = self.current_moment()
 
-    def finish(self) -> Past:
-        self.recording.read(self.log.read_bytes())
-        if paths := self.recording.differences(self.disk):
+    def finish_recording(self) -> Past:
+        self.recording.replay_log(self.log.read_bytes())
+        if paths := self.recording.differing_paths(self.disk):
             raise Broken(f"the recording does not explain {', '.join(paths)}: add the call that "
                          "has changed it to tests/power/record_files.c")
         return Past(self.recording, self.promises, self.begin)
@@ -78,7 +79,7 @@ class Session(Host):
                 self.peers.pop().close()
             process.terminate()
             if status := process.wait(PATIENCE):
-                raise self.failure("the broker's stop", status)
+                raise self.make_exit_error("the broker's stop", status)
 
     def kill(self) -> None:
         """Kills the broker, but not between a change and its record."""
@@ -88,17 +89,17 @@ class Session(Host):
             self.process.wait()
 
     def connect(self, role: type, **hello: Any) -> Any:
-        promise = Promise(self.now())
+        promise = Promise(self.current_moment())
         peer = super().connect(role, **hello)
         self.promises.epochs.append((self.moment_sent(promise, "WELCOME"), peer.welcome.epoch))
         return peer
 
-    def promise(self, values: State) -> Promise:
+    def add_promise(self, values: State) -> Promise:
         """Notes a request that will set these values. Call it before sending the request."""
-        self.promises.changes.append(Promise(self.now(), values))
+        self.promises.changes.append(Promise(self.current_moment(), values))
         return self.promises.changes[-1]
 
-    def acknowledge(self, promise: Promise, peer: wire.Peer, symbol: str) -> wire.Message:
+    def await_ack(self, promise: Promise, peer: wire.Peer, symbol: str) -> wire.Message:
         """Waits for the answer that makes the promise."""
         answer = peer.expect(symbol, timeout=PATIENCE)
         promise.acknowledged = self.moment_sent(promise, symbol, request=answer.request,
@@ -107,7 +108,7 @@ class Session(Host):
 
     def moment_sent(self, promise: Promise, symbol: str, **fields: Any) -> int:
         """The moment at which the broker sent the answer that has just been received."""
-        for moment, kind, *_, frame in records(self.log.read_bytes()):
+        for moment, kind, *_, frame in parse_records(self.log.read_bytes()):
             if kind == Kind.SENT and moment >= promise.asked:
                 message = wire.Message(frame)
                 if message.symbol == symbol and all(getattr(message, name) == value

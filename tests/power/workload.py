@@ -22,7 +22,8 @@ class Workload:
 
     def __init__(self, session: Session, level: int = TOP_LEVEL) -> None:
         self.session, self.rng, self.level = session, session.rng, level
-        self.name = f"w{session.now()}-{self.rng.getrandbits(32)}"  # of its kind and its queue
+        # The name of its kind and its queue.
+        self.name = f"w{session.current_moment()}-{self.rng.getrandbits(32)}"
         self.client = session.connect(wire.Client)
         self.worker = session.connect(wire.Worker, queues=[self.name], slots=512)
         self.results = itertools.count(1)
@@ -31,13 +32,15 @@ class Workload:
         self.running: dict[int, int] = {}  # by ID: run
         self.paused = False
 
-    def steps(self, count: int) -> None:
+    def do_random_actions(self, count: int) -> None:
         """Does `count` random actions. Each sort comes once before any comes again."""
         steps: list[Callable[[], None]] = [
-            self.submit_few, self.submit_few, self.submit_many, self.submit_large, self.complete,
-            self.complete, self.park, self.cancel, self.pause, self.put_schedule]
-        steps += {3: [self.set_defaults], 4: [self.set_defaults, self.checkpoint],
-                  5: [self.set_defaults, self.checkpoint, self.set_limit, self.submit_flow]
+            self.submit_few, self.submit_few, self.submit_many, self.submit_large,
+            self.complete_jobs, self.complete_jobs, self.park_delete_and_retry,
+            self.submit_and_cancel, self.toggle_pause, self.put_schedule]
+        steps += {3: [self.set_defaults], 4: [self.set_defaults, self.send_checkpoint],
+                  5: [self.set_defaults, self.send_checkpoint, self.set_limit,
+                      self.submit_ordered_batch]
                   }.get(self.level, [])
         self.rng.shuffle(steps)
         for step in itertools.islice(itertools.cycle(steps), count):
@@ -45,44 +48,46 @@ class Workload:
 
     def raise_format(self) -> None:
         """Stores what needs the format `level`."""
-        {2: self.put_schedule, 3: self.set_defaults, 4: self.checkpoint,
-         5: self.submit_flow}[self.level]()
+        {2: self.put_schedule, 3: self.set_defaults, 4: self.send_checkpoint,
+         5: self.submit_ordered_batch}[self.level]()
 
     def promise_shown_state(self) -> None:
         """Reads the broker's state, and records it as a promise: what was shown must not be
         lost."""
-        promise, promises = self.session.promise({}), self.session.promises
+        promise, promises = self.session.add_promise({}), self.session.promises
         state = read_state(self.client, promises)
-        promise.values = {**dict.fromkeys(promises.allowed(promise.asked, promise.asked)), **state}
-        promise.acknowledged = self.session.now()
+        promise.values = {**dict.fromkeys(promises.allowed_values(promise.asked, promise.asked)),
+                          **state}
+        promise.acknowledged = self.session.current_moment()
 
     # ---- submitting ----
 
     def send_jobs(self, sizes: list[int], **options: Any) -> Promise:
         jobs = {self.rng.getrandbits(48): Job("open", self.rng.randbytes(size)) for size in sizes}
-        promise = self.session.promise({**{("job", number): job for number, job in jobs.items()},
-                                        **{("ID of job", number): ANY for number in jobs}})
+        promise = self.session.add_promise({
+            **{("job", number): job for number, job in jobs.items()},
+            **{("ID of job", number): ANY for number in jobs}})
         self.client.send_raw(self.client.submit_message(
             self.name, [[number, job.payload] for number, job in jobs.items()],
             **{"queue": self.name, "max_attempts": 1, **options}))
         return promise
 
-    def await_jobs(self, promise: Promise) -> list[int]:
-        answer = self.session.acknowledge(promise, self.client, "SUBMIT_ACK")
+    def await_submit_ack(self, promise: Promise) -> list[int]:
+        answer = self.session.await_ack(promise, self.client, "SUBMIT_ACK")
         for job_id, ((_, number), job) in zip(answer.job_ids(), list(promise.values.items())):
             promise.values["ID of job", number] = wire.id_text(job_id)
             self.jobs[job_id] = number, job
         return answer.job_ids()
 
     def submit(self, sizes: list[int], **options: Any) -> list[int]:
-        return self.await_jobs(self.send_jobs(sizes, **options))
+        return self.await_submit_ack(self.send_jobs(sizes, **options))
 
     def submit_few(self) -> None:
         """Sends several submits at once, so that their commits overlap with later messages."""
         sent = [self.send_jobs([self.rng.randrange(100)], queue="idle")
                 for _ in range(self.rng.randint(1, 4))]
         for promise in sent:
-            self.await_jobs(promise)
+            self.await_submit_ack(promise)
 
     def submit_to_log(self) -> None:
         """Afterwards, an acknowledged job is only in data.wal. That takes a commit of its own,
@@ -98,13 +103,13 @@ class Workload:
     def submit_large(self) -> None:
         self.submit([self.rng.randrange(4000, 100_000)], queue="idle")
 
-    def submit_flow(self) -> None:
+    def submit_ordered_batch(self) -> None:
         self.submit([10, 10], queue="idle", group_lengths=[1, 1], group_keys=b"gg", ordered=1,
                     batch=self.name)
 
     # ---- running ----
 
-    def update_jobs(self, ids: list[int], **fields: Any) -> State:
+    def update_expected(self, ids: list[int], **fields: Any) -> State:
         if self.level < TOP_LEVEL and fields.get("state") in ("completed", "cancelled"):
             fields["payload"] = None  # not kept by the releases
         for job_id in ids:
@@ -117,83 +122,86 @@ class Workload:
         self.worker.credit(512)
         return self.worker.jobs(count, PATIENCE)
 
-    def end(self, runs: dict[int, int], outcome: int, values: State, **fields: Any) -> None:
-        promise = self.session.promise(values)
+    def send_results(self, runs: dict[int, int], outcome: int, values: State,
+                     **fields: Any) -> None:
+        promise = self.session.add_promise(values)
         self.worker.results(next(self.results), runs, outcome, **fields)
-        self.session.acknowledge(promise, self.worker, "RESULTS_ACK")
+        self.session.await_ack(promise, self.worker, "RESULTS_ACK")
 
-    def complete(self) -> None:
+    def complete_jobs(self) -> None:
         runs = {**self.running, **self.start_jobs(self.rng.randint(1, 8))}
         self.running = {}
         result = self.rng.randbytes(self.rng.choice((5, 5000)))
         packed = msgpack.packb(result)
-        self.end(runs, wire.COMPLETED,
-                 self.update_jobs(list(runs), state="completed", result=result, checkpoint=None),
-                 result_lengths=[len(packed)] * len(runs), results=packed * len(runs))
+        self.send_results(runs, wire.COMPLETED,
+                          self.update_expected(list(runs), state="completed", result=result,
+                                               checkpoint=None),
+                          result_lengths=[len(packed)] * len(runs), results=packed * len(runs))
 
-    def park(self) -> None:
+    def park_delete_and_retry(self) -> None:
         runs = self.start_jobs(3)
         retried, deleted, _ = runs
-        self.end(runs, wire.FAILED, self.update_jobs(list(runs), state="parked"))
+        self.send_results(runs, wire.FAILED, self.update_expected(list(runs), state="parked"))
         number = self.jobs[deleted][0]
-        self.order("PARKED", {("job", number): None, ("ID of job", number): None},
-                   action=DELETE, ids=[deleted])
-        self.order("PARKED", self.update_jobs([retried], state="open"), action=RETRY, ids=[retried])
+        self.send_order("PARKED", {("job", number): None, ("ID of job", number): None},
+                        action=DELETE, ids=[deleted])
+        self.send_order("PARKED", self.update_expected([retried], state="open"), action=RETRY,
+                        ids=[retried])
         self.running.update(self.worker.jobs(1, PATIENCE))
 
-    def checkpoint(self) -> None:
+    def send_checkpoint(self) -> None:
         self.running.update(self.start_jobs(1))
         job_id, run = self.rng.choice(list(self.running.items()))
         value = self.rng.randbytes(self.rng.choice((5, 5000)))
         packed = msgpack.packb(value)
-        promise = self.session.promise(self.update_jobs([job_id], checkpoint=value))
+        promise = self.session.add_promise(self.update_expected([job_id], checkpoint=value))
         self.worker.send("CHECKPOINT", ids=[job_id], runs=[run], numbers=[next(self.checkpoints)],
                          lengths=[len(packed)], values=packed)
-        self.session.acknowledge(promise, self.worker, "CHECKPOINT_ACK")
+        self.session.await_ack(promise, self.worker, "CHECKPOINT_ACK")
 
     # ---- orders ----
 
-    def order(self, symbol: str, values: State, **fields: Any) -> None:
-        promise = self.session.promise(values)
+    def send_order(self, symbol: str, values: State, **fields: Any) -> None:
+        promise = self.session.add_promise(values)
         ask(self.client, symbol, **fields)
         promise.acknowledged = self.session.moment_sent(promise, "REPLY",
                                                         request=self.client.request)
 
-    def cancel(self) -> None:
+    def submit_and_cancel(self) -> None:
         ids = self.submit([20, 20], queue="idle")[:1]
-        self.order("CANCEL", self.update_jobs(ids, state="cancelled"), ids=ids)
+        self.send_order("CANCEL", self.update_expected(ids, state="cancelled"), ids=ids)
 
-    def pause(self) -> None:
+    def toggle_pause(self) -> None:
         self.submit([0], queue="idle")  # only a queue that exists can be paused
         self.paused = not self.paused
-        self.order("PAUSE", {("pause of", "idle"): self.paused or None}, queue="idle",
-                   paused=int(self.paused))
+        self.send_order("PAUSE", {("pause of", "idle"): self.paused or None}, queue="idle",
+                        paused=int(self.paused))
 
     def put_schedule(self) -> None:
-        name = new_name(self.rng)
+        name = random_name(self.rng)
         schedule = wire.nested("SCHEDULE", name=name, cron="0 0 1 1 *", queue="idle", kind="tick")
-        self.order("SCHEDULE_PUT", {("schedule", name): True}, source="test", count=1,
-                   lengths=[len(schedule)], schedules=schedule)
+        self.send_order("SCHEDULE_PUT", {("schedule", name): True}, source="test", count=1,
+                        lengths=[len(schedule)], schedules=schedule)
 
     def set_defaults(self) -> None:
-        name = new_name(self.rng)
-        self.order("DEFAULTS_SET", {("defaults of", name): True}, kind=name, priority=1)
+        name = random_name(self.rng)
+        self.send_order("DEFAULTS_SET", {("defaults of", name): True}, kind=name, priority=1)
 
     def set_limit(self) -> None:
         limit = self.rng.randint(1, 1000)
-        self.order("LIMIT_SET", {("limit of", "idle"): limit}, queue="idle", concurrency=limit)
+        self.send_order("LIMIT_SET", {("limit of", "idle"): limit}, queue="idle", concurrency=limit)
 
     def back_up(self, path: str, meanwhile: Callable[[], None]) -> None:
         """Requests a backup through a second client, so that `meanwhile` can go on working with the
         first."""
         client = self.session.connect(wire.Client)
-        promise = self.session.promises.backups[path] = Promise(self.session.now())
+        promise = self.session.promises.backups[path] = Promise(self.session.current_moment())
         request = self.rng.getrandbits(31)  # no other reply has this number
         client.send("BACKUP", request, directory=str(self.session.disk / path), token=request)
         meanwhile()
-        reply = self.session.acknowledge(promise, client, "REPLY")
+        reply = self.session.await_ack(promise, client, "REPLY")
         assert reply.body and msgpack.unpackb(reply.body)["state"] == "done", reply
 
 
-def new_name(rng: random.Random) -> str:
+def random_name(rng: random.Random) -> str:
     return f"n{rng.getrandbits(32)}"
