@@ -41,7 +41,7 @@ class Image(unittest.TestCase):
     def wait_ready(self, times=1):
         wait_for(lambda: self.docker("logs", self.name).count("muster up: ready") == times, "ready")
 
-    def http(self, token, path, body=None):
+    def call_api(self, token, path, body=None):
         """Calls the HTTP API, and returns the answer, or the status code if the call is refused."""
         request = urllib.request.Request(f"http://127.0.0.1:{self.port}/v1/{path}",
                                          body and json.dumps(body).encode(),
@@ -56,10 +56,10 @@ class Image(unittest.TestCase):
         self.run_page_block("alone")
         self.wait_ready()
         self.assertEqual(self.docker("exec", self.name, "stat", "-c", "%u", "/proc/1"), "990")
-        self.assertEqual(self.http(None, "queues"), 401)
+        self.assertEqual(self.call_api(None, "queues"), 401)
         admin, shop = self.run_page_block("token"), self.run_page_block("more tokens")
-        wait_for(lambda: self.http(shop, "queues") != 401, "the second token")
-        job = self.http(shop, "jobs", {"kind": "later"})["id"]
+        wait_for(lambda: self.call_api(shop, "queues") != 401, "the second token")
+        job = self.call_api(shop, "jobs", {"kind": "later"})["id"]
         self.docker("stop", self.name)
         self.assertEqual(self.cluster.inspect(self.name)["State"]["ExitCode"], 0)
         self.docker("rm", self.name)
@@ -67,19 +67,19 @@ class Image(unittest.TestCase):
         self.run_page_block("alone")
         self.wait_ready()
         for token in admin, shop:
-            self.assertEqual(self.http(token, f"jobs/{job}")["state"], "ready")
+            self.assertEqual(self.call_api(token, f"jobs/{job}")["state"], "ready")
 
         self.run_page_block("new token")
         self.wait_ready(times=2)
-        self.assertEqual(self.http(admin, "queues"), 401)
+        self.assertEqual(self.call_api(admin, "queues"), 401)
         for token in self.run_page_block("token"), shop:
-            self.assertEqual(self.http(token, f"jobs/{job}")["state"], "ready")
+            self.assertEqual(self.call_api(token, f"jobs/{job}")["state"], "ready")
 
     def test_a_backup_outlives_the_volume(self):
         self.run_page_block("alone")
         self.wait_ready()
         self.run_page_block("backup")
-        job = self.http(self.run_page_block("token"), "jobs", {"kind": "later"})["id"]
+        job = self.call_api(self.run_page_block("token"), "jobs", {"kind": "later"})["id"]
         self.run_page_block("backup")
         self.docker("rm", "-f", self.name)
         self.docker("volume", "rm", self.name)
@@ -87,7 +87,8 @@ class Image(unittest.TestCase):
         self.run_page_block("restore")
         self.run_page_block("alone")
         self.wait_ready()
-        self.assertEqual(self.http(self.run_page_block("token"), f"jobs/{job}")["state"], "ready")
+        self.assertEqual(self.call_api(self.run_page_block("token"), f"jobs/{job}")["state"],
+                         "ready")
 
     def test_another_image_gets_the_worker_by_one_line(self):
         copy = BLOCKS["copy"].replace("=muster ", f"={IMAGE} ")
@@ -96,8 +97,9 @@ class Image(unittest.TestCase):
         self.run_page_block("workers")
         self.wait_ready()
         token = self.run_page_block("token")
-        job = self.http(token, "jobs", {"kind": "word.count", "args": "to be or not to be"})["id"]
-        wait_for(lambda: self.http(token, f"jobs/{job}").get("result") == 6, "the result")
+        job = self.call_api(token, "jobs",
+                            {"kind": "word.count", "args": "to be or not to be"})["id"]
+        wait_for(lambda: self.call_api(token, f"jobs/{job}").get("result") == 6, "the result")
 
     def test_size(self):
         self.assertLess(self.cluster.inspect(IMAGE)["Size"], IMAGE_MAX_BYTES)

@@ -43,7 +43,7 @@ class Pods(unittest.TestCase):
         self.name = self.folder.name
         self.label = f"--label=muster-test={self.name}"
         self.pods: dict[str, Object] = {}
-        self.objects = self.render()
+        self.objects = self.render_manifests()
         self.data = {name: one["data"] for (kind, name), one in self.objects.items()
                      if kind == "ConfigMap"}
         self.data["muster-keys"] = self.make_keys()
@@ -61,7 +61,7 @@ class Pods(unittest.TestCase):
             run("docker", "volume", "rm", volume)
         run("docker", "network", "rm", self.name)
 
-    def render(self) -> dict[tuple[str, str], Object]:
+    def render_manifests(self) -> dict[tuple[str, str], Object]:
         copy = shutil.copytree(FOLDER / "kubernetes", self.folder / "copy")
         for path in (copy / "kustomization.yaml", copy / "base/muster.yaml"):
             path.write_text(re.sub(f"# (?={self.uncomment})", "", path.read_text()))
@@ -81,7 +81,7 @@ class Pods(unittest.TestCase):
         return {key: base64.b64decode(value).decode()
                 for key, value in json.loads(secret)["data"].items()}
 
-    def volume(self, pod: str, spec: Object, name: str) -> str:
+    def ensure_volume(self, pod: str, spec: Object, name: str) -> str:
         """Returns a Docker volume for the pod. It outlives the pod, as a persistent volume claim
         does."""
         volume, files = f"{self.name}-{pod}-{name}", self.folder / f"{pod}-{name}"
@@ -99,7 +99,7 @@ class Pods(unittest.TestCase):
             spec["securityContext"]["fsGroup"], f"{source.get('defaultMode', 0o644):o}")
         return volume
 
-    def run_arguments(self, pod: str, spec: Object, container: Object) -> list[str]:
+    def docker_run_args(self, pod: str, spec: Object, container: Object) -> list[str]:
         variables = {}
         for source in container.get("envFrom", []):
             variables.update(self.data[(source.get("secretRef") or source["configMapRef"])["name"]])
@@ -113,7 +113,7 @@ class Pods(unittest.TestCase):
                 "--user={runAsUser}:{runAsGroup}".format(**spec["securityContext"]),
                 f"--network={self.name}", f"--hostname={pod}", *SERVICE_LINKS,
                 *(f"--env={name}={value}" for name, value in variables.items()),
-                *(f"--volume={self.volume(pod, spec, mount['name'])}:{mount['mountPath']}:"
+                *(f"--volume={self.ensure_volume(pod, spec, mount['name'])}:{mount['mountPath']}:"
                   f"{'ro' if mount.get('readOnly') else 'rw'},nocopy"
                   for mount in container.get("volumeMounts", [])),
                 IMAGE, *container["command"], *container.get("args", [])]
@@ -128,9 +128,9 @@ class Pods(unittest.TestCase):
                  if kind == "Service" and one["spec"]["selector"].items() <= labels.items()]
         spec = self.pods[pod] = template["spec"]
         for container in spec.get("initContainers", []):
-            run("docker", "run", "--rm", *self.run_arguments(pod, spec, container))
+            run("docker", "run", "--rm", *self.docker_run_args(pod, spec, container))
         run("docker", "run", "--detach", f"--name={self.name}-{pod}", *names,
-            *self.run_arguments(pod, spec, spec["containers"][0]))
+            *self.docker_run_args(pod, spec, spec["containers"][0]))
 
     def stop(self, pod: str) -> None:
         grace = self.pods[pod].get("terminationGracePeriodSeconds", 30)
@@ -138,7 +138,7 @@ class Pods(unittest.TestCase):
         self.assertEqual(run("docker", "wait", f"{self.name}-{pod}"), "0\n", pod)
         run("docker", "rm", "--volumes", f"{self.name}-{pod}")
 
-    def get(self, pod: str, port: object, path: str, **headers: str) -> bytes:
+    def http_get(self, pod: str, port: object, path: str, **headers: str) -> bytes:
         address = run("docker", "inspect", f"{self.name}-{pod}",
                       "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}").strip()
         request = urllib.request.Request(f"http://{address}:{port}{path}", headers=headers)
@@ -150,7 +150,7 @@ class Pods(unittest.TestCase):
         if "exec" in probe:
             return answers(["docker", "exec", f"{self.name}-{pod}", *probe["exec"]["command"]])
         try:
-            self.get(pod, **probe["httpGet"])
+            self.http_get(pod, **probe["httpGet"])
         except OSError:
             return False
         return True
@@ -178,7 +178,8 @@ class OneBroker(Pods):
         [secret] = access["spec"]["secretTargetRef"]
         [place] = re.findall(r"//(.+)\.muster:(\d+)(/.*)", trigger["metadata"]["url"])
         [(queue, key)] = re.findall(r'queue=="(.+)"\)\.(\w+)', trigger["metadata"]["valueLocation"])
-        rows = self.get(*place, Authorization=f"Bearer {self.data[secret['name']][secret['key']]}")
+        rows = self.http_get(*place,
+                             Authorization=f"Bearer {self.data[secret['name']][secret['key']]}")
         return next((float(row[key]) for row in json.loads(rows) if row["queue"] == queue), 0)
 
     def test_all_parts(self) -> None:

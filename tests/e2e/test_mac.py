@@ -45,7 +45,7 @@ class FirstJob(unittest.TestCase):
     def shell(self, script: str) -> str:
         return str(self.cluster.run("sh", "-ec", script, cwd=self.cluster.folder))
 
-    def follow_guide(self, page: str) -> None:
+    def install_from_guide(self, page: str) -> None:
         """Installs the library, and saves the files of the first job."""
         text = (TOP / "docs" / page).read_text(encoding="utf-8")
         section = text.split("\n## First job\n")[1].split("\n## ")[0]
@@ -83,15 +83,15 @@ class FirstJob(unittest.TestCase):
 
     def test_typescript(self) -> None:
         self.shell("npm init -y")
-        self.follow_guide("typescript.md")
+        self.install_from_guide("typescript.md")
         self.check_greeting("node_modules/.bin/muster dev jobs.ts", "npx tsx submit.mts")
 
     def test_ruby(self) -> None:
-        self.follow_guide("ruby.md")
+        self.install_from_guide("ruby.md")
         self.check_greeting("bundle exec muster dev jobs.rb", "bundle exec ruby submit.rb")
 
     def test_python(self) -> None:
-        self.follow_guide("python.md")
+        self.install_from_guide("python.md")
         self.check_greeting(".venv/bin/muster dev jobs", ".venv/bin/python submit.py")
 
 

@@ -38,7 +38,7 @@ class NamesCase(Case):
     def port(self, side):
         return self.cluster.endpoints[side].rsplit(":", 1)[1]
 
-    def start_at(self, host):
+    def start_broker_at(self, host):
         """Starts a broker that listens on this address."""
         self.cluster.endpoints = dict.fromkeys(("frontend", "backend", "feed"), f"tcp://{host}:*")
         self.cluster.start_broker(name=f"broker-{len(self.cluster.programs)}", insecure="true")
@@ -51,7 +51,7 @@ class Addresses(NamesCase):
         return self.cluster.muster("--broker", f"tcp://{name}:{self.port('frontend')}",
                                    "--timeout", timeout, "queues").status
 
-    def is_reachable_by_name(self, name):
+    def probe_peers_by_name(self, name):
         """Returns whether a client, a worker and a monitor reach the broker by this name."""
         for side in ("frontend", "backend"):
             self.cluster.endpoints[side] = f"tcp://{name}:{self.port(side)}"
@@ -66,14 +66,14 @@ class Addresses(NamesCase):
         return found
 
     def test_wherever_it_is_bound(self):
-        self.names.tell(**ALL)
+        self.names.write_hosts(**ALL)
         for host, families in {"0.0.0.0": "4", "*": "46", "[::]": "46", "net0": "46", "dual": "46",
                                "only4": "4", "only6": "6", f"[{V6}]": "6"}.items():
-            self.start_at(host)
+            self.start_broker_at(host)
             for name, own in {"only4": "4", "only6": "6", "dual": "46"}.items():
                 with self.subTest(bound=host, name=name):
                     if set(families) & set(own):
-                        self.assertEqual(self.is_reachable_by_name(name), (True, True, True))
+                        self.assertEqual(self.probe_peers_by_name(name), (True, True, True))
                     else:
                         self.assertEqual(self.queues_exit_status(name, "300ms"), 4)
             self.cluster.broker.stop()
@@ -81,9 +81,9 @@ class Addresses(NamesCase):
     def test_an_address_that_leads_nowhere(self):
         """An unreachable address delays a connection by half a second, and not every time."""
         self.names.make_unreachable(NOWHERE)
-        self.names.tell(half=[NOWHERE, V4])
+        self.names.write_hosts(half=[NOWHERE, V4])
         self.assertTrue(run("getent", "ahosts", "half").startswith(NOWHERE))
-        self.start_at(V4)
+        self.start_broker_at(V4)
         begun = quiet_time()
         self.assertEqual(self.queues_exit_status("half"), 0)
         self.assertLess(quiet_time() - begun, 0.5 + SECOND)
@@ -100,25 +100,25 @@ class Servers(NamesCase):
     def start_broker_and_worker(self):
         """Starts a broker, and a worker that knows it only by name and runs a job."""
         self.cluster.settings.update({"restart-grace": "60s", "lease": "60s"})
-        self.start_at(V4)
+        self.start_broker_at(V4)
         by_number = self.cluster.endpoints["backend"]
         self.cluster.endpoints["backend"] = by_number.replace(V4, "broker.example")
         worker = self.cluster.start_worker(kinds=GATE, wait=False)
         self.cluster.endpoints["backend"] = by_number
         return worker, self.submit("gate")
 
-    def wait_questions(self, count):
+    def wait_for_lookups(self, count):
         """Waits for `count` more lookups at the name server. Each sends two queries, for IPv4 and
         IPv6."""
         count += self.server.questions
         wait_for(lambda: self.server.questions >= count, "questions to the name server")
 
-    def wait_worker(self, limit):
+    def assert_worker_joins_within(self, limit):
         begun = quiet_time()
         wait_for(lambda: self.json("workers"), "the worker")
         self.assertLess(quiet_time() - begun, limit + SECOND)
 
-    def finish(self, job):
+    def finish_in_one_attempt(self, job):
         self.cluster.open_gate()
         self.assertEqual(len(self.json("wait", job)[0]["attempts"]), 1)
 
@@ -149,7 +149,7 @@ class Servers(NamesCase):
             "unloads", [sys.executable, "-c", UNLOADS, bin_folder().parent / "libmuster.so"],
             preloaded(asan, ASAN_OPTIONS="detect_leaks=0"), stdin=reads)
         os.close(reads)
-        self.wait_questions(1)
+        self.wait_for_lookups(1)
         os.write(writes, b"\n")
         program.wait_ready("closed")
         self.server.addresses = {"lost.example": V4}
@@ -160,10 +160,10 @@ class Servers(NamesCase):
 
     def test_it_answers_late(self):
         self.start_broker_and_worker()
-        self.wait_questions(6)
+        self.wait_for_lookups(6)
         self.assertEqual(self.json("workers"), [])
         self.server.addresses = {"broker.example": V4}
-        self.wait_worker(2)
+        self.assert_worker_joins_within(2)
 
     def test_a_name_that_is_gone_and_back(self):
         """A worker that has lost its broker and cannot resolve its name reconnects soon after the
@@ -174,11 +174,11 @@ class Servers(NamesCase):
         self.server.addresses = {}
         self.cluster.restart_broker(insecure="true")
         wait_for(lambda: 'unknown host "broker.example"' in worker.log(), "its trouble")
-        self.wait_questions(10)
+        self.wait_for_lookups(10)
         self.assertEqual(self.json("workers"), [])
         self.server.addresses = {"broker.example": V4}
-        self.wait_worker(2)
-        self.finish(job)
+        self.assert_worker_joins_within(2)
+        self.finish_in_one_attempt(job)
         self.assertEqual(worker.log().count("unknown host"), 1)
 
     def test_a_broker_is_looked_for_where_it_was(self):
@@ -188,8 +188,8 @@ class Servers(NamesCase):
         self.wait_handled("start")
         self.server.addresses = None
         self.cluster.restart_broker(insecure="true")
-        self.wait_worker(2)
-        self.finish(job)
+        self.assert_worker_joins_within(2)
+        self.finish_in_one_attempt(job)
 
     def test_a_slow_one_tells_where_it_is_now(self):
         """A slow name server's answer is still used, so a broker that has moved is found."""
@@ -201,8 +201,8 @@ class Servers(NamesCase):
         self.cluster.endpoints = {side: endpoint.replace(V4, MOVED)
                                   for side, endpoint in self.cluster.endpoints.items()}
         self.cluster.start_broker(insecure="true")
-        self.wait_worker(4)
-        self.finish(job)
+        self.assert_worker_joins_within(4)
+        self.finish_in_one_attempt(job)
 
 
 if __name__ == "__main__":

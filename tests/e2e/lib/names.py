@@ -27,9 +27,9 @@ class Server:
             self.questions += 1
             if self.addresses is not None:
                 threading.Timer(self.delay, self.socket.sendto,
-                                (self._answer(packet), peer)).start()
+                                (self._build_dns_reply(packet), peer)).start()
 
-    def _answer(self, packet):
+    def _build_dns_reply(self, packet):
         words, at = [], 12
         while packet[at]:
             words.append(packet[at + 1:at + 1 + packet[at]].decode())
@@ -57,10 +57,10 @@ class Names:
         for address in local:
             run("ip", "address", "add", address, "dev", "net0",
                 *(["nodad"] if ":" in address else []))
-        self._replace("/etc/hosts", "127.0.0.1 localhost\n::1 localhost\n")
-        self._replace("/etc/resolv.conf", f"nameserver {SERVER}\n")
+        self._mount_over("/etc/hosts", "127.0.0.1 localhost\n::1 localhost\n")
+        self._mount_over("/etc/resolv.conf", f"nameserver {SERVER}\n")
 
-    def _replace(self, path, text):
+    def _mount_over(self, path, text):
         place = pathlib.Path(path).resolve()
         own = self.folder / place.name
         own.write_text(text)
@@ -69,7 +69,7 @@ class Names:
             place.touch()
         run("mount", "--bind", str(own), str(place))
 
-    def tell(self, **addresses):
+    def write_hosts(self, **addresses):
         """Rewrites /etc/hosts with these names: {name: [address...]}."""
         lines = [f"{address} {name}\n" for name, all_of_it in addresses.items()
                  for address in all_of_it]
@@ -79,8 +79,8 @@ class Names:
     def make_unreachable(self, address):
         """Makes packets to this address get lost, and makes programs try the address first."""
         run("ip", "neigh", "add", address, "lladdr", "02:00:00:00:00:07", "dev", "net0")
-        self._replace("/etc/gai.conf", f"precedence ::ffff:{address}/128 100\n"
-                                       "precedence ::ffff:0:0/96 10\n")
+        self._mount_over("/etc/gai.conf", f"precedence ::ffff:{address}/128 100\n"
+                                          "precedence ::ffff:0:0/96 10\n")
 
     def close(self):
         for path in ("/etc/gai.conf", "/etc/resolv.conf", "/etc/hosts"):

@@ -13,7 +13,7 @@ import threading
 import time
 from typing import Any
 
-from lib.alerts import Alerts, park
+from lib.alerts import Alerts, park_new_jobs
 from lib.main import main
 from lib.programs import free_ports, marked, wait_for
 from lib.up import ANY_PORT, APP, COMMAND, UpCase
@@ -70,14 +70,14 @@ class Actions(UpCase):
     def webhook_url(self, how: str) -> str:
         return f"http://127.0.0.1:{self.server.server_port}/{how}/{TOKEN}"
 
-    def alerts(self, *words: str, status: int = 0) -> str:
+    def run_alerts(self, *words: str, status: int = 0) -> str:
         answer = self.muster("--broker", self.broker, "alerts", *words, status=status)
         self.assertNotRegex(answer.out + answer.err, f"{TOKEN}|{SECRET[6:30]}")
         return answer.out + answer.err
 
     def run_test_command(self, status: int = 0, **keys: Any) -> str:
         self.save("a.yaml", json.dumps({"alerts": {"r": {"on": "job.parked", **keys}}}))
-        return self.alerts("test", "a.yaml", "r", "--page=http://page/", status=status)
+        return self.run_alerts("test", "a.yaml", "r", "--page=http://page/", status=status)
 
     def test_mistakes_are_named_with_their_place(self) -> None:
         url = self.webhook_url("200")
@@ -103,7 +103,7 @@ class Actions(UpCase):
         }
         self.save("a.yaml", "alerts:\n" + "".join(
             f"  {chr(97 + i)}: {{{rule}}}\n" for i, rule in enumerate(mistakes)))
-        said = self.alerts("check", "a.yaml", status=2)
+        said = self.run_alerts("check", "a.yaml", status=2)
         for line, text in enumerate(mistakes.values(), 2):
             self.assertIn(f"a.yaml:{line}:{text}", said)
 
@@ -149,7 +149,7 @@ class Actions(UpCase):
         self.server.answer = lambda path, _: (
             429, {"Retry-After": waits[path.split("/")[1]][0]}, "")
         alerts = self.prepare_alerts(**{name: {"slack": self.webhook_url(name)} for name in waits})
-        park(self.cluster)
+        park_new_jobs(self.cluster)
         program = alerts.start()
         for name, (_, seconds) in waits.items():
             self.wait_printed(program, f"rule {name}: .* 429; next attempt in {seconds} s$")
@@ -161,23 +161,23 @@ class Actions(UpCase):
                     "broken": (20000, 500), "silent": (20000, None), "filter": (10**6, 403)}
         got: dict[str, list[dict[str, Any]]] = {name: [] for name in refusals}
 
-        def answer(path: str, body: bytes) -> Any:
+        def accept_or_refuse(path: str, body: bytes) -> Any:
             name = path.split("/")[1]
             limit, status = refusals[name]
             if len(body) >= limit or (name == "filter" and b"DROP TABLE" in body):
                 return status and (status, {}, "")
             got[name].append(json.loads(body))
             return 200, {}, ""
-        self.server.answer = answer
+        self.server.answer = accept_or_refuse
         alerts = self.prepare_alerts(
             **{name: {"slack" if name == "slack" else "webhook": self.webhook_url(name)}
                for name in refusals},
             command={"command": 'read -r line; [ ${#line} -lt 20000 ]'})
         for number in range(20):
-            park(self.cluster, kind=f"report.{number}", error="DROP TABLE failed. " * 52)
+            park_new_jobs(self.cluster, kind=f"report.{number}", error="DROP TABLE failed. " * 52)
         program = alerts.start()
         self.wait_printed(program, "was delivered, count=20", 7)
-        park(self.cluster, error="declined")
+        park_new_jobs(self.cluster, error="declined")
         self.wait_printed(program, "was delivered, count=1$", 7)
         self.assertEqual(sum("/large/" in path for path, _, _ in self.got), 3)
         self.assertEqual([len(one["blocks"]) for one in got.pop("slack")], [21, 2])
@@ -191,7 +191,7 @@ class Actions(UpCase):
         self.cluster.settings["max-payload"] = 2000
         alerts = self.prepare_alerts(mail={"job": "mailer"})
         for number in range(20):
-            park(self.cluster, kind=f"report.{number}", error="it failed. " * 50)
+            park_new_jobs(self.cluster, kind=f"report.{number}", error="it failed. " * 50)
         self.wait_printed(alerts.start(), "was delivered, count=20")
         job, = self.cluster.client().all_jobs(kind="mailer")
         self.assertTrue(job["args"]["data"]["shortened"] and job["args"]["data"]["groups"])
@@ -208,7 +208,7 @@ class Actions(UpCase):
     def test_a_job_without_a_broker(self) -> None:
         self.save("a.yaml", "alerts: {r: {on: job.parked, job: mail}}")
         self.assertIn("connection refused",
-                      self.alerts("test", "a.yaml", "r", "--timeout=300ms", status=1))
+                      self.run_alerts("test", "a.yaml", "r", "--timeout=300ms", status=1))
 
     def nothing_runs(self) -> bool:
         return not marked(self.cluster.marker)
@@ -218,11 +218,11 @@ class Actions(UpCase):
         first, second = re.findall(r"```yaml\n(.*?)```", page, re.S)
         self.save("muster.yaml", first)
         for command, output in re.findall(r"^\$ muster alerts (.*)\n([^$`]*)", page, re.M):
-            self.assertEqual(self.alerts(*shlex.split(command)), output)
+            self.assertEqual(self.run_alerts(*shlex.split(command)), output)
         self.assertIn("blocks", json.loads(self.got.pop()[2]))
         self.save("alerts.yaml", second)
         self.paste(re.search(r"# (echo .*)", second)[1])
-        self.assertIn("signed webhook", self.alerts("check", "alerts.yaml"))
+        self.assertIn("signed webhook", self.run_alerts("check", "alerts.yaml"))
 
         shown = json.loads(re.search(r"```json\n(.*?)```", page, re.S)[1])
         self.run_test_command(webhook=self.webhook_url("200"))
@@ -235,11 +235,11 @@ class Actions(UpCase):
 
     def test_the_files_that_are_shipped(self) -> None:
         self.cluster.environment["MUSTER_WEBHOOK"] = self.webhook_url("200")
-        self.alerts("check", str(ROOT / "compose/alerts.yaml"))
+        self.run_alerts("check", str(ROOT / "compose/alerts.yaml"))
         text = (ROOT / "client/alerts/package/etc/muster/alerts.yaml").read_text()
         self.save("slack.url", self.webhook_url("200"))
         self.save("a.yaml", re.sub(r"(?m)^#(?=  +[\w-]+:)|/etc/muster/", "", text))
-        self.assertIn("broker-down", self.alerts("check", "a.yaml"))
+        self.assertIn("broker-down", self.run_alerts("check", "a.yaml"))
 
     def test_up_tells_each_rule_beside_those_that_hang(self) -> None:
         actions = {"slow": {"webhook": self.webhook_url("never"), "timeout": "10m"},
@@ -250,7 +250,7 @@ class Actions(UpCase):
         self.save("muster.yaml", json.dumps(
             {"alerts": {name: {"on": "job.parked", **keys} for name, keys in actions.items()}}))
         up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
-        job = self.send(args={"error": "$(boom)"}, max_attempts=1)
+        job = self.post_job(args={"error": "$(boom)"}, max_attempts=1)
         body = wait_for(lambda: [body for path, _, body in self.got if "/200/" in path], "an alert")
         group, = json.loads(body[0])["data"]["groups"]
         self.assertEqual((group["error"], group["args"], group["url"]),
@@ -264,22 +264,22 @@ class Actions(UpCase):
         wait_for(self.nothing_runs, "the end of all parts")
 
     def test_up_follows_the_file_at_sighup(self) -> None:
-        def reload(text: str) -> None:
+        def save_and_reload(text: str) -> None:
             self.save("muster.yaml", text)
             up.signal(signal.SIGHUP)
         rule = "alerts: {%s: {on: job.parked, webhook: '" + self.webhook_url("200") + "'}}"
         self.save("app.py", APP % 1)
         self.save("muster.yaml", rule % "old")
         up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
-        reload(rule % "new")
+        save_and_reload(rule % "new")
         self.wait_printed(up, "was reloaded, rules=1")
-        self.send(args={"error": "boom"}, max_attempts=1)
+        self.post_job(args={"error": "boom"}, max_attempts=1)
         _, _, body = wait_for(lambda: self.got, up.log)[0]
         self.assertEqual(json.loads(body)["data"]["rule"], "new")
-        reload("schedules: {}")
-        wait_for(lambda: not self.part(up, "muster-alerts "), "the end of muster alerts")
-        reload(rule % "again")
-        wait_for(lambda: self.part(up, "muster-alerts "), "its start")
+        save_and_reload("schedules: {}")
+        wait_for(lambda: not self.find_child_pid(up, "muster-alerts "), "the end of muster alerts")
+        save_and_reload(rule % "again")
+        wait_for(lambda: self.find_child_pid(up, "muster-alerts "), "its start")
 
     def test_a_corrected_url_does_not_inherit_the_old_answer(self) -> None:
         reloaded = threading.Event()
@@ -291,12 +291,12 @@ class Actions(UpCase):
         alerts = Alerts(self.cluster, busy={**rule, "webhook": self.webhook_url("429")},
                         small={**rule, "webhook": self.webhook_url("413")})
         alerts.start()
-        park(self.cluster)
+        park_new_jobs(self.cluster)
         wait_for(lambda: len(self.got) == 2, "both requests")
-        alerts.write(busy=rule, small=rule)
+        alerts.write_rules(busy=rule, small=rule)
         alerts.reload()
         reloaded.set()
-        self.assertEqual([alerts.wait(name)["shortened"] for name in ("busy", "small")],
+        self.assertEqual([alerts.wait_message(name)["shortened"] for name in ("busy", "small")],
                          [False, False])
 
 

@@ -62,15 +62,15 @@ class Certificates(Case):
         (self.etc / path).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(self.folder / f"{name}.pem", self.etc / path)
 
-    def start(self, *words: str, chosen: str = "") -> Any:
+    def start_alerts(self, *words: str, chosen: str = "") -> Any:
         return self.cluster.start(
             f"alerts-{self.cluster.started}",
             self.with_fake_etc(bin_folder() / "muster-alerts", *words,
                                f"--broker=ipc://{self.folder}/no"),
             {"no_proxy": "*", "SSL_CERT_FILE": chosen})
 
-    def alerts(self, task: str, status: int = 0, chosen: str = "") -> str:
-        program = self.start(task, "a.yaml", *["r"] * (task == "test"), chosen=chosen)
+    def run_alerts(self, task: str, status: int = 0, chosen: str = "") -> str:
+        program = self.start_alerts(task, "a.yaml", *["r"] * (task == "test"), chosen=chosen)
         self.assertEqual(program.wait(), status, program.log())
         return str(program.log())
 
@@ -78,33 +78,33 @@ class Certificates(Case):
         for path in (DEBIAN, "pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
                      "pki/tls/certs/ca-bundle.crt", "ssl/ca-bundle.pem", "ssl/cert.pem"):
             self.install_certificate("other", path)
-            self.assertIn("certificate", self.alerts("test", 1))
+            self.assertIn("certificate", self.run_alerts("test", 1))
             self.install_certificate("receiver", path)
-            self.alerts("check")
-            self.alerts("test")
+            self.run_alerts("check")
+            self.run_alerts("test")
             (self.etc / path).write_text("")
 
     def test_a_system_without_any_until_they_are_installed(self) -> None:
         for task in ("check", "test"):
-            self.assertIn("install the package ca-certificates", self.alerts(task, 1))
-        program = self.start("a.yaml", "--timeout=100ms")
+            self.assertIn("install the package ca-certificates", self.run_alerts(task, 1))
+        program = self.start_alerts("a.yaml", "--timeout=100ms")
         wait_for(lambda: "not delivered" in program.log(), program.log)
         self.assertRegex(program.log(), "error +this system has no .*ca-certificates")
         self.install_certificate("receiver", DEBIAN)
         wait_for(lambda: "was delivered" in program.log(), program.log)
         (self.etc / DEBIAN).unlink()
         self.rules.write_text(self.rules.read_text().replace("https", "http"))
-        self.alerts("check")
+        self.run_alerts("check")
 
     def test_ssl_cert_file_replaces_the_systems(self) -> None:
-        self.alerts("test", chosen="receiver.pem")
+        self.run_alerts("test", chosen="receiver.pem")
         self.install_certificate("receiver", "ssl/certs/receiver.pem")
         self.openssl("rehash", "etc/ssl/certs")
         self.install_certificate("receiver", DEBIAN)
-        self.assertIn("certificate", self.alerts("test", 1, chosen="other.pem"))
+        self.assertIn("certificate", self.run_alerts("test", 1, chosen="other.pem"))
         for wrong in ("missing.pem", "receiver.key", "etc"):
             for task in ("check", "test"):
-                self.assertIn("SSL_CERT_FILE must name", self.alerts(task, 1, chosen=wrong))
+                self.assertIn("SSL_CERT_FILE must name", self.run_alerts(task, 1, chosen=wrong))
 
 
 if __name__ == "__main__":

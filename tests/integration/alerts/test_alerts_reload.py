@@ -3,7 +3,7 @@ import json
 import signal
 from typing import Any
 
-from lib.alerts import Alerts, park
+from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import marked, wait_for
@@ -22,34 +22,35 @@ class Reload(Case):
                         changed={**PARKED, "kind": "one"}, other={"on": "worker.lost"})
         metrics = self.cluster.folder / "metrics"
         program = alerts.start(f"--metrics-file={metrics}")
-        park(self.cluster, kind="one")
+        park_new_jobs(self.cluster, kind="one")
         wait_for(lambda: program.log().count("was delivered") == 3, program.log)
-        alerts.write(new=PARKED, other=PARKED, changed={**PARKED, "kind": "three"},
-                     slow={**PARKED, "every": "1h"})
+        alerts.write_rules(new=PARKED, other=PARKED, changed={**PARKED, "kind": "three"},
+                           slow={**PARKED, "every": "1h"})
         alerts.reload()
         self.assertIn('delivered_total{rule="slow"} 1', metrics.read_text())
         self.assertNotIn("gone", metrics.read_text())
-        park(self.cluster, kind="two")
-        self.assertEqual(kinds_in([alerts.wait("new"), alerts.wait("other")]), ["two", "two"])
+        park_new_jobs(self.cluster, kind="two")
+        self.assertEqual(kinds_in([alerts.wait_message("new"), alerts.wait_message("other")]),
+                         ["two", "two"])
         self.assertEqual(len(alerts.messages("slow")), 1)
-        alerts.write(changed={**PARKED, "kind": "three"}, slow=PARKED)
+        alerts.write_rules(changed={**PARKED, "kind": "three"}, slow=PARKED)
         alerts.reload()
-        self.assertEqual(kinds_in([alerts.wait("slow", 2)]), ["two"])
-        park(self.cluster, kind="three")
-        self.assertEqual(kinds_in([alerts.wait("changed", 2)]), ["three"])
+        self.assertEqual(kinds_in([alerts.wait_message("slow", 2)]), ["two"])
+        park_new_jobs(self.cluster, kind="three")
+        self.assertEqual(kinds_in([alerts.wait_message("changed", 2)]), ["three"])
         self.assertEqual(kinds_in(alerts.messages("gone")), ["one"])
 
     def test_a_wrong_file_keeps_the_old_rules(self) -> None:
         alerts = Alerts(self.cluster, parked=PARKED)
         program = alerts.start()
-        alerts.write(parked={"on": "job.parkd"})
+        alerts.write_rules(parked={"on": "job.parkd"})
         alerts.reload()
         self.assertRegex(program.log(), r"alerts.yaml:1:\d+: unknown event.*\n.*old rules stay")
         (self.cluster.folder / "alerts.yaml").unlink()
         alerts.reload()
         self.assertRegex(program.log(), r"cannot be read.*\n.*old rules stay")
-        park(self.cluster)
-        alerts.wait("parked")
+        park_new_jobs(self.cluster)
+        alerts.wait_message("parked")
 
     def test_messages_on_their_way(self) -> None:
         """At the reload, one message is being delivered, one waits for its retry, and one loses its
@@ -60,18 +61,18 @@ class Reload(Case):
         alerts = Alerts(self.cluster, gated=gated, wrong={**PARKED, "command": "false"},
                         gone={**gated, "command": "touch began; exec sleep 987"})
         program = alerts.start()
-        park(self.cluster, kind="first")
+        park_new_jobs(self.cluster, kind="first")
         wait_for(lambda: got.read_text() and (self.cluster.folder / "began").exists()
                  and "not delivered" in program.log(), program.log)
         self.muster("parked", "delete", "--all")  # Now only the pending messages know of the job.
-        alerts.write(wrong=PARKED, gated=gated)
+        alerts.write_rules(wrong=PARKED, gated=gated)
         alerts.reload()
         self.assertIn("rule gone is gone, and so is its message", program.log())
         wait_for(lambda: not any("sleep 987" in words for _, words in marked(self.cluster.marker)),
                  "the end of its command")
-        self.assertEqual(kinds_in([alerts.wait("wrong")]), ["first"])
+        self.assertEqual(kinds_in([alerts.wait_message("wrong")]), ["first"])
         (self.cluster.folder / "open").touch()
-        park(self.cluster, kind="second")
+        park_new_jobs(self.cluster, kind="second")
         wait_for(lambda: "second" in got.read_text(), program.log)
         self.assertEqual(kinds_in([json.loads(line)["data"]
                                    for line in got.read_text().splitlines()]),
@@ -86,12 +87,12 @@ class Reload(Case):
         count = 0
         # A reload must not restart a rule's `for` time.
         while count < 2000 or not alerts.messages("none"):
-            park(self.cluster, 20)
+            park_new_jobs(self.cluster, 20)
             count += 20
-            alerts.write(**{f"extra{count}": {**PARKED, "command": "true"}} if count % 60 else {},
-                         **rules)
+            alerts.write_rules(
+                **{f"extra{count}": {**PARKED, "command": "true"}} if count % 60 else {}, **rules)
             alerts.reload()
-        park(self.cluster, kind="last")
+        park_new_jobs(self.cluster, kind="last")
         wait_for(lambda: "last" in kinds_in(alerts.messages("parked")), alerts.program.log)
         self.assertEqual(sum(one["count"] for one in alerts.messages("parked")), count + 1)
         self.assertEqual(kinds_in(alerts.messages("none")), ["absent"])
@@ -103,9 +104,9 @@ class Stop(Case):
         got.touch()
         alerts = Alerts(self.cluster, gated={**PARKED, "command": GATED, "timeout": "10m"})
         program = alerts.start()
-        park(self.cluster, kind="first")
+        park_new_jobs(self.cluster, kind="first")
         wait_for(got.read_text, program.log)
-        park(self.cluster, kind="second")
+        park_new_jobs(self.cluster, kind="second")
         program.signal(signal.SIGTERM)
         wait_for(lambda: "stopping" in program.log(), program.log)
         return alerts

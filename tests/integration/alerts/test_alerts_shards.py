@@ -1,7 +1,7 @@
 """Tests an alert rule with the action `job:` while one of three brokers is down."""
 import signal
 
-from lib.alerts import Alerts, park
+from lib.alerts import Alerts, park_new_jobs
 from lib.main import main
 from lib.programs import wait_for
 from lib.shards import ShardsCase
@@ -12,10 +12,10 @@ class ShardAway(ShardsCase):
         alerts = Alerts(self.cluster, mail={"on": "job.parked", "job": "mail", "timeout": "1s"})
         self.program = alerts.start(broker=self.listed())
 
-    def deliver(self) -> None:
+    def park_and_await_alert(self) -> None:
         """Parks a job in shard 0, and waits until its alert is delivered."""
         before = self.program.log().count("was delivered")
-        park(self.cluster)
+        park_new_jobs(self.cluster)
         wait_for(lambda: self.program.log().count("was delivered") > before, self.program.log)
 
     def alert_ids(self, *shards: int) -> list[str]:
@@ -26,14 +26,14 @@ class ShardAway(ShardsCase):
         """Delivers alerts until one is sent to another broker, and returns how many that took."""
         count = 0
         while "goes to another broker" not in self.program.log():
-            self.deliver()
+            self.park_and_await_alert()
             count += 1
         return count
 
     def test_messages_go_to_the_others_once(self) -> None:
         self.start_alerts()
         while not self.alert_ids(2):
-            self.deliver()
+            self.park_and_await_alert()
         self.brokers[2].kill()
         before = len(self.alert_ids(0, 1))
         count = self.deliver_until_moved()
@@ -48,14 +48,14 @@ class ShardAway(ShardsCase):
         self.assertIn(f"the broker at {self.listed(2)} is missing", self.program.log())
         self.start_shard(2)
         while not self.alert_ids(2):
-            self.deliver()
+            self.park_and_await_alert()
             count += 1
         self.assertEqual(len(self.alert_ids(0, 1, 2)), count)
 
     def test_a_broker_that_hangs(self) -> None:
         self.start_alerts()
         while not self.alert_ids(2):
-            self.deliver()
+            self.park_and_await_alert()
         self.brokers[2].signal(signal.SIGSTOP)
         before = len(self.alert_ids(0, 1))
         count = self.deliver_until_moved()

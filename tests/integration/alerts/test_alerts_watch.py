@@ -6,7 +6,7 @@ import time
 from typing import Any
 
 from lib import ledger, wall_clock, wire
-from lib.alerts import Alerts, park
+from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case, Cluster
 from lib.kills import KILLS, Kills
 from lib.main import main
@@ -31,8 +31,8 @@ class Events(Case):
         client.ask("SCHEDULE_PUT", source="test", count=1, lengths=[len(tick)], schedules=tick)
         known, now = ledger.schedules(client)
         first = now // 1000 * 1000 + 1000
-        park(self.cluster, queue="other")
-        park(self.cluster, 2, kind="member", batch="import")
+        park_new_jobs(self.cluster, queue="other")
+        park_new_jobs(self.cluster, 2, kind="member", batch="import")
         cancelled = client.submit("later", batch="dropped", delay_ms=3600000)
         client.ask("CANCEL", ids=cancelled)
         client.submit("flaky", backoff_kind=2, backoff_base_ms=1, max_attempts=9)
@@ -66,27 +66,28 @@ class Events(Case):
         rules = {on: {"on": on} for on in expected}
         rules["job.parked"]["queue"] = "def*"
         alerts = Alerts(self.cluster, **rules, patient={"on": "job.failing", "failures": 4})
-        park(self.cluster, kind="old")
+        park_new_jobs(self.cluster, kind="old")
         alerts.start(name="late").kill()
         running = alerts.start()
         self.make_events()
 
-        def told(rule: str, start: int) -> dict[tuple[str, str], int]:
+        def alerted_groups(rule: str, start: int) -> dict[tuple[str, str], int]:
             counts: dict[tuple[str, str], int] = {}
             for message in alerts.messages(rule)[start:]:
                 for kind, name, count in group_fields(message, "kind", "name", "count"):
                     counts[kind, name] = counts.get((kind, name), 0) + count
             return counts
 
-        def check(starts: dict[str, int]) -> None:
-            wait_for(lambda: {on: told(on, starts.get(on, 0)) for on in expected} == expected,
-                     lambda: str({on: told(on, starts.get(on, 0)) for on in expected}))
-        check({})
+        def wait_for_alerts(starts: dict[str, int]) -> None:
+            wait_for(lambda: {on: alerted_groups(on, starts.get(on, 0))
+                              for on in expected} == expected,
+                     lambda: str({on: alerted_groups(on, starts.get(on, 0)) for on in expected}))
+        wait_for_alerts({})
         self.assertEqual(running.stop(), 0)
         starts = {on: len(alerts.messages(on)) for on in expected}
         self.cluster.restart_broker()
         alerts.start(name="late")
-        check(starts)
+        wait_for_alerts(starts)
         first, second = alerts.messages("worker.lost")
         self.assertEqual(first["id"], second["id"])
         self.assertEqual(alerts.messages("patient"), [])
@@ -95,15 +96,15 @@ class Events(Case):
         alerts = Alerts(self.cluster, parked={"on": "job.parked"}, batch={"on": "batch.failed"},
                         mail={"on": "job.parked", "kind": "work", "job": "mailer"})
         alerts.start()
-        park(self.cluster)
-        alerts.wait("parked")
+        park_new_jobs(self.cluster)
+        alerts.wait_message("parked")
         worker = self.cluster.raw_worker(kinds=["mailer"], credit=1)
         worker.results(1, worker.jobs(1), wire.PARKED)
         worker.expect("RESULTS_ACK")
         worker.send("GOODBYE")
-        park(self.cluster, kind="mailer", error="an invoice", batch="invoices")
+        park_new_jobs(self.cluster, kind="mailer", error="an invoice", batch="invoices")
         for rule, number in (("parked", 2), ("batch", 1)):
-            self.assertEqual(group_fields(alerts.wait(rule, number), "count", "error"),
+            self.assertEqual(group_fields(alerts.wait_message(rule, number), "count", "error"),
                              [(1, "an invoice")])
 
     def test_a_batch_is_told_once_whichever_member_fails_first(self) -> None:
@@ -112,50 +113,52 @@ class Events(Case):
                         any={"on": "batch.failed"})
         client = self.cluster.client()
 
-        def charge(batch: str, count: int = 1) -> None:
-            park(self.cluster, count, kind="card.charge", queue="billing", batch=batch)
+        def park_charges(batch: str, count: int = 1) -> None:
+            park_new_jobs(self.cluster, count, kind="card.charge", queue="billing", batch=batch)
 
-        def check(*batches: str) -> None:
-            def told(rule: str) -> list[tuple[Any, ...]]:
+        def wait_for_alerts(*batches: str) -> None:
+            def alerted_groups(rule: str) -> list[tuple[Any, ...]]:
                 return sorted(group for message in alerts.messages(rule)
                               for group in group_fields(message, "name", "kind", "count"))
             expected = sorted((batch, "card.charge", 1) for batch in batches)
-            wait_for(lambda: told("kind") == told("queue") == expected,
-                     lambda: f"{told('kind')}, {told('queue')}")
+            wait_for(lambda: alerted_groups("kind") == alerted_groups("queue") == expected,
+                     lambda: f"{alerted_groups('kind')}, {alerted_groups('queue')}")
 
         alerts.start()
         for batch in ("later", "cancelled", "expired", "deleted", "never"):
-            park(self.cluster, kind="mail", batch=batch)
+            park_new_jobs(self.cluster, kind="mail", batch=batch)
         wait_for(lambda: sum(one["count"] for one in alerts.messages("any")) == 5, "five batches")
-        charge("first")
-        check("first")
+        park_charges("first")
+        wait_for_alerts("first")
         client.ask("PARKED", action=2, all=1, batch="deleted")
-        charge("later")
-        charge("deleted")
+        park_charges("later")
+        park_charges("deleted")
         waiting = {"kind": "card.charge", "queue": "billing"}
         client.ask("CANCEL", ids=client.submit(**waiting, batch="cancelled", delay_ms=3600000))
         client.submit(**waiting, batch="expired", expires_in_ms=1)
         batches = ["first", "later", "deleted", "cancelled", "expired"]
-        check(*batches)
+        wait_for_alerts(*batches)
         wait_for(lambda: alerts.program.log().count("was delivered")
                  == sum(len(alerts.messages(rule)) for rule in ("kind", "queue", "any")),
                  "the receiver's answers, without which a restart repeats a message")
         self.assertEqual(alerts.program.stop(), 0)
         for batch in batches:
-            charge(batch)
-        park(self.cluster, 510, kind="mail", batch="large")  # more jobs than one page of a listing
-        charge("large", 510)
+            park_charges(batch)
+        # More jobs than one page of a listing.
+        park_new_jobs(self.cluster, 510, kind="mail", batch="large")
+        park_charges("large", 510)
         alerts.start()
-        check(*batches, "large")
+        wait_for_alerts(*batches, "large")
 
     def test_a_storm_makes_two_messages(self) -> None:
         alerts = Alerts(self.cluster, storm={"on": "job.parked", "every": "5m"},
                         each={"on": "job.parked"})
         alerts.start()
-        park(self.cluster, error="the first")
-        self.assertEqual(group_fields(alerts.wait("storm"), "count", "error"), [(1, "the first")])
+        park_new_jobs(self.cluster, error="the first")
+        self.assertEqual(group_fields(alerts.wait_message("storm"), "count", "error"),
+                         [(1, "the first")])
         for n in range(STORM // 500):
-            park(self.cluster, 500, error=f"no user {n + 1000}" if n else "a rare one")
+            park_new_jobs(self.cluster, 500, error=f"no user {n + 1000}" if n else "a rare one")
         wait_for(lambda: sum(one["count"] for one in alerts.messages("each")) > STORM, "all")
         self.assertEqual(len(alerts.messages("storm")), 1)
         # A restart does not end the five minutes between messages; a shorter `every` does.
@@ -163,7 +166,7 @@ class Events(Case):
         rules = self.cluster.folder / "alerts.yaml"
         rules.write_text(rules.read_text().replace("5m", "100ms"))
         alerts.start()
-        self.assertEqual(group_fields(alerts.wait("storm", 2), "count", "error"),
+        self.assertEqual(group_fields(alerts.wait_message("storm", 2), "count", "error"),
                          [(STORM - 500, f"no user {STORM // 500 + 999}"), (500, "a rare one")])
 
     def test_a_parked_job_is_told_within_a_second(self) -> None:
@@ -172,8 +175,8 @@ class Events(Case):
         took = []
         for n in range(1, max(5, KILLS // 2) + 1):
             began = time.time()
-            park(self.cluster)
-            took.append(alerts.wait("parked", n)["arrived"] - began)
+            park_new_jobs(self.cluster)
+            took.append(alerts.wait_message("parked", n)["arrived"] - began)
         print(f"median {statistics.median(took):.3f} s, longest {max(took):.3f} s", flush=True)
         self.assertLess(statistics.median(took), 1)
 
@@ -184,11 +187,12 @@ class Events(Case):
         (self.cluster.folder / "alerts.data").mkdir()
         (self.cluster.folder / "alerts.data" / "alerts.state").write_text("damaged")
         program = alerts.start(f"--metrics-file={metrics}")
-        park(self.cluster)
+        park_new_jobs(self.cluster)
         wait_for(lambda: 'muster_alerts_failed_total{rule="parked"} 1' in metrics.read_text(),
                  "the failure in the metrics")
         refuse.unlink()
-        self.assertEqual(alerts.wait("parked")["id"], alerts.wait("parked", how="refused")["id"])
+        self.assertEqual(alerts.wait_message("parked")["id"],
+                         alerts.wait_message("parked", how="refused")["id"])
         self.assertRegex(program.log(), r"(?s)it is damaged.*not delivered: .*503.*attempt in 1 s")
 
 
@@ -207,14 +211,15 @@ class Conditions(Case):
         client.submit("absent")
         alerts.start()
         for rule in ("waiting", "none"):
-            self.assertEqual(group_fields(alerts.wait(rule), "count", "queue", "kind"),
+            self.assertEqual(group_fields(alerts.wait_message(rule), "count", "queue", "kind"),
                              [(1, "default", "absent")])
         wait_for(lambda: alerts.program.log().count("was delivered") == 3, alerts.program.log)
         self.assertEqual(len(client.all_jobs(kind="mailer")), 1)
         self.assertEqual(alerts.program.stop(), 0)
         alerts.start()  # muster-alerts remembers what it has already reported.
         self.cluster.start_worker(kinds={"absent": "true"})
-        self.assertTrue(alerts.wait("waiting", 2)["over"] and alerts.wait("none", 2)["over"])
+        self.assertTrue(alerts.wait_message("waiting", 2)["over"]
+                        and alerts.wait_message("none", 2)["over"])
         wait_for(lambda: len(client.all_jobs(kind="mailer")) == 2, "its end as a job")
         self.assertEqual([len(alerts.messages(rule)) for rule in ("none", "long")], [2, 0])
 
@@ -222,19 +227,19 @@ class Conditions(Case):
         self.cluster.start_broker(parked_bytes=1)
         self.muster("limit", "set", "--queue=small", "--max-waiting=1")
         waiting = self.submit("absent", "--queue=small")
-        park(self.cluster)
+        park_new_jobs(self.cluster)
         wait_for(lambda: len(self.json("health")["warnings"]) == 2, "two warnings")
         alerts = Alerts(self.cluster, warned={"on": "broker.warning", **AT_ONCE})
         alerts.start()
-        self.assertCountEqual(group_fields(alerts.wait("warned"), "code"),
+        self.assertCountEqual(group_fields(alerts.wait_message("warned"), "code"),
                               [("parked_full",), ("queue_full",)])
         wait_for(lambda: "was delivered" in alerts.program.log(), alerts.program.log)
         self.assertEqual(alerts.program.stop(), 0)
         alerts.start()  # muster-alerts remembers both alerts.
         self.muster("cancel", waiting)
-        first = alerts.wait("warned", 2)
+        first = alerts.wait_message("warned", 2)
         self.muster("parked", "delete", "--all")
-        second = alerts.wait("warned", 3)
+        second = alerts.wait_message("warned", 3)
         self.assertEqual([(one["over"], group_fields(one, "code")) for one in (first, second)],
                          [(True, [("queue_full",)]), (True, [("parked_full",)])])
         self.assertNotEqual(first["id"], second["id"])
@@ -249,9 +254,10 @@ class Conditions(Case):
         alerts = Alerts(self.cluster, late={"on": "schedule.late", "for": "1s",
                                             "kind": ["often", "paused", "rare"]})
         alerts.start()
-        self.assertEqual(group_fields(alerts.wait("late"), "name", "kind"), [("often", "often")])
+        self.assertEqual(group_fields(alerts.wait_message("late"), "name", "kind"),
+                         [("often", "often")])
         ledger.start_scheduler(self.cluster, "scheduler")
-        self.assertTrue(alerts.wait("late", 2)["over"])
+        self.assertTrue(alerts.wait_message("late", 2)["over"])
 
     def test_two_brokers_that_stop_or_whose_clock_jumps(self) -> None:
         other = Cluster()
@@ -263,16 +269,16 @@ class Conditions(Case):
         alerts = Alerts(self.cluster, down={"on": "broker.down", **AT_ONCE},
                         sick={"on": "broker.unhealthy", **AT_ONCE}, parked={"on": "job.parked"})
         alerts.start(f"--broker={other.endpoints['frontend']}", "--timeout=1s")
-        self.assertEqual(group_fields(alerts.wait("down"), "name"),
+        self.assertEqual(group_fields(alerts.wait_message("down"), "name"),
                          [(self.cluster.endpoints["frontend"],)])
         clock.set(time.time() - 3600)
-        park(other, kind="there")
-        self.assertEqual(group_fields(alerts.wait("parked"), "kind"), [("there",)])
-        self.assertEqual(group_fields(alerts.wait("sick"), "code"), [("clock_jumped",)])
+        park_new_jobs(other, kind="there")
+        self.assertEqual(group_fields(alerts.wait_message("parked"), "kind"), [("there",)])
+        self.assertEqual(group_fields(alerts.wait_message("sick"), "code"), [("clock_jumped",)])
         self.cluster.start_broker()
-        park(self.cluster, kind="here")
+        park_new_jobs(self.cluster, kind="here")
         other.restart_broker(shard=1)
-        self.assertEqual(group_fields(alerts.wait("parked", 2), "kind"), [("here",)])
+        self.assertEqual(group_fields(alerts.wait_message("parked", 2), "kind"), [("here",)])
         for rule in ("down", "sick"):
             wait_for(lambda rule=rule: alerts.messages(rule)[-1]["over"], f"the end of {rule}")
 
@@ -282,7 +288,7 @@ class Killed(Kills, Case):
         alerts = Alerts(self.cluster, parked={"on": "job.parked"})
         alerts.start()
         for _ in range(KILLS):
-            park(self.cluster, -(-1000 // KILLS))
+            park_new_jobs(self.cluster, -(-1000 // KILLS))
             moment = time.monotonic() + self.chance.uniform(0, 0.3)
             victim = self.chance.choice(["alerts", "broker", "receiver"])
             if victim == "receiver":
@@ -295,7 +301,7 @@ class Killed(Kills, Case):
         times = sorted(job["finished_at"] for job in self.client.all_jobs(state="parked"))
         self.assertGreaterEqual(len(times), 1000)
 
-        def untold() -> set[int]:
+        def unalerted_jobs() -> set[int]:
             """Returns the jobs that no message covers. A message covers `count` consecutive jobs,
             from its timestamp on."""
             left = set(range(len(times)))
@@ -303,7 +309,7 @@ class Killed(Kills, Case):
                 first = times.index(message["timestamp"])
                 left -= set(range(first, first + message["count"]))
             return left
-        wait_for(lambda: not untold(), lambda: f"told: {untold()}", timeout=120)
+        wait_for(lambda: not unalerted_jobs(), lambda: f"told: {unalerted_jobs()}", timeout=120)
         told = alerts.messages("parked")
         print(f"{len(told)} messages count {sum(one['count'] for one in told)} jobs", flush=True)
 

@@ -20,7 +20,7 @@ DELETE = 2  # the action of a PARKED message that deletes jobs
 MEMBERS = (["one"], ["one", "doomed"], ["one", "grow"], ["one", "two", "flaky"], ["grow", "flaky"])
 
 
-def members_of(order: int) -> list[str]:
+def member_names_of(order: int) -> list[str]:
     return [f"{order}/pay/{name}" for name in MEMBERS[order % len(MEMBERS)]]
 
 
@@ -29,7 +29,7 @@ def job_lines_of(order: int) -> Iterator[str]:
     each kind."""
     pay, ship = f"{order}/pay", f"{order}/ship"
     jobs = {name: {"batch": pay, "max_attempts": 1 if name.endswith("doomed") else 25}
-            for name in members_of(order)}
+            for name in member_names_of(order)}
     jobs[ship] = {"batch": ship, "after": [pay], "expect": len(jobs)}
     jobs[f"{order}/report"] = {"after": [ship]}
     jobs[f"{order}/clean"] = {"after": [pay], "run_if": "ended"}
@@ -63,7 +63,7 @@ class BatchKills(Kills):
         return self.cluster.start_worker(kinds={"step": 'exec sh "$HANDLERS/step.sh"'},
                                          name=f"w{self.cluster.started}", environment=environment)
 
-    def submitted(self) -> int:
+    def count_submitted(self) -> int:
         return sum(queue[state] for queue in self.client.ask("QUEUES")[0]
                    for state in (*UNFINISHED, "completed", "cancelled"))
 
@@ -76,12 +76,13 @@ class BatchKills(Kills):
             orders = range(ORDERS * turn // KILLS, ORDERS * (turn + 1) // KILLS)
             lines = [line for order in orders for line in job_lines_of(order)]
             cut = self.chance.randint(1, len(lines))
-            enough = self.submitted() + self.chance.randint(1, cut)
+            enough = self.count_submitted() + self.chance.randint(1, cut)
             submitter = self.cluster.start_muster("submitter", *self.SUBMIT, stdin=subprocess.PIPE)
             with submitter.process.stdin as pipe:
                 pipe.write("".join(lines[:cut]).encode())
                 pipe.flush()
-                wait_for(lambda enough=enough: self.submitted() >= enough, "the first lines", 60)
+                wait_for(lambda enough=enough: self.count_submitted() >= enough, "the first lines",
+                         60)
                 if victim == "submitter":
                     submitter.kill()
                     self.muster(*self.SUBMIT, stdin="".join(lines))
@@ -94,7 +95,7 @@ class BatchKills(Kills):
                 pipe.write("".join(lines[cut:]).encode())
             self.assertEqual(submitter.wait(60), 0, submitter.tail())
 
-    def all_ended(self) -> bool:
+    def clear_parked_and_check_end(self) -> bool:
         """Returns whether all jobs have ended. Parked jobs that were meant to fail are deleted; the
         others were parked by their third loss, and are retried."""
         for job in self.client.all_jobs(state="parked"):
@@ -106,8 +107,8 @@ class BatchKills(Kills):
         return not any(queue[state] for queue in self.client.ask("QUEUES")[0]
                        for state in UNFINISHED)
 
-    def check_order(self, order: int, log: Log) -> None:
-        members = members_of(order)
+    def check_order_callbacks(self, order: int, log: Log) -> None:
+        members = member_names_of(order)
         members += [name + "n" for name in members if name.endswith("grow")]
         doomed = [name for name in members if name.endswith("doomed")]
         # The jobs that each callback waits for. None means that the callback must not run.
@@ -139,12 +140,13 @@ class BatchKills(Kills):
         self.unlucky: set[int] = set()
         self.kill_repeatedly()
         self.verify("blocked")
-        wait_for(self.all_ended, lambda: f"all jobs ended: {self.json('queues')}", 120 + ORDERS)
+        wait_for(self.clear_parked_and_check_end, lambda: f"all jobs ended: {self.json('queues')}",
+                 120 + ORDERS)
         log = Log(self.cluster.handled())
         print(f"{2 * ORDERS} batches, {len(log.ids)} jobs in {sum(map(len, log.ids.values()))}"
               f" runs, {len(self.unlucky)} orders with a job parked by losses")
         for order in range(ORDERS):
-            self.check_order(order, log)
+            self.check_order_callbacks(order, log)
         self.check_repeats(log)
         failed = 2 * sum("doomed" in MEMBERS[order % len(MEMBERS)] for order in range(ORDERS))
         totals = self.client.ask("BATCHES", totals=1)[0]

@@ -30,12 +30,12 @@ MOUNTS = unshare_flags_for_mounting()
 class DataDirectory(Case):
     broker_first = False
 
-    def program(self):
+    def musterd_path(self):
         return bin_folder() / "musterd"
 
     def musterd(self, *flags, user=None):
         """Runs musterd to its end, and returns (status, stdout, stderr)."""
-        done = subprocess.run([self.program(), *map(str, flags)], capture_output=True,
+        done = subprocess.run([self.musterd_path(), *map(str, flags)], capture_output=True,
                               text=True, timeout=60, check=False, user=user,
                               env={**os.environ, "ASAN_OPTIONS": "exitcode=99"})
         return done.returncode, done.stdout, done.stderr
@@ -97,18 +97,18 @@ class Owners(DataDirectory):
         self.cluster.data.mkdir(0o700)
         os.chown(self.cluster.data, NOBODY.pw_uid, NOBODY.pw_gid)
 
-    def program(self):
+    def musterd_path(self):
         """Returns a copy of musterd, because the service user may be unable to enter the clone."""
         copy = self.cluster.folder / "musterd"
-        return copy if copy.exists() else shutil.copy(super().program(), copy)
+        return copy if copy.exists() else shutil.copy(super().musterd_path(), copy)
 
     def file_owners(self):
         return {path.name: path.stat().st_uid for path in self.cluster.data.iterdir()}
 
-    def serve_as_nobody(self):
+    def assert_starts_as_nobody(self):
         """Checks that a broker starts as the user `nobody`, who owns the directory."""
         place = self.cluster.data
-        run = subprocess.Popen([self.program(), *self.cluster.broker_command()[1:]], text=True,
+        run = subprocess.Popen([self.musterd_path(), *self.cluster.broker_command()[1:]], text=True,
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, user="nobody",
                                cwd="/")
         with run:
@@ -126,20 +126,20 @@ class Owners(DataDirectory):
         self.muster("backup", backup)
         self.assertEqual(self.cluster.broker.stop(), 0)
         self.cluster.endpoints = dict(ANYWHERE)
-        self.serve_as_nobody()
+        self.assert_starts_as_nobody()
         for name in ("lock", "lock.mdb"):
             (self.cluster.data / name).unlink()
             self.assertEqual(self.musterd("--verify", "--data", self.cluster.data)[0], 0)
-            self.serve_as_nobody()
+            self.assert_starts_as_nobody()
         for path in self.cluster.data.iterdir():
             path.unlink()
         self.assertEqual(self.musterd("--restore", backup, "--data", self.cluster.data)[0], 0)
-        self.serve_as_nobody()
+        self.assert_starts_as_nobody()
 
     def test_what_nobody_may_use(self):
         """The broker refuses to start if its user cannot read or write a file, and says how to mend
         that."""
-        self.serve_as_nobody()
+        self.assert_starts_as_nobody()
         for name in ("lock", "lock.mdb", "data.mdb", "."):
             os.chown(self.cluster.data / name, 0, 0)
             self.assert_start_refused(str(self.cluster.data), "user 0",
@@ -152,7 +152,7 @@ class Owners(DataDirectory):
         self.assertIn("Permission denied",
                       self.musterd("--verify", "--data", self.cluster.data, user="nobody")[2])
         os.chown(self.cluster.data, NOBODY.pw_uid, NOBODY.pw_gid)
-        self.serve_as_nobody()
+        self.assert_starts_as_nobody()
 
     def test_nothing_can_be_written(self):
         """A data directory on a read-only filesystem cannot be served, but can be verified."""
@@ -286,7 +286,7 @@ class Crashed(DataDirectory):
     def read_data_files(self):
         return [(self.cluster.data / name).read_bytes() for name in ("data.mdb", "data.wal")]
 
-    def expect_jobs(self):
+    def start_and_expect_jobs(self):
         self.cluster.start_broker()
         self.assertEqual([job["id"] for job in self.json("list")], self.jobs)
 
@@ -297,13 +297,14 @@ class Crashed(DataDirectory):
         self.assertTrue(self.read_data_files() == before)
         self.assertEqual(self.musterd("--compact", "--data", self.cluster.data)[0], 0)
         self.assertFalse((self.cluster.data / "data.wal").exists())
-        self.expect_jobs()
+        self.start_and_expect_jobs()
 
     @unittest.skipUnless(MOUNTS, "needs a mount namespace")
     def test_verify_on_a_read_only_filesystem(self):
         script = 'mount --bind -o ro "$1" "$1" && "$0" --verify --data "$1"'
         out = subprocess.check_output(
-            ["unshare", *MOUNTS, "sh", "-c", script, self.program(), self.cluster.data], text=True)
+            ["unshare", *MOUNTS, "sh", "-c", script, self.musterd_path(), self.cluster.data],
+            text=True)
         self.assertIn("data.wal is intact", out)
 
     def test_only_a_whole_copy_is_opened(self):
@@ -314,7 +315,7 @@ class Crashed(DataDirectory):
             self.assertEqual(status, 3, err)
             self.assertIn("data.wal is missing", out + err)
         shutil.copy(original / "data.wal", self.cluster.data)
-        self.expect_jobs()
+        self.start_and_expect_jobs()
 
     def test_the_log_is_kept_while_its_data_file_is_away(self):
         file, away = self.cluster.data / "data.mdb", self.cluster.folder / "away"
@@ -323,7 +324,7 @@ class Crashed(DataDirectory):
         self.assertEqual(status, 3, err)
         self.assertIn("put that back", err)
         away.rename(file)
-        self.expect_jobs()
+        self.start_and_expect_jobs()
 
     def expect_refusal(self, problem):
         before = self.read_data_files()
@@ -342,7 +343,7 @@ class Crashed(DataDirectory):
         file.symlink_to(self.cluster.folder / "not mounted")
         self.assertEqual(self.musterd(*self.cluster.broker_command()[1:])[0], 3)
         away.replace(file)
-        self.expect_jobs()
+        self.start_and_expect_jobs()
 
     def test_an_empty_data_file_without_a_log(self):
         """The first two releases leave an empty data file if their first start is interrupted."""
@@ -376,7 +377,7 @@ class Crashed(DataDirectory):
         for flag in "--verify", "--compact":
             status, _, err = self.musterd(flag, "--data", copy)
             self.assertEqual((status, "data.wal is incomplete" in err), (0, True), err)
-        self.expect_jobs()
+        self.start_and_expect_jobs()
         self.assertRegex(self.cluster.broker.log(), "warn .*data.wal is incomplete")
 
 
@@ -440,10 +441,10 @@ class Readers(DataDirectory):
         reader.kill()
         sizes = [held]
 
-        def steady():
+        def churn_and_check_steady():
             sizes.append(self.churn_jobs())
             return len(sizes) > 8 and sizes[-1] == sizes[-6]
-        wait_for(steady, "a file that grows no more")
+        wait_for(churn_and_check_steady, "a file that grows no more")
 
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ class Run:
     lost: bool = False  # The run was killed or its result did not count, so the job ran again.
 
 
-def read_runs(lines):
+def parse_runs(lines):
     runs, last = {}, {}
     for at, (what, token, *words) in enumerate(lines):
         if what == "start":
@@ -89,7 +89,7 @@ class LimitKills(Kills):
     def refill_queues(self):
         """Submits jobs until each queue has its backlog, and records their numbers by queue and
         group."""
-        done = {(run.queue, run.number) for run in read_runs(self.cluster.handled())
+        done = {(run.queue, run.number) for run in parse_runs(self.cluster.handled())
                 if run.completed}
         for queue, load in LOADS.items():
             left = sum((queue, number) not in done for (name, _), numbers in self.submitted.items()
@@ -104,7 +104,7 @@ class LimitKills(Kills):
                 self.muster("submit", queue, f"--queue={queue}", "--backoff=fixed:200ms",
                             *load.options, "--file=-", stdin="\n".join(lines))
 
-    def all_completed(self):
+    def retry_parked_and_check_end(self):
         """Returns whether all jobs have completed. Retries those that their third loss has parked,
         because an ordered one would hold up its group."""
         queues = self.client.ask("QUEUES")[0]
@@ -118,14 +118,14 @@ class LimitKills(Kills):
             self.refill_queues()
             lines = len(self.cluster.handled()) + self.chance.randrange(1, 20)
             wait_for(lambda lines=lines: len(self.cluster.handled()) >= lines
-                     or self.all_completed(), "handlers go on", 60)
+                     or self.retry_parked_and_check_end(), "handlers go on", 60)
             if victim is None:
                 self.kill_broker()
             else:
                 workers[victim].kill()
                 workers[victim] = self.start_worker()
 
-    def check_runs(self, load, runs, submitted):
+    def check_runs_obey_limit(self, load, runs, submitted):
         """Checks the runs that fall under one limit."""
         self.assertLessEqual(peak_concurrency(runs), load.concurrency)
         # Runs that were handed out may log their start late, so the bound allows for them.
@@ -149,14 +149,15 @@ class LimitKills(Kills):
                 self.muster("limit", "set", *load.scope, f"--concurrency={load.concurrency}", *rate)
         self.kill_repeatedly()
         self.verify("blocked")
-        wait_for(self.all_completed, lambda: f"all jobs completed: {self.json('queues')}", 120)
-        runs = read_runs(self.cluster.handled())
+        wait_for(self.retry_parked_and_check_end,
+                 lambda: f"all jobs completed: {self.json('queues')}", 120)
+        runs = parse_runs(self.cluster.handled())
         for (queue, group), submitted in sorted(self.submitted.items()):
             own = [run for run in runs if (run.queue, run.group) == (queue, group)]
             print(f"{queue} {group}: {len(submitted)} submits, {len(own)} runs,"
                   f" {sum(run.lost for run in own)} lost, at most {peak_concurrency(own)} at once")
             with self.subTest(queue=queue, group=group):
-                self.check_runs(LOADS[queue], own, submitted)
+                self.check_runs_obey_limit(LOADS[queue], own, submitted)
         for queue in LOADS:
             self.assertEqual([group for group in self.json("groups", queue)
                               if group["active"] or group["blocked"]], [])

@@ -8,8 +8,8 @@ from lib import busy_store, wire
 from lib.lmdb_file import PAGE, newer_meta
 from lib.main import main
 from lib.programs import bin_folder
-from lib.salvage import (BEFORE, BLOCK, FILES, Salvaging, build_store, flipped, jobs_with,
-                         corrupt_args, zeroed)
+from lib.salvage import (BEFORE, BLOCK, FILES, Salvaging, build_store, flip_bit, find_intact_jobs,
+                         corrupt_args, zero_block)
 
 
 def setUpModule():
@@ -18,10 +18,10 @@ def setUpModule():
 
 class Rows(Salvaging):
     def test_a_damaged_job_is_named_and_costs_nothing_else(self):
-        victims = [jobs_with(**fields)[40] for fields in (
+        victims = [find_intact_jobs(**fields)[40] for fields in (
             {"kind": "mail.send", "state": "ready"}, {"kind": "remind"}, {"kind": "crm.call"},
             {"kind": "mail.send", "state": "parked"}, {"kind": "sync.pull", "blocked": True})]
-        self.salvage(mdb=corrupt_args(*victims))
+        self.salvage_and_check(mdb=corrupt_args(*victims))
         self.assertEqual(self.lost, {job["id"] for job in victims})
         self.assertEqual(self.report.named, self.lost)
         self.assertEqual(self.after.batches, BEFORE.batches)
@@ -31,36 +31,37 @@ class Rows(Salvaging):
                     self.assertEqual(job[key], BEFORE.jobs[id][key], job)
 
     def test_a_job_that_lost_its_attempts_is_still_listed_as_failing(self):
-        failing = {job["id"] for job in jobs_with(kind="mail.send", state="scheduled")}
+        failing = {job["id"] for job in find_intact_jobs(kind="mail.send", state="scheduled")}
         key = struct.pack(">QQ", wire.id_number(min(failing)), 1)
-        self.salvage(mdb=FILES["data.mdb"].replace(key, flipped(key, 8)))
+        self.salvage_and_check(mdb=FILES["data.mdb"].replace(key, flip_bit(key, 8)))
         self.assertIn("earlier attempts of jobs", self.report.text)
         listed = self.json("list", "--failing", "--limit=1000")
         self.assertLessEqual(failing, {job["id"] for job in listed})
 
     def test_only_the_key_of_a_lost_job_is_free(self):
-        lost, kept = jobs_with(kind="crm.call")[10:12]
-        self.salvage(mdb=corrupt_args(lost))
+        lost, kept = find_intact_jobs(kind="crm.call")[10:12]
+        self.salvage_and_check(mdb=corrupt_args(lost))
         for job, is_new in ((lost, True), (kept, False)):
             again = self.submit("crm.call", json.dumps(job["args"]),
                                 "--idempotency-key", f"call-{job['args']['number']}")
             self.assertEqual(again != job["id"], is_new)
 
     def test_so_are_those_of_all_jobs_on_a_lost_page(self):
-        victim = jobs_with(kind="crm.call")[100]
+        victim = find_intact_jobs(kind="crm.call")[100]
         data, args = FILES["data.mdb"], wire.msgpack.packb(victim["args"])
         while args in data:
-            data = zeroed(data, data.index(args), PAGE)
-        self.salvage(mdb=data)
+            data = zero_block(data, data.index(args), PAGE)
+        self.salvage_and_check(mdb=data)
         self.assertIn(victim["id"], self.lost)
         again = self.submit("crm.call", json.dumps(victim["args"]),
                             "--idempotency-key", f"call-{victim['args']['number']}")
         self.assertNotEqual(again, victim["id"])
 
     def test_a_batch_that_lost_a_member_fails_and_its_callback_waits_for_a_person(self):
-        self.salvage(mdb=corrupt_args(jobs_with(batch="import-5")[7]))
+        self.salvage_and_check(mdb=corrupt_args(find_intact_jobs(batch="import-5")[7]))
         self.assertIn("batch import-5 lacks 1 of its 399 members", self.said)
-        callbacks = {name: jobs_with(after=[name])[0]["id"] for name in ("import-5", "import-6")}
+        callbacks = {name: find_intact_jobs(after=[name])[0]["id"]
+                     for name in ("import-5", "import-6")}
         worker = self.cluster.raw_worker(queues=["import"], slots=200, credit=200)
         for number in range(1, 10000):
             if not self.json("batch", "show", "import-7")["pending"]:
@@ -76,9 +77,10 @@ class Rows(Salvaging):
 
     def test_jobs_whose_lane_is_lost_keep_their_args_and_do_not_run(self):
         lane = b"\x07default\x06remind"
-        self.salvage(mdb=FILES["data.mdb"].replace(lane, flipped(lane, 2)))
+        self.salvage_and_check(mdb=FILES["data.mdb"].replace(lane, flip_bit(lane, 2)))
         self.assertFalse(self.lost)
-        self.assertEqual({self.after.jobs[job["id"]]["queue"] for job in jobs_with(kind="remind")},
+        self.assertEqual({self.after.jobs[job["id"]]["queue"]
+                          for job in find_intact_jobs(kind="remind")},
                          {"salvaged"})
         self.assertEqual([queue["queue"] for queue in self.json("queues") if queue["paused"]],
                          ["salvaged"])
@@ -87,7 +89,7 @@ class Rows(Salvaging):
 class Pages(Salvaging):
     def test_the_root_of_all_trees_costs_no_job(self):
         data = FILES["data.mdb"]
-        self.salvage(mdb=zeroed(data, newer_meta(data).root * PAGE, PAGE))
+        self.salvage_and_check(mdb=zero_block(data, newer_meta(data).root * PAGE, PAGE))
         self.assertEqual((self.lost, self.report.kept), (set(), set()))
         self.assertEqual((self.after.limits, self.after.batches), (BEFORE.limits, BEFORE.batches))
 
@@ -95,22 +97,22 @@ class Pages(Salvaging):
         data = FILES["data.mdb"]
         for page in range(len(data) // PAGE):
             if struct.unpack_from("Q2xH", data, page * PAGE) == (page, 1):
-                data = zeroed(data, page * PAGE, PAGE)
-        self.salvage(mdb=data)
+                data = zero_block(data, page * PAGE, PAGE)
+        self.salvage_and_check(mdb=data)
         self.assertIn("nothing is lost", self.said)
 
     def test_nor_does_a_meta_page(self):
         for index, at in ((0, 0), (1, 0), (0, 20), (1, 20)):
             with self.subTest(index=index, at=at):
                 data = FILES["data.mdb"]
-                self.salvage(mdb=flipped(data, index * PAGE + at, 1) if at else
-                             zeroed(data, index * PAGE, PAGE))
+                self.salvage_and_check(mdb=flip_bit(data, index * PAGE + at, 1) if at else
+                                       zero_block(data, index * PAGE, PAGE))
                 self.assertFalse(self.lost)
             self.cluster.broker.kill()
 
     def test_without_both_meta_pages_jobs_are_saved_but_none_is_ready(self):
-        self.salvage(mdb=zeroed(FILES["data.mdb"], 0, 2 * PAGE), wal=None)
-        self.assertGreater(len(self.after.live()), 0.9 * len(BEFORE.live()))
+        self.salvage_and_check(mdb=zero_block(FILES["data.mdb"], 0, 2 * PAGE), wal=None)
+        self.assertGreater(len(self.after.live_job_ids()), 0.9 * len(BEFORE.live_job_ids()))
         self.assertFalse([job for job in self.after.jobs.values() if job["state"] == "ready"])
         paused = {queue["queue"] for queue in self.json("queues") if queue["paused"]}
         self.assertLessEqual({job["queue"] for job in self.after.jobs.values()
@@ -120,16 +122,16 @@ class Pages(Salvaging):
 
 class Log(Salvaging):
     def test_without_it_no_unfinished_batch_completes(self):
-        self.salvage(wal=None)
-        self.assertTrue(0 < len(self.lost) < 0.2 * len(BEFORE.live()))
+        self.salvage_and_check(wal=None)
+        self.assertTrue(0 < len(self.lost) < 0.2 * len(BEFORE.live_job_ids()))
         self.assertEqual({name for name, batch in self.after.batches.items() if batch["lost"]},
                          {name for name, batch in BEFORE.batches.items() if batch["pending"]})
 
     def test_records_after_a_damaged_one_count(self):
-        last = jobs_with(kind="mail.send")[-1]
-        first = jobs_with(kind="mail.send")[-200]
+        last = find_intact_jobs(kind="mail.send")[-1]
+        first = find_intact_jobs(kind="mail.send")[-200]
         at = FILES["data.wal"].index(wire.msgpack.packb(first["args"]))
-        self.salvage(wal=flipped(FILES["data.wal"], at))
+        self.salvage_and_check(wal=flip_bit(FILES["data.wal"], at))
         self.assertIn(first["id"], self.lost)
         self.assertEqual(len(self.lost), 20)
         self.assertIn(last["id"], self.after.jobs)
@@ -137,26 +139,27 @@ class Log(Salvaging):
     def test_without_the_data_file_it_has_the_last_jobs(self):
         for content in (None, b""):
             with self.subTest(content=content):
-                self.salvage(mdb=content)
-                self.assertIn(jobs_with(kind="mail.send")[-1]["id"], self.after.jobs)
+                self.salvage_and_check(mdb=content)
+                self.assertIn(find_intact_jobs(kind="mail.send")[-1]["id"], self.after.jobs)
             self.cluster.broker.kill()
 
 
 class Use(Salvaging):
     def test_every_refusal_names_it(self):
-        data, ready = FILES["data.mdb"], jobs_with(kind="mail.send", state="running")[0]
+        data, ready = FILES["data.mdb"], find_intact_jobs(kind="mail.send", state="running")[0]
         root = newer_meta(FILES["data.mdb"]).root * PAGE
         advice = "--salvage"
-        for changed in ({"wal": None}, {"wal": flipped(FILES["data.wal"], BLOCK + 30)},
+        for changed in ({"wal": None}, {"wal": flip_bit(FILES["data.wal"], BLOCK + 30)},
                         {"mdb": b""}, {"mdb": None}, {"mdb": data[:len(data) // 2]},
-                        {"mdb": zeroed(data, root, PAGE)}, {"mdb": corrupt_args(ready)}):
-            self.put_files(**changed)
+                        {"mdb": zero_block(data, root, PAGE)}, {"mdb": corrupt_args(ready)}):
+            self.write_store_files(**changed)
             for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
                 self.assertIn(advice, self.musterd(*flags, status=3))
 
     def test_so_does_a_broker_that_meets_the_damage_later(self):
-        victim = jobs_with(kind="remind")[500]
-        self.put_files(mdb=corrupt_args(jobs_with(kind="mail.send", state="parked")[0], victim))
+        victim = find_intact_jobs(kind="remind")[500]
+        self.write_store_files(
+            mdb=corrupt_args(find_intact_jobs(kind="mail.send", state="parked")[0], victim))
         broker = self.cluster.start("musterd", self.cluster.broker_command())
         self.assertEqual(broker.wait(), 1)
         self.paste(re.search(r"run: ([^\"]+)", broker.log())[1])
@@ -164,26 +167,26 @@ class Use(Salvaging):
         self.muster("show", victim["id"], status=3)
 
     def test_the_advice_for_a_damaged_backup_can_be_followed(self):
-        self.put_files()
+        self.write_store_files()
         self.cluster.start_broker()
         backup = self.cluster.data.parent / "backup"
         self.muster("backup", str(backup))
         self.cluster.broker.kill()
-        args = wire.msgpack.packb(jobs_with(kind="remind")[0]["args"])
-        content = (backup / "backup.mdb").read_bytes().replace(args, flipped(args, 3))
+        args = wire.msgpack.packb(find_intact_jobs(kind="remind")[0]["args"])
+        content = (backup / "backup.mdb").read_bytes().replace(args, flip_bit(args, 3))
         (backup / "backup.mdb").write_bytes(content)
-        self.put_files(mdb=None, wal=None)
+        self.write_store_files(mdb=None, wal=None)
         self.assertIn("copy its backup.mdb", self.musterd("--restore", backup, status=3))
-        self.salvage(mdb=content, wal=None)
+        self.salvage_and_check(mdb=content, wal=None)
         self.assertEqual(len(self.lost), 1)
 
     def test_an_intact_store_stays_as_it_is(self):
-        self.salvage()
+        self.salvage_and_check()
         self.assertIn("is not damaged", self.said)
         self.assertIn("is in use", self.musterd("--salvage", status=3))
 
     def test_it_can_be_killed_at_any_step_and_run_again(self):
-        self.put_files(mdb=corrupt_args(jobs_with(kind="remind")[0]))
+        self.write_store_files(mdb=corrupt_args(find_intact_jobs(kind="remind")[0]))
         data = self.cluster.data
         for sign in ("salvaging/remains.mdb", "salvaging/data.mdb", "damaged-1"):
             run = self.cluster.start("salvage", [bin_folder() / "musterd", "--salvage",
@@ -197,7 +200,8 @@ class Use(Salvaging):
         self.check_files_are(sorted(data.glob("damaged-*"))[-1])
         self.assertFalse((data / "salvaging").exists())
         self.cluster.start_broker()
-        self.assertEqual(len(BEFORE.live() - set(busy_store.read_contents(self.cluster).jobs)), 1)
+        self.assertEqual(
+            len(BEFORE.live_job_ids() - set(busy_store.read_contents(self.cluster).jobs)), 1)
 
 
 class LiveCopy(Salvaging):
@@ -214,7 +218,7 @@ class LiveCopy(Salvaging):
         return dict(zip(map(wire.id_text, ids), args))
 
     def test_a_copy_made_while_the_broker_ran(self):
-        self.put_files()
+        self.write_store_files()
         self.cluster.start_broker(lease="10m", restart_grace="0s")
         client = self.cluster.client()
         worker = self.cluster.raw_worker(queues=["live"], slots=300)
@@ -226,14 +230,15 @@ class LiveCopy(Salvaging):
                     args.update(self.submit_and_complete(client, worker, len(parts)))
         log = (self.cluster.data / "data.wal").read_bytes()
         self.cluster.broker.kill()
-        self.put_files(mdb=b"".join(parts), wal=log)
+        self.write_store_files(mdb=b"".join(parts), wal=log)
         self.assertIn("--salvage", self.musterd("--verify", status=3))
         self.assertIn("may be lost", self.musterd("--salvage"))
         self.musterd("--verify")
         self.cluster.start_broker()
         after = busy_store.read_contents(self.cluster)
         self.assertFalse([id for id, job in after.jobs.items() if job["args"] != args[id]])
-        self.assertGreater(len(BEFORE.live() & set(after.jobs)), 0.95 * len(BEFORE.live()))
+        self.assertGreater(len(BEFORE.live_job_ids() & set(after.jobs)),
+                           0.95 * len(BEFORE.live_job_ids()))
 
 
 if __name__ == "__main__":

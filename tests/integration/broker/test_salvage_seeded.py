@@ -7,7 +7,7 @@ import statistics
 
 from lib.lmdb_file import PAGE
 from lib.main import main
-from lib.salvage import BEFORE, FILES, Salvaging, build_store, flipped, log_end, zeroed
+from lib.salvage import BEFORE, FILES, Salvaging, build_store, flip_bit, wal_end_offset, zero_block
 
 DAMAGES = int(os.environ.get("MUSTER_DAMAGES") or 30)
 FIRST_SEED = int(os.environ.get("MUSTER_SEED") or 1)
@@ -18,28 +18,29 @@ def setUpModule():
 
 
 class Seeded(Salvaging):
-    def damage(self, chance):
+    def make_random_damage(self, chance):
         """Damages a file at random. Returns a description, and {file: its damaged content}."""
         sort = chance.choice(("bit", "page", "cut"))
         name = "wal" if chance.random() < 0.1 else "mdb"
         data = FILES[f"data.{name}"]
-        at = chance.randrange(log_end() if name == "wal" else len(data))
-        damaged = (flipped(data, at, chance.randrange(8)) if sort == "bit" else
-                   zeroed(data, at, PAGE) if sort == "page" else data[:at])
+        at = chance.randrange(wal_end_offset() if name == "wal" else len(data))
+        damaged = (flip_bit(data, at, chance.randrange(8)) if sort == "bit" else
+                   zero_block(data, at, PAGE) if sort == "page" else data[:at])
         return f"{sort} of data.{name}", {name: damaged}
 
     def test_nothing_changes_or_is_lost_without_a_word(self):
         costs = collections.defaultdict(list)
         for seed in range(FIRST_SEED, FIRST_SEED + DAMAGES):
-            name, changed = self.damage(random.Random(seed))
+            name, changed = self.make_random_damage(random.Random(seed))
             with self.subTest(seed=seed, damage=name):
-                self.salvage(**changed)
+                self.salvage_and_check(**changed)
                 if self.report.text:
                     costs[name].append((len(self.lost), len(self.report.kept)))
                 else:
                     costs["no effect"].append((len(self.lost), 0))
             self.cluster.broker.kill()
-        print(f"\nof {len(BEFORE.live())} live jobs: hits, lost (median, worst), parked (the same)")
+        print(f"\nof {len(BEFORE.live_job_ids())} live jobs: "
+              "hits, lost (median, worst), parked (the same)")
         for name, hits in sorted(costs.items()):
             print(f"{name:18}{len(hits):5}",
                   *(f"{statistics.median_low(column):6}{max(column):6}" for column in zip(*hits)))

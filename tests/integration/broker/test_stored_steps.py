@@ -23,7 +23,7 @@ class WithSteps(Case):
         self.assertIsNone(reply.code, reply)
         return body
 
-    def start_job(self, client: wire.Client, queue: str, outcome: int | None) -> int:
+    def start_job_with_steps(self, client: wire.Client, queue: str, outcome: int | None) -> int:
         """Starts a job with the steps `charge` and `large`, the signal `early`, and the open wait
         `approved`."""
         [job] = client.submit("order", queue=queue)
@@ -41,19 +41,20 @@ class WithSteps(Case):
             worker.send("GOODBYE")
         return job
 
-    def fill(self) -> None:
+    def add_jobs_with_steps(self) -> None:
         client = self.cluster.client()
-        self.jobs = {queue: self.start_job(client, queue, outcome) for queue, outcome in (
-            ("asleep", wire.SNOOZED), ("parked", wire.PARKED), ("completed", wire.COMPLETED),
-            ("running", None))}
-        self.before = self.steps()
+        self.jobs = {
+            queue: self.start_job_with_steps(client, queue, outcome) for queue, outcome in (
+                ("asleep", wire.SNOOZED), ("parked", wire.PARKED), ("completed", wire.COMPLETED),
+                ("running", None))}
+        self.before = self.steps_by_queue()
         self.assertEqual([len(steps) for steps in self.before.values()], [4] * 4)
 
-    def steps(self) -> dict[str, Any]:
+    def steps_by_queue(self) -> dict[str, Any]:
         found = self.cluster.client().jobs(list(self.jobs.values()))
         return {queue: found[job].get("steps") for queue, job in self.jobs.items()}
 
-    def replay(self, queue: str) -> dict[str, Any]:
+    def replay_step_results(self, queue: str) -> dict[str, Any]:
         """Returns the step results, by name, that the next run of this queue's job reads."""
         job = self.jobs[queue]
         run = self.cluster.raw_worker(queues=[queue], slots=1, credit=1).jobs(1)[job]
@@ -63,13 +64,14 @@ class WithSteps(Case):
     def assert_kept(self) -> None:
         """Asserts that the steps are unchanged, that signals are still recognized as duplicates,
         and that a signal wakes the sleeping job."""
-        self.assertEqual(self.steps(), self.before)
+        self.assertEqual(self.steps_by_queue(), self.before)
         client = self.cluster.client()
         for job in self.jobs.values():
             self.assertTrue(self.ask(client, "SIGNAL", id=job, name="early")["duplicate"])
         self.ask(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
-        self.assertEqual(self.replay("asleep"), {"charge": "receipt of asleep", "large": LARGE,
-                                                 "early": True, "approved": True})
+        self.assertEqual(self.replay_step_results("asleep"),
+                         {"charge": "receipt of asleep", "large": LARGE,
+                          "early": True, "approved": True})
 
     def run_musterd(self, *flags: str, status: int = 0, **settings: Any) -> str:
         """Runs musterd to its end, and returns all that it has printed."""
@@ -84,11 +86,11 @@ class Kept(WithSteps):
     def setUp(self) -> None:
         super().setUp()
         self.cluster.start_broker()
-        self.fill()
+        self.add_jobs_with_steps()
 
     def test_after_a_kill_and_a_compaction(self) -> None:
         self.cluster.restart_broker()
-        self.assertEqual(self.steps(), self.before)
+        self.assertEqual(self.steps_by_queue(), self.before)
         self.cluster.broker.kill()
         self.assertRegex(self.run_musterd("--verify"), r"step +15\n")
         self.run_musterd("--compact")
@@ -106,7 +108,7 @@ class Kept(WithSteps):
         self.cluster.start_broker()
         self.assert_kept()
 
-    def salvage_without(self, text: bytes) -> str:
+    def corrupt_and_salvage(self, text: bytes) -> str:
         self.assertEqual(self.cluster.broker.stop(), 0)
         path = self.cluster.data / "data.mdb"
         path.write_bytes(path.read_bytes().replace(text, text.upper()))
@@ -118,16 +120,16 @@ class Kept(WithSteps):
 
     def test_salvage_parks_only_the_job_that_has_lost_a_step(self) -> None:
         job = wire.id_text(self.jobs["asleep"])
-        report = self.salvage_without(b"receipt of asleep")
+        report = self.corrupt_and_salvage(b"receipt of asleep")
         self.assertIn(f"parked: job {job}: steps or signals may be lost", report)
         self.assertEqual(report.count(": job "), 1, report)
         self.assertEqual(self.show(job)["error"]["code"], "salvaged")
-        after = self.steps()
+        after = self.steps_by_queue()
         self.assertEqual(after["asleep"].pop(0)["name"], "(lost step 1)")
         self.assertEqual(after, {**self.before, "asleep": self.before["asleep"][1:]})
         self.muster("retry", job)
-        self.assertEqual(self.replay("asleep"), {"(lost step 1)": None, "large": LARGE,
-                                                 "early": True, "approved": None})
+        self.assertEqual(self.replay_step_results("asleep"), {"(lost step 1)": None, "large": LARGE,
+                                                              "early": True, "approved": None})
 
     def test_salvage_without_the_log_lets_no_job_repeat_its_steps(self) -> None:
         self.cluster.broker.stop()
@@ -139,7 +141,7 @@ class Kept(WithSteps):
         (self.cluster.data / "data.wal").unlink()
         self.assertIn("may be lost: any change since", self.run_musterd("--salvage"))
         self.cluster.start_broker()
-        self.assertEqual(self.steps(), self.before)
+        self.assertEqual(self.steps_by_queue(), self.before)
         self.assertEqual(len(self.json("list", "--state=parked", "--text=salvaged")), 2)
 
 

@@ -62,7 +62,7 @@ class Sync:
         self.addCleanup(api.shutdown)
         return api
 
-    def start(self, name="worker-1", folder="."):
+    def start_sync_worker(self, name="worker-1", folder="."):
         """Starts a worker that runs the example in `folder`, where its tables are files."""
         (self.cluster.folder / folder).mkdir(exist_ok=True)
         command = f'cd {folder} && echo start $$ >>"$HANDLER_LOG" && exec {self.program}'
@@ -76,7 +76,7 @@ class Sync:
         return self.wait_state(job, "completed", timeout=60)["result"]
 
     @staticmethod
-    def at_page(api, number, do):
+    def call_at_page(api, number, do):
         """Calls do() when the API is asked for the `number`th page from now. do() may return a
         fault for that answer."""
         last = len(api.pages) + number - 1
@@ -84,7 +84,7 @@ class Sync:
 
     def fail_after_pages(self, api, number):
         """Returns a job that has written `number` pages, has failed, and waits for its retry."""
-        self.at_page(api, number + 1, lambda: "status 500")
+        self.call_at_page(api, number + 1, lambda: "status 500")
         job = self.submit_sync(api, "fixed:1h")
         self.assertEqual(self.wait_state(job, "scheduled")["checkpoint"]["done"], number * PAGE)
         return job
@@ -94,18 +94,18 @@ class Sync:
         again."""
         api, chance, killed, nights = self.start_api(items=1500), random.Random(15), set(), 0
 
-        def strike():
+        def kill_handler():
             pid = int(self.cluster.handled()[-1][1])
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(pid, signal.SIGKILL)
                 killed.add(pid)
 
-        def next_fault():
+        def maybe_schedule_kill():
             if len(killed) < KILLS and chance.random() < 0.4:
-                threading.Timer(chance.uniform(0, 0.03), strike).start()
+                threading.Timer(chance.uniform(0, 0.03), kill_handler).start()
             return ""
-        api.next_fault = next_fault
-        self.start()
+        api.next_fault = maybe_schedule_kill
+        self.start_sync_worker()
         while len(killed) < KILLS:
             nights += 1
             before = len(api.pages)
@@ -120,11 +120,11 @@ class Sync:
     def test_a_worker_is_killed(self):
         """The next worker resumes at the stored checkpoint."""
         api = self.start_api(items=5000, delay=0.05)
-        worker, job = self.start(), self.submit_sync(api)
+        worker, job = self.start_sync_worker(), self.submit_sync(api)
         stored = wait_for(lambda: self.show(job)["checkpoint"], "a checkpoint")
         worker.kill()
         asked = len(api.pages)
-        self.start("worker-2")
+        self.start_sync_worker("worker-2")
         self.assertEqual(self.wait_for_result(job)["items"], 5000)
         self.assertGreaterEqual(api.pages[asked], stored["next"])
         self.assertEqual(table_rows(self.table), api_rows(api))
@@ -132,14 +132,14 @@ class Sync:
     def test_faults_and_changes(self):
         """The job's retries handle all faults; the example has no retry code of its own."""
         api = self.start_api(items=1000, faults=0.2, changes=50, seed=2)
-        self.start()
+        self.start_sync_worker()
         first = self.wait_for_result(self.submit_sync(api))
         self.assertGreater(first["errors"], 0)
         self.assertEqual(first["attempts"], first["errors"] + 1)
         self.assertTrue(first["last_error"])
         self.assertEqual(api.changes, 0)
         for _ in range(50):  # These are the changes before the next night's sync.
-            api.change()
+            api.change_random_item()
         before, after = table_rows(self.table), api_rows(api)
         second = self.wait_for_result(self.submit_sync(api))
         self.assertEqual(table_rows(self.table), after)
@@ -153,19 +153,19 @@ class Sync:
         """A stopped worker finishes its page and saves the checkpoint, and another worker
         resumes."""
         api = self.start_api(items=800)
-        worker = self.start()
+        worker = self.start_sync_worker()
 
-        def stop():
+        def terminate_worker():
             api.delay = 1  # This gives SIGTERM time to arrive.
             worker.signal(signal.SIGTERM)
-        self.at_page(api, 3, stop)
+        self.call_at_page(api, 3, terminate_worker)
         job = self.submit_sync(api)
         self.assertEqual(worker.wait(), 0)
         done = self.show(job)["checkpoint"]["done"]
         self.assertEqual(done, len(table_rows(self.table)))
         self.assertLess(done, 800)
         api.delay = 0
-        self.start("worker-2")
+        self.start_sync_worker("worker-2")
         record = self.wait_for_result(job)
         self.assertEqual((record["items"], record["attempts"], record["errors"]), (800, 2, 0))
         self.assertEqual(len(api.pages), 8)
@@ -173,20 +173,20 @@ class Sync:
     def test_what_failed(self):
         """The API's error becomes the message of the failed attempt."""
         api = self.start_api(items=200)
-        self.start()
+        self.start_sync_worker()
         job = self.show(self.fail_after_pages(api, 1))
         self.assertIn("HTTP Error 500", job["error"]["message"])
 
     def test_a_checkpoint_of_another_table(self):
         """The job resumes on another machine, whose table does not match the checkpoint."""
         api = self.start_api(items=1000)
-        there = self.start("worker-1", "there")
+        there = self.start_sync_worker("worker-1", "there")
         self.wait_for_result(self.submit_sync(api))
         there.stop()
-        here = self.start("worker-2")
+        here = self.start_sync_worker("worker-2")
         job = self.fail_after_pages(api, 5)
         here.stop()
-        self.start("worker-3", "there")
+        self.start_sync_worker("worker-3", "there")
         self.muster("retry", job)
         self.assertEqual(self.wait_for_result(job)["gone"], 0)
         self.assertEqual(table_rows(self.cluster.folder / "there/items.db"), api_rows(api))
@@ -195,17 +195,17 @@ class Sync:
         """Two syncs overlap, and neither deletes rows that the other has seen since it began: not
         the older sync, which ends last, and not the newer one, for rows added behind its cursor."""
         api = self.start_api(items=1000)
-        self.start()
+        self.start_sync_worker()
         older, newer = self.fail_after_pages(api, 2), self.fail_after_pages(api, 7)
         behind, ahead = (self.show(job)["checkpoint"]["next"] for job in (older, newer))
-        api.put(next(key for key in range(behind + 1, ahead) if key not in api.items))
+        api.put_random_item(next(key for key in range(behind + 1, ahead) if key not in api.items))
         for job in (older, newer):
             self.muster("retry", job)
             self.wait_for_result(job)
             self.assertEqual(table_rows(self.table), api_rows(api))
 
     def test_args_that_can_never_work(self):
-        self.start()
+        self.start_sync_worker()
         job = self.wait_state(self.submit("data.sync", "{}"), "parked")
         self.assertEqual((job["error"]["code"], job["error"]["message"]),
                          ("exit_65", 'args need "url" and "table"'))

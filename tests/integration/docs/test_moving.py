@@ -60,7 +60,7 @@ class Moving(unittest.TestCase):
         job = self.wait_for_job(job["id"])
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
 
-    def trigger(self, name):
+    def trigger_and_wait(self, name):
         """Triggers the page's schedule now, and returns its job when that has ended."""
         return self.wait_for_job(self.reader.run(f"muster schedule trigger {name}").strip())
 
@@ -72,7 +72,7 @@ class Moving(unittest.TestCase):
         self.reader.save("muster.yaml",
                          self.code_block("yaml", "shop.cleanup").replace("/opt/shop", str(shop)))
         self.reader.start(self.code_block("sh", "muster up").strip() + " --data data", "")
-        self.assertEqual(self.trigger("cleanup")["result"], "--days 14")
+        self.assertEqual(self.trigger_and_wait("cleanup")["result"], "--days 14")
 
     def test_vercel(self):
         """A local HTTP server stands in for the application's route."""
@@ -105,7 +105,7 @@ class Moving(unittest.TestCase):
         self.reader.save("muster.yaml",
                          self.code_block("yaml", "digest") + "    backoff: fixed:10ms\n")
         self.reader.start_with_library(self.code_block("sh", "npx"))
-        job = self.trigger("digest")
+        job = self.trigger_and_wait("digest")
         self.assertEqual(job["result"], 204)
         self.assertEqual(asked, 2 * [("/api/cron/digest", "Bearer s3cret", job["id"])])
         self.assertIn("/api/cron/digest answered 307",

@@ -20,19 +20,19 @@ PAGES = ("docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security
          "docs/man/muster.1.md", "docs/man/muster-worker.1.md", "docs/man/musterd.8.md")
 
 
-def follow(page):
+def run_page_commands(page):
     reader = Reader()
     try:
-        yield from reader.follow(TOP / page)
+        yield from reader.run_page(TOP / page)
     finally:
         wrong = reader.close()
         if wrong:
             raise AssertionError("\n".join(wrong))
 
 
-def write(page):
+def update_page_outputs(page):
     text = (TOP / page).read_text(encoding="utf-8")
-    for command, expected, output in follow(page):
+    for command, expected, output in run_page_commands(page):
         if not matches_page(expected, output):
             text = text.replace(f"$ {command}\n{expected}", f"$ {command}\n{output}", 1)
     (TOP / page).write_text(text, encoding="utf-8")
@@ -43,7 +43,7 @@ class Pages(unittest.TestCase):
         for page in PAGES:
             count = 0
             with self.subTest(page):
-                for command, expected, output in follow(page):
+                for command, expected, output in run_page_commands(page):
                     count += 1
                     if not matches_page(expected, output):
                         self.assertEqual(output, expected, f"{page}: {command}")
@@ -54,6 +54,6 @@ if __name__ == "__main__":
     if sys.argv[2:] == ["--write"]:
         os.environ["MUSTER_BIN"] = sys.argv[1]
         for each in PAGES:
-            write(each)
+            update_page_outputs(each)
     else:
         main()

@@ -19,28 +19,28 @@ def log_event(*words):
     os.write(LOG, (" ".join(map(str, words)) + "\n").encode())
 
 
-def write(data):
+def write_to_channel(data):
     with WRITING:
         CHANNEL.sendall(data)
 
 
-def send(**line):
-    write(json.dumps(line).encode() + b"\n")
+def send_json_line(**line):
+    write_to_channel(json.dumps(line).encode() + b"\n")
 
 
-def is_open(gate):
+def is_gate_open(gate):
     return os.path.exists(os.path.join(os.environ["GATES"], gate))
 
 
-def run(job, args):
+def run_scripted_job(job, args):
     token = job["token"]
     for line in args.get("say", ()):
-        send(token=token, **line)
-    while "gate" in args and not is_open(args["gate"]):
+        send_json_line(token=token, **line)
+    while "gate" in args and not is_gate_open(args["gate"]):
         if "deaf" in args:
             time.sleep(0.02)
         elif STOPS[token].wait(0.02):
-            send(token=token, release=True)
+            send_json_line(token=token, release=True)
             return
     if "keep" in args:
         KEPT.append(b"x" * args["keep"])
@@ -49,15 +49,16 @@ def run(job, args):
     if "crash" in args:
         os.kill(os.getpid(), signal.SIGKILL)
     if "write" in args:
-        write(args["write"].replace("TOKEN", token).encode() * args.get("times", 1))
+        write_to_channel(args["write"].replace("TOKEN", token).encode() * args.get("times", 1))
         return
     if "rows" in args:
-        write(b'{"ok":[' + b'["\\"]"], ' * args["rows"] + b'0],"token":"%s"}\n' % token.encode())
+        write_to_channel(b'{"ok":[' + b'["\\"]"], ' * args["rows"] +
+                         b'0],"token":"%s"}\n' % token.encode())
         return
     result = {"pid": os.getpid(), "job": job, "secret": os.environ.get("MUSTER_TOKEN"),
               "slots": os.environ.get("MUSTER_SLOTS"),
               "queue_slots": os.environ.get("MUSTER_QUEUE_SLOTS")}
-    send(token=token, **args.get("answer", {"ok": result}))
+    send_json_line(token=token, **args.get("answer", {"ok": result}))
 
 
 def on_line(line):
@@ -72,9 +73,9 @@ def on_line(line):
         log_event("job", line["id"], os.getpid())
         STOPS[line["token"]] = threading.Event()
         args = line["args"] or {}
-        while "block" in args and not is_open(args["block"]):
+        while "block" in args and not is_gate_open(args["block"]):
             STOPS[line["token"]].wait(0.02)
-        threading.Thread(target=run, args=(line, args), daemon=True).start()
+        threading.Thread(target=run_scripted_job, args=(line, args), daemon=True).start()
 
 
 log_event("start", os.getpid())
@@ -88,15 +89,15 @@ elif LOG == int(PLACE):  # The channel's descriptor was not open, so the log fil
     CHANNEL.connect("\0" + os.environ["MUSTER_CHANNEL_SOCKET"])
 else:
     CHANNEL = socket.socket(fileno=int(PLACE))
-while "gate" in HELLO and not is_open(HELLO["gate"]):
+while "gate" in HELLO and not is_gate_open(HELLO["gate"]):
     threading.Event().wait(0.02)
 signal.signal(signal.SIGTERM, lambda *_: CHANNEL.sendall(b'{"draining":true}\n'))
 print("a banner", flush=True)
-send(**HELLO)
+send_json_line(**HELLO)
 for text in CHANNEL.makefile("rb"):
     on_line(json.loads(text))
 if "stop_hook" in HELLO:
     log_event("stopping", os.getpid())
-    while not is_open(HELLO["stop_hook"]):
+    while not is_gate_open(HELLO["stop_hook"]):
         time.sleep(0.02)
 log_event("end", os.getpid())

@@ -5,7 +5,7 @@ from lib.cluster import ANYWHERE, READY, Case
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import wait_for
-from test_job_options import SAMPLES, words_of
+from test_job_options import SAMPLES, sample_flag_args
 
 NONE = {"max_attempts": 25, "backoff": "exponential:15s:6h", "run_timeout": "30m", "priority": 5}
 
@@ -56,7 +56,7 @@ class Defaults(Case):
             with self.subTest(option=key):
                 value = SAMPLES[kind][0]
                 path.write_text(f"queues: {{default: {{{key}: '{value}'}}}}\n")
-                told = self.set_defaults(f"--kind=k{key}", *words_of(flag, kind))
+                told = self.set_defaults(f"--kind=k{key}", *sample_flag_args(flag, kind))
                 self.assertEqual(self.set_defaults("--file", path),
                                  [{"queue": "default", key: told[0][key]}])
                 for name, who in (f"k{key}", "kind"), ("other", "queue"):

@@ -129,7 +129,7 @@ class LineKeys(Files):
     """Tests the lines' idempotency keys when a refused line is removed from the file instead of
     corrected."""
 
-    def submit_twice(self, *words):
+    def submit_broken_then_fixed(self, *words):
         rows = [json.dumps({"kind": "work", "args": n}) + "\n" for n in range(6)]
         words = ["submit", "--file", "jobs.json", "--idempotency-key", "k", *words]
         self.write("".join(rows[:2]) + "{broken\n" + "".join(rows[2:]))
@@ -138,7 +138,7 @@ class LineKeys(Files):
         return first, self.cluster.muster(*words)
 
     def test_by_place(self):
-        first, second = self.submit_twice()
+        first, second = self.submit_broken_then_fixed()
         self.assertIn("fix the refused lines in place", first.err)
         self.assertEqual(second.status, 1)
         self.assertEqual(second.out, "1 submitted, 2 duplicates, 3 refused\n")
@@ -146,7 +146,7 @@ class LineKeys(Files):
                                      r"--key-by content from the first run on.*\n$")
 
     def test_by_content(self):
-        first, second = self.submit_twice("--key-by", "content")
+        first, second = self.submit_broken_then_fixed("--key-by", "content")
         self.assertNotIn("mend", first.err)
         self.assertEqual((second.status, second.out), (0, "0 submitted, 6 duplicates, 0 refused\n"))
         # Identical lines are separate jobs, in whatever order they come.

@@ -71,7 +71,7 @@ class Flags(unittest.TestCase):
     def setUp(self) -> None:
         self.programs = [name for name in RELEASED if (bin_folder() / name).exists()]
 
-    def check(self, program: str, words: str, status: int, text: str) -> str:
+    def run_and_expect(self, program: str, words: str, status: int, text: str) -> str:
         done = subprocess.run([bin_folder() / program, *words.split()], capture_output=True,
                               text=True, timeout=60, check=False)
         with self.subTest(f"{program} {words}"):
@@ -81,35 +81,35 @@ class Flags(unittest.TestCase):
             self.assertNotIn("secret", done.stderr)
         return done.stdout
 
-    def check_released(self, program: str, flag: str) -> None:
+    def check_flag_recognized(self, program: str, flag: str) -> None:
         """Misuses each form of the flag on purpose, because the error names the flag that the
         program has recognized."""
         letter, _, rest = flag.rstrip("=").rpartition(",")
         name, short = rest.replace("|", ""), rest.partition("|")[0]
         if flag.endswith("="):
-            self.check(program, f"--{short}", 2, f"--{name} needs a value")
+            self.run_and_expect(program, f"--{short}", 2, f"--{name} needs a value")
         else:
-            self.check(program, f"--{short}=perhaps", 2, f"{program}: --{name}")
+            self.run_and_expect(program, f"--{short}=perhaps", 2, f"{program}: --{name}")
         if letter:
-            self.check(program, f"-{letter}", 2, f"--{name} needs a value")
+            self.run_and_expect(program, f"-{letter}", 2, f"--{name} needs a value")
 
     def test_released_flags(self) -> None:
         for program in self.programs:
             for flag in RELEASED[program].split():
-                self.check_released(program, flag)
+                self.check_flag_recognized(program, flag)
 
     def test_forms(self) -> None:
         for program in self.programs:
             for words, status, text in OF_ALL:
-                self.check(program, words, status, text.format(program))
+                self.run_and_expect(program, words, status, text.format(program))
         for program, words, status, text in OF_ONE:
             if program in self.programs:
-                self.check(program, words, status, text)
+                self.run_and_expect(program, words, status, text)
 
     def test_help_fits_80_columns(self) -> None:
         for program in self.programs:
             for flag in ("--help", "--usage"):
-                text = self.check(program, flag, 0, f"Usage: {program} [options]")
+                text = self.run_and_expect(program, flag, 0, f"Usage: {program} [options]")
                 self.assertEqual([line for line in text.splitlines() if len(line) >= 80], [])
 
 

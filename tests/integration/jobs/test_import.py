@@ -32,7 +32,7 @@ class Import(Case):
     def jobs_of_kind(self, kind: str = "work") -> list[dict]:
         return [job for job in self.cluster.client().all_jobs() if job["kind"] == kind]
 
-    def rejected(self, name: str, delimiter: str = ",") -> list[list[str]]:
+    def read_rejected_rows(self, name: str, delimiter: str = ",") -> list[list[str]]:
         with open(self.cluster.folder / name, encoding="utf-8-sig", newline="") as file:
             return list(csv.reader(file, delimiter=delimiter))[1:]
 
@@ -57,7 +57,7 @@ class Import(Case):
         self.muster(*words)
         self.write(make_csv(3) + '"never closed\n')
         self.muster(*words, status=1)
-        self.assertEqual(len(self.rejected(file.name)), 1)
+        self.assertEqual(len(self.read_rejected_rows(file.name)), 1)
         self.write(make_csv(4))
         self.muster(*words)
         self.assertFalse(file.exists())
@@ -68,7 +68,7 @@ class Import(Case):
         words = (*IMPORT, "a.csv", "--max-rejected=1")
         self.write(make_csv(3) + "first\n")
         self.muster(*words, "--dry-run")
-        self.assertEqual(self.rejected("a.csv.rejected.csv")[0][2], "first")
+        self.assertEqual(self.read_rejected_rows("a.csv.rejected.csv")[0][2], "first")
         self.write(make_csv(3) + "real\n")
         self.muster(*words)
         self.write(make_csv(3) + "other\n")
@@ -78,7 +78,8 @@ class Import(Case):
         self.write(make_csv(3))
         self.muster(*words, "--dry-run")
         self.assertIn("submitted before", self.muster(*words).err)
-        self.assertEqual([row[2] for row in self.rejected("a.csv.rejected.csv")], ["real"])
+        self.assertEqual([row[2] for row in self.read_rejected_rows("a.csv.rejected.csv")],
+                         ["real"])
 
     def test_options_that_settle_a_question(self) -> None:
         for text, option, rows in (("name\nBerg, Hans\nKoch, Uwe\n", "--delimiter none", 2),
@@ -164,7 +165,7 @@ class Import(Case):
         self.assertEqual(self.jobs_of_kind(), [])
         told = self.json(*IMPORT, name, "--max-rejected=3")
         self.assertEqual((told["rows"], told["rejected"]), (300, 3))
-        self.assertEqual(self.rejected("a.csv.rejected.csv")[:2],
+        self.assertEqual(self.read_rejected_rows("a.csv.rejected.csv")[:2],
                          [["302", "1 field instead of 2", "'=1+1"],
                           ["303", "3 fields instead of 2", '1,"2","3"']])
         self.assertEqual(self.json("batch", "show", told["batch"])["state"], "running")
@@ -177,7 +178,7 @@ class Import(Case):
         self.assertEqual([(job["args"], job["state"], job["batch"]) for job in self.jobs_of_kind()],
                          [({"a": 1}, "scheduled", "b"), ({"a": [2]}, "scheduled", "b")])
 
-    def kill_after(self, count: int, words: tuple[str, ...]) -> None:
+    def kill_import_after_bytes(self, count: int, words: tuple[str, ...]) -> None:
         """Forwards `count` bytes from `muster import` to the broker, and then kills the import."""
         host, port = self.cluster.endpoints["frontend"].removeprefix("tcp://").split(":")
         with socket.create_server((host, 0)) as listener:
@@ -203,7 +204,7 @@ class Import(Case):
         words = (*IMPORT, self.write(make_csv(rows)), "--rows=2", "--batch=b", "--then=report")
         for _ in range(KILLS):
             # This is enough for at least one whole message.
-            self.kill_after(chance.randrange(35_000, 60_000), words)
+            self.kill_import_after_bytes(chance.randrange(35_000, 60_000), words)
             if chance.random() < 0.2:
                 self.cluster.restart_broker()
         self.assertEqual(self.jobs_of_kind("report"), [])
@@ -227,7 +228,7 @@ class Import(Case):
         told = self.json("import", "users.csv", "--kind=user.import", "--rows=4",
                          "--then=report.send", "--wait")
         self.assertEqual((told["rows"], told["jobs"], told["rejected"]), (8, 2, 2))
-        self.assertEqual(self.rejected("users.csv.rejected.csv", ";"),
+        self.assertEqual(self.read_rejected_rows("users.csv.rejected.csv", ";"),
                          [["7", "not a mail address", "Alan Turing;alan.example.org"],
                           ["11", "not a mail address", "Bob;-"]])
         wait_for((folder / "report.txt").exists, "the report")

@@ -35,7 +35,7 @@ OF_EACH_JOB = {"id", "created_at", "run_at", "state", "waits", "schedule", "nomi
                "set_by"}
 
 
-def words_of(flag, kind):
+def sample_flag_args(flag, kind):
     """Returns the command-line arguments that set the option to its sample value."""
     return [f"--{flag}"] if kind == "FLAG" else [f"--{flag}", SAMPLES[kind][0]]
 
@@ -48,14 +48,14 @@ class JobOptions(Case):
 
     # ---- the ways to submit; each returns the job's ID ----
 
-    def by_flag(self, option, _):
+    def submit_by_flag(self, option, _):
         return self.submit("k", *option["words"])
 
-    def by_line(self, option, text):
+    def submit_by_line(self, option, text):
         line = json.dumps({"kind": "k", option["key"]: text})
         return self.muster("submit", "--file=-", "--ids", stdin=line).out.split()[0]
 
-    def by_name(self, option, text):
+    def submit_by_library(self, option, text):
         """Submits through muster_job_set() of the C library."""
         program = bin_folder().parent / "tests/by_name"
         command = [program, self.cluster.endpoints["frontend"], "k", option["key"], text]
@@ -63,15 +63,15 @@ class JobOptions(Case):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout.strip()
 
-    def by_message(self, option, _):
+    def submit_by_message(self, option, _):
         fields = SAMPLES[option["kind"]][1](option["member"])
         return wire.id_text(self.client.submit("k", **fields)[0])
 
-    def by_schedule(self, option, _):
+    def submit_by_schedule(self, option, _):
         self.muster("schedule", "put", "flag", "--every=1h", "--kind=k", *option["words"])
         return self.trigger_schedule("flag")
 
-    def by_schedules_file(self, option, text):
+    def submit_by_schedules_file(self, option, text):
         path = self.cluster.folder / "jobs.yaml"
         entry = {"every": "1h", "kind": "k", option["key"]: text}
         path.write_text(json.dumps({"schedules": {"file": entry}}))
@@ -86,7 +86,7 @@ class JobOptions(Case):
 
     # ---- what the job shows ----
 
-    def differences(self, job):
+    def diff_from_plain_job(self, job):
         """Returns the fields in which the job differs from one without options, and the whole
         job."""
         shown = self.show(job)
@@ -115,14 +115,16 @@ class JobOptions(Case):
         for key, flag, kind, member, place in wire.JOB_OPTIONS:
             if kind == "KEY" or key in FLOW:
                 continue  # No job shows a key; see test_duplicates.py. Class Flow tests the others.
-            option = {"key": key, "words": words_of(flag, kind), "kind": kind, "member": member}
-            ways = [self.by_flag, self.by_line, self.by_name, self.by_message]
+            option = {"key": key, "words": sample_flag_args(flag, kind), "kind": kind,
+                      "member": member}
+            ways = [self.submit_by_flag, self.submit_by_line, self.submit_by_library,
+                    self.submit_by_message]
             if place not in OF_SUBMIT:
-                ways += [self.by_schedule, self.by_schedules_file]
+                ways += [self.submit_by_schedule, self.submit_by_schedules_file]
             found = set()
             for way in ways:
                 with self.subTest(option=key, way=way.__name__):
-                    changed, shown = self.differences(way(option, SAMPLES[kind][0]))
+                    changed, shown = self.diff_from_plain_job(way(option, SAMPLES[kind][0]))
                     if key in TIMES:
                         self.assertGreater(shown[TIMES[key]], shown["created_at"])
                         self.assertLessEqual(set(changed), {TIMES[key]})
@@ -144,25 +146,25 @@ class Flow(WebCase):
 
     # ---- the ways to submit; each returns the job's ID or the error ----
 
-    def by_flags(self, options):
+    def submit_by_flags(self, options):
         flags = (self.FLAGS[key] + ("" if value is True else f"={value}")
                  for key, value in options.items())
         answer = self.cluster.muster("submit", "k", *flags)
         return answer.out.strip() or answer.err
 
-    def by_line(self, options):
+    def submit_by_line(self, options):
         answer = self.cluster.muster("submit", "k", "--file=-", "--ids", stdin=json.dumps(options))
         return answer.out.strip() or answer.err
 
-    def by_post(self, options):
+    def submit_by_post(self, options):
         answer = self.ask("POST", "/v1/jobs", {"kind": "k", **options}).json()
         return answer.get("id") or answer["detail"]
 
-    def by_bulk(self, options):
+    def submit_by_bulk(self, options):
         answer = json.loads(self.ask("POST", "/v1/jobs/bulk", {"kind": "k", **options}).body)
         return answer.get("id") or answer["error"]["message"]
 
-    def by_name(self, options):
+    def submit_by_library(self, options):
         words = [word for key, value in options.items()
                  for word in (key, "true" if value is True else value)]
         command = [bin_folder().parent / "tests/by_name", self.cluster.endpoints["frontend"], "k"]
@@ -170,8 +172,9 @@ class Flow(WebCase):
                               check=False)
         return done.stdout.strip() or done.stderr
 
-    def ways(self):
-        return self.by_flags, self.by_line, self.by_post, self.by_bulk, self.by_name
+    def submit_methods(self):
+        return (self.submit_by_flags, self.submit_by_line, self.submit_by_post, self.submit_by_bulk,
+                self.submit_by_library)
 
     def test_wrong_ones_are_refused(self):
         unique = {"unique_key": "a", "debounce": "5s"}
@@ -201,8 +204,9 @@ class Flow(WebCase):
                 ({"after": ",".join(map(str, range(33)))}, "{after}: more than 32 batches"),
                 ({"after": "6h097rrsr0000"}, "is a job's ID, but jobs wait for batches"),
                 ({"after": "a"}, "batch a has no members")):
-            for way in self.by_flags, self.by_post, self.by_name:
-                names = self.FLAGS if way == self.by_flags else {key: key for key in self.FLAGS}
+            for way in self.submit_by_flags, self.submit_by_post, self.submit_by_library:
+                names = self.FLAGS if way == self.submit_by_flags else {
+                    key: key for key in self.FLAGS}
                 with self.subTest(words, way=way.__name__):
                     self.assertIn(words.format(**names), way(options))
         for options, words in (({"unique": True}, 'did you mean "unique_key"'),
@@ -215,13 +219,13 @@ class Flow(WebCase):
                                ({"after": ["a" * 128] * 40}, "more than 32 batches"),
                                ({"after": [], "expect": 2}, "expect needs after"),
                                ({"ordered": True}, "ordered needs group_key")):
-            for way in self.by_line, self.by_post, self.by_bulk:
+            for way in self.submit_by_line, self.submit_by_post, self.submit_by_bulk:
                 with self.subTest(words, way=way.__name__):
                     self.assertIn(words, way(options))
         self.assertEqual(self.json("list"), [])
 
     def test_each_way_has_them_all(self):
-        for way in self.ways():
+        for way in self.submit_methods():
             key = f"é {way.__name__}"
             debounced = {"group_key": key, "ordered": True, "skip_parked": True, "unique_key": key,
                          "debounce": "1h", "debounce_max": "2h"}
@@ -235,7 +239,7 @@ class Flow(WebCase):
         self.assertEqual(self.muster("submit", "k", "--unique=b").err, f"{job} duplicate: ready\n")
 
     def test_each_way_has_batches(self):
-        for way in self.ways():
+        for way in self.submit_methods():
             name = way.__name__
             # This is the longest list that is allowed.
             after = [f"{n}".ljust(128, "x") for n in range(31)] + [name]
@@ -248,7 +252,7 @@ class Flow(WebCase):
                 self.assertIn("fewer than the 2 members", way({"after": name, "expect": "2"}))
                 self.assertIn(f"batch {after[0]} has ended", way({"batch": after[0]}))
         ended = self.json("batch", "show", after[0])["ended_at"]
-        self.assertIn(f"ended at {ended}", self.by_flags({"batch": after[0]}))
+        self.assertIn(f"ended at {ended}", self.submit_by_flags({"batch": after[0]}))
 
     def test_no_line_overtakes_its_members(self):
         """Each waiter expects all earlier lines as members, although their different kinds split

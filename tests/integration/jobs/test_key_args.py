@@ -14,7 +14,7 @@ from lib.web import WebCase
 NEW, DUPLICATE, CONFLICT = range(3)
 
 
-def nested(inner, depth=31):
+def nest_json(inner, depth=31):
     for level in range(depth):
         inner = f'{{"long": {level}, "k": {inner}}}' if level % 2 else f"[{inner}]"
     return inner
@@ -23,7 +23,7 @@ def nested(inner, depth=31):
 SAME_JSON = [
     ('{"order": 7, "to": "Ada"}', '{"to":"Ada","order":7}'),
     ('[{"bb": {"yy": 1, "x": [2]}, "a": null}]', '[{"a": null, "bb": {"x": [2], "yy": 1}}]'),
-    (nested('{"bb": 1, "a": 2}'), nested('{"a": 2, "bb": 1}')),
+    (nest_json('{"bb": 1, "a": 2}'), nest_json('{"a": 2, "bb": 1}')),
     ('{"é": "\\u00e4", "": true}', '{"": true, "\\u00e9": "ä"}'),
     ("1.0", "1"), ("1e2", "100"), ("-1E+2", "-100"), ("1.50", "1.5"), ("-0.0", "0"),
     ("1e-7", "0.0000001"), ("1e19", "10000000000000000000"), ("1e30", "10e29"),
@@ -37,7 +37,7 @@ OTHER_JSON = [
     ('{"a": {"b": 1}, "c": 2}', '{"a": {"b": 1, "c": 2}}'),
     ('{"a": 1}', '{"a": 1, "b": null}'),
     ('{"a": 1}', '["a", 1]'),
-    (nested('{"a": 1}'), nested('{"a": 2}')),
+    (nest_json('{"a": 1}'), nest_json('{"a": 2}')),
     ("[1, 2]", "[2, 1]"), ("[[1], 2]", "[[1, 2]]"), ('["ab", "c"]', '["a", "bc"]'),
     ("[]", "{}"), ("[0]", "[0, 0]"), ("null", "false"), ("0", "false"), ("1", "true"),
     ("1", '"1"'), ("1", "1.5"), ("-1", "-1.5"), ("-1", "18446744073709551615"),
@@ -46,7 +46,7 @@ OTHER_JSON = [
 ]
 
 
-def raw_map(pairs):
+def pack_raw_map(pairs):
     """Encodes a MessagePack map by hand, so that it can repeat keys and have a longer header than
     necessary."""
     return struct.pack(">BI", 0xdf, len(pairs)) + b"".join(
@@ -60,18 +60,18 @@ SAME_PACKED = [
     (struct.pack(">Bf", 0xca, 1.5), msgpack.packb(1.5)),
     (b"\xa1a", b"\xda\x00\x01a"), (b"\xc4\x01a", b"\xc5\x00\x01a"),
     (b"\x91\x01", b"\xdc\x00\x01\x01"),
-    (msgpack.packb({"a": float("nan"), 1: b""}), raw_map([(1, b""), ("a", float("nan"))])),
-    (b"\x82\x01\x02\x01\x03", raw_map([(1, 2), (1, 3)])),
-    (raw_map(MANY), raw_map(MANY[::-1])),
+    (msgpack.packb({"a": float("nan"), 1: b""}), pack_raw_map([(1, b""), ("a", float("nan"))])),
+    (b"\x82\x01\x02\x01\x03", pack_raw_map([(1, 2), (1, 3)])),
+    (pack_raw_map(MANY), pack_raw_map(MANY[::-1])),
 ]
 OTHER_PACKED = [
     (b"\xa1a", b"\xc4\x01a"),
     (struct.pack(">Bf", 0xca, 0.1), msgpack.packb(0.1)),
     (msgpack.packb(float("inf")), msgpack.packb(float("-inf"))),
-    (raw_map([("a", 1), ("b", 0), ("a", 2)]), raw_map([("a", 2), ("b", 0), ("a", 1)])),
-    (raw_map([("a", 1), ("a", 1)]), raw_map([("b", 2), ("b", 2)])),
-    (raw_map([(0, 9), *MANY]), raw_map([*MANY, (0, 9)])),
-    (raw_map(MANY), raw_map([*MANY[:-1], (49_999, 9)])),
+    (pack_raw_map([("a", 1), ("b", 0), ("a", 2)]), pack_raw_map([("a", 2), ("b", 0), ("a", 1)])),
+    (pack_raw_map([("a", 1), ("a", 1)]), pack_raw_map([("b", 2), ("b", 2)])),
+    (pack_raw_map([(0, 9), *MANY]), pack_raw_map([*MANY, (0, 9)])),
+    (pack_raw_map(MANY), pack_raw_map([*MANY[:-1], (49_999, 9)])),
 ]
 
 
@@ -93,25 +93,25 @@ def submit_by_message(client, key, args, kind="k"):
 
 
 class Ways(WebCase):
-    def by_flag(self, key, args):
+    def submit_by_flag(self, key, args):
         answer = self.cluster.muster("--json", "submit", "--idempotency-key", key, "--", "k", args)
         if answer.status:
             self.assertEqual(answer.error()["code"], "key_conflict")
             return CONFLICT
         return DUPLICATE if answer.json().get("duplicate") else NEW
 
-    def by_file(self, key, args):
+    def submit_by_file(self, key, args):
         answer = self.cluster.muster("--json", "submit", "--file=-", stdin=job_line(key, args))
         if answer.status:
             self.assertIn("key_conflict", answer.err)
             return CONFLICT
         return DUPLICATE if answer.json()["duplicates"] else NEW
 
-    def by_post(self, key, args):
+    def submit_by_post(self, key, args):
         status = self.ask("POST", "/v1/jobs", job_line(key, args).encode()).status
         return {201: NEW, 200: DUPLICATE, 422: CONFLICT}[status]
 
-    def by_bulk(self, key, args):
+    def submit_by_bulk(self, key, args):
         told = json.loads(self.ask("POST", "/v1/jobs/bulk", job_line(key, args).encode()).body)
         if "error" in told:
             self.assertEqual(told["error"]["code"], "key_conflict")
@@ -122,9 +122,11 @@ class Ways(WebCase):
         """The pairs of submits rotate through the interfaces. Only a flag can carry the most deeply
         nested args."""
         ways = itertools.cycle(itertools.product(
-            (self.by_flag, self.by_file, self.by_post, self.by_bulk), repeat=2))
+            (self.submit_by_flag, self.submit_by_file, self.submit_by_post, self.submit_by_bulk),
+            repeat=2))
         for key, first, second, outcome in cases(SAME_JSON, OTHER_JSON):
-            one, other = (self.by_flag, self.by_flag) if "long" in first else next(ways)
+            one, other = \
+                (self.submit_by_flag, self.submit_by_flag) if "long" in first else next(ways)
             with self.subTest(first=first, second=second, ways=(one.__name__, other.__name__)):
                 self.assertEqual((one(key, first), other(key, second)), (NEW, outcome))
 
@@ -144,7 +146,7 @@ class Releases(Case):
     def make_cluster(self):
         return Mixed()
 
-    def outcomes(self, commit, *submits):
+    def submit_to_release(self, commit, *submits):
         """Sends the submits to a broker of the release `commit`, or the current one for None, and
         returns their outcomes."""
         self.cluster.commit, self.cluster.old = commit, ["musterd"] if commit else []
@@ -160,8 +162,8 @@ class Releases(Case):
             for writer, reader in ((commit, None), (None, commit)):
                 with self.subTest(writer=writer, reader=reader):
                     key = f"{writer} to {reader}"
-                    self.assertEqual(self.outcomes(writer, (key, args)), [NEW])
-                    self.assertEqual(self.outcomes(reader, (key, args), (key, other)),
+                    self.assertEqual(self.submit_to_release(writer, (key, args)), [NEW])
+                    self.assertEqual(self.submit_to_release(reader, (key, args), (key, other)),
                                      [DUPLICATE, CONFLICT])
 
 

@@ -21,7 +21,7 @@ for job in map(json.loads, sys.stdin):
 """
 
 
-def settings(limits):
+def limits_by_target(limits):
     """Returns the limits as {(queue or kind, each_group): (concurrency, rate, burst)}."""
     return {(one["queue"] or one["kind"], one["each_group"]):
             (one["concurrency"], one["rate"], one["burst"]) for one in limits}
@@ -37,7 +37,7 @@ class Commands(Case):
 
     def test_a_limit_binds_explains_itself_and_goes(self):
         self.run_limit_command("set --queue mail --concurrency 1 --rate 6000/1m")
-        self.assertEqual(settings([self.run_limit_command("set --queue mail --burst 7")]),
+        self.assertEqual(limits_by_target([self.run_limit_command("set --queue mail --burst 7")]),
                          {("mail", False): (1, "6000/1m", 7)})
         first, second = (self.submit("k", "--queue=mail") for _ in range(2))
         self.cluster.start_worker(kinds=GATED, queues=["mail"])
@@ -47,7 +47,7 @@ class Commands(Case):
         self.assertRegex(self.muster("list").out, rf"{second} +k +mail +ready +limit ")
 
         self.assertTrue(self.run_limit_command("set --kind k --hold 1h")["held_until"])
-        self.assertEqual(settings([self.run_limit_command("set --queue mail --rate none")]),
+        self.assertEqual(limits_by_target([self.run_limit_command("set --queue mail --rate none")]),
                          {("mail", False): (1, None, None)})
         self.run_limit_command("unset --queue mail")
         self.assertEqual(self.wait_reason(second), "hold")
@@ -163,7 +163,7 @@ class Shards(Case):
             self.assertRegex(self.muster(*both, "limit", "set", "--queue=q", scope,
                                          "--rate=1/s").err,
                              r"\A(muster: warning: the list of brokers lacks shard 0.*\n)?\Z")
-        self.assertEqual(list(settings(self.json("limit", "list"))), [("q", False)])
+        self.assertEqual(list(limits_by_target(self.json("limit", "list"))), [("q", False)])
         self.assertEqual(len(self.json("--broker", low, "limit", "list")), 2)
         self.assertEqual(self.json("groups", "q"), [])
         self.assertEqual([one["rate"] for one in self.json(*both, "groups", "q")], ["1/1s"])
@@ -179,12 +179,12 @@ class File(UpCase):
         self.cluster.environment["MUSTERD_FRONTEND"] = frontend
 
     def current_limits(self):
-        return settings(self.json("limit", "list"))
+        return limits_by_target(self.json("limit", "list"))
 
     def test_up_replaces_limits_before_its_worker_starts(self):
         self.save("app.py", APP % 1)
         up = self.start("up", *ANY_PORT)
-        job = self.send()
+        job = self.post_job()
         up.stop()
         self.save("muster.yaml", "limits:\n  kinds:\n    work: {rate: 5}\n")
         up = self.launch("up", *ANY_PORT, *COMMAND)
@@ -210,7 +210,7 @@ class File(UpCase):
         dev = self.launch("dev", *ANY_PORT)
         self.wait_printed(dev, "muster.yaml:1:24: burst needs a rate")
         self.save("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
-        self.ready(dev)
+        self.wait_ready(dev)
         self.assertEqual(self.current_limits(), {("work", False): (5, None, None)})
         self.save("muster.yaml", "")
         self.wait_printed(dev, "the limits still apply; to remove them, write `limits: {}`")

@@ -84,33 +84,34 @@ class MaxWaiting(Case):
                          [{"n": n} for n in range(5)])
 
     def test_schedules(self):
-        def rows(name):
+        def history_verdicts(name):
             history = self.json("schedule", "history", name)
             return [(row["verdict"], row["reason"]) for row in history]
         self.cluster.start_muster("scheduler", "scheduler")
         self.muster("schedule", "put", "new", "--every=1s", "--kind=k", "--overlap=cancel_old")
-        wait_for(lambda: rows("new"), "its first run")
+        wait_for(lambda: history_verdicts("new"), "its first run")
         fillers = [self.submit("k"), self.submit("k")]
         self.muster("limit", "set", "--queue=default", "--max-waiting=2")
         self.muster("schedule", "put", "tick", "--every=1s", "--kind=k")
-        wait_for(lambda: len(rows("tick")) > 1, "two runs")
-        self.assertEqual(set(rows("tick")), {("missed", "queue_full")})
-        self.assertEqual(set(rows("new")), {("fired", "due")})
+        wait_for(lambda: len(history_verdicts("tick")) > 1, "two runs")
+        self.assertEqual(set(history_verdicts("tick")), {("missed", "queue_full")})
+        self.assertEqual(set(history_verdicts("new")), {("fired", "due")})
         self.muster("schedule", "trigger", "tick", status=5)
         self.muster("cancel", *fillers)
-        wait_for(lambda: ("fired", "due") in rows("tick"), "a run")
+        wait_for(lambda: ("fired", "due") in history_verdicts("tick"), "a run")
         self.assertEqual(self.cluster.broker.stop(), 0)
         verify = self.cluster.start("verify", [*self.cluster.broker_command(), "--verify"])
         self.assertEqual(verify.wait(), 0, verify.log())
 
     def test_file(self):
-        def apply(text, status=0):
+        def replace_limits(text, status=0):
             return self.muster("limit", "set", "--file=-", "--replace", stdin=text, status=status)
-        self.assertRegex(apply("queues: {mail: {max_waiting: 7}}").out, r"MAX WAITING\nmail .* 7\n")
+        self.assertRegex(replace_limits("queues: {mail: {max_waiting: 7}}").out,
+                         r"MAX WAITING\nmail .* 7\n")
         self.assertEqual([(one["queue"], one["max_waiting"]) for one in self.json("limit", "list")],
                          [("mail", 7)])
         for text in "kinds: {k: {max_waiting: 7}}", "queues: {q: {each_group: {max_waiting: 7}}}":
-            self.assertIn("max_waiting is for a queue", apply(text, status=2).err)
+            self.assertIn("max_waiting is for a queue", replace_limits(text, status=2).err)
 
 
 if __name__ == "__main__":

@@ -26,10 +26,10 @@ class Orders(Case):
     def wait_for_states(self, *states):
         """Waits until the jobs, in the order of their IDs, are in these states, and returns
         them."""
-        def reached():
+        def jobs_if_in_states():
             found = self.client.all_jobs()
             return [job["state"] for job in found] == list(states) and found
-        return wait_for(reached, lambda: f"{states}: {self.client.all_jobs()}")
+        return wait_for(jobs_if_in_states, lambda: f"{states}: {self.client.all_jobs()}")
 
     def send_order(self, action, **more):
         body, reply = self.client.ask("PARKED", action=action, **more)
@@ -50,10 +50,10 @@ class Orders(Case):
         self.assertEqual(changed, [True, True, False, False, False])
         jobs = self.wait_for_states("parked", "scheduled", "completed", "scheduled", "running")
 
-        def ran():
+        def first_two_ran_twice():
             found = self.client.all_jobs()[:2]
             return [len(job["attempts"]) for job in found] == [2, 2] and found
-        again = wait_for(ran, "both ran once more")
+        again = wait_for(first_two_ran_twice, "both ran once more")
         self.assertEqual([job["failures"] for job in again], [1, 2], jobs)
         self.cluster.open_gate()
 
@@ -87,29 +87,30 @@ class Orders(Case):
     def test_deadlines_are_lifted(self):
         """Ordering a run removes the job's expired deadline, because the person wants the run
         anyway."""
-        def last():
+        def last_three_jobs():
             return self.client.all_jobs()[-3:]
 
-        def ended():
-            return all(job["state"] in ("parked", "expired") for job in last())
+        def last_three_ended():
+            return all(job["state"] in ("parked", "expired") for job in last_three_jobs())
         # On a busy machine the jobs may expire before they fail, so try longer deadlines.
         for limit in (300, 3000, 15000):
             for fail in (self.submit_to_be_parked, self.submit_to_be_parked,
                          self.submit_failing_once):
                 fail(expires_in_ms=limit)
-            wait_for(ended, last)
-            if [len(job["attempts"]) for job in last()] == [1, 1, 1]:
+            wait_for(last_three_ended, last_three_jobs)
+            if [len(job["attempts"]) for job in last_three_jobs()] == [1, 1, 1]:
                 break
-        one, two, three = last()
+        one, two, three = last_three_jobs()
         self.assertEqual([job["state"] for job in (one, two, three)],
                          ["parked", "parked", "expired"])
         self.muster("parked", "retry", one["id"])
         self.muster("parked", "retry", "--all")
         self.cluster.restart_broker()
         self.client = self.cluster.client()
-        wait_for(lambda: ended() and all(len(job["attempts"]) >= 2 for job in last()[:2]),
-                 lambda: f"both ran again: {last()}")
-        self.assertEqual([(job["id"], job["state"]) for job in last()],
+        wait_for(lambda: last_three_ended()
+                 and all(len(job["attempts"]) >= 2 for job in last_three_jobs()[:2]),
+                 lambda: f"both ran again: {last_three_jobs()}")
+        self.assertEqual([(job["id"], job["state"]) for job in last_three_jobs()],
                          [(one["id"], "parked"), (two["id"], "parked"), (three["id"], "expired")])
 
 

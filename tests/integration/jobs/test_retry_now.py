@@ -28,18 +28,19 @@ class Orders(Case):
     def make_job_that_failed_before_expiry(self, *words):
         """Returns a job that has failed before it expired. On a busy machine, that may take several
         tries."""
-        def failed():
+        def submit_and_see_if_it_ran():
             job = self.submit("bad", *words)
             shown = self.wait_state(job, "scheduled", "parked", "expired")
             return shown["attempts"] and job
-        return wait_for(failed, "a job that failed in time")
+        return wait_for(submit_and_see_if_it_ran, "a job that failed in time")
 
     def wait_for_attempts(self, job, count, failures):
         """Waits until the job has had `count` attempts, and asserts its number of failures."""
-        def reached():
+        def job_if_count_reached():
             shown = self.show(job)
             return len(shown["attempts"]) == count and shown
-        self.assertEqual(wait_for(reached, f"{job} ran {count} times")["failures"], failures)
+        self.assertEqual(wait_for(job_if_count_reached, f"{job} ran {count} times")["failures"],
+                         failures)
 
     def output_lines(self, *words, status=0):
         """Runs `muster`, and returns the lines of stdout and the lines of stderr."""

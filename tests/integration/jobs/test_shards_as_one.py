@@ -122,7 +122,7 @@ class AddedUp(ShardsCase):
 
 
 class Lists(ShardsCase):
-    def scheduler(self, name, *shards):
+    def start_scheduler(self, name, *shards):
         (file := self.cluster.folder / "schedules.yaml").write_text(FILE)
         program = self.cluster.start_muster(name, *self.at(*shards), "scheduler", file)
         program.wait_ready("muster scheduler: ready")
@@ -142,7 +142,7 @@ class Lists(ShardsCase):
         self.brokers[0].kill()
         self.listed = lambda *_, listed=self.listed(1, 0, 2): listed
         self.start_web()
-        programs = self.web, self.scheduler("scheduler")
+        programs = self.web, self.start_scheduler("scheduler")
         self.start_shard(0)
         for program in programs:
             wait_for(lambda: "does not begin with its lowest shard" in program.log(), "a warning")
@@ -151,11 +151,11 @@ class Lists(ShardsCase):
 
     def test_a_schedule_at_two_shards(self):
         told = "schedule nightly exists at shards 0 and 2"
-        first = self.scheduler("first", 0, 1, 2)
+        first = self.start_scheduler("first", 0, 1, 2)
         self.muster(*self.at(1), "schedule", "put", "other", "--every=1h", "--kind=k")
         self.assertEqual(self.muster(*self.at(), "health").err, "")
         self.assertNotIn("exists at", first.log())
-        self.assertIn("schedule nightly exists at", self.scheduler("second", 2, 1, 0).log())
+        self.assertIn("schedule nightly exists at", self.start_scheduler("second", 2, 1, 0).log())
         wait_for(lambda: told in self.muster(*self.at(), "schedule", "list").err, "the list's note")
         warning, = self.json(*self.at(), "health")["warnings"]
         self.assertEqual(warning["code"], "schedule_duplicate")

@@ -176,23 +176,23 @@ class Shown(Asking, Case):
         self.set_limit(queue="q", each_group=1, concurrency=2, rate_count=5, rate_period_ms=1000)
         self.set_limit(queue="q", group_key="z", concurrency=7)
 
-        def page(**fields):
+        def read_groups_page(**fields):
             body, reply = self.admin.ask("GROUPS", queue="q", **fields)
             return [group["group_key"] for group in body], reply.more and reply.after_name
-        self.assertEqual(page(), (names[:100], names[99]))
-        self.assertEqual(page(after=names[-3], limit=2), (names[-2:], names[-1]))
-        self.assertEqual(page(after=names[-2], limit=2), ([names[-1], "z"], None))
-        self.assertEqual(page(group_key="0000"), ([], None))
+        self.assertEqual(read_groups_page(), (names[:100], names[99]))
+        self.assertEqual(read_groups_page(after=names[-3], limit=2), (names[-2:], names[-1]))
+        self.assertEqual(read_groups_page(after=names[-2], limit=2), ([names[-1], "z"], None))
+        self.assertEqual(read_groups_page(group_key="0000"), ([], None))
         # The scan stops at its limit, and returns a cursor.
-        self.assertEqual(page(limited=1), ([], names[19999]))
-        self.assertEqual(page(limited=1, after=names[19999]), (["z"], None))
+        self.assertEqual(read_groups_page(limited=1), ([], names[19999]))
+        self.assertEqual(read_groups_page(limited=1, after=names[19999]), (["z"], None))
         self.assertEqual(self.admin.ask("GROUPS", queue="q", group_key="z", limit=1)[0], [{
             "queue": "q", "group_key": "z", "active": 1, "blocked": 1, "own_limits": True,
             "owner": wire.id_text(owner), "concurrency": 7, "rate": "5/1s", "burst": None,
             "held_until": None, "held_by": None}])
 
     def test_copies_of_the_data(self):
-        def state():
+        def read_broker_state():
             return [self.admin.all_jobs(), self.admin.ask("GROUPS", queue="q")[0],
                     self.admin.ask("LIMITS")[0]]
 
@@ -203,7 +203,7 @@ class Shown(Asking, Case):
         unique = self.admin.submit("k", queue="u", **key_fields("unique", ["u"]))
         self.set_limit(queue="q", each_group=1, concurrency=2)
         self.set_limit(queue="q", group_key="idle", concurrency=0)
-        before = state()
+        before = read_broker_state()
         backup = self.cluster.folder / "backup"
         self.assertIn("2 ready, 2 scheduled", self.muster("backup", backup).out)
         for flags in ["--compact"], [f"--restore={backup}"]:
@@ -214,7 +214,7 @@ class Shown(Asking, Case):
             self.assertRegex(musterd("--verify"), "2 ready, 2 scheduled.*\n.*no problems")
             self.cluster.start_broker(restart_grace="1ms")
             self.admin = self.cluster.client()
-            self.assertEqual(state(), before)
+            self.assertEqual(read_broker_state(), before)
         self.assertEqual(self.admin.submit("k", queue="u", **key_fields("unique", ["u"])), unique)
         self.cluster.start_worker(kinds={"k": 'exec sh "$HANDLERS/work.sh"'}, queues=["q"])
         self.assertEqual([line[1] for line in self.wait_handled("end", count=3)],

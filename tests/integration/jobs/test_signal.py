@@ -27,7 +27,7 @@ class Signal(Case):
         self.assertIsNone(reply.code, reply)
         return row
 
-    def snooze_for(self, name, **step):
+    def snooze_at_step(self, name, **step):
         detail = wire.nested("DETAIL", delay_ms=self.write_step(name, **step)["left_ms"])
         self.worker.results(1, {wire.id_number(self.job): 1}, wire.SNOOZED,
                             detail_lengths=[len(detail)], details=detail)
@@ -74,7 +74,7 @@ class Signal(Case):
         self.write_step("mail", code="Timeout", message="no\x1b[2J\nanswer")
         self.write_step("nap", type=SLEEP, timeout_ms=HOUR_MS)
         self.muster("signal", self.job, "nap")
-        self.snooze_for("approved", type=WAIT, timeout_ms=HOUR_MS)
+        self.snooze_at_step("approved", type=WAIT, timeout_ms=HOUR_MS)
         shown = self.muster("show", self.job).out
         for line in (r"STEP +TYPE +STATE +STARTED +TOOK +TRIES +RESULT",
                      r'charge +run +done +\S+Z +1\.5s +1  \{"n":18446744073709551615\}',
@@ -90,7 +90,7 @@ class Signal(Case):
             self.assertEqual(max(map(len, lines[first:first + 7])), width, lines)
 
     def test_list(self):
-        self.snooze_for("approved", type=WAIT)
+        self.snooze_at_step("approved", type=WAIT)
         self.assertRegex(self.muster("list").out, r"WAITS.*\n.* scheduled +signal ")
 
 

@@ -17,11 +17,11 @@ class Steps(Case):
         self.worker = self.cluster.raw_worker(credit=4)
         self.reported = 0
 
-    def start(self, **options):
+    def start_job(self, **options):
         self.job, = self.client.submit("k", **options)
-        self.next_run()
+        self.await_next_run()
 
-    def next_run(self):
+    def await_next_run(self):
         self.number = self.worker.jobs(1)[self.job]
 
     def write_step(self, name, **fields):
@@ -48,7 +48,7 @@ class Steps(Case):
                             detail_lengths=[len(detail)], details=detail)
         self.worker.expect("RESULTS_ACK")
 
-    def wait_for(self, name, kind=WAIT):
+    def snooze_at_step(self, name, kind=WAIT):
         self.report_outcome(wire.SNOOZED,
                             self.write_step(name, type=kind, timeout_ms=WEEK_MS)["left_ms"])
 
@@ -56,7 +56,7 @@ class Steps(Case):
         return self.client.jobs([self.job])[self.job]
 
     def test_a_closed_step_never_changes(self):
-        self.start()
+        self.start_job()
         self.assertEqual(self.complete_step("b", {"paid": 5})["result"], {"paid": 5})
         self.assertEqual(self.complete_step("b", "other")["result"], {"paid": 5})
         self.complete_step("a", None)
@@ -66,10 +66,10 @@ class Steps(Case):
                          [("b", ("done", {"paid": 5})), ("a", ("done", None))])
 
     def test_only_the_running_run_reads_and_writes(self):
-        self.start(backoff_kind=2, backoff_base_ms=1)
+        self.start_job(backoff_kind=2, backoff_base_ms=1)
         self.report_outcome(wire.FAILED)
         self.assertEqual(self.read_steps(), "wrong_state")
-        self.next_run()
+        self.await_next_run()
         for run in (self.number - 1, self.number + 1):
             self.assertEqual(self.write_step("a", run=run)[0], "wrong_state")
         self.assertEqual(self.read_steps(), {})
@@ -77,42 +77,42 @@ class Steps(Case):
         self.assertEqual(self.write_step("a", run=1)[0], "wrong_state")
 
     def test_a_repeated_write_of_a_failed_try_counts_once(self):
-        self.start()
+        self.start_job()
         for _ in range(2):
             step = self.write_step("a", code="down", message="no answer")
         self.assertEqual((step["state"], step["tries"], step["error"]["code"]), ("open", 1, "down"))
         self.report_outcome(wire.FAILED, 0)
-        self.next_run()
+        self.await_next_run()
         step = self.complete_step("a", 1)
         self.assertEqual((step["tries"], step["error"]), (2, None))
 
     def test_a_signal_wakes_its_job_after_a_crash(self):
-        self.start()
-        self.wait_for("approved")
+        self.start_job()
+        self.snooze_at_step("approved")
         self.assertEqual(self.read_job()["waits"]["reason"], "signal")
         self.cluster.restart_broker()
         self.client, self.worker = self.cluster.client(), self.cluster.raw_worker(credit=4)
         self.assertEqual(self.send_signal_message("other"), "accepted")
         self.assertEqual(self.read_job()["state"], "scheduled")
         self.assertEqual(self.send_signal_message("approved", {"by": "ada"}), "accepted")
-        self.next_run()
+        self.await_next_run()
         self.assertEqual(self.read_steps(),
                          {"approved": ("done", {"by": "ada"}), "other": ("done", True)})
 
     def test_a_signal_between_the_wait_and_its_snooze_is_not_lost(self):
-        self.start()
+        self.start_job()
         self.write_step("approved", type=WAIT)
         self.send_signal_message("approved")
         self.report_outcome(wire.SNOOZED, WEEK_MS)
-        self.next_run()
+        self.await_next_run()
 
     def test_a_signal_shortens_no_other_delay(self):
         for outcome in (wire.FAILED, wire.SNOOZED):
-            self.start()
+            self.start_job()
             self.write_step("approved", type=WAIT)
             self.report_outcome(wire.RELEASED if outcome == wire.SNOOZED else outcome, WEEK_MS)
             if outcome == wire.SNOOZED:  # The next run snoozes, but not because of a step.
-                self.next_run()
+                self.await_next_run()
                 self.report_outcome(outcome, WEEK_MS)
             before = self.read_job()["run_at"]
             self.assertEqual(self.send_signal_message("approved"), "accepted")
@@ -126,7 +126,7 @@ class Steps(Case):
                           self.send_signal_message("a", 3)],
                          ["accepted", "duplicate", "key_conflict"])
         self.worker = self.cluster.raw_worker(queues=["later"], credit=1)
-        self.next_run()
+        self.await_next_run()
         self.assertEqual(self.write_step("a", type=WAIT)["result"], {"x": 1, "y": 2})
         self.assertEqual(self.write_step("b", type=WAIT, timeout_ms=0)["state"], "timeout")
         self.assertEqual(self.send_signal_message("b"), "too_late")
@@ -139,25 +139,25 @@ class Steps(Case):
         self.assertEqual(self.send_signal_message("a"), "not_found")
 
     def test_a_sleeping_job_is_neither_failing_nor_expiring(self):
-        self.start(expires_in_ms=WEEK_MS)
+        self.start_job(expires_in_ms=WEEK_MS)
         self.report_outcome(wire.FAILED, 0)
-        self.next_run()
-        self.wait_for("cool-off", SLEEP)
+        self.await_next_run()
+        self.snooze_at_step("cool-off", SLEEP)
         job = self.read_job()
         self.assertEqual((job["failures"], job["expires_at"], job["waits"]["reason"]),
                          (0, None, "sleep"))
 
     def test_a_retry_keeps_the_steps_unless_it_is_from_the_start(self):
-        self.start()
+        self.start_job()
         self.complete_step("a", 1)
         for flags, steps in (((), {"a": ("done", 1)}), (("--from-start",), {})):
             self.report_outcome(wire.PARKED)
             self.muster("retry", wire.id_text(self.job), *flags)
-            self.next_run()
+            self.await_next_run()
             self.assertEqual(self.read_steps(), steps)
 
     def test_limits_name_the_step_and_lose_nothing(self):
-        self.start()
+        self.start_job()
         large = "x" * 250_000
         for i in range(16):
             self.complete_step(f"large {i}", large)

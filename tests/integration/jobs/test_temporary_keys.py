@@ -19,19 +19,19 @@ class TemporaryKeys(WebCase):
         cluster.environment.update(self.clock.environment())
         return cluster
 
-    def single(self, key, query, kind="good"):
+    def submit_single(self, key, query, kind="good"):
         return [self.ask("POST", f"/v1/jobs{query}", {"kind": kind}, Idempotency_Key=key).json()]
 
-    def bulk(self, key, query):
+    def submit_bulk(self, key, query):
         """Submits two jobs in bulk: one gets its key from the header, and one has its own."""
         jobs = [{"kind": "good"}, {"kind": "good", "idempotency_key": f"own {key}"}]
         body = "".join(json.dumps(job) + "\n" for job in jobs)
         return self.ask("POST", f"/v1/jobs/bulk{query}", body, Idempotency_Key=key).lines()
 
-    def duplicates(self):
+    def submit_and_find_duplicates(self):
         """Submits in every way, and returns which jobs were duplicates."""
         found = {}
-        for way in (self.single, self.bulk):
+        for way in (self.submit_single, self.submit_bulk):
             for query in (TEMPORARY, "?temporary_key=false", ""):
                 jobs = way(way.__name__ + query, query)
                 for job in jobs:
@@ -42,7 +42,7 @@ class TemporaryKeys(WebCase):
     def pass_minutes(self, minutes):
         self.clock.set(self.clock.now() + 60 * minutes)
 
-    def move_to_a_backup(self):
+    def restart_from_backup(self):
         backup, data = self.cluster.folder / "backup", self.cluster.folder / "restored"
         self.muster("backup", backup)
         self.cluster.broker.stop()
@@ -52,23 +52,23 @@ class TemporaryKeys(WebCase):
         self.cluster.start_broker(data=data)
 
     def test_how_long_they_last(self):
-        waiting = self.single("waiting", TEMPORARY, kind="unserved")[0]["id"]
-        self.assertEqual(self.duplicates(),
+        waiting = self.submit_single("waiting", TEMPORARY, kind="unserved")[0]["id"]
+        self.assertEqual(self.submit_and_find_duplicates(),
                          {TEMPORARY: {False}, "?temporary_key=false": {False}, "": {False}})
         self.pass_minutes(8)
-        self.assertEqual(self.duplicates(),
+        self.assertEqual(self.submit_and_find_duplicates(),
                          {TEMPORARY: {True}, "?temporary_key=false": {True}, "": {True}})
         shown = self.json("show", "--idempotency-key", f"single{TEMPORARY}")
         self.assertEqual(shown["state"], "completed")
         self.pass_minutes(3)
-        self.assertEqual(self.duplicates(),
+        self.assertEqual(self.submit_and_find_duplicates(),
                          {TEMPORARY: {False}, "?temporary_key=false": {True}, "": {True}})
         self.assertEqual(self.json("show", "--idempotency-key=waiting")["id"], waiting)
-        self.assertTrue(self.single("waiting", TEMPORARY, kind="unserved")[0]["duplicate"])
+        self.assertTrue(self.submit_single("waiting", TEMPORARY, kind="unserved")[0]["duplicate"])
 
     def test_a_backup_has_them_and_their_age(self):
-        self.duplicates()
-        self.move_to_a_backup()
+        self.submit_and_find_duplicates()
+        self.restart_from_backup()
         client = self.cluster.client()
         keys = [f"single{TEMPORARY}", "single"]
         first = client.submit("good", [{}, {}], keys=keys)

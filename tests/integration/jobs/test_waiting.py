@@ -43,14 +43,14 @@ class Terminal:
         return wait_for(lambda: re.search(pattern, self.read(), re.M),
                         lambda: f"{pattern!r} in {self.text!r}")
 
-    def end(self):
+    def wait_exit(self):
         """Waits for the command to end, and returns its exit status and stdout."""
         out, _ = self.process.communicate(timeout=30)
         self.read()
         os.close(self.master)
         return self.process.returncode, out
 
-    def drawn(self):
+    def status_lines(self):
         """Returns each text that the status line has shown, in order."""
         return [line for line in self.text.replace("\r\n", "").split("\r\x1b[K") if line]
 
@@ -69,7 +69,7 @@ class OneJob(Case):
         terminal.wait_for(r"attempt 1 failed: exit_1: no such file; next attempt in \d\.\ds")
         terminal.wait_for("next attempt in(.|\n)*runs on w1")
         self.cluster.open_gate("2")
-        self.assertEqual(terminal.end(), (0, "7\n"))
+        self.assertEqual(terminal.wait_exit(), (0, "7\n"))
         lines = terminal.text.splitlines()
         # Only the line that the job runs is repeated, since it ran twice.
         self.assertEqual(len(lines), len(set(lines)) + 1, lines)
@@ -82,7 +82,7 @@ class OneJob(Case):
         terminal = Terminal(self.cluster, "submit", "flaky", "--wait", "--backoff=fixed:0s")
         terminal.wait_for("attempt 1 failed.*\n.*attempt 2 failed.*\n.*runs on w1")
         self.cluster.open_gate()
-        self.assertEqual(terminal.end()[0], 0)
+        self.assertEqual(terminal.wait_exit()[0], 0)
 
     def test_reasons(self):
         """Each reason for waiting is named: a paused queue, a later start, busy workers, or no
@@ -103,9 +103,9 @@ class OneJob(Case):
         self.cluster.start_broker()
         waits.wait_for("; waiting(.|\n)*not before 2100")
         self.json("cancel", late)
-        self.assertEqual(waits.end()[0], 1)
+        self.assertEqual(waits.wait_exit()[0], 1)
         self.cluster.open_gate()
-        self.assertEqual(paused.end()[0], 0)
+        self.assertEqual(paused.wait_exit()[0], 0)
 
     def test_interrupted(self):
         """Ctrl-C ends the waiting, not the job. The command says how to wait again, and then dies
@@ -113,7 +113,7 @@ class OneJob(Case):
         terminal = Terminal(self.cluster, "submit", "typo", "--wait")
         terminal.wait_for("no worker handles typo")
         terminal.process.send_signal(signal.SIGINT)
-        self.assertEqual(terminal.end()[0], -signal.SIGINT)
+        self.assertEqual(terminal.wait_exit()[0], -signal.SIGINT)
         [job] = self.json("list")
         self.assertIn(f"job {job['id']} continues; to wait again: muster wait {job['id']}",
                       terminal.text)
@@ -139,19 +139,19 @@ class OneJob(Case):
                 terminal = Terminal(self.cluster, *words)
                 terminal.wait_for(waits)
                 terminal.process.send_signal(signal.SIGINT)
-                self.assertEqual(terminal.end()[0], -signal.SIGINT)
+                self.assertEqual(terminal.wait_exit()[0], -signal.SIGINT)
                 self.assertRegex(terminal.text, told)
 
     def test_quick_jobs_need_no_words(self):
         self.cluster.start_worker(kinds={"quick": "echo 1"})
 
-        def silent():
+        def quick_job_prints_nothing():
             """Returns whether a quick job printed no status. On a busy machine, the job may outlast
             the first poll."""
             terminal = Terminal(self.cluster, "submit", "quick", "--wait")
-            self.assertEqual(terminal.end(), (0, "1\n"))
+            self.assertEqual(terminal.wait_exit(), (0, "1\n"))
             return terminal.text == ""
-        wait_for(silent, "a quick job")
+        wait_for(quick_job_prints_nothing, "a quick job")
 
     def test_nothing_in_pipes(self):
         programs = [self.cluster.start_muster(words[0], "--timeout=3s", *words)
@@ -168,7 +168,7 @@ class OneJob(Case):
             "far": 'n=0; while [ $n -lt 25 ]; do n=$((n + 1)); sleep 0.1; '
                    'echo "progress $n/25 rows of a table with a long name" >&3; done'})
         terminal = Terminal(self.cluster, "submit", "far", "--wait", columns=60)
-        self.assertEqual(terminal.end(), (0, "null\n"))
+        self.assertEqual(terminal.wait_exit(), (0, "null\n"))
         self.assertRegex(terminal.text, r"\[[#.]{20}\] \d+ %  \d+/25, about \ds left")
         self.assertTrue(terminal.text.endswith("\r\x1b[K"), terminal.text)
         self.assertEqual(self.muster("submit", "far", "--wait").err, "")
@@ -196,7 +196,7 @@ class OneJob(Case):
             self.assertRegex(terminal.text, r"\r\x1b\[Kmuster: no broker answers")
         self.cluster.start_broker()
         self.cluster.open_gate()
-        self.assertEqual([terminal.end()[0] for terminal in terminals], [0, 0])
+        self.assertEqual([terminal.wait_exit()[0] for terminal in terminals], [0, 0])
 
     def test_the_result_alone_tells_of_a_completion(self):
         """A completion prints only the result, even if the command polls the job just when it has
@@ -204,13 +204,13 @@ class OneJob(Case):
         self.cluster.start_worker(slots=8, kinds={"ends": 'sleep "$(cat)"; echo 7'})
         terminals = [Terminal(self.cluster, "submit", "ends", f"{1.7 + i / 20:.2f}", "--wait")
                      for i in range(8)]
-        self.assertEqual({terminal.end() for terminal in terminals}, {(0, "7\n")})
+        self.assertEqual({terminal.wait_exit() for terminal in terminals}, {(0, "7\n")})
         self.assertNotIn("attempt 1", "".join(terminal.text for terminal in terminals))
 
     def test_the_time_is_over(self):
         for terminal in [Terminal(self.cluster, "--timeout=3s", *words) for words in
                          (("submit", "typo", "--wait"), ("wait", self.submit("typo")))]:
-            self.assertEqual(terminal.end()[0], 6)
+            self.assertEqual(terminal.wait_exit()[0], 6)
             self.assertRegex(terminal.text, "no worker(.|\n)*muster: ")
 
 
@@ -239,7 +239,7 @@ class Failures(Case):
         self.fail_next_job(worker, 4, "fourth", delay_ms=3600000)
         terminal.wait_for("attempt 3 failed: oh: third\r\n.*attempt 4 failed: oh: fourth; next")
         self.json("cancel", job)
-        self.assertEqual(terminal.end()[0], 1)
+        self.assertEqual(terminal.wait_exit()[0], 1)
         self.assertNotIn("first", terminal.text)
 
     def test_control_characters_of_others(self):
@@ -251,7 +251,7 @@ class Failures(Case):
         self.assertNotRegex(terminal.text, CONTROL)
         job = terminal.text.split()[0]
         self.json("cancel", job)
-        self.assertEqual(terminal.end()[0], 1)
+        self.assertEqual(terminal.wait_exit()[0], 1)
 
 
 class ManyJobs(Case):
@@ -273,9 +273,9 @@ class ManyJobs(Case):
         wide.wait_for("3 of 5 ended, 0 running")
         self.json("cancel", jobs[2], jobs[3])
         for terminal, columns in ((wide, 200), (narrow, 30)):
-            status, out = terminal.end()
+            status, out = terminal.wait_exit()
             self.assertEqual((status, out.count("\n")), (1, 5))
-            self.assertLess(max(map(len, terminal.drawn())), columns)
+            self.assertLess(max(map(len, terminal.status_lines())), columns)
             self.assertNotIn("\n", terminal.text)
             self.assertTrue(terminal.text.endswith("\r\x1b[K"), terminal.text)
 
@@ -288,7 +288,7 @@ class ManyJobs(Case):
         terminal = Terminal(self.cluster, "submit", "--file", path, "--wait")
         terminal.wait_for(r"\[#{15}\.{15}\]  50 %  1 jobs ended")
         self.cluster.open_gate()
-        self.assertEqual(terminal.end(),
+        self.assertEqual(terminal.wait_exit(),
                          (0, "2 submitted, 0 duplicates, 0 refused, 2 completed\n"))
         self.assertTrue(terminal.text.endswith("\r\x1b[K"), terminal.text)
 
@@ -297,7 +297,7 @@ class ManyJobs(Case):
         path = self.cluster.folder / "jobs"
         path.write_text('{"kind": "typo"}\n')
         terminal = Terminal(self.cluster, "submit", "--file", path, "--wait", "--timeout=5s")
-        terminal.end()
+        terminal.wait_exit()
         self.assertIn("\r\x1b[Kmuster: 1 of 1 jobs have not ended", terminal.text)
 
     def test_why_a_file_of_them_waits(self):
@@ -318,7 +318,7 @@ class ManyJobs(Case):
         first.wait_for(r"0 of 2 ended: \w+ failed; next attempt in")
         again.wait_for("2 to be retried")
         self.muster("retry", "--all")
-        self.assertEqual([terminal.end()[0] for terminal in (first, again)], [0, 0])
+        self.assertEqual([terminal.wait_exit()[0] for terminal in (first, again)], [0, 0])
 
 
 class WithAKey(KeyCase):
@@ -329,7 +329,7 @@ class WithAKey(KeyCase):
                             environment=self.someone.environment())
         terminal.wait_for("waits: no worker handles typo")
         self.admin.ask("CANCEL", ids=[parse_job_id(terminal.text.split()[0])])
-        self.assertEqual(terminal.end()[0], 1)
+        self.assertEqual(terminal.wait_exit()[0], 1)
 
 
 def parse_job_id(text):

@@ -18,7 +18,7 @@ class Zeros(Case):
         super().setUp()
         self.cluster.start_worker(kinds={"bad": "exit 3"})
 
-    def check(self, jobs):
+    def check_zeros_applied(self, jobs):
         """Checks that each job has priority 0, and has failed three times without a pause. The
         default backoff would pause for at least 11 s."""
         self.assertEqual(len(jobs), len(BACKOFFS))
@@ -32,16 +32,17 @@ class Zeros(Case):
                     self.assertLess(pause, 8)
 
     def test_command_line(self):
-        self.check([self.submit("bad", "--backoff", backoff, "--max-attempts", 3, "--priority", 0,
-                                "--delay", "0s") for backoff in BACKOFFS])
+        self.check_zeros_applied([
+            self.submit("bad", "--backoff", backoff, "--max-attempts", 3, "--priority", 0,
+                        "--delay", "0s") for backoff in BACKOFFS])
 
     def test_file_of_jobs(self):
         lines = [json.dumps({"kind": "bad", "backoff": backoff, "max_attempts": 3, "priority": 0,
                              "delay": "0s"}) + "\n" for backoff in BACKOFFS]
         self.muster("submit", "--file=-", stdin="".join(lines))
-        self.check([job["id"] for job in self.json("list")])
+        self.check_zeros_applied([job["id"] for job in self.json("list")])
 
-    def trigger(self, names):
+    def trigger_schedules(self, names):
         return [self.muster("schedule", "trigger", name).out.split()[-1] for name in names]
 
     def test_schedules_put_by_hand(self):
@@ -50,7 +51,7 @@ class Zeros(Case):
             self.muster("schedule", "put", name, "--cron", "0 0 1 1 *", "--kind", "bad",
                         "--backoff", backoff, "--max-attempts", 3, "--priority", 0, "--delay", "0s",
                         "--jitter", "0s")
-        self.check(self.trigger(names))
+        self.check_zeros_applied(self.trigger_schedules(names))
 
     def test_schedules_of_a_file(self):
         names = [f"s{n}" for n in range(len(BACKOFFS))]
@@ -60,7 +61,7 @@ class Zeros(Case):
         path = self.cluster.folder / "schedules.yaml"
         path.write_text(json.dumps({"schedules": entries}))
         self.cluster.start_muster("scheduler", "scheduler", path).wait_ready(READY)
-        self.check(self.trigger(names))
+        self.check_zeros_applied(self.trigger_schedules(names))
 
 
 if __name__ == "__main__":

@@ -20,9 +20,9 @@ class Alerts:
     def __init__(self, cluster: Cluster, **rules: dict[str, Any]) -> None:
         self.cluster, self.port = cluster, "0"
         self.start_receiver()
-        self.write(**rules)
+        self.write_rules(**rules)
 
-    def write(self, **rules: dict[str, Any]) -> None:
+    def write_rules(self, **rules: dict[str, Any]) -> None:
         hook = {"webhook": f"http://{ADDRESS}:{self.port}/"}
         rules = {name: {"every": "100ms", **({} if ACTIONS & keys.keys() else hook), **keys}
                  for name, keys in rules.items()}
@@ -55,14 +55,14 @@ class Alerts:
         return [{**body["data"], "timestamp": body["timestamp"], "arrived": arrived}
                 for arrived, body in bodies if body["data"]["rule"] == rule]
 
-    def wait(self, rule: str, count: int = 1, how: str = "got") -> dict[str, Any]:
+    def wait_message(self, rule: str, count: int = 1, how: str = "got") -> dict[str, Any]:
         """Waits for the count-th message of a rule, and returns it."""
         return wait_for(lambda: self.messages(rule, how)[count - 1:],
                         lambda: f"message {count} of {rule}: {self.messages(rule, how)}")[0]
 
 
-def park(cluster: Cluster, count: int = 1, kind: str = "work", error: str = "it broke",
-         **options: Any) -> None:
+def park_new_jobs(cluster: Cluster, count: int = 1, kind: str = "work", error: str = "it broke",
+                  **options: Any) -> None:
     """Submits up to 512 jobs and parks them, quickly and without a process."""
     client = cluster.client()
     worker = cluster.raw_worker(queues=[options.get("queue", "default")], kinds=[kind],

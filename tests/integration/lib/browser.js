@@ -16,14 +16,14 @@ class EventSource {
         while (this.readyState !== EventSource.CLOSED) {
             const answer = await fetch(url).catch(() => null);
             const refused = answer && answer.status !== 200;
-            if (answer && !refused) await this.take(answer.body).catch(() => null);
+            if (answer && !refused) await this.dispatchEvents(answer.body).catch(() => null);
             if (this.readyState === EventSource.CLOSED) return;
             if (refused) this.close();
             this.onerror?.();
             await new Promise(done => setTimeout(done, 100));
         }
     }
-    async take(body) {
+    async dispatchEvents(body) {
         let rest = "";
         for await (const part of body) {
             const events = (rest + Buffer.from(part)).split("\n\n");

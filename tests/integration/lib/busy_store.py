@@ -18,7 +18,7 @@ class Contents:
     schedules: set[str]
     limits: list[dict]
 
-    def live(self) -> set[str]:
+    def live_job_ids(self) -> set[str]:
         return {id for id, job in self.jobs.items() if job["state"] in LIVE}
 
 
@@ -56,7 +56,7 @@ class Builder:
         return self.muster("submit", kind, "--file", "-", "--ids", *flags,
                            stdin="".join(lines)).split()
 
-    def run(self, queue: str, kind: str, count: int, outcome: int | None) -> None:
+    def run_jobs(self, queue: str, kind: str, count: int, outcome: int | None) -> None:
         """Has a raw worker fetch `count` jobs and report `outcome`. With None, the jobs keep
         running."""
         worker = self.cluster.raw_worker(queues=[queue], kinds=[kind], slots=count, credit=count)
@@ -77,9 +77,9 @@ class Builder:
     def add_plain_jobs(self) -> None:
         unit = self.unit
         self.submit(45 * unit, "mail.send", "--queue", "mail", "--backoff", "fixed:10h")
-        self.run("mail", "mail.send", 15 * unit, wire.COMPLETED)
-        self.run("mail", "mail.send", 4 * unit, wire.PARKED)
-        self.run("mail", "mail.send", 4 * unit, wire.FAILED)
+        self.run_jobs("mail", "mail.send", 15 * unit, wire.COMPLETED)
+        self.run_jobs("mail", "mail.send", 4 * unit, wire.PARKED)
+        self.run_jobs("mail", "mail.send", 4 * unit, wire.FAILED)
         self.submit(10 * unit, "remind", "--delay", "30d")
         self.submit(5 * unit, "crm.call", options=lambda n: {"idempotency_key": f"call-{n}"})
         self.submit(2 * unit, "index", options=lambda n: {"unique_key": f"page-{n}"})
@@ -91,7 +91,7 @@ class Builder:
                     options=lambda n: {"group_key": f"tenant-{n % 40}"})
         self.submit(5 * self.unit, "ledger.post", "--queue", "sync", "--ordered",
                     options=lambda n: {"group_key": f"account-{n % 20}"})
-        self.run("sync", "ledger.post", 5, wire.PARKED)
+        self.run_jobs("sync", "ledger.post", 5, wire.PARKED)
 
     def add_batches(self) -> None:
         for number in range(8):
@@ -99,9 +99,9 @@ class Builder:
             self.submit(2 * self.unit - 1, "row", "--queue", "import", "--batch", name,
                         "--keep-result")
             self.submit(1, "summary", "--after", name)
-        self.run("import", "row", 3 * self.unit, wire.COMPLETED)
+        self.run_jobs("import", "row", 3 * self.unit, wire.COMPLETED)
 
-    def add_last_jobs(self) -> None:
+    def add_log_only_jobs(self) -> None:
         """Adds jobs that are only in the write-ahead log. The first job is too large for the log,
         which empties the log; each of the next ten submits then becomes one record."""
         client = self.cluster.client()
@@ -109,19 +109,19 @@ class Builder:
         for record in range(10):
             client.submit("mail.send", [{"record": record, "job": job} for job in range(20)],
                           queue="mail")
-        self.run("import", "row", 5, wire.COMPLETED)
-        self.run("sync", "sync.pull", 10, None)
-        self.run("mail", "mail.send", 10, None)
+        self.run_jobs("import", "row", 5, wire.COMPLETED)
+        self.run_jobs("sync", "sync.pull", 10, None)
+        self.run_jobs("mail", "mail.send", 10, None)
 
 
-def build(size: int, folder: pathlib.Path) -> Contents:
+def build_data_directory(size: int, folder: pathlib.Path) -> Contents:
     """Fills a broker, kills it, and copies its data directory to `folder`. Returns the contents."""
     cluster = Cluster()
     try:
         cluster.start_broker(lease="10m", retain_args="16KiB", disk_reserve="1MiB")
         builder = Builder(cluster, size)
         for step in (builder.add_settings, builder.add_plain_jobs, builder.add_groups,
-                     builder.add_batches, builder.add_last_jobs):
+                     builder.add_batches, builder.add_log_only_jobs):
             step()
         contents = read_contents(cluster)
         cluster.broker.kill()

@@ -55,7 +55,7 @@ type jq >/dev/null || jq() { :; }
 """
 
 
-def pattern(expected):
+def line_pattern(expected):
     """Returns a regular expression for a line of output, in which times, IDs and numbers match any
     value of their kind."""
     parts, end = [], 0
@@ -71,7 +71,7 @@ def pattern(expected):
 def matches_page(expected, output):
     """Returns whether the output matches what the page shows. A line `...` matches any number of
     lines."""
-    lines = [r"(.*\n)*?" if line == "..." else pattern(line.rstrip()) + r"\s*\n"
+    lines = [r"(.*\n)*?" if line == "..." else line_pattern(line.rstrip()) + r"\s*\n"
              for line in expected.splitlines()]
     return re.fullmatch("".join(lines), output) is not None
 
@@ -105,7 +105,7 @@ class Reader:
         self.run(OTHERS)
         self.programs = []
 
-    def here(self, command):
+    def localize(self, command):
         """Returns the command with the page's endpoints and folders replaced by the test's."""
         for text, mine in self.instead.items():
             command = command.replace(text, mine)
@@ -121,7 +121,7 @@ class Reader:
 
     def run(self, command):
         """Runs a command to its end, and returns its output."""
-        self.shell.stdin.write(f"{self.here(command)}\necho $'\\036'$?\n")
+        self.shell.stdin.write(f"{self.localize(command)}\necho $'\\036'$?\n")
         self.shell.stdin.flush()
         output = ""
         while (line := self.shell.stdout.readline())[:1] != "\036":
@@ -134,7 +134,7 @@ class Reader:
         """Starts a command, and returns its output once the expected lines are there. If the page
         shows no output, any will do."""
         program = Program(f"terminal-{len(self.programs)}",
-                          ["bash", "-c", f"exec {self.here(command)}"],
+                          ["bash", "-c", f"exec {self.localize(command)}"],
                           self.cluster.folder, {**self.environment, **variables}, cwd=self.folder)
         self.programs.append(program)
         self.cluster.programs.append(program)
@@ -151,11 +151,11 @@ class Reader:
         if service:
             call, folder = UNITS[service[2]]
             if service[1] == "stop":
-                self.find(STAYS.match(call)[0]).stop()
+                self.find_program(STAYS.match(call)[0]).stop()
             elif service[1] == "reload":
-                self.find(STAYS.match(call)[0]).signal(signal.SIGHUP)
+                self.find_program(STAYS.match(call)[0]).signal(signal.SIGHUP)
             else:
-                self.start(call, "", STATE_DIRECTORY=self.here(f"/var/lib/{folder}"))
+                self.start(call, "", STATE_DIRECTORY=self.localize(f"/var/lib/{folder}"))
         elif STAYS.match(command):
             self.start(command, "")
         else:
@@ -172,19 +172,19 @@ class Reader:
         url = self.programs[-1].wait_ready("ready url=(.*)")[1]
         self.run(f"export MUSTER_URL={url}")
 
-    def find(self, name):
+    def find_program(self, name):
         return next(one for one in reversed(self.programs)
                     if one.alive() and f"exec {name}" in one.command[2])
 
     def kill(self, name):
-        program = self.find(name)
+        program = self.find_program(name)
         program.signal(signal.SIGQUIT)
         program.wait()
 
     def wait_for_log_line(self, name, line):
         """Waits for the line in the program's log, and returns the line. If it never appears,
         returns the whole log, for the failure message."""
-        program, found = self.find(name), re.compile(f"^{pattern(line)}$", re.M)
+        program, found = self.find_program(name), re.compile(f"^{line_pattern(line)}$", re.M)
 
         def log():
             return program.log().replace(f"{self.folder}/var/", "/var/")
@@ -200,7 +200,7 @@ class Reader:
         if text.startswith("#!"):
             path.chmod(0o755)
 
-    def follow(self, page):
+    def run_page(self, page):
         """Runs the commands of a page one by one, and yields (command, expected output, output)."""
         for part in PART.finditer(pathlib.Path(page).read_text(encoding="utf-8")):
             if part["how"] == "append":

@@ -32,7 +32,7 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGQUIT)
 
 
-def other_user():
+def non_root_user_args():
     """Returns the arguments for subprocess that switch from root to another user, because
     PostgreSQL refuses to run as root."""
     if os.geteuid() != 0:
@@ -42,7 +42,7 @@ def other_user():
     return {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
 
 
-def short_folder(prefix):
+def make_socket_folder(prefix):
     """Creates a folder in /tmp for a unix socket. A socket's path may have only 107 bytes, and
     TMPDIR or the clone may have a longer one."""
     return tempfile.mkdtemp(prefix=prefix, dir="/tmp")
@@ -51,7 +51,8 @@ def short_folder(prefix):
 def accessible_folder(folder):
     """Returns `folder` if the server's user may enter it, and otherwise /var/tmp, which is on a
     disk too."""
-    closed = subprocess.run(["test", "-x", folder], check=False, cwd="/", **other_user()).returncode
+    closed = subprocess.run(["test", "-x", folder], check=False, cwd="/",
+                            **non_root_user_args()).returncode
     return "/var/tmp" if closed else folder
 
 
@@ -81,36 +82,36 @@ class Postgres:
     which its data directory is created."""
 
     def __init__(self, parent=None, primary=None, **settings):
-        self.folder = short_folder("muster-pg-")
+        self.folder = make_socket_folder("muster-pg-")
         self.home = tempfile.mkdtemp(dir=accessible_folder(parent)) if parent else self.folder
         self.data = f"{self.home}/data"
         self.settings = {**SETTINGS, **settings}
         self.address = self.address_of("postgres")
         self.socket = f"{self.folder}/.s.PGSQL.5432"
-        self.user = other_user()
+        self.user = non_root_user_args()
         self.process = None
         if self.user:
             for folder in (self.folder, self.home):
                 os.chown(folder, self.user["user"], self.user["group"])
         if primary:
-            self.run("pg_basebackup", "-d", primary.address, "-R", "-c", "fast", "--no-sync")
+            self.run_tool("pg_basebackup", "-d", primary.address, "-R", "-c", "fast", "--no-sync")
         else:
-            self.make_data()
+            self.make_data_directory()
         self.start()
 
-    def run(self, program, *words):
+    def run_tool(self, program, *words):
         subprocess.run([f"{BINARIES}/{program}", *words, "-D", self.data], check=True,
                        stdout=subprocess.DEVNULL, cwd="/", **self.user)
 
-    def make_data(self):
+    def make_data_directory(self):
         """Creates the data directory. initdb would take most of a small test's time, so its result
         is cached in the build folder."""
         BUILD.mkdir(exist_ok=True)
         with open(f"{KEPT}.lock", "w", encoding="ascii") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if not os.path.exists(KEPT):
-                self.run("initdb", "-U", "muster", "-A", "trust", "-E", "UTF8", "--locale=C",
-                         "--no-sync")
+                self.run_tool("initdb", "-U", "muster", "-A", "trust", "-E", "UTF8", "--locale=C",
+                              "--no-sync")
                 shutil.rmtree(f"{KEPT}.new", ignore_errors=True)
                 shutil.copytree(self.data, f"{KEPT}.new")
                 os.rename(f"{KEPT}.new", KEPT)
@@ -143,13 +144,13 @@ class Postgres:
     def stop(self, how=signal.SIGQUIT):
         """Stops the server: at once, like a crash, with SIGQUIT or SIGKILL, and cleanly with
         SIGINT."""
-        family = self.family()
+        family = self.process_ids()
         self.process.send_signal(how)
         self.process.wait(60)
         while any(os.path.exists(f"/proc/{pid}") for pid in family):
             time.sleep(0.01)  # The children exit when they notice that the server is gone.
 
-    def family(self):
+    def process_ids(self):
         """Returns the process IDs of the server and its children."""
         family = [self.process.pid]
         for entry in glob.glob("/proc/[0-9]*/stat"):
@@ -160,11 +161,11 @@ class Postgres:
         return family
 
     def signal_all(self, number):
-        for pid in self.family():
+        for pid in self.process_ids():
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, number)
 
-    def session(self, database):
+    def start_psql(self, database):
         """Starts a psql that keeps running and reads statements from its stdin."""
         return subprocess.Popen([f"{BINARIES}/psql", "-XqAt", self.address_of(database)],
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
@@ -193,7 +194,7 @@ class Pooler:
     program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
 
     def __init__(self, server, **more):
-        self.folder = short_folder("muster-pool-")
+        self.folder = make_socket_folder("muster-pool-")
         if server.user:
             os.chown(self.folder, server.user["user"], server.user["group"])
         settings = {"unix_socket_dir": self.folder, "listen_port": 6432, "auth_type": "any",

@@ -15,19 +15,19 @@ class Relay:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         self.pairs, self.forgotten = [], []
-        threading.Thread(target=self.accept, daemon=True).start()
+        threading.Thread(target=self.accept_clients, daemon=True).start()
 
     def address_of(self, database):
         return (f"postgresql://muster@127.0.0.1:{self.port}/{database}?gssencmode=disable"
                 f"&sslmode={'require' if self.tls else 'disable'}")
 
-    def accept(self):
+    def accept_clients(self):
         with contextlib.suppress(OSError):
             while True:
                 client = self.listener.accept()[0]
-                threading.Thread(target=self.serve, args=(client,), daemon=True).start()
+                threading.Thread(target=self.relay_client, args=(client,), daemon=True).start()
 
-    def serve(self, client):
+    def relay_client(self, client):
         server = socket.socket(socket.AF_UNIX)
         with contextlib.suppress(OSError, ValueError):
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -37,13 +37,13 @@ class Relay:
                 client.sendall(b"S")
                 client = self.tls.wrap_socket(client, server_side=True)
             self.pairs.append((client, server))
-            while self.pump(client, server):
+            while self.forward_chunk(client, server):
                 pass
         client.close()
         if (client, server) not in self.forgotten:
             server.close()
 
-    def pump(self, client, server):
+    def forward_chunk(self, client, server):
         source = select.select([client, server], [], [])[0][0]
         data = more = source.recv(1 << 20)
         while self.tls and more and source is server and select.select([server], [], [], 0.005)[0]:
@@ -52,7 +52,7 @@ class Relay:
         (client if source is server else server).sendall(data)
         return data
 
-    def forget(self):
+    def drop_client_sides(self):
         """Closes the clients' side of all connections and leaves the server's side open, like a
         firewall that has dropped its state."""
         self.forgotten = list(self.pairs)
@@ -76,15 +76,16 @@ class Valve:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.endpoint = f"tcp://127.0.0.1:{self.listener.getsockname()[1]}"
         self.opened = threading.Event()
-        threading.Thread(target=self.serve, args=(budget,), daemon=True).start()
+        threading.Thread(target=self.relay_one_client, args=(budget,), daemon=True).start()
 
-    def serve(self, budget):
+    def relay_one_client(self, budget):
         with self.listener, self.listener.accept()[0] as client, \
                 socket.create_connection(self.target) as server:
-            threading.Thread(target=self.pump, args=(server, client), daemon=True).start()
-            self.pump(client, server, budget)
+            threading.Thread(target=self.forward_with_budget, args=(server, client),
+                             daemon=True).start()
+            self.forward_with_budget(client, server, budget)
 
-    def pump(self, source, sink, budget=float("inf")):
+    def forward_with_budget(self, source, sink, budget=float("inf")):
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
                 budget -= len(data)

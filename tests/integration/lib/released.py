@@ -16,7 +16,7 @@ THIRD = "a71977c"  # the first with data.wal, muster alerts and the three librar
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 
-def call(*command, **more):
+def run_checked(*command, **more):
     done = subprocess.run([str(word) for word in command], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, check=False, **more)
     if done.returncode:
@@ -30,7 +30,7 @@ def unpack(commit, folder):
     if archive.returncode:
         print(f"skipped: the repository's history has no {commit}")
         sys.exit(77)
-    call("tar", "-xC", folder, input=archive.stdout)
+    run_checked("tar", "-xC", folder, input=archive.stdout)
 
 
 @functools.lru_cache
@@ -46,9 +46,9 @@ def released(commit=FIRST, targets=("programs", "muster")):
             unpack(commit, folder)
         if not (build / "build.ninja").exists():
             # Without optimization, the release builds in a third of the time.
-            call("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
-                 "-DMUSTER_TESTS=OFF")
-        call("ninja", "-C", build, f"-j{os.cpu_count()}", *targets)
+            run_checked("cmake", "-S", folder, "-B", build, "-G", "Ninja",
+                        "-DCMAKE_BUILD_TYPE=None", "-DMUSTER_TESTS=OFF")
+        run_checked("ninja", "-C", build, f"-j{os.cpu_count()}", *targets)
     return folder
 
 

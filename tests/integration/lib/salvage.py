@@ -26,12 +26,12 @@ def build_store():
     gc.disable()  # Collecting garbage among so many jobs would take most of the time.
     with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:
         data = pathlib.Path(folder) / "data"
-        vars(BEFORE).update(vars(busy_store.build(20000, data)))
+        vars(BEFORE).update(vars(busy_store.build_data_directory(20000, data)))
         FILES.update({name: (data / name).read_bytes() for name in ("data.mdb", "data.wal")})
     FILES["data.mdb"] = FILES["data.mdb"][:(newer_meta(FILES["data.mdb"]).last_page + 1) * PAGE]
 
 
-def log_end():
+def wal_end_offset():
     """Returns the offset in data.wal at which the records since the log's last restart end."""
     log, at = FILES["data.wal"], BLOCK
     while log[at + 8:at + 24] == log[BLOCK + 8:BLOCK + 24]:
@@ -39,18 +39,18 @@ def log_end():
     return at
 
 
-def flipped(data, at, bit=0):
+def flip_bit(data, at, bit=0):
     """Returns `data` with one bit of the byte at offset `at` inverted."""
     return data[:at] + bytes([data[at] ^ 1 << bit]) + data[at + 1:]
 
 
-def zeroed(data, at, size):
+def zero_block(data, at, size):
     """Returns `data` with zeros in the aligned block of `size` bytes that contains offset `at`."""
     start = at - at % size
     return data[:start] + bytes(size) + data[start + size:]
 
 
-def jobs_with(**fields):
+def find_intact_jobs(**fields):
     return [job for job in BEFORE.jobs.values() if fields.items() <= job.items()]
 
 
@@ -59,8 +59,8 @@ def corrupt_args(*jobs):
     data = FILES["data.mdb"]
     for job in jobs:
         args = wire.msgpack.packb(job["args"])
-        assert args in data and args not in FILES["data.wal"][:log_end()], job
-        data = data.replace(args, flipped(args, 3))
+        assert args in data and args not in FILES["data.wal"][:wal_end_offset()], job
+        data = data.replace(args, flip_bit(args, 3))
     return data
 
 
@@ -95,7 +95,7 @@ class Salvaging(Case):
     broker_first = False
     settings = {"disk-reserve": "1MiB"}
 
-    def put_files(self, **changed):
+    def write_store_files(self, **changed):
         """Writes the store's files into the data directory. The arguments `mdb` and `wal` replace a
         file's intact content; None leaves the file out."""
         self.files = {name: changed.get(name[-3:], content) for name, content in FILES.items()}
@@ -117,9 +117,9 @@ class Salvaging(Case):
             path = folder / name
             self.assertTrue((path.read_bytes() if path.exists() else None) == content, path)
 
-    def salvage(self, **changed):
+    def salvage_and_check(self, **changed):
         """Salvages these files, starts the broker, and checks everything that always holds."""
-        self.put_files(**changed)
+        self.write_store_files(**changed)
         self.said = self.musterd("--salvage")
         aside = self.cluster.data / "damaged-1"
         self.check_files_are(aside if aside.exists() else self.cluster.data)
@@ -131,8 +131,9 @@ class Salvaging(Case):
         # running.
         self.cluster.start_broker(restart_grace="1h")
         self.after = busy_store.read_contents(self.cluster)
-        self.lost = BEFORE.live() - set(self.after.jobs)
-        for check in (self.check_jobs, self.check_losses, self.check_batches, self.check_rest):
+        self.lost = BEFORE.live_job_ids() - set(self.after.jobs)
+        for check in (self.check_jobs, self.check_losses, self.check_batches,
+                      self.check_settings_and_history):
             check()
 
     def check_jobs(self):
@@ -153,7 +154,7 @@ class Salvaging(Case):
 
     def check_losses(self):
         report = self.report
-        self.assertFalse(report.named & self.after.live())
+        self.assertFalse(report.named & self.after.live_job_ids())
         for id in self.lost:
             self.assertTrue(report.covers(BEFORE.jobs[id]), (BEFORE.jobs[id], report.text[:3000]))
         if not report.uncounted and not report.commits_lost:
@@ -169,8 +170,8 @@ class Salvaging(Case):
             elif not self.report.commits_lost:
                 self.assertIn("may be lost: batches", self.report.text)
 
-    def check_rest(self):
-        finished = set(BEFORE.jobs) - BEFORE.live()
+    def check_settings_and_history(self):
+        finished = set(BEFORE.jobs) - BEFORE.live_job_ids()
         for words, complete in (("finished jobs", finished <= set(self.after.jobs)),
                                 ("schedules", self.after.schedules == BEFORE.schedules),
                                 ("limits", self.after.limits == BEFORE.limits)):

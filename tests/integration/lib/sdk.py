@@ -33,16 +33,16 @@ def run(*command, cwd=None):
     return done.stdout
 
 
-def plain_programs():
+def unsanitized_bin_folder():
     """Returns the folder of programs built without sanitizers, whose libraries must not get into a
     package."""
     return pathlib.Path(os.environ.get("PLAIN_PROGRAMS") or bin_folder())
 
 
-def shared(name, sources, make):
+def cached_folder(name, sources, make):
     """Returns a cached folder that all tests share. `make(folder)` fills it again when one of
     `sources` has changed."""
-    folder = plain_programs().parent / "packed" / name
+    folder = unsanitized_bin_folder().parent / "packed" / name
     folder.parent.mkdir(exist_ok=True)
     files = sorted(path for source in sources for path in (source, *source.rglob("*")))
     inputs = "".join(f"{path} {path.stat().st_mtime_ns}\n" for path in files)
@@ -60,11 +60,11 @@ def shared(name, sources, make):
 def bundle():
     """Returns the folder of the bundled programs: the one from `./run release` if it exists, and
     otherwise a cached one."""
-    programs = plain_programs()
+    programs = unsanitized_bin_folder()
     if (programs.parent / "static-bundle").exists():
         return programs.parent / "static-bundle"
-    return shared("bundle", [programs, PACKAGE],
-                  lambda folder: run("sh", PACKAGE / "bundle_programs.sh", programs, folder))
+    return cached_folder("bundle", [programs, PACKAGE],
+                         lambda folder: run("sh", PACKAGE / "bundle_programs.sh", programs, folder))
 
 
 def tarballs():
@@ -72,9 +72,9 @@ def tarballs():
     tarballs."""
     need_tools()
     programs = bundle()
-    folder = shared("npm",
-                    [programs, LIBRARY / "scripts", LIBRARY / "src", LIBRARY / "package.json"],
-                    lambda folder: run("sh", LIBRARY / "scripts/pack.sh", folder, programs))
+    folder = cached_folder(
+        "npm", [programs, LIBRARY / "scripts", LIBRARY / "src", LIBRARY / "package.json"],
+        lambda folder: run("sh", LIBRARY / "scripts/pack.sh", folder, programs))
     return sorted(folder.glob("*.tgz"))
 
 

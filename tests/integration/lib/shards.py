@@ -54,10 +54,10 @@ class ShardsCase(WebCase):
     def ask_all_shards(self, *words, **more):
         """Runs `muster` on all shards, and repeats it while its result lacks a broker that did not
         answer in the first second."""
-        def asked():
+        def answer_if_complete():
             answer = self.muster(*self.at(), *words, **more)
             return "missing from this result" not in answer.err and answer
-        return wait_for(asked, "all brokers")
+        return wait_for(answer_if_complete, "all brokers")
 
     def stored(self, shard):
         """Returns the args of all jobs in this shard."""
@@ -75,11 +75,11 @@ class ShardsCase(WebCase):
     def await_away(self, key):
         """Waits until muster web knows that the broker of this key is down. Until then, a probe
         would wait for that broker, so each probe has a short timeout."""
-        def refused():
+        def is_probe_refused():
             connection = http.client.HTTPConnection(self.host, self.port, timeout=2)
             with contextlib.closing(connection), contextlib.suppress(TimeoutError):
                 connection.request("POST", "/v1/jobs",
                                    json.dumps({"kind": "probe", "idempotency_key": key}))
                 return json.load(connection.getresponse()).get("code") == "shard_away"
             return False
-        wait_for(refused, "a refusal")
+        wait_for(is_probe_refused, "a refusal")

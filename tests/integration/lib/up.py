@@ -61,12 +61,12 @@ class UpCase(Case):
         return self.cluster.start(f"{words[0]}-{self.cluster.started}",
                                   [*before, bin_folder() / "muster", *words], **more)
 
-    def ready(self, program):
+    def wait_ready(self, program):
         self.url = program.wait_ready(r"^muster (?:up|dev): ready url=(\S+)$")[1]
         return program
 
     def start(self, *words, **more):
-        return self.ready(self.launch(*words, **more))
+        return self.wait_ready(self.launch(*words, **more))
 
     def http(self, path, body=None, **headers):
         data = None if body is None else json.dumps(body).encode()
@@ -74,25 +74,25 @@ class UpCase(Case):
         with urllib.request.urlopen(request, timeout=30) as answer:
             return json.load(answer)
 
-    def send(self, kind="work", args=None, **options):
+    def post_job(self, kind="work", args=None, **options):
         return self.http("jobs", {"kind": kind, "args": args or {}, **options})["id"]
 
     def wait_job_state(self, job, state):
         """Waits until the job is in this state, and returns the job."""
-        def look():
+        def job_if_in_state():
             found = self.http(f"jobs/{job}")
             return found["state"] == state and found
-        return wait_for(look, lambda: f"{state}: {self.http(f'jobs/{job}')}")
+        return wait_for(job_if_in_state, lambda: f"{state}: {self.http(f'jobs/{job}')}")
 
-    def result(self, *job, **options):
-        return self.wait_job_state(self.send(*job, **options), "completed")["result"]
+    def run_for_result(self, *job, **options):
+        return self.wait_job_state(self.post_job(*job, **options), "completed")["result"]
 
     def wait_printed(self, program, pattern, count=1):
         """Waits until the program has printed `pattern` `count` times, on stdout or stderr."""
         wait_for(lambda: len(re.findall(pattern, program.out() + program.log(), re.M)) >= count,
                  lambda: f"{pattern}\n{program.out()}{program.log()}")
 
-    def part(self, program, pattern):
+    def find_child_pid(self, program, pattern):
         """Returns the process ID of the program's child whose command line matches, or None."""
         with open(f"/proc/{program.pid}/task/{program.pid}/children", encoding="ascii") as file:
             children = file.read().split()

@@ -16,7 +16,7 @@ class Jsonb(FromSql):
                            for args in (first, second)]
             conflicts += [key] * (outcome == CONFLICT)
         self.sql("".join(statements))
-        self.wait_empty()
+        self.wait_inbox_empty()
         self.assertEqual(self.sql("SELECT key FROM muster.inbox ORDER BY id").split(),
                          conflicts)
         self.assertEqual(len(self.json("list")), len(SAME_JSON) + len(OTHER_JSON))

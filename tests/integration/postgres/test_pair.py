@@ -7,7 +7,7 @@ import socket
 from test_postgres import STANDBY, WORK, Shared
 
 from lib import wire
-from lib.alerts import Alerts, park
+from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import READY
 from lib.main import main
 from lib.programs import bin_folder, quiet_time, wait_for
@@ -34,7 +34,7 @@ class PairCase(Shared):
             name: f"{endpoint},{self.second_at[name].removeprefix('tcp://')}"
             for name, endpoint in self.first_at.items()}
 
-    def take_over(self):
+    def kill_first_await_second(self):
         self.first.kill()
         self.second.wait_ready(READY)
 
@@ -56,7 +56,7 @@ class Pair(PairCase):
         self.assertEqual(self.submit("work", "--delay=1h", "--idempotency-key=a"), keyed)
         self.cluster.open_gate()
         self.assertEqual(waiting.wait(), 0, waiting.log())
-        self.assertEqual([self.starts(job) for job in (long, short)], [1, 1])
+        self.assertEqual([self.count_starts(job) for job in (long, short)], [1, 1])
 
     def test_submits_and_schedules_go_on(self):
         self.cluster.start_worker(kinds={"work": WORK})
@@ -78,13 +78,13 @@ class Pair(PairCase):
         alerts = Alerts(self.cluster, parked={"on": "job.parked"})
         program = alerts.start(broker=both["frontend"])
         program.signal(signal.SIGSTOP)
-        park(self.cluster, kind="before")
-        self.take_over()
+        park_new_jobs(self.cluster, kind="before")
+        self.kill_first_await_second()
         program.signal(signal.SIGCONT)
-        self.assertEqual(alerts.wait("parked")["groups"][0]["kind"], "before")
+        self.assertEqual(alerts.wait_message("parked")["groups"][0]["kind"], "before")
         self.cluster.endpoints = self.second_at
-        park(self.cluster, kind="after")
-        self.assertEqual(alerts.wait("parked", 2)["groups"][0]["kind"], "after")
+        park_new_jobs(self.cluster, kind="after")
+        self.assertEqual(alerts.wait_message("parked", 2)["groups"][0]["kind"], "after")
 
     def test_an_alert_tells_that_the_standby_is_gone(self):
         if not (bin_folder() / "muster-alerts").exists():
@@ -115,7 +115,7 @@ class Pair(PairCase):
             self.wait_state(self.submit("later", "--delay=1h"), "scheduled")
         self.cluster.open_gate()
         self.wait_state(long, "completed")
-        self.assertEqual(self.starts(long), 1)
+        self.assertEqual(self.count_starts(long), 1)
         self.assertEqual([self.second.stop(), self.first.stop()], [0, 0])
 
     def test_handover_waits_until_it_is_answered(self):
@@ -139,7 +139,7 @@ class Pair(PairCase):
 
 class Web(WebCase, PairCase):
     def test_web(self):
-        self.take_over()
+        self.kill_first_await_second()
         submit = {"kind": "later", "delay": "1h"}
         job = wait_for(lambda: self.ask("POST", "/v1/jobs", submit).json().get("id"), self.web.log)
         self.assertEqual(self.get(f"/v1/jobs/{job}")["state"], "scheduled")

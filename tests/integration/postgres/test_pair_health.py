@@ -42,7 +42,7 @@ class Told(WebCase):
         self.assertIn(f"warning: {code}: ", health.err)
         self.assertIn(code, [one["code"] for one in self.get("/v1/stats")["health"]["warnings"]])
 
-    def probe(self, data):
+    def run_musterd_probe(self, data):
         status, out, err = self.musterd("--probe", f"--data={data}")
         return status, out + err
 
@@ -55,8 +55,9 @@ class Standby(Told, PairCase):
 
     def test_it_hangs_and_dies(self):
         self.assertEqual(self.muster("health").err, "")
-        wait_for(lambda: self.probe(self.second_data) == (0, "standby\n"), "a sign of life")
-        self.assertEqual(self.probe(self.cluster.data), (0, "serving\n"))
+        wait_for(lambda: self.run_musterd_probe(self.second_data) == (0, "standby\n"),
+                 "a sign of life")
+        self.assertEqual(self.run_musterd_probe(self.cluster.data), (0, "serving\n"))
         self.second.signal(signal.SIGSTOP)
         self.assertIn(f"{HOST} serves again, because the standby lags",
                       self.muster("brokers", "handover", status=3).err)
@@ -67,22 +68,23 @@ class Standby(Told, PairCase):
         self.assertGreater(self.metrics()["standby_lag_seconds"], 3)
         self.assertIn("the standby lags behind", self.first.log())
         self.assertIn("lags behind and cannot", self.muster("brokers", "handover", status=3).err)
-        wait_for(lambda: "no sign of life" in self.probe(self.second_data)[1], "silence")
-        self.assertEqual(self.probe(self.second_data)[0], 1)
+        wait_for(lambda: "no sign of life" in self.run_musterd_probe(self.second_data)[1],
+                 "silence")
+        self.assertEqual(self.run_musterd_probe(self.second_data)[0], 1)
 
         self.second.kill()
         self.wait_warning("no_standby")
         self.assertIn("there is no standby", self.first.log())
         self.assertNotIn("standby_lag_seconds", self.metrics())
         self.assertEqual(self.metrics()["took_over"], 0)
-        self.assertEqual(self.probe(self.second_data), (
+        self.assertEqual(self.run_musterd_probe(self.second_data), (
             1, f"musterd: no broker is running with the data directory {self.second_data}\n"))
 
-        self.stand_by("second", **self.second_at)
+        self.start_standby("second", **self.second_at)
         wait_for(lambda: self.muster("health").err == "", "no warning")
 
     def test_it_takes_over(self):
-        self.take_over()
+        self.kill_first_await_second()
         self.wait_warning("took_over")
         self.assertEqual(self.metrics()["took_over"], 1)
         self.assertIn("took over from another broker", self.second.log())
@@ -117,19 +119,19 @@ class FromSql(Told, OwnRole):
     def sql(self, text):
         return self.postgres.sql(text, self.database)
 
-    def wait_stopped(self, why):
+    def wait_sql_jobs_stopped(self, why):
         wait_for(lambda: why in self.cluster.muster("health").out, self.cluster.broker.log)
         self.assertIn("sql_jobs_stopped: ", self.muster("health", status=1).out)
         self.assertEqual(self.metrics()["unhealthy_reason sql_jobs_stopped"], 1)
         self.assertGreaterEqual(self.metrics()["sql_jobs_stopped_seconds"], 3)
 
     def test_stopped_waiting_and_refused(self):
-        self.wait_stopped("too many connections")
+        self.wait_sql_jobs_stopped("too many connections")
         self.assertIn("too many connections", self.cluster.broker.log())
         # An unknown count is left out, not shown as 0.
         self.assertNotIn("sql_jobs waiting", self.metrics())
         self.sql("REVOKE ALL ON muster.inbox FROM plain; ALTER ROLE plain CONNECTION LIMIT -1")
-        self.wait_stopped("permission denied")
+        self.wait_sql_jobs_stopped("permission denied")
         self.sql("GRANT ALL ON muster.inbox TO plain")
         wait_for(lambda: self.metrics()["healthy"], self.metrics)
         # There is no warning, because this broker never had a standby.
@@ -144,7 +146,7 @@ class FromSql(Told, OwnRole):
 
 @unittest.skipUnless(can_mount(), "needs a mount namespace (unshare)")
 class FullDisk(Shared):
-    def start_on_disk(self, name, size, filled):
+    def start_on_small_disk(self, name, size, filled):
         data = self.cluster.folder / name
         data.mkdir()
         program = self.cluster.start(name, [
@@ -154,13 +156,13 @@ class FullDisk(Shared):
 
     def test_a_standby_with_room_takes_over(self):
         self.cluster.start_broker().stop()  # This start only picks the ports.
-        first, _ = self.start_on_disk("first", "8m", "4m")
+        first, _ = self.start_on_small_disk("first", "8m", "4m")
         first.wait_ready(READY)
         submit = self.cluster.start_muster("submit", "submit", "work", "--timeout=60s")
         wait_for(lambda: "the broker's own disk is full" in first.log(), first.log)
         self.postgres.sql("SELECT muster.submit('work');"
                           "UPDATE muster.inbox SET since = since - interval '2 min'", self.database)
-        second, other = self.start_on_disk("second", "80m", "20m")
+        second, other = self.start_on_small_disk("second", "80m", "20m")
         second.wait_ready(STANDBY)
         wait_for(lambda: "standby_disk_low" in self.muster("health", status=1).err, first.log)
         self.assertIn("sql_jobs_wait", self.muster("health", status=1).err)

@@ -48,7 +48,7 @@ class Shared(Case):
                               stdin=subprocess.DEVNULL)
         return done.returncode, done.stdout, done.stderr
 
-    def stand_by(self, name="standby", **settings):
+    def start_standby(self, name="standby", **settings):
         """Starts a standby broker with the same addresses, which it binds only when it takes
         over."""
         program = self.cluster.start(name, self.cluster.broker_command(
@@ -56,14 +56,14 @@ class Shared(Case):
         program.wait_ready(STANDBY)
         return program
 
-    def starts(self, job):
+    def count_starts(self, job):
         return sum(line[:2] == ["start", job] for line in self.cluster.handled())
 
 
 class TakeOver(Shared):
     def test_a_killed_broker_is_replaced(self):
         first = self.cluster.start_broker()
-        second = self.stand_by()
+        second = self.start_standby()
         self.cluster.start_worker(kinds={"work": WORK, "long": 'exec sh "$HANDLERS/gate.sh" gate'})
         long = self.submit("long")
         self.wait_handled("start", long)
@@ -76,7 +76,7 @@ class TakeOver(Shared):
         self.wait_state(self.submit("work"), "completed")
         self.cluster.open_gate()
         self.wait_state(long, "completed")
-        self.assertEqual(self.starts(long), 1)
+        self.assertEqual(self.count_starts(long), 1)
         self.assertEqual({self.show(job)["state"] for job in waiting}, {"scheduled"})
         self.assertLess(took, 2.5)  # The standby did not wait for 3 s of silence to take over.
 
@@ -87,7 +87,7 @@ class TakeOver(Shared):
 
     def test_who_was_stopped_says_nothing(self):
         first = self.cluster.start_broker()
-        second = self.stand_by(**ANYWHERE)
+        second = self.start_standby(**ANYWHERE)
         worker = self.cluster.raw_worker(slots=1, credit=1)
         client = self.cluster.client()
         client.submit("k", [{}] * 20)
@@ -109,7 +109,7 @@ class TakeOver(Shared):
 
     def test_a_standby_stops_when_it_is_told_to(self):
         self.cluster.start_broker()
-        self.assertEqual(self.stand_by().stop(), 0)
+        self.assertEqual(self.start_standby().stop(), 0)
         self.assertEqual(self.cluster.broker.stop(), 0)
 
 
@@ -129,7 +129,7 @@ class Away(Shared):
         self.postgres.start()
         self.assertEqual(submit.wait(), 0, submit.log())
         self.wait_state(long, "completed")
-        self.assertEqual(self.starts(long), 1)
+        self.assertEqual(self.count_starts(long), 1)
         self.assertTrue(broker.alive())
 
     def test_a_copy_of_another_boot_is_made_anew(self):
@@ -265,7 +265,7 @@ class Kills(Shared):
     settings = {"heartbeat": "200ms", "lease": "3s", "restart-grace": "6s",
                 "retain-jobs": 1000000}
 
-    def keep(self):
+    def restart_dead_brokers(self):
         """Restarts dead brokers, as a supervisor would, so that there are always two."""
         for name in ("musterd", "standby"):
             broker = self.brokers.get(name)
@@ -273,36 +273,36 @@ class Kills(Shared):
                 self.brokers[name] = self.cluster.start(name, self.cluster.broker_command(
                     data=self.cluster.folder / name))
 
-    def serving(self):
+    def serving_broker(self):
         ready = [one for one in self.brokers.values() if one.alive() and "ready" in one.out()]
         return ready[0] if ready else None
 
-    def kill(self, what):
-        broker = self.serving()
+    def inject_fault(self, what):
+        broker = self.serving_broker()
         if what == "broker" and broker:
             broker.kill()
         elif what == "stopped broker" and broker:
             broker.signal(signal.SIGSTOP)
-            self.pause(self.chance.uniform(1, 5))
+            self.supervise_for(self.chance.uniform(1, 5))
             broker.signal(signal.SIGCONT)
         elif what == "server":
             self.postgres.stop(self.chance.choice([signal.SIGQUIT, signal.SIGKILL]))
-            self.pause(self.chance.choice([0, 3]))
+            self.supervise_for(self.chance.choice([0, 3]))
             self.postgres.start()
         elif what == "connection":
             self.postgres.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE"
                               " application_name LIKE 'musterd serving%' ORDER BY random() LIMIT 1")
 
-    def pause(self, seconds):
+    def supervise_for(self, seconds):
         until = time.monotonic() + seconds
         while time.monotonic() < until:
-            self.keep()
+            self.restart_dead_brokers()
             time.sleep(0.02)
 
-    def ended_jobs(self):
+    def jobs_if_all_ended(self):
         """Returns all jobs if they have all ended, and otherwise None. A broker may still exit
         because of the last kill."""
-        self.keep()
+        self.restart_dead_brokers()
         try:
             client = self.cluster.client()
             stats = client.stats()
@@ -324,16 +324,17 @@ class Kills(Shared):
             submitter.start()
         try:
             for _ in range(KILLS):
-                self.pause(chance.uniform(0.5, 2.5))
-                self.kill(chance.choice(["broker", "stopped broker", "server", "connection"]))
+                self.supervise_for(chance.uniform(0.5, 2.5))
+                self.inject_fault(chance.choice(["broker", "stopped broker", "server",
+                                                 "connection"]))
         finally:
             for submitter in submitters:
                 submitter.stop.set()
         while any(submitter.is_alive() for submitter in submitters):
-            self.pause(0.1)
+            self.supervise_for(0.1)
         for submitter in submitters:
             oracle.acknowledged.update(map(wire.id_text, submitter.acknowledged))
-        jobs = wait_for(self.ended_jobs, "all jobs ended", 60)
+        jobs = wait_for(self.jobs_if_all_ended, "all jobs ended", 60)
         wrong = oracle.judge(jobs, self.cluster.handled())
         self.assertFalse(wrong, f"{len(wrong)} findings:\n" + "\n".join(wrong[:30]))
         print(f"{KILLS} kills, {len(oracle.acknowledged)} jobs", flush=True)

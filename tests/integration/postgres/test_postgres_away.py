@@ -34,15 +34,15 @@ class Away(Shared):
         self.wait_handled("start", self.long)
         self.client = self.cluster.client()
 
-    def wait_reason(self, words):
+    def wait_health_reason(self, words):
         """Waits until `muster health` gives this reason. The intake of jobs from SQL may report the
         trouble a moment earlier."""
-        def told():
+        def health_gives_reason():
             answer = self.cluster.muster("--timeout=3s", "health")
             return answer.status == 1 and any(
                 line.startswith("database_away: nothing can be stored for ") and words in line
                 for line in answer.out.splitlines())
-        wait_for(told, lambda: f"{words}: {self.cluster.muster('health')!r}")
+        wait_for(health_gives_reason, lambda: f"{words}: {self.cluster.muster('health')!r}")
 
     def assert_submit_busy(self, timeout=10):
         busy = self.client.submit("work", timeout=timeout)
@@ -56,17 +56,17 @@ class Away(Shared):
         self.wait_state(self.long, "completed", timeout=timeout)
         # After a full disk, new jobs wait up to 10 s for the reserve.
         self.wait_state(self.submit("work", "--timeout=60s"), "completed")
-        self.assertEqual(self.starts(self.long), 1)
+        self.assertEqual(self.count_starts(self.long), 1)
         self.assertTrue(self.broker.alive())
 
     def test_stopped(self):
         """While the database is stopped, the standby waits for it as long as the serving broker
         does."""
-        standby = self.stand_by()
+        standby = self.start_standby()
         self.postgres.stop()
         self.cluster.open_gate()
         until = time.monotonic() + 11
-        self.wait_reason("PostgreSQL: ")
+        self.wait_health_reason("PostgreSQL: ")
         self.assertIn("nothing can be stored", self.assert_submit_busy())
         away = "cannot serve now: nothing can be stored"
         for words in (["submit", "work"], ["queues"], ["list"], ["workers"], ["show", self.long]):
@@ -85,9 +85,9 @@ class Away(Shared):
         standby.wait_ready(READY)
 
     def test_it_ends_without_a_database(self):
-        standby = self.stand_by()
+        standby = self.start_standby()
         self.postgres.signal_all(signal.SIGSTOP)
-        self.wait_reason("PostgreSQL does not answer")
+        self.wait_health_reason("PostgreSQL does not answer")
         wait_for(lambda: "PostgreSQL does not answer" in standby.log(), standby.log)
         began = quiet_time()
         self.assertEqual(standby.stop(), 0)
@@ -97,20 +97,20 @@ class Away(Shared):
 
     def test_it_stands_still(self):
         self.postgres.signal_all(signal.SIGSTOP)
-        self.wait_reason("PostgreSQL does not answer")
+        self.wait_health_reason("PostgreSQL does not answer")
         self.assert_submit_busy()
         self.postgres.signal_all(signal.SIGCONT)
         self.assert_recovered()
 
     def test_read_only(self):
-        def set_to(value):
+        def set_read_only(value):
             self.postgres.sql(f"ALTER SYSTEM SET default_transaction_read_only = {value}")
             self.postgres.sql("SELECT pg_reload_conf()")
-        set_to("on")
-        self.addCleanup(set_to, "off")
-        self.wait_reason("read-only")
+        set_read_only("on")
+        self.addCleanup(set_read_only, "off")
+        self.wait_health_reason("read-only")
         self.assert_submit_busy()
-        set_to("off")
+        set_read_only("off")
         self.assert_recovered()
 
     def test_full_disk(self):
@@ -123,7 +123,7 @@ class Away(Shared):
         self.wait_state(self.submit("work"), "completed")
         self.postgres.sql("DROP FUNCTION full_disk CASCADE;" + FULL % "", self.database)
         self.cluster.open_gate()
-        self.wait_reason("No space left on device")
+        self.wait_health_reason("No space left on device")
         self.assert_submit_busy()
         self.postgres.sql("DROP FUNCTION full_disk CASCADE", self.database)
         self.assert_recovered()
@@ -131,7 +131,7 @@ class Away(Shared):
     def test_a_transaction_stays_open(self):
         """An open transaction that only reads does no harm. One that holds muster's lock delays the
         commits."""
-        with self.postgres.session(self.database) as other:
+        with self.postgres.start_psql(self.database) as other:
             other.stdin.write("BEGIN ISOLATION LEVEL REPEATABLE READ;"
                               "SELECT count(*) FROM muster.log;\n")
             other.stdin.flush()
@@ -141,7 +141,7 @@ class Away(Shared):
             other.stdin.flush()
             other.stdout.readline()
             self.cluster.open_gate()
-            self.wait_reason("end it, if need be by SELECT pg_terminate_backend(")
+            self.wait_health_reason("end it, if need be by SELECT pg_terminate_backend(")
             self.assert_submit_busy()
             other.stdin.close()
             self.assert_recovered()
@@ -155,7 +155,8 @@ class Monitored(Told, PairCase):
         metrics = self.metrics()
         self.assertEqual((metrics["up"], metrics["unhealthy_reason database_away"]), (1, 1))
         for data in (self.cluster.data, self.cluster.folder / "second"):
-            wait_for(lambda data=data: self.probe(data) == (0, "waiting for its database\n"), data)
+            wait_for(lambda data=data: self.run_musterd_probe(data) ==
+                     (0, "waiting for its database\n"), data)
         self.postgres.start()
         self.submit("later", "--timeout=60s")
         stats = self.json("stats")
@@ -187,7 +188,7 @@ class FailOver(Shared):
         self.cluster.open_gate()
         self.wait_state(long, "completed")
         self.wait_state(self.submit("work"), "completed")
-        self.assertEqual((self.starts(long), self.show(waiting)["state"]), (1, "scheduled"))
+        self.assertEqual((self.count_starts(long), self.show(waiting)["state"]), (1, "scheduled"))
         self.assertTrue(broker.alive())
 
 
@@ -216,7 +217,7 @@ class CutOff(PairCase):
         self.cluster.open_gate()
         self.assertEqual(waiting.wait(60), 0, waiting.log())
         self.wait_state(self.submit("work"), "completed")
-        self.assertEqual(self.starts(long), 1)
+        self.assertEqual(self.count_starts(long), 1)
         self.assertTrue(first.alive())
         self.postgres.sql("ALTER ROLE first LOGIN")
         self.assertEqual(first.wait(), 1)

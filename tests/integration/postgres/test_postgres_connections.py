@@ -28,7 +28,7 @@ class Connected(Shared):
     def sql(self, text):
         return self.postgres.sql(text, self.database)
 
-    def set_system(self, name, value):
+    def alter_system(self, name, value):
         self.sql(f"ALTER SYSTEM SET {name} = '{value}'")
         self.sql("SELECT pg_reload_conf()")
 
@@ -37,7 +37,7 @@ class Connected(Shared):
         rules.write_text(f"local all {role} scram-sha-256\n{rules.read_text()}")
         self.sql("SELECT pg_reload_conf()")
 
-    def end_connections(self):
+    def kill_broker_connections(self):
         self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                  " WHERE application_name LIKE 'musterd%'")
 
@@ -53,15 +53,15 @@ class Between(Connected):
                 sessions = [stack.enter_context(contextlib.closing(Session(store)))
                             for _ in range(servers)]
 
-                def look():
+                def read_session_settings():
                     seen = [one.sql("BEGIN; SHOW jit; SHOW synchronous_commit") for one in sessions]
                     return seen + [one.sql("COMMIT") for one in sessions]
-                before = look()
+                before = read_session_settings()
                 for flags in ([], ["--migrate"]):
                     status, _, said = self.musterd(*flags, store=store)
                     self.assertEqual(status, 2, said)
                     self.assertIn("a connection pooler (PgBouncer) in transaction mode", said)
-                self.assertEqual(look(), before)
+                self.assertEqual(read_session_settings(), before)
 
     @needs_pooler
     def test_a_pooler_keeps_the_session_with_the_lock(self):
@@ -69,7 +69,7 @@ class Between(Connected):
         relay = self.close_at_cleanup(Relay(pooler.socket))
         broker = self.cluster.start_broker(store=relay.address_of(self.database))
         self.submit("before")
-        relay.forget()
+        relay.drop_client_sides()
         self.submit("after", "--timeout=20s")
         self.assertTrue(broker.alive())
 
@@ -95,7 +95,7 @@ class Between(Connected):
         tls.load_cert_chain(certificate, key)
         relay = self.close_at_cleanup(Relay(self.postgres.socket, tls))
         first = self.cluster.start_broker()
-        second = self.stand_by(store=relay.address_of(self.database))
+        second = self.start_standby(store=relay.address_of(self.database))
         second.signal(signal.SIGSTOP)  # Afterwards, the standby reads several commits at once.
         jobs = [self.submit("large", json.dumps("x" * 9500)) for _ in range(3)]
         second.signal(signal.SIGCONT)
@@ -117,9 +117,9 @@ class Settings(Connected):
         self.require_password("rotating")
         store = self.cluster.settings["store"].replace("muster@", "rotating@")
         self.cluster.settings["store"] = f"{store}&passfile={passfile}"
-        first, second = self.cluster.start_broker(), self.stand_by()
+        first, second = self.cluster.start_broker(), self.start_standby()
         set_password("autumn")
-        self.end_connections()
+        self.kill_broker_connections()
         self.submit("after", "--timeout=20s")
         first.kill()
         second.wait_ready(READY)
@@ -174,10 +174,10 @@ class Replicated(Connected):
     def setUp(self):
         super().setUp()
         self.replica = self.close_at_cleanup(Postgres(primary=self.postgres))
-        self.addCleanup(self.set_system, "synchronous_standby_names", "")
+        self.addCleanup(self.alter_system, "synchronous_standby_names", "")
 
     def make_synchronous(self):
-        self.set_system("synchronous_standby_names", "*")
+        self.alter_system("synchronous_standby_names", "*")
         wait_for(lambda: self.sql("SELECT sync_state FROM pg_stat_replication") == "sync", "sync")
 
     def test_no_acknowledgement_without_the_replica(self):
@@ -202,18 +202,18 @@ class Replicated(Connected):
     def test_weak_settings_are_told_when_they_appear(self):
         broker = self.cluster.start_broker()
 
-        def told(words):
+        def wait_logged(words):
             wait_for(lambda: words in broker.log(), broker.log)
-        told("fsync is off")
-        told("has a replica, but synchronous_standby_names is empty")
+        wait_logged("fsync is off")
+        wait_logged("has a replica, but synchronous_standby_names is empty")
         self.assertNotIn("synchronous_commit", broker.log())
         self.make_synchronous()
         for name, value in (("full_page_writes", "off"), ("synchronous_commit", "off"),
                             ("synchronous_commit", "local"),
                             ("synchronous_commit", "remote_write")):
-            self.addCleanup(self.set_system, name, "on")
-            self.set_system(name, value)
-            told(f"{name} is {value} in PostgreSQL")
+            self.addCleanup(self.alter_system, name, "on")
+            self.alter_system(name, value)
+            wait_logged(f"{name} is {value} in PostgreSQL")
         self.assertEqual(broker.log().count("fsync is off"), 1)
 
     def test_the_error_is_that_of_the_host_that_matters(self):

@@ -9,7 +9,7 @@ from lib.main import main
 
 class ByStandby:
     def replace_broker(self):
-        standby = self.stand_by(f"standby{self.cluster.started}")
+        standby = self.start_standby(f"standby{self.cluster.started}")
         self.cluster.broker.kill()
         standby.wait_ready(READY)
         self.cluster.broker = standby

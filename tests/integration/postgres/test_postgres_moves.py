@@ -35,7 +35,7 @@ class Moved(Shared):
             self.cluster.start_broker(**settings)
         return caught.exception.status, str(caught.exception)
 
-    def jobs(self):
+    def job_ids(self):
         return sorted(job["id"] for job in self.json("list"))
 
 
@@ -44,15 +44,15 @@ class Moves(Moved):
         """All moves use the same data directory."""
         jobs = []
 
-        def serve(store):
+        def start_check_and_submit(store):
             broker = self.cluster.start_broker(store=store)
-            self.assertEqual(self.jobs(), jobs)
+            self.assertEqual(self.job_ids(), jobs)
             self.assertNotRegex(broker.log(), "data file|lacks commits")
             jobs.append(self.submit("work", f"--idempotency-key={len(jobs)}"))
             self.assertEqual(self.submit("work", "--idempotency-key=0"), jobs[0])
             return broker
         for _ in range(2):
-            broker = serve(None)
+            broker = start_check_and_submit(None)
             self.assertIn("is in use by process",
                           self.restore_into_database(self.cluster.data, status=3))
             broker.kill()
@@ -64,8 +64,8 @@ class Moves(Moved):
             self.assertIn("were moved to PostgreSQL",
                           self.restore_into_database(self.cluster.data, status=2))
 
-            broker = serve(self.store)
-            standby = self.stand_by()
+            broker = start_check_and_submit(self.store)
+            standby = self.start_standby()
             self.assertNotIn("lacks commits", standby.log())
             self.assertIn("a broker serves it", self.restore(self.store, status=3))
             standby.stop()
@@ -77,17 +77,17 @@ class Moves(Moved):
             status, said = self.start_and_expect_refusal(data=self.cluster.folder / "standby")
             self.assertEqual(status, 2)
             self.assertIn(f"were moved to {self.cluster.data} on ", said)
-        serve(None)
+        start_check_and_submit(None)
 
     def test_groups_and_limits_move_too(self):
-        def state():
+        def read_broker_state():
             return [self.json(*words) for words in (["list"], ["groups", "q"], ["limit", "list"])]
         self.cluster.start_broker(store=None)
         self.muster("limit", "set", "--queue=q", "--each-group", "--concurrency=0")
         self.muster("limit", "set", "--queue=q", "--group=g", "--concurrency=1")
         for flag in "--group=g", "--group=g", "--unique=u":
             job = self.submit("work", "--queue=q", flag)
-        before = state()
+        before = read_broker_state()
         self.assertEqual([one["blocked"] for one in before[0]], [False, True, True])
         for store in self.store, None:
             self.cluster.broker.kill()
@@ -95,7 +95,7 @@ class Moves(Moved):
                     else self.restore(self.store))
             self.assertIn("1 ready, 2 scheduled", said)
             self.cluster.start_broker(store=store)
-            self.assertEqual(state(), before)
+            self.assertEqual(read_broker_state(), before)
             self.assertEqual(self.submit("work", "--queue=q", "--unique=u"), job)
 
     def test_the_way_back_leaves_nothing_behind(self):
@@ -105,12 +105,12 @@ class Moves(Moved):
         self.sql("SELECT muster.submit('from.sql')")
         self.assertIn("jobs from SQL wait", self.restore(self.store, status=2))
         broker = self.cluster.start_broker()
-        jobs = wait_for(self.jobs, "the job from SQL")
+        jobs = wait_for(self.job_ids, "the job from SQL")
         broker.stop()
         self.cluster.data = self.cluster.folder / "on/another/host"
         self.restore(self.store)
         self.cluster.start_broker(store=None)
-        self.assertEqual(self.jobs(), jobs)
+        self.assertEqual(self.job_ids(), jobs)
 
     def test_a_failed_move_changes_nothing(self):
         self.cluster.start_broker().stop()
@@ -120,7 +120,7 @@ class Moves(Moved):
         self.assertIn("the database has jobs of it",
                       self.restore_into_database(self.cluster.data, status=2))
         self.cluster.start_broker(store=None)
-        self.assertEqual(self.jobs(), [job])
+        self.assertEqual(self.job_ids(), [job])
 
     def test_a_move_by_backup_retires_its_origin(self):
         broker = self.cluster.start_broker(store=None)
@@ -130,7 +130,7 @@ class Moves(Moved):
         self.restore_into_database(self.cluster.folder / "backup")
         self.assertEqual(self.start_and_expect_refusal(store=None)[0], 3)
         self.assertNotIn("data file", self.cluster.start_broker().log())
-        self.assertEqual(self.jobs(), [job])
+        self.assertEqual(self.job_ids(), [job])
 
     def test_a_move_by_backup_leaves_newer_jobs_alone(self):
         broker = self.cluster.start_broker(store=None)
@@ -140,7 +140,7 @@ class Moves(Moved):
         self.assertIn("has changed since the backup",
                       self.restore_into_database(self.cluster.folder / "backup"))
         self.cluster.start_broker(store=None)
-        self.assertEqual(self.jobs(), [job])
+        self.assertEqual(self.job_ids(), [job])
 
     def test_a_broker_that_was_cut_off_does_not_return(self):
         broker = self.cluster.start_broker()
@@ -154,19 +154,19 @@ class Moves(Moved):
 
 
 class BackInTime(Moved):
-    def dump(self):
+    def snapshot_tables(self):
         self.sql("BEGIN ISOLATION LEVEL REPEATABLE READ;" + "".join(
             f"CREATE TABLE old_{table} AS TABLE muster.{table};" for table in TABLES) + "COMMIT")
 
-    def restore_dump(self):
+    def restore_snapshot(self):
         self.sql("".join(f"DELETE FROM muster.{table}; INSERT INTO muster.{table}"
                          f" TABLE old_{table};" for table in TABLES))
 
-    def submit_around_dump(self, restart=False):
+    def submit_around_snapshot(self, restart=False):
         """Starts a broker, and submits one job before the dump and two after it."""
         self.cluster.start_broker()
         self.early = self.submit("early")
-        self.dump()
+        self.snapshot_tables()
         if restart:
             self.cluster.restart_broker()
         self.late = [self.submit("late", f'{{"n": {n}}}') for n in range(2)]
@@ -175,23 +175,23 @@ class BackInTime(Moved):
     def find_copy_set_aside(self, broker, data):
         [aside] = data.glob("aside-*")
         self.assertIn(f"The copy is kept in {aside} (it holds 3 ready, 0 scheduled", broker.log())
-        self.assertEqual(self.jobs(), [self.early])
+        self.assertEqual(self.job_ids(), [self.early])
         return aside
 
     def test_the_copy_replaces_the_database(self):
-        self.submit_around_dump().kill()
-        self.restore_dump()
+        self.submit_around_snapshot().kill()
+        self.restore_snapshot()
         broker = self.cluster.start_broker()
         aside = self.find_copy_set_aside(broker, self.cluster.data)
         broker.stop()
         self.restore(self.store, f"--data={self.cluster.folder}/meanwhile")
         self.restore_into_database(aside)
         self.assertNotIn("lacks commits", self.cluster.start_broker().log())
-        self.assertEqual(self.jobs(), [self.early, *self.late])
+        self.assertEqual(self.job_ids(), [self.early, *self.late])
 
     def test_the_copy_survives_a_reboot_and_can_be_read(self):
-        self.submit_around_dump().kill()
-        self.restore_dump()
+        self.submit_around_snapshot().kill()
+        self.restore_snapshot()
         (self.cluster.data / "postgresql/boot").write_text("another\n")
         broker = self.cluster.start_broker()
         aside = self.find_copy_set_aside(broker, self.cluster.data)
@@ -205,17 +205,17 @@ class BackInTime(Moved):
         self.assertNotIn("another broker", broker.log())
 
     def test_under_a_broker_of_a_later_epoch(self):
-        broker = self.submit_around_dump(restart=True)
-        self.restore_dump()
+        broker = self.submit_around_snapshot(restart=True)
+        self.restore_snapshot()
         self.assert_stops_for_lost_commits(broker)
         self.find_copy_set_aside(self.cluster.start_broker(), self.cluster.data)
 
     def test_under_a_broker_of_the_same_epoch(self):
         """The broker must stop, because its next commit would leave a gap that makes the log
         unreadable."""
-        broker = self.submit_around_dump()
-        standby = self.stand_by()
-        self.restore_dump()
+        broker = self.submit_around_snapshot()
+        standby = self.start_standby()
+        self.restore_snapshot()
         submit = self.cluster.start_muster("submit", "submit", "never")
         standby.signal(signal.SIGSTOP)  # Otherwise the job might reach the standby.
         self.assert_stops_for_lost_commits(broker)

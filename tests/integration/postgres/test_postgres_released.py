@@ -14,9 +14,9 @@ class Upgrade(Stored, FromSql):
     def setUp(self) -> None:
         super().setUp()
         self.drop_schemas()
-        self.musterd_of(OLD, "--migrate")
+        self.run_musterd_version(OLD, "--migrate")
         self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "5")
-        self.fill(OLD)
+        self.start_and_fill_broker(OLD)
 
     def drop_schemas(self) -> None:
         self.sql("DROP SCHEMA muster, muster_views CASCADE")
@@ -29,32 +29,32 @@ class Upgrade(Stored, FromSql):
     def test_after_a_kill(self) -> None:
         """The current broker starts with the local copy that the killed release has left."""
         self.cluster.broker.kill()
-        self.musterd_of(NEW, "--migrate")
+        self.run_musterd_version(NEW, "--migrate")
         self.assert_opens(NEW)
 
     def test_a_row_that_waits(self) -> None:
         self.cluster.broker.kill()
         key = self.sql("SELECT muster.submit('k', '[1]', group_key => 'other', delay => '1 h')")
-        self.musterd_of(NEW, "--migrate")
+        self.run_musterd_version(NEW, "--migrate")
         self.cluster.start_broker()
-        self.wait_empty()
-        job = self.by_key(key)
+        self.wait_inbox_empty()
+        job = self.job_by_key(key)
         self.assertEqual((job["state"], job["args"], job["group_key"], job["max_attempts"]),
                          ("scheduled", [1], "other", 5))
 
     def test_a_standby_of_today_takes_over(self) -> None:
         self.cluster.old = NEW
-        standby = self.stand_by()
+        standby = self.start_standby()
         self.cluster.broker.kill()
         standby.wait_ready(READY)
-        self.assert_whole(NEW)
+        self.assert_data_intact(NEW)
 
     def test_the_schema_changes_while_a_broker_serves(self) -> None:
         self.sql("CREATE VIEW public.uses_it AS SELECT muster.submit('viewed')")
-        self.musterd_of(NEW, "--migrate")
+        self.run_musterd_version(NEW, "--migrate")
         keys = self.sql("TABLE public.uses_it"), self.sql("SELECT muster.submit('plain')")
-        self.wait_empty()
-        self.assertEqual([self.by_key(key)["kind"] for key in keys], ["viewed", "plain"])
+        self.wait_inbox_empty()
+        self.assertEqual([self.job_by_key(key)["kind"] for key in keys], ["viewed", "plain"])
         self.sql("SELECT muster.submit('k', on_failure => 'broken')")
         refused = wait_for(lambda: self.sql("SELECT refused FROM muster.inbox"), "a refusal")
         self.assertIn("on_failure", refused)
@@ -64,15 +64,15 @@ class Upgrade(Stored, FromSql):
         self.lose_everything()
         subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1", self.address],
                        input=dump, check=True, stdout=subprocess.DEVNULL)
-        self.musterd_of(NEW, "--migrate")
+        self.run_musterd_version(NEW, "--migrate")
         self.assert_opens(NEW)
 
     def test_backup(self) -> None:
         backup = self.cluster.folder / "backup"
         self.muster("backup", backup)
         self.lose_everything()
-        self.musterd_of(NEW, "--migrate")
-        self.musterd_of(NEW, f"--restore={backup}")
+        self.run_musterd_version(NEW, "--migrate")
+        self.run_musterd_version(NEW, f"--restore={backup}")
         self.assert_opens(NEW)
 
 

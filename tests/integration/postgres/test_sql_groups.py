@@ -15,7 +15,7 @@ def ordered_submit_sql(n, kind="k", more=""):
 
 
 class Groups(FromSql):
-    def args_by_id(self):
+    def args_in_id_order(self):
         """Returns the args of all jobs by ID, which is the order in which a group's ordered jobs
         run."""
         return [job["args"] for job in self.cluster.client().all_jobs()]
@@ -31,26 +31,27 @@ class Groups(FromSql):
                 ("unique_key => 'd', debounce => '1 h', debounce_max => '2 h'",
                  ["--unique=d", "--debounce=1h", "--debounce-max=2h"])):
             key = self.sql(f"SELECT muster.submit('sql', {named})")
-            self.wait_empty()
-            ours, theirs = self.by_key(key), self.show(self.submit("cli", *flags))
+            self.wait_inbox_empty()
+            ours, theirs = self.job_by_key(key), self.show(self.submit("cli", *flags))
             self.assertEqual([ours[name] for name in OPTIONS], [theirs[name] for name in OPTIONS])
 
-        def shown(where):
+        def query_jobs_view(where):
             return json.loads(self.sql(
                 "SELECT coalesce(json_agg(r), '[]') FROM (SELECT id, run_at, waits"
                 f" FROM muster.jobs WHERE {where}) r"))
-        blocked = wait_for(lambda: shown("kind = 'cli' AND group_key = 'g'"), "the view")[0]
+        blocked = wait_for(lambda: query_jobs_view("kind = 'cli' AND group_key = 'g'"),
+                           "the view")[0]
         self.assertIsNone(blocked["run_at"])
         self.assertEqual(blocked["waits"]["reason"], self.show(blocked["id"])["waits"]["reason"])
-        wait_for(lambda: len(shown("unique_key = 'd'")) == 2, "the debounced jobs")
+        wait_for(lambda: len(query_jobs_view("unique_key = 'd'")) == 2, "the debounced jobs")
         merged = self.sql("SELECT muster.submit('sql', '7', unique_key => 'd', debounce => '1 h')")
-        wait_for(lambda: shown("args = '7'"), "the new args in the view", 20)
-        self.assertEqual(self.by_key(merged)["id"], ours["id"])
+        wait_for(lambda: query_jobs_view("args = '7'"), "the new args in the view", 20)
+        self.assertEqual(self.job_by_key(merged)["id"], ours["id"])
 
     def test_order_is_that_of_the_calls(self):
         """Ordered jobs keep the order of the calls, whichever transaction began first and whatever
         is refused in between."""
-        early = self.session()
+        early = self.open_session()
         early.sql("BEGIN; SELECT pg_current_xact_id()")
         self.sql(ordered_submit_sql(0))
         early.sql(f"{ordered_submit_sql(1)} COMMIT")
@@ -59,8 +60,8 @@ class Groups(FromSql):
                  + "SELECT muster.submit_many('k', (SELECT jsonb_agg(i) FROM"
                  " generate_series(5, 1199) i), group_key => 'g', ordered => true)")
         self.cluster.start_broker(max_payload=1024)
-        self.wait_empty(timeout=30)
-        self.assertEqual(self.args_by_id(), list(range(1200)))
+        self.wait_inbox_empty(timeout=30)
+        self.assertEqual(self.args_in_id_order(), list(range(1200)))
         self.assertIn("limit is 1024", self.sql("SELECT refused FROM muster.inbox"))
 
     def test_rows_wait_for_a_full_queue(self):
@@ -70,11 +71,11 @@ class Groups(FromSql):
                  "SELECT muster.submit('then', '4', after => '{b}', queue => 'free');"
                  "SELECT muster.submit('k', '9', queue => 'free')")
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "3", "those that fit")
-        self.assertEqual(self.args_by_id(), [0, 1, 9])
+        self.assertEqual(self.args_in_id_order(), [0, 1, 9])
         self.assertTrue(self.json("health")["healthy"])
         self.muster("limit", "set", "--queue=default", "--max-waiting=4")
-        self.wait_empty(timeout=30)
-        self.assertEqual(self.args_by_id(), [0, 1, 9, 2, 3, 4])
+        self.wait_inbox_empty(timeout=30)
+        self.assertEqual(self.args_in_id_order(), [0, 1, 9, 2, 3, 4])
 
     def test_rows_that_were_put_off_are_not_overtaken(self):
         self.cluster.start_broker(parked_bytes=1)
@@ -84,16 +85,16 @@ class Groups(FromSql):
         free = self.sql(ordered_submit_sql(0)
                         + ordered_submit_sql(0, more=", queue => 'free'")).split()[1]
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "1", "the other queue")
-        self.assertEqual(self.by_key(free)["queue"], "free")
+        self.assertEqual(self.job_by_key(free)["queue"], "free")
         self.muster("parked", "delete", parked)
         self.sql(ordered_submit_sql(1))
-        self.wait_empty(timeout=30)
-        self.assertEqual(self.args_by_id(), [0, 0, 1])
+        self.wait_inbox_empty(timeout=30)
+        self.assertEqual(self.args_in_id_order(), [0, 0, 1])
 
     def test_a_graph_in_one_transaction(self):
         """A waiter is never submitted before a member of its batch, whichever transaction began
         first."""
-        early = self.session()
+        early = self.open_session()
         early.sql("BEGIN; SELECT pg_current_xact_id()")
         self.sql("SELECT muster.submit_many('k', (SELECT jsonb_agg(i) FROM"
                  " generate_series(1, 1100) i), batch => 'a', keep_result => true)")
@@ -110,11 +111,11 @@ class Groups(FromSql):
                  " expect => sign(i - 1)::int, queue => 'q' || i / 40)"
                  " FROM generate_series(1, 100) i")
         self.cluster.start_broker(max_payload=1024, sql_views=1000)
-        self.wait_empty(timeout=30)
+        self.wait_inbox_empty(timeout=30)
         self.assertRegex(self.sql("SELECT refused FROM muster.inbox ORDER BY id"),
                          r"^batch empty has ended.*\n.*limit is 1024.*\n"
                          r"batch d has had fewer than the 2 members.*$")
-        last = self.by_key("last")
+        last = self.job_by_key("last")
         self.assertEqual((last["after"], last["run_if"]), (["b", "c"], "failed"))
         wait_for(lambda: self.sql("SELECT batch FROM muster.jobs WHERE 'a' = ANY (after)") == "b",
                  "the view")
@@ -125,7 +126,7 @@ class Groups(FromSql):
                  " expect => sign(i - 1)::int, queue => 'q' || i % 2)"
                  " FROM generate_series(1, 100) i")
         self.cluster.start_broker()
-        self.wait_empty()
+        self.wait_inbox_empty()
         self.cluster.broker.stop()
         wait_for(lambda: not self.sql("SELECT pid FROM pg_stat_activity"
                                       " WHERE application_name LIKE 'musterd inbox%'"), "its end")
@@ -145,7 +146,7 @@ class Groups(FromSql):
                                   " WHERE options - 'temporary_keys' <> '{}' GROUP BY 1"), "1|80")
         self.sql("DELETE FROM muster.intake WHERE shard = 1;"
                  "UPDATE muster.inbox SET shard = NULL WHERE shard = 1")
-        self.wait_empty()
+        self.wait_inbox_empty()
         # Ten jobs were merged with others.
         self.assertEqual(len(self.cluster.client().all_jobs()), 90)
 

@@ -20,8 +20,8 @@ class Rows(FromSql):
                            f" VALUES ({', '.join(row.values())})", statements[0]]
         self.sql(";".join(statements))
 
-    def assert_refused_alone(self, cases):
-        self.wait_empty()
+    def assert_only_bad_refused(self, cases):
+        self.wait_inbox_empty()
         reasons = self.sql("SELECT refused FROM muster.inbox ORDER BY id").splitlines()
         self.assertEqual(len(reasons), len(cases), reasons)
         for (_, value, words), reason in zip(cases, reasons):
@@ -60,14 +60,14 @@ class Wrong(Rows):
                  # These are the largest args allowed.
                  "SELECT muster.submit('k', to_jsonb(array_fill(false, '{1021}')))")
         self.cluster.start_broker(max_payload=1024)
-        self.assert_refused_alone(cases)
+        self.assert_only_bad_refused(cases)
 
     def test_args_within_max_payload_do_not_exhaust_the_memory(self):
         cases = [("args", "'[' || repeat('{}, ', 3000000) || '1]'", "values.*max-memory"),
                  ("args", "repeat(repeat(' ', 1000), 40000) || '1'", "bytes.*max-memory")]
         self.insert_bad_rows(cases)
         self.cluster.start_broker(max_payload="64MiB", max_memory="512MiB")
-        self.assert_refused_alone(cases)
+        self.assert_only_bad_refused(cases)
 
 
 class Ascii(Rows):
@@ -84,13 +84,13 @@ class Ascii(Rows):
         self.insert_bad_rows(cases)
         self.sql(f"SELECT muster.submit('k', to_jsonb({euro}), idempotency_key => 'euro')")
         self.cluster.start_broker()
-        self.assert_refused_alone(cases)
-        self.assertEqual(self.by_key("euro")["args"], "€")
+        self.assert_only_bad_refused(cases)
+        self.assertEqual(self.job_by_key("euro")["args"], "€")
         for wrong in (f"to_jsonb({self.bad}::text)", f"meta => {self.bad}",
                       f"idempotency_key => {self.bad}", f"idempotency_key => repeat({euro}, 86)",
                       f"meta => repeat({euro}, 342)"):
             with self.subTest(wrong):
-                self.assertEqual(self.session().sql(f"SELECT muster.submit('k', {wrong})"), [])
+                self.assertEqual(self.open_session().sql(f"SELECT muster.submit('k', {wrong})"), [])
 
 
 class Windows(Ascii):
@@ -105,20 +105,20 @@ class Locked(FromSql):
         key = self.sql("SELECT muster.submit('locked')")
         self.sql("INSERT INTO muster.inbox (shard, kind, args, key, options)"
                  " VALUES (0, 'wrong', '', 'a', '{}'), (NULL, 'later', '1', 'b', '{}')")
-        locker = self.session()
+        locker = self.open_session()
         locker.sql("BEGIN; SELECT FROM muster.inbox FOR UPDATE")
         self.cluster.start_broker()
-        self.stand_by()
+        self.start_standby()
         self.wait_for_intake()
-        self.muster("cancel", self.by_key(key)["id"])  # Cancelling frees the key.
+        self.muster("cancel", self.job_by_key(key)["id"])  # Cancelling frees the key.
         self.cluster.broker.kill()
         self.wait_for_intake()
         self.assertEqual(self.json("list", "--kind=locked", "--state=ready"), [])
         # Without a shard number, the row is open to any broker.
         locker.sql("UPDATE muster.inbox SET shard = NULL; COMMIT")
-        self.wait_empty()
+        self.wait_inbox_empty()
         self.assertEqual(self.json("list", "--kind=locked", "--state=ready"), [])
-        self.assertEqual(self.by_key("b")["kind"], "later")
+        self.assertEqual(self.job_by_key("b")["kind"], "later")
         self.assertEqual(self.sql("SELECT kind FROM muster.inbox"), "wrong")
         self.assertEqual(self.sql("SELECT count(*) FROM muster.inbox_stored"), "0")
 
@@ -132,8 +132,8 @@ class Locked(FromSql):
         self.sql("INSERT INTO muster.inbox_stored VALUES (1, pg_current_xact_id())")
         key = self.sql("TRUNCATE muster.inbox RESTART IDENTITY; SELECT muster.submit('k')")
         self.cluster.start_broker()
-        self.wait_empty()
-        self.assertEqual(self.by_key(key)["state"], "ready")
+        self.wait_inbox_empty()
+        self.assertEqual(self.job_by_key(key)["state"], "ready")
 
 
 class TwoPhases(FromSql):
@@ -150,8 +150,9 @@ class TwoPhases(FromSql):
             self.sql(f"BEGIN; SET LOCAL muster.notify = off; COMMIT; BEGIN; {prepare}")
         self.sql(f"BEGIN; SET LOCAL muster.notify = off; {prepare}")
         self.sql("COMMIT PREPARED 'p'")
-        self.wait_empty(timeout=20)  # The timeout is too short for the periodic scan of all rows.
-        self.assertEqual(self.by_key("two")["state"], "ready")
+        # The timeout is too short for the periodic scan of all rows.
+        self.wait_inbox_empty(timeout=20)
+        self.assertEqual(self.job_by_key("two")["state"], "ready")
 
 
 class Log(FromSql):
@@ -160,7 +161,7 @@ class Log(FromSql):
 
     def test_it_tells_when_jobs_are_not_taken(self):
         self.cluster.start_broker()
-        session = self.session()
+        session = self.open_session()
         session.sql("BEGIN; LOCK TABLE muster.inbox")
         self.wait_logged("cannot take jobs from SQL")
         self.assertRegex(self.cluster.broker.log(), "cannot take jobs from SQL.*lock")

@@ -8,7 +8,7 @@ import re
 import threading
 import time
 
-from jobs.test_job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES, words_of
+from jobs.test_job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES, sample_flag_args
 from test_postgres import Shared
 
 from lib import wire
@@ -27,42 +27,43 @@ class FromSql(Shared):
     def sql(self, text):
         return self.postgres.sql(text, self.database)
 
-    def session(self):
+    def open_session(self):
         session = Session(self.address)
         self.addCleanup(session.close)
         return session
 
-    def by_key(self, key, *words):
+    def job_by_key(self, key, *words):
         return self.json("show", "--idempotency-key", key, *words)
 
-    def wait_empty(self, timeout=60):
+    def wait_inbox_empty(self, timeout=60):
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox WHERE refused IS NULL") == "0",
                  lambda: f"taken: {self.sql('SELECT * FROM muster.inbox LIMIT 5')}", timeout)
 
 
 class Transactions(FromSql):
     def test_a_job_is_there_when_its_transaction_is(self):
-        before, during = self.sql("SELECT muster.submit('k')"), self.session()
+        before, during = self.sql("SELECT muster.submit('k')"), self.open_session()
         open_key = during.sql("BEGIN; SELECT muster.submit('k')")[0]  # No broker has started yet.
         self.cluster.start_broker(shard=3)
-        self.wait_empty()
-        self.assertEqual(self.by_key(before)["state"], "ready")
+        self.wait_inbox_empty()
+        self.assertEqual(self.job_by_key(before)["state"], "ready")
         during.sql("COMMIT")
-        self.wait_empty(timeout=20)  # The timeout is too short for the periodic scan of all rows.
-        self.assertEqual(self.by_key(open_key)["state"], "ready")
-        old, late = self.session(), self.session()
+        # The timeout is too short for the periodic scan of all rows.
+        self.wait_inbox_empty(timeout=20)
+        self.assertEqual(self.job_by_key(open_key)["state"], "ready")
+        old, late = self.open_session(), self.open_session()
         key = old.sql("BEGIN; SELECT muster.submit('k', queue => 'old')")[0]
         undone = late.sql("BEGIN; SELECT muster.submit('k'); ROLLBACK")[0]
         new = late.sql("SELECT muster.submit('k', '{\"n\": 1}', idempotency_key => 'mine')")[0]
         self.assertEqual(new, "mine")
-        self.wait_empty()
-        self.assertEqual(self.by_key(new)["args"], {"n": 1})
+        self.wait_inbox_empty()
+        self.assertEqual(self.job_by_key(new)["args"], {"n": 1})
         for absent in (key, undone):
             answer = self.muster("show", "--idempotency-key", absent, status=3)
             self.assertIn("no job has the idempotency key", answer.err)
         old.sql("COMMIT")
-        self.wait_empty()
-        self.assertEqual(self.by_key(key, "--queue=old")["queue"], "old")
+        self.wait_inbox_empty()
+        self.assertEqual(self.job_by_key(key, "--queue=old")["queue"], "old")
 
     def test_many_at_once(self):
         self.cluster.start_broker()
@@ -70,17 +71,17 @@ class Transactions(FromSql):
                         " generate_series(1, 2500) i), idempotency_key => 'all')").split()
         self.assertEqual((len(keys), keys[0], keys[-1]), (2500, "all/1", "all/2500"))
         self.sql("SELECT muster.submit('k', to_jsonb(i)) FROM generate_series(2501, 2600) i")
-        self.wait_empty()
+        self.wait_inbox_empty()
         jobs = self.cluster.client().all_jobs()
         self.assertEqual(sorted(job["args"] for job in jobs), list(range(1, 2601)))
-        self.assertEqual(self.by_key("all/77")["args"], 77)
+        self.assertEqual(self.job_by_key("all/77")["args"], 77)
         none = "SELECT muster.submit_many('k', (SELECT jsonb_agg(i) FROM generate_series(1, 0) i))"
         self.assertEqual(self.sql(none), "")
 
     def test_it_starts_soon(self):
         """A job from SQL starts promptly, even when the broker was idle."""
         self.cluster.start_broker(heartbeat="20s", lease="60s")
-        worker, session = self.cluster.raw_worker(credit=100), self.session()
+        worker, session = self.cluster.raw_worker(credit=100), self.open_session()
         took, passed = [], []
         for asleep in (False, False, False, False, True, True, True):
             if asleep:
@@ -159,9 +160,9 @@ class Arguments(FromSql):
             with self.subTest(key):
                 text = SAMPLES[kind][0]
                 own = self.sql(f"SELECT muster.submit('k', {key} => '{text}')")
-                self.wait_empty()
-                ours = self.by_key(own)
-                theirs = self.show(self.submit("k", *words_of(flag, kind)))
+                self.wait_inbox_empty()
+                ours = self.job_by_key(own)
+                theirs = self.show(self.submit("k", *sample_flag_args(flag, kind)))
                 for name in theirs.keys() - OF_EACH_JOB - {TIMES.get(key)}:
                     self.assertEqual(ours[name], theirs[name], name)
                 if key in TIMES:
@@ -217,7 +218,7 @@ class Arguments(FromSql):
         self.sql("SELECT muster.submit_many('k', jsonb_build_array(1, repeat('x', 2000), 2));"
                  "SELECT muster.submit('k', '3', idempotency_key => 'used');"
                  f"SELECT muster.submit('k', '{deep}'); SELECT muster.submit('k', '4')")
-        self.wait_empty()
+        self.wait_inbox_empty()
         refused = self.sql("SELECT refused FROM muster.inbox ORDER BY id").splitlines()
         self.assertEqual(len(refused), 3, refused)
         for words, why in zip(("limit is 1024", "same idempotency key", "nested"), refused):
@@ -231,14 +232,14 @@ class Arguments(FromSql):
         self.sql("CREATE FUNCTION passes(call text) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN"
                  " EXECUTE call; RETURN true;"
                  " EXCEPTION WHEN invalid_parameter_value THEN RETURN false; END $$")
-        session, cases = self.session(), list(edge_cases())
+        session, cases = self.open_session(), list(edge_cases())
         passed = []
         for n, (call, key, options) in enumerate(cases):
             passed += session.sql(
                 f"SELECT passes($$SELECT muster.{call}$$);"
                 "INSERT INTO muster.inbox (kind, args, key, options)"
                 f" VALUES ('case{n}', '1', '{key or n}', '{json.dumps(options)}')")
-        self.wait_empty()
+        self.wait_inbox_empty()
         refused = self.sql("SELECT kind FROM muster.inbox").split()
         self.assertEqual([call[:80] for n, (call, _, _) in enumerate(cases)
                           if (passed[n] == "t") == (f"case{n}" in refused)], [])
@@ -246,7 +247,7 @@ class Arguments(FromSql):
         self.assertGreater(min(passed.count("t"), passed.count("f")), 30)
 
     def test_times_count_from_the_call(self):
-        session = self.session()
+        session = self.open_session()
         session.sql("BEGIN; SELECT pg_sleep(0.3)")
         self.cluster.start_broker()
         self.muster("defaults", "set", "--kind=k", "--delay=1h")
@@ -254,10 +255,10 @@ class Arguments(FromSql):
         before, key, after, over, _ = session.sql(
             f"{now_ms}; SELECT muster.submit('k', delay => '1 h', expires_in => '2 h'); {now_ms};"
             "SELECT muster.submit('k', delay => '1 ms'); SELECT pg_sleep(0.4); COMMIT")
-        self.wait_empty()
-        job = self.by_key(key)
+        self.wait_inbox_empty()
+        job = self.job_by_key(key)
         # The kind's default delay does not apply.
-        self.assertEqual(self.by_key(over)["state"], "ready")
+        self.assertEqual(self.job_by_key(over)["state"], "ready")
         for name, hours in (("run_at", 1), ("expires_at", 2)):
             called = int(self.sql(f"SELECT (extract(epoch FROM timestamptz '{job[name]}'"
                                   f" - interval '{hours} h') * 1000)::int8"))
@@ -297,7 +298,7 @@ class Application(threading.Thread):
 class Kills(FromSql):
     settings = {"restart-grace": "1s"}
 
-    def kill(self, what):
+    def kill_broker_or_connection(self, what):
         if what == "broker":
             self.cluster.restart_broker()
         else:
@@ -315,12 +316,12 @@ class Kills(FromSql):
         try:
             for _ in range(KILLS):
                 applications[0].stop.wait(chance.uniform(0.1, 1))
-                self.kill(chance.choice(["broker", "connection"]))
+                self.kill_broker_or_connection(chance.choice(["broker", "connection"]))
         finally:
             for application in applications:
                 application.stop.set()
                 application.join()
-        self.wait_empty()
+        self.wait_inbox_empty()
         committed = sorted(n for application in applications for n in application.committed)
         jobs = sorted(job["args"] for job in self.cluster.client().all_jobs())
         self.assertEqual(jobs, committed)

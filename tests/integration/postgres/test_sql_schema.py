@@ -57,8 +57,8 @@ class Empty(FromSql):
     def assert_takes_jobs(self):
         key = self.sql(SUBMIT)
         self.cluster.start_broker()
-        self.wait_empty()
-        self.assertEqual(self.by_key(key)["state"], "ready")
+        self.wait_inbox_empty()
+        self.assertEqual(self.job_by_key(key)["state"], "ready")
 
 
 class Rights(Empty):
@@ -135,7 +135,7 @@ class Migrate(Empty):
         self.assertNotIn("administrator", self.migrate())
         self.assertTrue(self.is_allowed("broker", "TABLE muster_views.runs"))
 
-    def restore_structure(self):
+    def restore_schema_only_dump(self):
         dump = subprocess.run([f"{BINARIES}/pg_dump", "-sxO", self.address], check=True,
                               capture_output=True).stdout
         self.drop_muster_schemas()
@@ -146,7 +146,7 @@ class Migrate(Empty):
     def test_tables_without_rows(self):
         for programs in (released(SECOND) / "build/bin", released(THIRD) / "build/bin",
                          bin_folder()):
-            for lose_rows in (self.restore_structure, lambda: self.sql(TRUNCATE)):
+            for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
                 self.drop_muster_schemas()
                 self.migrate(programs)
                 versions = int(self.sql("SELECT count(*) FROM muster.version"))
@@ -154,7 +154,7 @@ class Migrate(Empty):
                 self.assertRegex(self.migrate(), rf"before {versions}|ready \(version {versions}")
                 self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
                 self.sql(SUBMIT)
-        self.restore_structure()
+        self.restore_schema_only_dump()
         self.assert_takes_jobs()  # The restored structure works even without --migrate.
 
     def test_jobs_rows_and_grants_of_the_second_release(self):
@@ -174,7 +174,7 @@ class Migrate(Empty):
         old = self.cluster.start("old", [programs / "musterd", *self.cluster.broker_command()[1:]])
         old.wait_ready(READY)
         stored = self.sql(SUBMIT)
-        self.wait_empty()
+        self.wait_inbox_empty()
         self.assertEqual(old.stop(), 0)
         pending = self.sql("SELECT muster.submit('k', delay => '1 h', backoff => 'fixed:1s')")
         self.assertIn("before 3", self.migrate(store=self.address))
@@ -189,16 +189,16 @@ class Migrate(Empty):
                                          "SELECT muster.enqueue(true, 'k', '[1]', false, NULL,"
                                          " '{}')"))
         self.assert_takes_jobs()
-        self.assertEqual([self.by_key(key)["state"] for key in (stored, pending, viewed)],
+        self.assertEqual([self.job_by_key(key)["state"] for key in (stored, pending, viewed)],
                          ["ready", "scheduled", "ready"])
 
-    def start_old(self, name, line):
+    def start_old_broker(self, name, line):
         command = self.cluster.broker_command(data=self.cluster.folder / name)
         old = self.cluster.start(name, [released(SECOND) / "build/bin/musterd", *command[1:]])
         old.wait_ready(line)
         return old
 
-    def assert_refused(self, broker):
+    def assert_migrate_refused(self, broker):
         status, _, err = self.musterd("--migrate")
         self.assertEqual(status, 3, err)
         self.assertIn(broker, err)
@@ -209,12 +209,12 @@ class Migrate(Empty):
         options that it does not know."""
         self.migrate(released(SECOND) / "build/bin")
         self.cluster.settings["shard"] = 7
-        old = self.start_old("old", READY)
-        self.assert_refused("serving shard 7")
-        standby = self.start_old("standby", STANDBY)
+        old = self.start_old_broker("old", READY)
+        self.assert_migrate_refused("serving shard 7")
+        standby = self.start_old_broker("standby", STANDBY)
         standby.signal(signal.SIGSTOP)
         self.assertEqual(old.stop(), 0)
-        self.assert_refused("standby shard 7")
+        self.assert_migrate_refused("standby shard 7")
         standby.kill()
         self.assertIn("before 3", self.migrate())
         self.assert_takes_jobs()
@@ -222,7 +222,7 @@ class Migrate(Empty):
 
     def test_an_older_broker_that_was_cut_off_does_not_return(self):
         self.migrate(released(SECOND) / "build/bin")
-        old = self.start_old("old", READY)
+        old = self.start_old_broker("old", READY)
         old.signal(signal.SIGSTOP)
         wait_for(lambda: not self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                                       " WHERE application_name LIKE 'musterd%'"), "no sessions")
@@ -232,7 +232,7 @@ class Migrate(Empty):
 
     def test_a_standby_does_not_take_over_a_newer_schema(self):
         self.migrate()
-        broker, standby = self.cluster.start_broker(), self.stand_by()
+        broker, standby = self.cluster.start_broker(), self.start_standby()
         self.sql("INSERT INTO muster.version VALUES (99)")
         broker.kill()
         self.assertEqual(standby.wait(), 3)

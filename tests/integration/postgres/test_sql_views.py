@@ -41,27 +41,27 @@ class Views(Shared):
     def query_rows(self, text):
         return json.loads(self.sql(f"SELECT coalesce(json_agg(r), '[]') FROM ({text}) r"))
 
-    def wait_complete(self, timeout=30):
+    def wait_views_current(self, timeout=30):
         """Waits until the views contain all changes up to now."""
         now = self.sql("SELECT now()")
         wait_for(lambda: self.sql(f"SELECT min(as_of) > '{now}' FROM muster.job_rows_of") == "t",
                  "complete views", timeout)
 
-    def jobs(self):
+    def expected_rows(self):
         """Returns the jobs as `muster list` shows them, reduced to the columns of the views."""
         return [{**{name: job[name] for name in COLUMNS},
                  "runs": [{name: run[name] for name in RUN_COLUMNS} for run in job["attempts"]]}
                 for job in self.json("list", "--limit=100000")]
 
     def check_views(self):
-        self.wait_complete()
+        self.wait_views_current()
         shown = self.query_rows(f"SELECT {', '.join(COLUMNS)} FROM muster.jobs ORDER BY id")
         runs = self.query_rows(f"SELECT job, {', '.join(RUN_COLUMNS)} FROM muster.runs"
                                " ORDER BY job, attempt")
         for job in shown:
             job["runs"] = [{name: run[name] for name in RUN_COLUMNS} for run in runs
                            if run["job"] == job["id"]]
-        self.assertEqual(normalize(shown), normalize(self.jobs()))
+        self.assertEqual(normalize(shown), normalize(self.expected_rows()))
         return {job["id"]: job for job in shown}
 
 
@@ -115,7 +115,7 @@ class Jobs(Views):
         self.check_views()
         self.cluster.open_gate("one")
         wait_for(lambda: self.show(job)["checkpoint"] == 7, "the checkpoint")
-        self.wait_complete()
+        self.wait_views_current()
         self.assertEqual(self.sql("SELECT checkpoint FROM muster.jobs"), "7")
         self.cluster.open_gate()
 
@@ -143,7 +143,7 @@ class Jobs(Views):
             self.assertEqual(len(client.submit("k", [b"\xc0"] * 500)), 500)
 
     def check_newest(self):
-        self.wait_complete()
+        self.wait_views_current()
         ids = [row["id"] for row in self.query_rows("SELECT id FROM muster.jobs ORDER BY id DESC")]
         newest = [job["id"] for job in self.json("list", "--newest", f"--limit={KEPT}")]
         self.assertEqual((len(newest), ids[:KEPT]), (KEPT, newest))
@@ -156,7 +156,7 @@ class Jobs(Views):
         size = (4 << 20) - 100
         for _ in range(17):
             client.submit("k", [b"\xdb" + size.to_bytes(4, "big") + b"x" * size])
-        self.wait_complete()
+        self.wait_views_current()
         self.assertEqual(self.sql("SELECT count(*), min(length(args #>> '{}')) FROM muster.jobs"),
                          f"17|{size}")
 
@@ -169,7 +169,7 @@ class Jobs(Views):
         client.submit("large", [b"\xdb" + size.to_bytes(4, "big") + b"x" * size], timeout=60)
         client.submit("behind")
         self.cluster.restart_broker(max_payload="64MiB")
-        self.wait_complete()
+        self.wait_views_current()
         self.assertEqual(self.sql("SELECT kind FROM muster.jobs ORDER BY id"), "before\nbehind")
 
 
@@ -181,7 +181,7 @@ class OtherEncoding(Views):
         self.submit("k", '"a\\u0000é"')
         self.sql("SELECT muster.submit('k', to_jsonb('b' || chr(233)))")
         wait_for(lambda: [job["args"] for job in self.json("list")] == ["a\0é", "bé"], "both jobs")
-        self.wait_complete()
+        self.wait_views_current()
         self.assertEqual(self.sql("SELECT args = to_jsonb('a?' || chr(233)),"
                                   " args = to_jsonb('b' || chr(233)) FROM muster.jobs ORDER BY id"),
                          "t|f\nf|t")
@@ -194,7 +194,7 @@ class Trouble(Views):
         first = self.cluster.start_broker()
         self.submit("one")
         self.check_views()
-        second = self.stand_by()
+        second = self.start_standby()
         first.kill()
         second.wait_ready(READY)
         self.submit("two")
@@ -208,7 +208,7 @@ class Trouble(Views):
         self.submit("four", "--timeout=60s")  # The broker has to reconnect first.
         self.assertEqual(len(self.check_views()), 4)
 
-    def submit_locked(self):
+    def lock_views_and_submit(self):
         """Submits a job while another session locks the views' table, so that the broker's write
         has to wait."""
         other = Session(self.postgres.address_of(self.database))
@@ -223,11 +223,11 @@ class Trouble(Views):
         """A killed broker's pending write must not arrive after its successor's changes."""
         first = self.cluster.start_broker()
         self.check_views()
-        job, other, old = self.submit_locked()
+        job, other, old = self.lock_views_and_submit()
         os.kill(old, signal.SIGSTOP)
         self.addCleanup(self.postgres.signal_all, signal.SIGCONT)
         other.sql("COMMIT")
-        second = self.stand_by()
+        second = self.start_standby()
         first.kill()
         second.wait_ready(READY)
         self.muster("cancel", job)
@@ -239,8 +239,8 @@ class Trouble(Views):
     def test_a_locked_table_holds_up_no_handover(self):
         self.cluster.start_broker()
         self.check_views()
-        second = self.stand_by()
-        self.submit_locked()
+        second = self.start_standby()
+        self.lock_views_and_submit()
         wait_for(lambda: self.json("brokers")[0]["standbys"], "a standby")
         began = quiet_time()
         self.muster("brokers", "handover")

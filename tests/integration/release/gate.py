@@ -35,20 +35,20 @@ def saved_files(page):
     return {part["file"]: part["text"] for part in PART.finditer(text) if part["file"]}
 
 
-def run_with(environment, *command, cwd=None):
+def run_with_env(environment, *command, cwd=None):
     return sdk.run("env", *map("=".join, environment.items()), *command, cwd=cwd)
 
 
 class Installed(UpCase):
     def sh(self, script):
-        return run_with(self.cluster.environment, "sh", "-ec", script, cwd=self.folder)
+        return run_with_env(self.cluster.environment, "sh", "-ec", script, cwd=self.folder)
 
-    def serve(self, *command):
-        program = self.ready(self.cluster.start("muster", [*command, *ANY_PORT]))
+    def start_server(self, *command):
+        program = self.wait_ready(self.cluster.start("muster", [*command, *ANY_PORT]))
         self.cluster.environment["MUSTER_URL"] = self.url
         return program
 
-    def assertPrograms(self, folder, *expected):
+    def assertPlatforms(self, folder, *expected):
         found = [path.read_text().strip() for path in folder.rglob("platform")
                  if (path.parent / "bin/musterd").exists()]
         self.assertEqual(found, list(expected))
@@ -75,14 +75,14 @@ class Npm(Installed):
 
     @classmethod
     def publish(cls):
-        return run_with(cls.settings, "sh", sdk.PACKAGE / "publish.sh", PACKAGES, "npm")
+        return run_with_env(cls.settings, "sh", sdk.PACKAGE / "publish.sh", PACKAGES, "npm")
 
     def setUp(self):
         super().setUp()
         self.cluster.environment |= self.settings
         self.save("package.json", "{}")
 
-    def install_readme(self):
+    def install_readme_example(self):
         self.sh("npm install muster-jobs")
         for language, code in FENCED.findall((TOP / "README.md").read_text(encoding="utf-8")):
             if language == "ts":
@@ -92,25 +92,25 @@ class Npm(Installed):
         self.save("jobs.ts", self.jobs)
 
     def test_the_job_of_the_readme_a_timeout_and_a_reload(self):
-        self.install_readme()
-        self.assertPrograms(self.folder, f"{ARCH} static")
-        self.serve("node_modules/.bin/muster", "dev", "jobs.ts")
+        self.install_readme_example()
+        self.assertPlatforms(self.folder, f"{ARCH} static")
+        self.start_server("node_modules/.bin/muster", "dev", "jobs.ts")
         self.assertEqual(self.sh("node --import tsx submit.mts"), "Hello, Ada\n")
-        endless = self.send("slow", run_timeout="200ms", max_attempts=1)
+        endless = self.post_job("slow", run_timeout="200ms", max_attempts=1)
         self.assertIn("timeout", json.dumps(self.wait_job_state(endless, "parked")["error"]))
-        self.assertEqual(self.result("word"), "old")
+        self.assertEqual(self.run_for_result("word"), "old")
         self.save("jobs.ts", self.jobs.replace('"old"', '"new"'))
-        wait_for(lambda: self.result("word") == "new", "the new code runs")
+        wait_for(lambda: self.run_for_result("word") == "new", "the new code runs")
 
     def test_a_job_survives_kill_9(self):
-        self.install_readme()
+        self.install_readme_example()
         command = "node_modules/.bin/muster", "dev", "jobs.ts"
-        dev = self.serve(*command)
-        job = self.send("word", delay="1h")
+        dev = self.start_server(*command)
+        job = self.post_job("word", delay="1h")
         for pid in dev.tree():
             os.kill(pid, signal.SIGKILL)
         self.assertNothingRuns()
-        self.serve(*command)
+        self.start_server(*command)
         self.http(f"jobs/{job}/run-now", {})
         self.assertEqual(self.wait_job_state(job, "completed")["result"], "old")
 
@@ -120,7 +120,7 @@ class Npm(Installed):
                                   ("--os=linux --cpu=s390x", []), ("--os=darwin --cpu=arm64", [])]:
             with self.subTest(options):
                 self.sh(f"rm -rf node_modules package-lock.json; npm install {options} muster-jobs")
-                self.assertPrograms(self.folder, *programs)
+                self.assertPlatforms(self.folder, *programs)
                 self.sh("node -e 'require(\"muster-jobs\").job.name'")
 
     def test_publishing_again_skips_everything(self):
@@ -137,10 +137,10 @@ class Gems(Installed):
 
     def test_the_first_job(self):
         self.sh("bundle add muster-jobs")
-        self.assertPrograms(self.folder / "installed", f"{ARCH} static")
+        self.assertPlatforms(self.folder / "installed", f"{ARCH} static")
         for name, text in saved_files("docs/ruby.md").items():
             self.save(name, text)
-        self.serve("bundle", "exec", "muster", "dev", "jobs.rb")
+        self.start_server("bundle", "exec", "muster", "dev", "jobs.rb")
         self.assertEqual(self.sh("bundle exec ruby submit.rb"), "Hello, Ada\n")
 
     def test_each_system_gets_its_programs(self):
@@ -149,7 +149,7 @@ class Gems(Installed):
             with self.subTest(system):
                 self.sh(f"rm -rf gems; gem install muster-jobs --platform {system} --no-document "
                         "--install-dir gems --clear-sources --source file://$PWD/index")
-                self.assertPrograms(self.folder / "gems", *programs)
+                self.assertPlatforms(self.folder / "gems", *programs)
 
 
 class Wheels(Installed):
@@ -160,10 +160,10 @@ class Wheels(Installed):
 
     def test_the_first_job(self):
         self.sh("venv/bin/pip install muster-jobs")
-        self.assertPrograms(self.folder / "venv/lib", f"{ARCH} static")
+        self.assertPlatforms(self.folder / "venv/lib", f"{ARCH} static")
         for name, text in saved_files("docs/python.md").items():
             self.save(name, text)
-        self.serve("venv/bin/muster", "dev", "jobs")
+        self.start_server("venv/bin/muster", "dev", "jobs")
         self.assertEqual(self.sh("venv/bin/python submit.py"), "Hello, Ada\n")
 
     def test_each_system_gets_its_programs(self):
@@ -173,15 +173,15 @@ class Wheels(Installed):
             with self.subTest(system):
                 self.sh(f"venv/bin/pip install --platform {system} --only-binary :all: "
                         f"--target {system} muster-jobs")
-                self.assertPrograms(self.folder / system, *programs)
+                self.assertPlatforms(self.folder / system, *programs)
 
 
 class Archive(Installed):
     def test_a_command_runs(self):
         self.sh(f"tar -xzf '{PACKAGES}'/muster-*-linux-{ARCH}.tar.gz --strip-components=1")
         self.save("muster.yaml", "worker: {exec: {work: echo 7}}")
-        self.serve("bin/muster", "up", "--data=data")
-        self.assertEqual(self.result(), 7)
+        self.start_server("bin/muster", "up", "--data=data")
+        self.assertEqual(self.run_for_result(), 7)
 
 
 if __name__ == "__main__":

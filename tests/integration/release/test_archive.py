@@ -29,7 +29,7 @@ def copy_shell_and_glibc(root):
 
 
 class Archive(UpCase):
-    def make_root(self):
+    def make_minimal_root(self):
         root = self.folder / "root"
         for folder in "proc", "dev", "tmp":
             (root / folder).mkdir(parents=True)
@@ -42,7 +42,7 @@ class Archive(UpCase):
         sdk.run("sh", sdk.PACKAGE / "prefix.sh", bundle, root / "usr/local")
 
     def test_every_part_runs_and_knows_time_zones(self):
-        self.make_root()
+        self.make_minimal_root()
         self.save("root/muster.yaml", """
 worker: {exec: {work: echo 7, bad: exit 65, tick: echo >/tmp/ticked}}
 schedules:
@@ -50,11 +50,11 @@ schedules:
   often: {every: 1s, kind: tick}
 alerts: {parked: {on: job.parked, command: "echo >/tmp/told"}}
 """)
-        self.ready(self.cluster.start(
+        self.wait_ready(self.cluster.start(
             "up", [*UNSHARE, "sh", "-c", ENTER, "sh", "muster", "up", "--data=/data", *ANY_PORT]))
-        self.assertEqual(self.result(), 7)
+        self.assertEqual(self.run_for_result(), 7)
         self.assertIn("T06:30:00", str(self.http("schedules")))
-        self.send("bad")
+        self.post_job("bad")
         wait_for((self.folder / "root/tmp/told").exists, "the alert")
         wait_for((self.folder / "root/tmp/ticked").exists, "the scheduled job")
 

@@ -14,7 +14,7 @@ from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
 from lib.released import FIRST, SECOND, SOURCE, THIRD, Mixed, released
 from lib.web_access import TokenCase
-from jobs.test_job_options import words_of
+from jobs.test_job_options import sample_flag_args
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
 KINDS = {"work": "cat", "fail": "exit 3", "nap": "sleep 60"}
@@ -65,13 +65,13 @@ class Parts(Case):
         told = self.json("submit", "--file=-", "--idempotency-key=file", stdin=lines)
         self.assertEqual(told["duplicates"], 600)
         nap = self.submit("nap")
-        self.cluster_restarts(nap)
+        self.restart_broker_under_job(nap)
         self.wait_for_monitor(monitor)
         self.json("cancel", nap)
         self.wait_state(nap, "cancelled")
         self.assertTrue(worker.alive())
 
-    def cluster_restarts(self, running):
+    def restart_broker_under_job(self, running):
         """The worker keeps its job over a restart of the broker."""
         self.wait_state(running, "running")
         self.cluster.restart_broker()
@@ -82,10 +82,10 @@ class Parts(Case):
         events."""
         jobs = []
 
-        def heard():
+        def submit_and_check_monitor():
             jobs.append(self.submit("work"))
             return any(job in monitor.out() for job in jobs)
-        wait_for(heard, "the monitor is back")
+        wait_for(submit_and_check_monitor, "the monitor is back")
 
     def exercise_orders(self):
         failed = self.json("submit", "fail", "--max-attempts=1", "--wait", status=1)["id"]
@@ -383,7 +383,7 @@ class Data(Case):
                 cluster.data = cluster.folder / key
                 cluster.old = frozenset()
                 cluster.start_broker()
-                job = self.submit("k", *words_of(flag, kind))
+                job = self.submit("k", *sample_flag_args(flag, kind))
                 cluster.broker.stop()
                 cluster.old = frozenset(["musterd"])
                 try:

@@ -3,7 +3,7 @@ data in the formats 5 and 6, backups, and the state of muster alerts."""
 from typing import Any
 
 from lib import lmdb_file
-from lib.alerts import Alerts, park
+from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
@@ -39,7 +39,7 @@ class Stored(Case):
     def make_cluster(self) -> Mixed:
         return Mixed(THIRD)
 
-    def fill(self, version: frozenset[str]) -> None:
+    def start_and_fill_broker(self, version: frozenset[str]) -> None:
         """Stores the test data with this version's broker, and leaves the broker running."""
         self.cluster.old = version
         self.cluster.start_broker()
@@ -60,9 +60,9 @@ class Stored(Case):
         self.json("defaults", "set", "--kind=k", "--max-attempts=5")
         self.json("schedule", "put", "yearly", "--cron=0 0 1 1 *", "--kind=tick")
         self.submit("work", f'"{LAST}"', "--delay=1h")
-        self.before = self.state()
+        self.before = self.read_state()
 
-    def state(self) -> dict[str, Any]:
+    def read_state(self) -> dict[str, Any]:
         paused = [queue["queue"] for queue in self.json("queues") if queue["paused"]]
         state = {words: self.json(*words.split()) for words in QUESTIONS}
         # The time is computed from two clocks, so it differs between answers.
@@ -70,17 +70,17 @@ class Stored(Case):
             limit["held_until"] = bool(limit["held_until"])
         return {"paused": paused, **state}
 
-    def musterd_of(self, version: frozenset[str], *flags: str) -> str:
+    def run_musterd_version(self, version: frozenset[str], *flags: str) -> str:
         """Runs a command such as --verify on the cluster's data, and returns its output."""
         self.cluster.old = version
         program = self.cluster.start("musterd", [*self.cluster.broker_command(), *flags])
         self.assertEqual(program.wait(), 0, program.log())
         return program.out()
 
-    def assert_whole(self, version: frozenset[str]) -> None:
+    def assert_data_intact(self, version: frozenset[str]) -> None:
         """Asserts that this version's running broker shows all the data, and that the jobs can
         run."""
-        after = self.state()
+        after = self.read_state()
         model = self.before if version == NEW else after
         self.assertEqual(keep_known_keys(after, model), keep_known_keys(self.before, model))
         for words in (['{"n": 1}', "--idempotency-key=k", "--queue=paused", "--meta=m"],
@@ -94,53 +94,53 @@ class Stored(Case):
     def assert_opens(self, version: frozenset[str]) -> None:
         self.cluster.old = version
         self.cluster.start_broker()
-        self.assert_whole(version)
+        self.assert_data_intact(version)
 
 
 class Upgrade(Stored):
     writer, reader = OLD, NEW
 
     def test_after_a_stop(self) -> None:
-        self.fill(self.writer)
+        self.start_and_fill_broker(self.writer)
         self.assertEqual(self.cluster.broker.stop(), 0)
         self.assertFalse((self.cluster.data / "data.wal").exists())
-        self.assertIn("no problems", self.musterd_of(self.reader, "--verify"))
+        self.assertIn("no problems", self.run_musterd_version(self.reader, "--verify"))
         self.assert_opens(self.reader)
 
-    def crash(self) -> None:
-        self.fill(self.writer)
+    def fill_and_kill_broker(self) -> None:
+        self.start_and_fill_broker(self.writer)
         self.cluster.broker.kill()
         self.assertEqual([name for name in ("data.mdb", "data.wal")
                           if LAST.encode() in (self.cluster.data / name).read_bytes()],
                          ["data.wal"])
 
     def test_after_a_kill(self) -> None:
-        self.crash()
+        self.fill_and_kill_broker()
         self.assert_opens(self.reader)
 
     def test_compaction_after_a_kill(self) -> None:
-        self.crash()
-        self.assertIn("no problems", self.musterd_of(self.reader, "--verify"))
-        self.musterd_of(self.reader, "--compact")
+        self.fill_and_kill_broker()
+        self.assertIn("no problems", self.run_musterd_version(self.reader, "--verify"))
+        self.run_musterd_version(self.reader, "--compact")
         self.assert_opens(self.reader)
 
     def test_salvage_without_the_root_of_all_trees(self) -> None:
-        self.fill(self.writer)
+        self.start_and_fill_broker(self.writer)
         self.assertEqual(self.cluster.broker.stop(), 0)
         path = self.cluster.data / "data.mdb"
         with open(path, "r+b") as file:
             file.seek(lmdb_file.newer_meta(file.read(2 * lmdb_file.PAGE)).root * lmdb_file.PAGE)
             file.write(bytes(lmdb_file.PAGE))
-        self.assertIn("saved: ", self.musterd_of(NEW, "--salvage"))
+        self.assertIn("saved: ", self.run_musterd_version(NEW, "--salvage"))
         self.assert_opens(self.reader)
 
     def test_backup(self) -> None:
         backup = self.cluster.folder / "backup"
-        self.fill(self.writer)
+        self.start_and_fill_broker(self.writer)
         self.muster("backup", backup)
         self.cluster.broker.kill()
         self.cluster.data = self.cluster.folder / "restored"
-        self.musterd_of(self.reader, f"--restore={backup}")
+        self.run_musterd_version(self.reader, f"--restore={backup}")
         self.assert_opens(self.reader)
 
     def test_state_of_alerts(self) -> None:
@@ -152,23 +152,23 @@ class Upgrade(Stored):
         self.cluster.start_broker()
         self.cluster.old = self.writer
         writer = alerts.start()
-        park(self.cluster, error="delivered")
-        alerts.wait("parked")
+        park_new_jobs(self.cluster, error="delivered")
+        alerts.wait_message("parked")
         refuse.touch()
-        park(self.cluster, error="refused")
-        alerts.wait("parked", how="refused")
+        park_new_jobs(self.cluster, error="refused")
+        alerts.wait_message("parked", how="refused")
         self.assertEqual(writer.stop(), 0)
         refuse.unlink()
         self.cluster.restart_broker()
-        park(self.cluster, error="missed")
+        park_new_jobs(self.cluster, error="missed")
         self.cluster.old = self.reader
         alerts.start()
 
-        def told() -> list[tuple[str, int]]:
+        def alerted_errors() -> list[tuple[str, int]]:
             return [(group["error"], group["count"])
                     for message in alerts.messages("parked") for group in message["groups"]]
-        wait_for(lambda: ("missed", 1) in told(), told)
-        self.assertCountEqual(told(), [("delivered", 1), ("refused", 1), ("missed", 1)])
+        wait_for(lambda: ("missed", 1) in alerted_errors(), alerted_errors)
+        self.assertCountEqual(alerted_errors(), [("delivered", 1), ("refused", 1), ("missed", 1)])
 
 
 class Downgrade(Upgrade):

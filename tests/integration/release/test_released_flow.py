@@ -114,9 +114,9 @@ class First(Case):
         cluster.start_broker()
         self.assertEqual([job["id"] for job in self.json("list")], jobs)
         cluster.broker.stop()
-        self.assertRefusedAfter("submit", "k", "--group=g", "--delay=1h")
+        self.assertOldBrokerRefusesAfter("submit", "k", "--group=g", "--delay=1h")
 
-    def assertRefusedAfter(self, *words):
+    def assertOldBrokerRefusesAfter(self, *words):
         self.cluster.old = ()
         self.cluster.start_broker()
         self.muster(*words)
@@ -137,7 +137,7 @@ class Second(First):
                                    *(["limit", "set", *flags] for flags in LIMITS[2:]))):
             with self.subTest(words=words):
                 self.cluster.data = self.cluster.folder / f"data-{n}"
-                self.assertRefusedAfter(*words)
+                self.assertOldBrokerRefusesAfter(*words)
 
 
 class Third(Case):

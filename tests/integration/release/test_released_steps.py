@@ -26,7 +26,7 @@ class Refused(WithSteps):
 
         cluster.old = frozenset()
         cluster.start_broker()
-        self.fill()
+        self.add_jobs_with_steps()
         backup = cluster.folder / "backup"
         self.muster("backup", backup)
         cluster.broker.stop()

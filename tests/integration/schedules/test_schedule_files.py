@@ -22,7 +22,7 @@ class Host:
         self.file.parent.mkdir()
         self.program = None
 
-    def write(self, *names, comment=""):
+    def write_schedules(self, *names, comment=""):
         new = self.file.with_suffix(".new")
         entries = "".join(f"  {name}: {ENTRY}\n" for name in names)
         new.write_text(f"{comment}schedules:\n{entries}" if names else "schedules: {}\n")
@@ -32,7 +32,7 @@ class Host:
         """Starts the scheduler. If schedule names are given, the file is first rewritten with
         them."""
         if names:
-            self.write(*names)
+            self.write_schedules(*names)
         self.program = self.test.cluster.start_muster(f"{self.name}-{next(self.starts)}",
                                                       "scheduler", self.file)
         self.program.wait_ready(READY)
@@ -52,7 +52,7 @@ class Files(Case):
     def sources_by_schedule(self):
         return {one["name"]: one["source"] for one in self.json("schedule", "list")}
 
-    def wait_known(self, *names):
+    def wait_for_schedules(self, *names):
         wait_for(lambda: set(self.sources_by_schedule()) == set(names),
                  lambda: f"{names}: {self.sources_by_schedule()}")
 
@@ -61,8 +61,8 @@ class Files(Case):
         file (only a)."""
         self.two.start("a")
         self.one.start("a")
-        self.one.write("a", "b")
-        self.wait_known("a", "b")
+        self.one.write_schedules("a", "b")
+        self.wait_for_schedules("a", "b")
 
 
 class Old(Files):
@@ -80,13 +80,13 @@ class Old(Files):
         self.two.program.signal(signal.SIGHUP)
         self.two.wait_log(OLD, 2)
         self.assertEqual(set(self.sources_by_schedule()), {"a", "b"})
-        self.two.write("b", "a", comment="# the same\n")
+        self.two.write_schedules("b", "a", comment="# the same\n")
         self.two.wait_log("2 schedules, 0 new or changed, 0 deleted")
         self.one.program.kill()
         self.one.start()
         self.assertNotIn(OLD, self.one.log())
-        self.two.write("a", "b", "c")
-        self.wait_known("a", "b", "c")
+        self.two.write_schedules("a", "b", "c")
+        self.wait_for_schedules("a", "b", "c")
 
     def test_broker_started_anew(self):
         """After a broker restart, the new file wins, whichever scheduler reconnects first."""
@@ -103,8 +103,8 @@ class Old(Files):
     def test_without_schedules(self):
         """An empty file counts as a newer copy too, so the old copy brings no schedule back."""
         self.start_old_and_new_hosts()
-        self.one.write()
-        self.wait_known()
+        self.one.write_schedules()
+        self.wait_for_schedules()
         self.two.program.stop()
         self.two.start()
         self.two.wait_log(OLD)
@@ -117,7 +117,7 @@ class Old(Files):
         done = self.muster("schedule", "put", "theirs", "--every", "1h", "--kind", "work")
         self.assertEqual(done.status, 0, done)
         wrong = (lambda: self.one.file.write_text("schedules: [\n"), self.one.file.unlink,
-                 lambda: self.one.write("a", "theirs"))
+                 lambda: self.one.write_schedules("a", "theirs"))
         for count, spoil in enumerate(wrong, 1):
             told = self.one.log().count("the schedules stay unchanged")
             spoil()
@@ -131,7 +131,7 @@ class Back(Files):
     def test_everybody_has_the_old_one(self):
         """Restarting the hosts one by one with the old file rolls the change back."""
         self.start_old_and_new_hosts()
-        self.two.write("a", "b")
+        self.two.write_schedules("a", "b")
         self.two.wait_log("2 schedules, 0 new")
         for host in (self.one, self.two):
             self.assertEqual(host.program.stop(), 0)
@@ -142,8 +142,8 @@ class Back(Files):
 
     def test_alone(self):
         self.one.start("a")
-        self.one.write("a", "b")
-        self.wait_known("a", "b")
+        self.one.write_schedules("a", "b")
+        self.wait_for_schedules("a", "b")
         self.one.program.kill()
         self.one.start("a")
         self.assertEqual(set(self.sources_by_schedule()), {"a"})
@@ -153,10 +153,10 @@ class Back(Files):
         """When a running scheduler's file changes from A to B and back to A, the last version
         applies."""
         self.start_old_and_new_hosts()
-        self.one.write("a")
-        self.wait_known("a")
-        self.two.write("a", "b")
-        self.wait_known("a", "b")
+        self.one.write_schedules("a")
+        self.wait_for_schedules("a")
+        self.two.write_schedules("a", "b")
+        self.wait_for_schedules("a", "b")
         self.one.program.kill()
         self.one.start()
         self.one.wait_log(OLD)
@@ -171,11 +171,11 @@ class Others(Files):
         other = Host(self, "three")
         other.file = other.file.with_name("team.yaml")
         other.start("x")
-        other.write("x", "y")
-        self.wait_known("a", "b", "x", "y")
+        other.write_schedules("x", "y")
+        self.wait_for_schedules("a", "b", "x", "y")
         other.program.kill()
         other.start("x")
-        self.wait_known("a", "b", "x")
+        self.wait_for_schedules("a", "b", "x")
         done = self.muster("schedule", "put", "hand", "--source", "jobs.yaml", "--every", "1h",
                            "--kind", "work")
         self.assertEqual(done.status, 0, done)
@@ -183,7 +183,7 @@ class Others(Files):
         self.assertEqual(self.muster("schedule", "delete", "b").status, 0)
         # The reload restores b, because the file still has it.
         self.one.program.signal(signal.SIGHUP)
-        self.wait_known("a", "b", "x")
+        self.wait_for_schedules("a", "b", "x")
 
 
 if __name__ == "__main__":

@@ -19,28 +19,28 @@ class Change(KeyCase):
     def environment_for_key(self, key):
         return {"MUSTER_KEY": str(key.path), "MUSTER_SERVER_KEY": str(self.server_keys)}
 
-    def start_one(self, name):
+    def start_worker_with_key(self, name):
         return self.cluster.start_worker(name=name, kinds=GATE, queues=[name],
                                          environment=self.environment_for_key(self.worker))
 
-    def submit_to(self, queue):
+    def submit_and_await_start(self, queue):
         job = self.muster("submit", "gate", "--queue", queue,
                           environment=self.environment_for_key(self.ann)).out.strip()
         self.wait_handled("start", job)
         return job
 
     def test_while_jobs_run(self):
-        first = self.start_one("a")
-        jobs = [self.submit_to("a")]
+        first = self.start_worker_with_key("a")
+        jobs = [self.submit_and_await_start("a")]
         # 1. Give both keys to every peer, and restart it. Workers finish their running jobs.
         new = self.keys.make("broker-2027", "broker")
         with self.server_keys.open("a") as file:
             file.write(f"{new.line}\n")
-        second = self.start_one("b")
+        second = self.start_worker_with_key("b")
         first.signal(15)
         self.cluster.open_gate("a")
         self.assertEqual(first.wait(), 0)
-        jobs.append(self.submit_to("b"))
+        jobs.append(self.submit_and_await_start("b"))
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "job",
                                             environment=self.environment_for_key(self.viewer))
         wait_for(lambda: "snapshot" in monitor.out(), "the monitor")

@@ -25,7 +25,7 @@ class App(Case):
         command = [bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"]]
         return self.cluster.start("worker", [*command, *flags], **more)
 
-    def start(self, *flags, hello=None, **more):
+    def start_app_worker(self, *flags, hello=None, **more):
         self.write_hello_file(**hello or {})
         worker = self.launch_worker(APP, *flags, **more)
         worker.wait_ready(WORKER_READY)
@@ -51,15 +51,15 @@ class App(Case):
             self.assertEqual(self.wait_state(job, "completed", "parked")["failures"], 0)
             self.assertEqual(self.show(job)["state"], "completed")
 
-    def error(self, job):
+    def wait_parked_error(self, job):
         error = self.wait_state(job, "parked")["error"]
         return error["code"], error["message"]
 
 
 class Jobs(App):
     def test_lines(self):
-        worker = self.start(hello={"queues": ["default", "mail"]},
-                            environment={"MUSTER_TOKEN": "for submits"})
+        worker = self.start_app_worker(hello={"queues": ["default", "mail"]},
+                                       environment={"MUSTER_TOKEN": "for submits"})
         result = self.run_for_result("--queue=mail", "--run-timeout=9s", text="é")
         job = result["job"]
         self.assertEqual(job, {"id": job["id"], "kind": "a", "queue": "mail", "attempt": 1,
@@ -79,7 +79,7 @@ class Jobs(App):
 
     def test_a_result_that_is_too_large(self):
         """An oversized result is truncated as text, because parsing it would hold up the worker."""
-        self.start()
+        self.start_app_worker()
         job = self.submit_with_args(rows=200000)
         text = self.wait_state(job, "completed")["result"]
         self.assertIn("the result was cut", self.muster("logs", job).out)
@@ -87,7 +87,7 @@ class Jobs(App):
         self.assertTrue(text.endswith("[cut: the output had 1800003 bytes]"), text[-50:])
 
     def test_slots_and_processes(self):
-        worker = self.start("--slots=20", "--processes=2", "--queue=mail")
+        worker = self.start_app_worker("--slots=20", "--processes=2", "--queue=mail")
         self.assertIn("slots=40", worker.out())
         self.cluster.client().submit("a", [{"gate": "gate"}] * 50, queue="mail")
         pids = [words[2] for words in self.wait_handled("job", count=40)]
@@ -112,14 +112,14 @@ class Jobs(App):
         self.run_for_result()
 
     def test_reports_and_stops(self):
-        worker = self.start("--drain-timeout=100ms")
+        worker = self.start_app_worker("--drain-timeout=100ms")
         job, pid = self.submit_and_wait_for_start(gate="gate", say=[
             {"progress": {"done": 3, "total": 4}}, {"log": "so far\n"}, {"progress": "wrong"}])
         wait_for(lambda: "so far\nmuster: " in self.muster("logs", job).out, "the live log")
         wait_for(lambda: (self.show(job)["progress"] or {}).get("done") == 3, "progress")
         for limit, code in (("--run-timeout=200ms", "timeout"), ("--stall=1s", "stalled")):
-            told, message = self.error(self.submit_with_args(limit, "--max-attempts=1",
-                                                             gate="gate"))
+            told, message = self.wait_parked_error(self.submit_with_args(limit, "--max-attempts=1",
+                                                                         gate="gate"))
             self.assertEqual(told, code)
             self.assertIn(f"which also ran {job} (a)", message)
         self.json("cancel", job)
@@ -137,12 +137,12 @@ class Trouble(App):
     def test_a_job_that_blocks_its_process(self):
         """A job blocks its process for longer than the lease, and longer than another job's time
         limit."""
-        worker = self.start("--drain-timeout=100ms")
+        worker = self.start_app_worker("--drain-timeout=100ms")
         first, _ = self.submit_and_wait_for_start(gate="gate")
         stuck, pid = self.submit_and_wait_for_start("--run-timeout=200ms", "--max-attempts=1",
                                                     block="never")
         late = self.submit_with_args("--run-timeout=2s", "--max-attempts=1")
-        code, message = self.error(stuck)
+        code, message = self.wait_parked_error(stuck)
         self.assertFalse(os.path.exists(f"/proc/{pid}"))
         self.assertEqual(code, "timeout")
         self.assertIn("did not stop when it was told to, so its process was killed", message)
@@ -158,7 +158,7 @@ class Trouble(App):
         self.assertIn(f"was killed because job {stuck} (a) did not stop", worker.log())
 
     def test_a_stuck_job_is_killed_when_its_neighbours_are_done(self):
-        worker = self.start("--drain-timeout=1h")
+        worker = self.start_app_worker("--drain-timeout=1h")
         neighbour, pid = self.submit_and_wait_for_start(gate="gate")
         cancelled, _ = self.submit_and_wait_for_start(gate="never", deaf=True)
         self.json("cancel", cancelled)
@@ -171,7 +171,7 @@ class Trouble(App):
         self.wait_for_log_text(worker, f"job {late} (a) does not stop")
         self.assertEqual(self.show(late)["state"], "running")
         self.cluster.open_gate()
-        self.assertEqual(self.error(late)[0], "timeout")
+        self.assertEqual(self.wait_parked_error(late)[0], "timeout")
         self.assertFalse(os.path.exists(f"/proc/{second_pid}"))
         wait_for(lambda: not os.path.exists(f"/proc/{pid}"), "the end of the first process")
         for job, outcome in ((late, "timeout"), (neighbour, "completed"),
@@ -182,7 +182,7 @@ class Trouble(App):
     def test_a_stuck_job_is_killed_before_the_broker_gives_it_up(self):
         """A stuck job is killed in time however long the drain timeout is, because it must not run
         twice at once."""
-        self.start("--drain-timeout=1h")
+        self.start_app_worker("--drain-timeout=1h")
         self.submit_and_wait_for_start(gate="never")
         late, pid = self.submit_and_wait_for_start("--run-timeout=100ms", gate="never", deaf=True)
         attempts = wait_for(lambda: self.show(late)["attempts"], "its end", timeout=90)
@@ -190,10 +190,10 @@ class Trouble(App):
         self.assertEqual(attempts[0]["code"], "process_ended")
 
     def test_a_crash_is_found_out(self):
-        self.start()
+        self.start_app_worker()
         others = [self.submit_and_wait_for_start("--max-attempts=1", gate="gate")[0]]
         culprit = self.submit_with_args("--max-attempts=2", "--backoff=fixed:1ms", crash=True)
-        self.assertEqual(self.error(culprit),
+        self.assertEqual(self.wait_parked_error(culprit),
                          ("process_died", "its process ended (exit status 137)"))
         self.assertEqual(len(self.wait_handled("job", culprit)), 3)
         self.assertEqual(len(self.wait_handled("job", others[0], count=2)), 2)
@@ -205,7 +205,7 @@ class Trouble(App):
 
     def test_jobs_of_a_killed_process_run_again_at_once(self):
         """The jobs of a killed process run again in two halves, and before jobs that came later."""
-        self.start("--slots=6")
+        self.start_app_worker("--slots=6")
         jobs = [self.submit_and_wait_for_start("--max-attempts=1", gate=f"gate{i}")[0]
                 for i in range(6)]
         later = self.submit_with_args(gate="gate")
@@ -229,7 +229,7 @@ class Trouble(App):
         self.assert_completed_without_failures(later, *jobs)
 
     def test_invalid_lines(self):
-        worker = self.start("--slots=1")
+        worker = self.start_app_worker("--slots=1")
         for line, times, told in (
                 ("hello there\n", 1, "(a line is one JSON object): hello there"),
                 ('{"ok":1}\n', 1, 'no "token"'),
@@ -238,27 +238,28 @@ class Trouble(App):
                 ('{"token":"TOKEN","log":5}\n', 1, '"log" is a string'),
                 ("x", (16 << 20) + 1, "the line is too long")):
             with self.subTest(told):
-                code, message = self.error(self.submit_with_args("--max-attempts=1", write=line,
-                                                                 times=times))
+                code, message = self.wait_parked_error(
+                    self.submit_with_args("--max-attempts=1", write=line, times=times))
                 self.assertEqual(code, "bad_output")
                 self.assertIn(told, message)
                 self.assertIn(told, worker.log())
 
     def test_a_process_that_reads_nothing_gets_little(self):
-        self.start(hello={"slots": 100})
+        self.start_app_worker(hello={"slots": 100})
         self.submit_and_wait_for_start(block="gate")
         client = self.cluster.client()
         ids = [client.submit("a", [{"pad": "x" * 200000}])[0] for _ in range(10)]
 
-        def started():
+        def last_job_started_at():
             return client.jobs(ids[-1:])[ids[-1]]["started_at"]
-        first = wait_for(started, "the last one is handed out")
-        wait_for(lambda: started() not in (None, first), "it is given back, and comes again")
+        first = wait_for(last_job_started_at, "the last one is handed out")
+        wait_for(lambda: last_job_started_at() not in (None, first),
+                 "it is given back, and comes again")
         self.cluster.open_gate()
         self.assertEqual(len(self.wait_handled("job", count=11)), 11)
 
     def test_nothing_is_left_after_kill(self):
-        worker = self.start()
+        worker = self.start_app_worker()
         self.run_for_result(daemon=True)
         self.submit_and_wait_for_start(block="never")
         worker.kill()
@@ -299,7 +300,7 @@ class Replacing(App):
         self.wait_handled("end", str(old))
 
     def test_a_process_that_asks_to_be_drained(self):
-        self.start()
+        self.start_app_worker()
         job, pid = self.submit_and_wait_for_start(gate="gate")
         self.run_for_result(write='{"draining":1}\n{"token":"TOKEN","ok":1}\n')
         self.assertEqual(self.run_for_result()["pid"], pid)
@@ -310,7 +311,7 @@ class Replacing(App):
         self.wait_handled("end", str(pid))
 
     def test_sigterm_to_every_process_and_a_shell_in_between(self):
-        worker = self.start()
+        worker = self.start_app_worker()
         job, _ = self.submit_and_wait_for_start(gate="gate")
         for pid in worker.tree()[1:]:
             os.kill(pid, signal.SIGTERM)
@@ -322,7 +323,7 @@ class Replacing(App):
         self.assertEqual([one["outcome"] for one in self.show(job)["attempts"]], ["completed"])
 
     def test_max_memory(self):
-        worker = self.start("--max-memory=40MiB")
+        worker = self.start_app_worker("--max-memory=40MiB")
         job, old = self.submit_and_wait_for_start(gate="gate")
         self.assertEqual(self.run_for_result(keep=50 << 20)["pid"], old)
         self.wait_for_log_text(worker, "MiB, more than --max-memory 40MiB")
@@ -335,7 +336,7 @@ class Replacing(App):
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, theirs)
-        worker = self.start(stdin=theirs)
+        worker = self.start_app_worker(stdin=theirs)
         worker.signal(signal.SIGHUP)
         self.assertEqual(worker.wait(), 0)
 
@@ -345,19 +346,19 @@ class Replacing(App):
                                     environment={"MUSTER_CHANNEL_TOKEN": "ab"})
         place = worker.wait_ready(r"^muster-worker: listening channel=(tcp://\S+)$").group(1)
 
-        def connect(token):
+        def start_app_with_token(token):
             return self.cluster.start("app", PYTHON, {"MUSTER_CHANNEL": place,
                                                       "MUSTER_CHANNEL_TOKEN": token})
         job = self.submit_with_args(gate="gate")
-        self.assertEqual(connect("abab").wait(), 0)
+        self.assertEqual(start_app_with_token("abab").wait(), 0)
         self.wait_handled("refused", "the", "token")
         self.assertNotIn("abab", worker.log())
-        first = connect("ab")
+        first = start_app_with_token("ab")
         self.assertEqual(int(self.wait_handled("job", job)[0][2]), first.pid)
         first.kill()
-        second = connect("ab")
+        second = start_app_with_token("ab")
         self.wait_handled("job", job, str(second.pid))
-        third = connect("ab")
+        third = start_app_with_token("ab")
         self.wait_handled("draining", str(second.pid))
         self.assertEqual(self.run_for_result()["pid"], third.pid)
         self.cluster.open_gate()

@@ -49,7 +49,7 @@ class Reports(Case):
         job = self.wait_state(self.submit("say"), state)
         return job, (job["attempts"][-1]["log"] or "").splitlines()
 
-    def expect_rules(self, log, *names):
+    def assert_complaints(self, log, *names):
         """Asserts that the log has exactly these complaints, each once."""
         self.assertEqual(len(log), len(names), log)
         for line, name in zip(log, names):
@@ -65,8 +65,8 @@ class Bad(Reports):
             say '' 'progress 2/10 two' 'what?' 'checkpoint {"page": 7}' 'checkpoint {page: 8}'
             say 'again soon' 'progress little' 'hold 5s all'
             """)
-        self.expect_rules(log, "lines", "progress", "total", "backwards", "checkpoint", "again",
-                          "hold")
+        self.assert_complaints(log, "lines", "progress", "total", "backwards", "checkpoint",
+                               "again", "hold")
         self.assertIn("; it was: 5/0", log[2])
         self.assertEqual([job["progress"][key] for key in ("done", "total", "text")],
                          [2, 10, "two"])
@@ -78,7 +78,7 @@ class Bad(Reports):
             { printf 'checkpoint "'; head -c 70000 /dev/zero | tr '\0' y; echo '"'; } >&3
             exit 65
             """, "parked")
-        self.expect_rules(log, "length", "size")
+        self.assert_complaints(log, "length", "size")
         self.assertEqual(job["checkpoint"], 1)
 
     def test_while_it_runs(self):
@@ -107,7 +107,7 @@ class Bad(Reports):
         other = self.submit("nobody")
         _, log = self.run_script('echo "$WORDS" >&3', WORDS=json.dumps(
             {"id": other, "checkpoint": 9, "progress": {"percent": 9}}))
-        self.expect_rules(log, "other")
+        self.assert_complaints(log, "other")
         told = self.show(other)
         self.assertEqual((told["checkpoint"], told["progress"], told["state"]),
                          (None, None, "ready"))
@@ -119,7 +119,7 @@ class Bad(Reports):
         self.cluster.start_worker(f"--serve=say=exec /usr/bin/python3 {child}", slots=1)
         job = self.wait_state(self.submit("say"), "completed")
         log = job["attempts"][-1]["log"].splitlines()
-        self.expect_rules(log, "other", "value", "total", "size")
+        self.assert_complaints(log, "other", "value", "total", "size")
         self.assertEqual((job["result"], job["progress"]["percent"]), ("done", 42))
 
     def test_a_million_lines(self):
@@ -168,7 +168,7 @@ class Command(Reports):
             text"
             printf '%s' "$MUSTER_CHECKPOINT"
             """)
-        self.expect_rules(log, "progress")
+        self.assert_complaints(log, "progress")
         self.assertEqual(job["result"], {"page": 7})
         self.assertEqual(job["progress"]["percent"], 42)
         self.assertEqual(job["progress"]["text"].split(), ["more", "text"])

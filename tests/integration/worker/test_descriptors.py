@@ -24,8 +24,8 @@ class FewDescriptors(Served):
         resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, (limit, before[1]))
         return before
 
-    def start_all(self, slots):
-        worker = self.start(slots=slots)
+    def start_and_await_handlers(self, slots):
+        worker = self.start_serve_worker(slots=slots)
         wait_for(lambda: worker.log().count("child is here") == slots, "all have started")
         return worker
 
@@ -39,7 +39,7 @@ class FewDescriptors(Served):
         self.assertEqual(self.json("stats")["failed"], 0)
         self.assertRegex(worker.log(), f"cannot run more jobs at once now: {EMFILE}")
 
-    def start_limited(self, limit, commands, slots):
+    def start_with_fd_limit(self, limit, commands, slots):
         flags = [f"--serve={SERVE}", *(f"--serve=k{n}{SERVE[1:]} {n}" for n in range(1, commands))]
         command = self.cluster.worker_command(*flags, name="w", slots=slots)
         worker = self.cluster.start("w", ["prlimit", f"--nofile={limit}", *command])
@@ -47,43 +47,43 @@ class FewDescriptors(Served):
         return worker
 
     def test_just_enough_for_many_commands(self):
-        worker = self.start_limited(64, commands=8, slots=1)
-        wait_for(lambda: len(self.starts()) == 8, "all start before any job")
-        self.assertEqual(self.done("echo", 1)["result"], 1)
+        worker = self.start_with_fd_limit(64, commands=8, slots=1)
+        wait_for(lambda: len(self.started_pids()) == 8, "all start before any job")
+        self.assertEqual(self.run_job("echo", 1)["result"], 1)
         self.assertNotIn("warn", worker.log())
 
     def test_the_warning_counts_the_commands(self):
-        worker = self.start_limited(64, commands=8, slots=4)
+        worker = self.start_with_fd_limit(64, commands=8, slots=4)
         wait_for(lambda: "4 slots need about 156 file descriptors" in worker.log(), "it is told")
 
     def test_none_left(self):
-        worker = self.start()
-        child = self.pid()
+        worker = self.start_serve_worker()
+        child = self.ask_handler_pid()
         before = self.limit_descriptors(worker, 0)
         os.kill(child, signal.SIGKILL)
         wait_for(lambda: re.search(EMFILE, worker.log()), "it is told")
-        self.assertRegex(" ".join(self.failed("echo")[:2]),
+        self.assertRegex(" ".join(self.run_failing_job("echo")[:2]),
                          f"^cannot_start the command could not be started: {EMFILE}$")
         resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, before)
-        self.assertEqual(self.done("echo", 1)["result"], 1)
+        self.assertEqual(self.run_job("echo", 1)["result"], 1)
         self.assertEqual(worker.log().count("cannot be started here"), 1)
 
     def test_too_few_from_the_start(self):
         """Idle children do not use up the descriptors that the worker needs to connect and to run
         jobs."""
-        self.check_that_jobs_wait(self.start_limited(50, commands=1, slots=16))
+        self.check_that_jobs_wait(self.start_with_fd_limit(50, commands=1, slots=16))
 
     def test_too_few_for_the_jobs(self):
-        worker = self.start_all(6)
+        worker = self.start_and_await_handlers(6)
         self.limit_descriptors(worker, 3)
         self.check_that_jobs_wait(worker)
 
     def test_too_few_to_restart_the_children(self):
-        worker = self.start_all(8)
+        worker = self.start_and_await_handlers(8)
         resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, (40, 40))
-        for child in self.starts():
+        for child in self.started_pids():
             os.kill(child, signal.SIGKILL)
-        wait_for(lambda: len(self.starts()) > 8 and re.search(EMFILE, worker.log()),
+        wait_for(lambda: len(self.started_pids()) > 8 and re.search(EMFILE, worker.log()),
                  "only some start again")
         self.check_that_jobs_wait(worker)
 

@@ -40,7 +40,7 @@ class Dev(UpCase):
         self.save("app.py", "print('tries', flush=True); exec('this is no Python')")
         dev = self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual((self.folder / ".muster/.gitignore").read_text(), "*\n")
-        job = self.send()
+        job = self.post_job()
         self.wait_printed(dev, "^tries$", 3)
         self.assertEqual(dev.log().count("SyntaxError"), 1)
         self.wait_printed(dev, r":\d\d your code did not start; jobs wait")
@@ -50,11 +50,11 @@ class Dev(UpCase):
         link = re.escape(f"{self.url}/job?id=")
         self.wait_printed(dev, rf"^\d\d:\d\d:\d\d completed work( in \S+)?  {link}{job}$")
 
-        job = self.send(args={"error": "no \x1b[2Jluck"}, max_attempts=2, backoff="fixed:10ms")
+        job = self.post_job(args={"error": "no \x1b[2Jluck"}, max_attempts=2, backoff="fixed:10ms")
         self.wait_printed(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")
         self.assertRegex(dev.out(), r" failed +work, attempt 1.*luck")
         self.assertEqual((dev.out() + dev.log()).count("luck"), 2)
-        job = self.send(args={"snooze": "first\nretry: \x1b[2JTimeout\n"})
+        job = self.post_job(args={"snooze": "first\nretry: \x1b[2JTimeout\n"})
         self.wait_printed(dev,
                           rf" snoozed +work, attempt 1.*: retry: .{{0,5}}Timeout  {link}{job}$")
         self.assertNotIn("\x1b", dev.out())
@@ -63,7 +63,7 @@ class Dev(UpCase):
                      "env.d.ts"):
             self.save(name, "")
         self.save("app.py", APP % 2)
-        self.assert_within_a_second(lambda: self.result() == [2], "new code")
+        self.assert_within_a_second(lambda: self.run_for_result() == [2], "new code")
         self.save("src/new/deep.py", "")
         self.wait_printed(dev, "application 2 starts", 2)
         (self.folder / "src/new/deep.py").write_text("# in place")
@@ -72,11 +72,11 @@ class Dev(UpCase):
         self.save("app.py", "nor is this, either:")
         self.wait_printed(dev, "SyntaxError", errors + 1)
         self.wait_printed(dev, r":\d\d your new code did not start; the previous version runs")
-        self.assertEqual(self.result(), [2])
+        self.assertEqual(self.run_for_result(), [2])
         self.assertEqual(re.findall(r"(\S+) changed; reloading", dev.log()),
                          ["app.py", "app.py", "src/new/deep.py", "src/new/deep.py", "app.py"])
 
-        job = self.send(args={"gate": "gate"})
+        job = self.post_job(args={"gate": "gate"})
         wait_for((self.folder / "gate.reached").exists, "its start")
         began = quiet_time()
         dev.signal(signal.SIGINT)
@@ -116,9 +116,9 @@ class Dev(UpCase):
         self.save("app.py", "this is no Python:")
         self.save("muster.yaml", "schedules:\n  tick: {every: 1s, kind: wrok}\n")
         dev = self.start("dev", *ANY_PORT, *COMMAND)
-        self.send()
-        stray = self.send("stray")
-        self.send("stray")
+        self.post_job()
+        stray = self.post_job("stray")
+        self.post_job("stray")
         self.wait_printed(dev, r" skipped +schedule tick: .* earlier job \(wrok\) .*cancel")
         wait_for(lambda: self.http("stats")["schedule_skipped"] >= 2, "time for two looks")
         self.assertNotIn(" waiting ", dev.out())
@@ -134,7 +134,7 @@ class Dev(UpCase):
         self.http(f"jobs/{blocker}/cancel", {})
         self.save("app.py", "nor is this, either:")
         self.wait_printed(dev, "your new code did not start")
-        self.send("unfinished")
+        self.post_job("unfinished")
         self.wait_printed(dev, " completed work", dev.out().count(" completed work") + 3)
         self.assertEqual(dev.out().count(" waiting "), 2)
         self.save("app.py", APP % 2)
@@ -147,7 +147,7 @@ class Dev(UpCase):
         self.save("muster.yaml", f"broker: {{store: 'postgresql:///jobs?host={self.folder}'}}")
         self.wait_printed(dev, "dev does not use the `store`")
         (self.folder / "muster.yaml").unlink()
-        self.ready(dev)
+        self.wait_ready(dev)
         for name in "aba":
             self.save("muster.yaml", SCHEDULE % name)
             self.assert_within_a_second(lambda name=name: self.schedule_names() == [name],
@@ -161,24 +161,27 @@ class Dev(UpCase):
         self.save("muster.yaml", "worker: {exec: {work: echo 1}}\ndefaults:\n  kinds:\n"
                                  "    work: {priority: 1, max_attempts: 3}\n"
                                  "    other: {priority: 2}\n")
-        self.assertEqual(self.result(), 1)
+        self.assertEqual(self.run_for_result(), 1)
         self.assertEqual(self.schedule_names(), [])
 
-        def options(kind):
-            job = self.http(f"jobs/{self.send(kind, delay='1h')}")
+        def options_of_new_job(kind):
+            job = self.http(f"jobs/{self.post_job(kind, delay='1h')}")
             return job["priority"], job["max_attempts"]
-        wait_for(lambda: (options("work"), options("other")) == ((1, 3), (2, 25)), "defaults")
-        old = self.part(dev, "^muster-worker")
+        wait_for(lambda: (options_of_new_job("work"), options_of_new_job("other")) ==
+                 ((1, 3), (2, 25)), "defaults")
+        old = self.find_child_pid(dev, "^muster-worker")
         self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
                                  "defaults: {kinds: {work: {priority: 7}}}\n")
-        wait_for(lambda: self.part(dev, "^muster-worker") not in (old, None), "a new worker")
-        self.assertEqual(self.result(), 2)
-        wait_for(lambda: (options("work"), options("other")) == ((7, 25), (5, 25)), "defaults")
+        wait_for(lambda: self.find_child_pid(dev, "^muster-worker") not in (old, None),
+                 "a new worker")
+        self.assertEqual(self.run_for_result(), 2)
+        wait_for(lambda: (options_of_new_job("work"), options_of_new_job("other")) ==
+                 ((7, 25), (5, 25)), "defaults")
         self.assertEqual(dev.log().count("muster.yaml:4:1: "), 1)
 
         self.save("muster.yaml", "worker: {\n")
         self.wait_printed(dev, "muster.yaml:2:1: ")
-        os.kill(self.part(dev, " scheduler"), signal.SIGKILL)
+        os.kill(self.find_child_pid(dev, " scheduler"), signal.SIGKILL)
         self.wait_printed(dev, "starts again in 1s600ms")
         self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
                   + SCHEDULE % "a")
@@ -202,7 +205,7 @@ class Dev(UpCase):
         self.wait_printed(dev, "MUSTER_CHANNEL_TOKEN=")
         told = dict(re.findall(r"^  (MUSTER_\w+)=(.*)$", dev.out(), re.M))
         with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
-            self.send()
+            self.post_job()
         job = self.http("jobs", {"kind": "work"}, Authorization=f"Bearer {told['MUSTER_TOKEN']}")
         host, port = told["MUSTER_CHANNEL"].removeprefix("tcp://").split(":")
         with socket.create_connection((host, int(port)), 30) as channel:

@@ -44,7 +44,7 @@ class Kills(Case):
         super().setUp()
         self.workers, self.started = [], 0
 
-    def start_workers(self):
+    def replace_dead_workers(self):
         """Starts workers until two are alive, each with a name that was never used."""
         self.workers = [worker for worker in self.workers if worker.alive()]
         while len(self.workers) < 2:
@@ -52,36 +52,37 @@ class Kills(Case):
             self.workers.append(self.cluster.start_worker(kinds=KINDS, name=f"w{self.started}",
                                                           slots=3))
 
-    def victims(self, part):
+    def pids_of_part(self, part):
         family, found = children_by_parent(), [worker.pid for worker in self.workers]
         for _ in range(["worker", "supervisor", "reaper", "command"].index(part)):
             found = [child for pid in found for child in family[pid]]
         return found
 
-    def starts(self):
+    def logged_starts(self):
         return [words[1:] for words in self.cluster.handled() if words[0] == "start"]
 
-    def has_new_start(self, before):
+    def refill_and_check_new_start(self, before):
         """Replaces dead workers, and returns whether a new job has started. A worker may exit some
         time after the kill, when it misses its supervisor."""
-        self.start_workers()
-        return len(self.starts()) > before
+        self.replace_dead_workers()
+        return len(self.logged_starts()) > before
 
     def test_random_moments(self):
         seed = random.randrange(1 << 32)
         chance = random.Random(seed)
         parts = [part for phase in PHASES for part in chance.sample(phase, len(phase))]
         client = self.cluster.client()
-        self.start_workers()
+        self.replace_dead_workers()
         with self.subTest(seed=seed):
             for part in parts:
                 client.submit("once", [{}] * (JOBS_A_BLOW - 1), **PATIENT)
-                victim = chance.choice(self.victims(part) or [0])
+                victim = chance.choice(self.pids_of_part(part) or [0])
                 if victim:
                     send_signal_if_alive(victim, chance.choice((signal.SIGKILL, signal.SIGSTOP)))
-                before = len(self.starts())
+                before = len(self.logged_starts())
                 client.submit("once", [{}], **PATIENT)
-                wait_for(lambda before=before: self.has_new_start(before), "another job begins")
+                wait_for(lambda before=before: self.refill_and_check_new_start(before),
+                         "another job begins")
                 if victim:
                     send_signal_if_alive(victim, signal.SIGCONT)
             self.expect_all_done(JOBS_A_BLOW * len(parts))
@@ -91,7 +92,8 @@ class Kills(Case):
                  lambda: f"{count} jobs completed: {self.json('queues')}")
         self.assertEqual([words for words in self.cluster.handled() if words[0] == "beside"], [])
         # A job starts again only after a failure, an expired lease, or the death of its worker.
-        again = [start for start, times in collections.Counter(map(tuple, self.starts())).items()
+        again = [start
+                 for start, times in collections.Counter(map(tuple, self.logged_starts())).items()
                  if times > 1]
         self.assertEqual(again, [])
 

@@ -16,7 +16,7 @@ class Hosts(Case):
     # given to the silent raw worker soon runs elsewhere.
     settings = {"heartbeat": "2s", "lease": "10s"}
 
-    def failing(self, name="bad"):
+    def worker_failing_field(self, name="bad"):
         return next(one["failing"] for one in self.json("workers") if one["name"] == name)
 
     def submit_many(self, count, **more):
@@ -40,11 +40,11 @@ class Hosts(Case):
         self.assertEqual({(one["outcome"], one["worker"], one["code"], one["exit_status"])
                           for one in tried}, {("released", "bad", "not_executable", 127)})
         # The failure is reported, other kinds keep running, and the broker stays healthy.
-        [told] = self.failing()
+        [told] = self.worker_failing_field()
         self.assertEqual((told["kind"], told["code"]), ("mail", "not_executable"))
         self.assertIn("not found", told["message"])
         self.assertLessEqual(told["since"], told["retry_at"])
-        self.assertEqual(self.failing("good"), [])
+        self.assertEqual(self.worker_failing_field("good"), [])
         self.assertRegex(self.muster("workers").out, r"(?m)^bad +mail .* not_executable ")
         self.assertRegex(self.cluster.broker.log(),
                          "warn +worker.failing worker=bad kind=mail code=not_executable reason=")
@@ -55,10 +55,11 @@ class Hosts(Case):
         program.write_text("#!/bin/sh\necho sent\n")
         program.chmod(0o755)
 
-        def ran_there():
+        def run_job_and_check_recovery():
             self.json("submit", "mail", "--wait")
-            return not self.failing()
-        wait_for(ran_there, lambda: f"a trial: {self.failing()}", timeout=60)
+            return not self.worker_failing_field()
+        wait_for(run_job_and_check_recovery, lambda: f"a trial: {self.worker_failing_field()}",
+                 timeout=60)
         wait_for(lambda: "worker.recovered" in monitor.out(), monitor.out)
         wait_for(lambda: "worker.recovered" in text.out(), text.out)
         self.assertRegex(text.out(), "worker.failing +kind=mail  worker=bad  code=not_executable")

@@ -14,7 +14,7 @@ HANDLERS = {"exec": '--exec=exec=exec sh "$HANDLERS/work.sh"',
 
 
 class Workers(Case):
-    def start(self, environment: dict[str, str]) -> list[Program]:
+    def start_workers(self, environment: dict[str, str]) -> list[Program]:
         hello = {"hello": 1, "slots": 4, "kinds": ["app"]}
         (self.cluster.folder / "hello.json").write_text(json.dumps(hello))
         command = [bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"]]
@@ -45,7 +45,7 @@ class Suspended(Workers):
         return None
 
     def test_cancelled_meanwhile(self) -> None:
-        workers = self.start({})
+        workers = self.start_workers({})
         jobs = [wait_for(lambda worker=worker: self.send_job_to_frozen_worker(worker),
                          "a job at the worker")
                 for worker in workers]
@@ -65,7 +65,7 @@ class MachineSleeps(Workers):
         slept = self.cluster.folder / "slept"
         slept.touch()
         library = bin_folder().parent / "tests" / "libsleep_clock.so"
-        workers = self.start(preloaded(str(library), SLEEP_CLOCK=str(slept)))
+        workers = self.start_workers(preloaded(str(library), SLEEP_CLOCK=str(slept)))
         os.truncate(slept, 3600)
         for worker in workers:
             job = self.json("submit", worker.name, "--wait")

@@ -36,11 +36,11 @@ class Logs(Case):
     def start_log_follower(self, job, *words, name="follower"):
         return self.cluster.start_muster(name, "logs", job, "--follow", *words)
 
-    def wait_out(self, program, pattern, count=1):
+    def wait_printed(self, program, pattern, count=1):
         wait_for(lambda: len(re.findall(pattern, program.out(), re.M)) >= count,
                  lambda: f"{pattern}: {program.out()[-500:]}\n{program.log()}")
 
-    def assertWhole(self, text):
+    def assertLogComplete(self, text):
         """Asserts that the text has each line of TALK once, in order."""
         lines = text.splitlines()
         talked = lines.index("1")
@@ -49,18 +49,18 @@ class Logs(Case):
 
 
 class Followed(Logs):
-    def check(self):
+    def check_two_followers(self):
         job = self.submit("talk")
         # Otherwise the followers would print that they wait for the job.
         self.wait_state(job, "running")
         first = self.start_log_follower(job, name="first")
         second = self.start_log_follower(job, name="second")
-        self.wait_out(first, "^line", 5)
-        self.wait_out(second, "^line", 5)
+        self.wait_printed(first, "^line", 5)
+        self.wait_printed(second, "^line", 5)
         self.assertRegex(self.muster("logs", job).out, r"^line 1\nline 2\n")
         self.cluster.open_gate("end")
         self.assertEqual((first.wait(), second.wait()), (0, 0))
-        self.assertWhole(first.out())
+        self.assertLogComplete(first.out())
         self.assertEqual(second.out(), first.out())
         self.assertEqual((first.log(), second.log()), ("", ""))
         self.assertEqual(self.muster("logs", job).out, first.out())
@@ -72,19 +72,19 @@ class Followed(Logs):
 
     def test_command(self):
         self.cluster.start_worker(kinds={"talk": TALK})
-        self.check()
+        self.check_two_followers()
 
     def test_served(self):
         (self.cluster.folder / "child.py").write_text(CHILD)
         self.cluster.start_worker("--serve=talk=exec /usr/bin/python3 child.py")
-        self.check()
+        self.check_two_followers()
 
     def test_said_on_the_control_descriptor(self):
         self.cluster.start_worker(kinds={
             "say": 'echo "log by descriptor 3" >&3; exec sh "$HANDLERS/gate.sh" gate'})
         job = self.submit("say")
         follower = self.start_log_follower(job)
-        self.wait_out(follower, "^by descriptor 3$")
+        self.wait_printed(follower, "^by descriptor 3$")
         self.cluster.open_gate()
         self.assertEqual(follower.wait(), 0)
 
@@ -96,15 +96,15 @@ class Followed(Logs):
         job = self.submit("flood")
         slow = self.start_log_follower(job, name="slow")
         programs = self.start_log_follower(job, "--json", name="programs")
-        self.wait_out(slow, "^first$")
-        self.wait_out(programs, "first")
+        self.wait_printed(slow, "^first$")
+        self.wait_printed(programs, "first")
         slow.signal(signal.SIGSTOP)
         programs.signal(signal.SIGSTOP)
         self.cluster.open_gate("flood")
         wait_for((self.cluster.folder / "flooded").exists, "all is logged")
         slow.signal(signal.SIGCONT)
         programs.signal(signal.SIGCONT)
-        self.wait_out(slow, "^100000$")
+        self.wait_printed(slow, "^100000$")
         self.cluster.open_gate("end")
         self.assertEqual((slow.wait(), programs.wait()), (0, 0))
         lines = slow.out().splitlines()
@@ -130,15 +130,15 @@ class Followed(Logs):
         self.wait_state(job, "running")
         follower = self.start_log_follower(job)
 
-        def gaps():
+        def count_gaps():
             numbers = [int(line) for line in follower.out().splitlines() if line.isdigit()]
             return sum(after > before + 1 for before, after in itertools.pairwise(numbers))
-        wait_for(lambda: gaps() > 20, lambda: f"{gaps()} gaps")
+        wait_for(lambda: count_gaps() > 20, lambda: f"{count_gaps()} gaps")
         self.cluster.open_gate("end")
         self.assertEqual(follower.wait(), 0)
         told = re.findall(r"^muster: \.\.\. \d+ bytes are missing$", follower.log(), re.M)
         self.assertGreater(len(told), 0)
-        self.assertLess(len(told), gaps() / 3)
+        self.assertLess(len(told), count_gaps() / 3)
 
     def test_through_kills(self):
         """After a kill of the broker, no line is lost or repeated. After a kill of the worker, the
@@ -146,19 +146,19 @@ class Followed(Logs):
         worker = self.cluster.start_worker(name="first", kinds={"talk": TALK})
         job = self.submit("talk")
         follower = self.start_log_follower(job)
-        self.wait_out(follower, "^line", 5)
+        self.wait_printed(follower, "^line", 5)
         self.cluster.restart_broker()
         seen = follower.out().count("\n")
-        self.wait_out(follower, "^line", seen + 5)
+        self.wait_printed(follower, "^line", seen + 5)
         lines = follower.out().splitlines()
         self.assertEqual(lines, [f"line {i}" for i in range(1, len(lines) + 1)])
         worker.kill()
         self.cluster.start_worker(name="second", kinds={"talk": TALK})
-        self.wait_out(follower, "^line 1$", 2)
+        self.wait_printed(follower, "^line 1$", 2)
         self.cluster.open_gate("end")
         self.assertEqual(follower.wait(), 0)
         self.assertIn("attempt 1 is over (lost); waiting for the next", follower.log())
-        self.assertWhole(follower.out()[follower.out().rindex("line 1\n"):])
+        self.assertLogComplete(follower.out()[follower.out().rindex("line 1\n"):])
 
 
 class Others(Logs):
@@ -184,15 +184,15 @@ class Others(Logs):
             "wait": 'exec sh "$HANDLERS/gate.sh" gate'})
         job = self.submit("quiet")
         self.wait_state(job, "completed")
-        self.assertNothing(job, "attempt 1 of job {} has logged nothing")
+        self.assertNoLog(job, "attempt 1 of job {} has logged nothing")
         job, other = self.submit("talk"), self.submit("wait")
         wait_for(lambda: self.muster("logs", job).out == "words\n", "its log")
-        self.assertNothing(other, "attempt 1 of job {} runs, and has logged nothing yet")
+        self.assertNoLog(other, "attempt 1 of job {} runs, and has logged nothing yet")
         worker.kill()
         wait_for(lambda: self.show(job)["state"] != "running", "it is lost")
-        self.assertNothing(job, "attempt 1 of job {} was lost with its worker, and its log too")
+        self.assertNoLog(job, "attempt 1 of job {} was lost with its worker, and its log too")
 
-    def assertNothing(self, job, why):
+    def assertNoLog(self, job, why):
         answer = self.muster("logs", job)
         self.assertEqual((answer.out, answer.err), ("", f"muster: {why.format(job)}\n"))
 

@@ -129,10 +129,10 @@ class OlderWorker(Case):
 
 
 class TotalTimeout(Case):
-    def submit_total(self, kind, total, *words):
+    def submit_with_timeout(self, kind, total, *words):
         return self.submit(kind, f"--total-timeout={total}", "--backoff=fixed:1h", *words)
 
-    def assert_over(self, job, *codes):
+    def assert_timed_out(self, job, *codes):
         """Asserts that the job was parked by its total timeout, and that its attempts have these
         error codes."""
         shown = self.wait_state(job, "parked")
@@ -142,12 +142,12 @@ class TotalTimeout(Case):
 
     def test_running(self):
         self.cluster.start_worker(kinds={"long": "exec sleep 1000"})
-        job = self.submit_total("long", "1s")
-        shown = self.assert_over(job, "total_timeout")
+        job = self.submit_with_timeout("long", "1s")
+        shown = self.assert_timed_out(job, "total_timeout")
         self.assertRegex(shown["error"]["message"],
                          "^its total timeout expired: stopped after .*; it had logged nothing$")
         self.muster("retry", job)  # After a retry, the total timeout counts from the next start.
-        self.assert_over(job, "total_timeout", "total_timeout")
+        self.assert_timed_out(job, "total_timeout", "total_timeout")
 
     def test_waiting(self):
         """The total timeout also expires between attempts and while waiting for a worker, and
@@ -158,7 +158,7 @@ class TotalTimeout(Case):
                             "--wait", status=1)
             if len(job["attempts"]) > 1:
                 break
-        self.assert_over(job["id"], "exit_3", "total_timeout")
+        self.assert_timed_out(job["id"], "exit_3", "total_timeout")
         job = self.submit("bad", "--backoff=fixed:1s", "--total-timeout=3s")
         self.wait_state(job, "scheduled")
         worker.stop()
@@ -167,19 +167,20 @@ class TotalTimeout(Case):
 
     def test_not_begun(self):
         """Time before the first start does not count."""
-        job = self.submit_total("late", "1ms")
+        job = self.submit_with_timeout("late", "1ms")
         self.cluster.restart_broker()
         self.assertEqual(self.show(job)["state"], "ready")
 
     def test_after_restart(self):
         """The total timeout survives a broker restart, for a running job and for a waiting one."""
         self.cluster.start_worker(kinds={"long": "exec sleep 1000", "bad": "exit 3"})
-        runs, waits = self.submit_total("long", "10s"), self.submit_total("bad", "10s")
+        runs = self.submit_with_timeout("long", "10s")
+        waits = self.submit_with_timeout("bad", "10s")
         self.wait_state(runs, "running")
         self.wait_state(waits, "scheduled")
         self.cluster.restart_broker()
-        self.assert_over(runs, "total_timeout")
-        self.assert_over(waits, "exit_3", "total_timeout")
+        self.assert_timed_out(runs, "total_timeout")
+        self.assert_timed_out(waits, "exit_3", "total_timeout")
 
 
 # A handler that saves a checkpoint and works until SIGTERM. Its next attempt ends at once.

@@ -35,7 +35,7 @@ class Run:
     pid: int
     steps: list = dataclasses.field(default_factory=list)  # (number, time when done, quiet time)
 
-    def again(self, checkpoint, connected):
+    def repeated_work(self, checkpoint, connected):
         """Returns what a run from this checkpoint repeats of this run: the number of steps, their
         seconds while connected, and their total quiet seconds."""
         count, seconds, quiet = 0, 0.0, 0.0
@@ -73,7 +73,7 @@ class LongWork(Case):
         self.workers.append(self.cluster.start_worker(kinds=KINDS, name=f"w{self.started}",
                                                       slots=JOBS - 1, wait=False))
 
-    def runs(self):
+    def read_runs(self):
         """Returns {job: its runs}, from the handlers' log."""
         for line in self.notes:  # This reads only the new lines.
             what, token, number, seconds, quiet, *more = line.split()
@@ -85,16 +85,17 @@ class LongWork(Case):
                 self.by_token[token].steps.append((int(number), float(seconds), float(quiet)))
         return self.found
 
-    def wait_moving(self, since):
+    def wait_all_advance(self, since):
         """Waits until each job has done a step after the time `since`."""
-        def moving():
-            runs = self.runs()
+        def runs_if_all_advanced():
+            runs = self.read_runs()
             late = [job for job in self.jobs
                     if not runs[job] or not runs[job][-1].steps
                     or runs[job][-1].steps[-1][1] <= since
                     or {runs[job][-1].worker, runs[job][-1].token} & self.dead]
             return None if late else runs
-        return wait_for(moving, lambda: f"all go on: {[self.show(job) for job in self.jobs]}", 60)
+        return wait_for(runs_if_all_advanced,
+                        lambda: f"all go on: {[self.show(job) for job in self.jobs]}", 60)
 
     # ---- kills ----
 
@@ -138,7 +139,7 @@ class LongWork(Case):
         left = int(os.environ.get("MUSTER_KILLS") or KILLS)
         counted = collections.Counter()
         while left:
-            runs = self.wait_moving(time.time())
+            runs = self.wait_all_advance(time.time())
             self.check_handler_kills(runs)
             self.check_shown_checkpoints()
             self.pause_randomly(2)
@@ -148,7 +149,7 @@ class LongWork(Case):
                 self.pause_randomly(0.2)
             counted.update(blow)
             left -= len(blow)
-        self.check_handler_kills(self.wait_moving(time.time()))
+        self.check_handler_kills(self.wait_all_advance(time.time()))
         self.cluster.open_gate()
         ends = {job: self.wait_state(job, "completed")["result"] for job in self.jobs}
         self.check_all_runs(ends, counted)
@@ -160,7 +161,8 @@ class LongWork(Case):
         for job in self.jobs:
             for run, following in zip(runs[job], runs[job][1:]):
                 if run.token in self.hit:
-                    self.assertLessEqual(run.again(following.begun_at, [])[0], 1, (run, following))
+                    self.assertLessEqual(run.repeated_work(following.begun_at, [])[0], 1,
+                                         (run, following))
         self.hit.clear()
 
     def connected_intervals(self, run):
@@ -179,7 +181,7 @@ class LongWork(Case):
 
     def check_all_runs(self, ends, counted):
         worst, steps = (0, 0), 0
-        for job, runs in self.runs().items():
+        for job, runs in self.read_runs().items():
             done = [number for run in runs for number, *_ in run.steps]
             # A killed run may have got further than the last run had when the gate opened.
             self.assertLessEqual(set(range(1, ends[job] + 1)), set(done))
@@ -187,7 +189,8 @@ class LongWork(Case):
             self.assertEqual(begins, sorted(begins))
             steps += len(done) - len(set(done))
             for run, following in zip(runs, runs[1:]):
-                _, seconds, quiet = run.again(following.begun_at, self.connected_intervals(run))
+                _, seconds, quiet = run.repeated_work(following.begun_at,
+                                                      self.connected_intervals(run))
                 worst = max(worst, (seconds, quiet))
                 self.assertLess(min(seconds, quiet), AGAIN + STEP, (run, following))
         print(f"{dict(counted)} kills; {sum(ends.values())} steps, {steps} of them again; at most "

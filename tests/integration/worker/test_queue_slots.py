@@ -21,19 +21,19 @@ class QueueSlots(Case):
         (self.cluster.folder / "hello.json").write_text(json.dumps(line))
 
     def wait_for_offered_slots(self, slots, queues, queue_slots):
-        def offered():
+        def offered_slots():
             return [(one["slots"], one["queues"], one["queue_slots"])
                     for one in self.json("workers")]
-        wait_for(lambda: offered() == [(slots, queues, queue_slots)], offered)
+        wait_for(lambda: offered_slots() == [(slots, queues, queue_slots)], offered_slots)
 
     def fill_queues(self, *queues):
         for queue in queues:
             self.cluster.client().submit("a", [{"gate": "gate"}] * 6, queue=queue)
 
     def wait_for_running_counts(self, **expected):
-        def running():
+        def running_by_queue():
             return collections.Counter(job["queue"] for job in self.json("list", "--state=running"))
-        wait_for(lambda: running() == expected, running)
+        wait_for(lambda: running_by_queue() == expected, running_by_queue)
 
     def test_commands_from_a_file(self):
         (self.cluster.folder / "worker.yaml").write_text(

@@ -12,7 +12,7 @@ from lib.programs import bin_folder, wait_for
 
 
 class Reload(KeyCase):
-    def reload(self, unit, files, program):
+    def run_exec_reload(self, unit, files, program):
         """Runs a unit's ExecReload lines in order, up to the first that fails, as systemd does."""
         text = (wire.SOURCE / unit).read_text()
         for line in re.findall(r"^ExecReload=(.+)$", text, re.MULTILINE):
@@ -28,18 +28,18 @@ class Reload(KeyCase):
         settings = self.cluster.folder / "musterd.yaml"
         good = f"key: {self.keys.broker.path}\nkeys: {self.keys.file}\n"
 
-        def reload():
-            return self.reload("broker/package/musterd.service",
-                               {"/etc/muster/musterd.yaml": settings}, self.cluster.broker)
+        def reload_service():
+            return self.run_exec_reload("broker/package/musterd.service",
+                                        {"/etc/muster/musterd.yaml": settings}, self.cluster.broker)
 
         settings.write_text(good)
-        self.assertIsNone(reload())
+        self.assertIsNone(reload_service())
         wait_for(lambda: self.keys.said("keys file"), "the keys file is read")
         settings.write_text(good + "heartbeet: 1s\n")
-        self.assertIn("heartbeet", reload())
+        self.assertIn("heartbeet", reload_service())
         settings.write_text(good)
         self.keys.write("ann clinet " + "a" * 64 + "\n")
-        self.assertIn("did you mean client?", reload())
+        self.assertIn("did you mean client?", reload_service())
         self.assertEqual(len(self.keys.said("keys file")), 1)
 
     def test_the_scheduler(self):
@@ -49,14 +49,14 @@ class Reload(KeyCase):
                                               environment=self.keys.admin.environment())
         scheduler.wait_ready(r"ready entries=1")
 
-        def reload():
-            return self.reload("client/package/muster-scheduler.service",
-                               {"/etc/muster/schedules.yaml": schedules}, scheduler)
+        def reload_service():
+            return self.run_exec_reload("client/package/muster-scheduler.service",
+                                        {"/etc/muster/schedules.yaml": schedules}, scheduler)
 
         schedules.write_text("schedules: {nightly: {cron: 0 25 * * *, kind: work}}\n")
-        self.assertIn("schedules.yaml:1:", reload())
+        self.assertIn("schedules.yaml:1:", reload_service())
         schedules.write_text("schedules: {weekly: {cron: 0 3 * * 1, kind: work}}\n")
-        self.assertIsNone(reload())
+        self.assertIsNone(reload_service())
         wait_for(lambda: [one["name"] for one in self.admin.ask("SCHEDULES")[0]["schedules"]]
                  == ["weekly"], "the new file is in force")
 
@@ -71,14 +71,14 @@ class Reload(KeyCase):
             self.keys.admin.environment())
         alerts.wait_ready("ready rules=1")
 
-        def reload():
-            return self.reload("client/alerts/package/muster-alerts.service",
-                               {"/etc/muster/alerts.yaml": rules}, alerts)
+        def reload_service():
+            return self.run_exec_reload("client/alerts/package/muster-alerts.service",
+                                        {"/etc/muster/alerts.yaml": rules}, alerts)
 
-        self.assertIsNone(reload())
+        self.assertIsNone(reload_service())
         wait_for(lambda: "was reloaded" in alerts.log(), alerts.log)
         rules.write_text("alerts: {a: {on: job.parked}}\n")
-        self.assertIn("alerts.yaml:1:", reload())
+        self.assertIn("alerts.yaml:1:", reload_service())
 
 
 if __name__ == "__main__":

@@ -19,7 +19,7 @@ class Reports(Case):
         self.client = self.cluster.client()
         self.worker = self.cluster.raw_worker(credit=1)
 
-    def run_job(self, **options):
+    def start_job(self, **options):
         [job] = self.client.submit("work", **options)
         return job, self.worker.jobs(1)[job]
 
@@ -38,15 +38,15 @@ class Reports(Case):
         return self.show(wire.id_text(job))
 
     def wait_progress(self, job, **wanted):
-        def reached():
+        def progress_matches():
             told = self.show_job(job)["progress"]
             return told and {key: told[key] for key in wanted} == wanted
-        wait_for(reached, f"{wanted}")
+        wait_for(progress_matches, f"{wanted}")
 
 
 class Progress(Reports):
     def test_shown(self):
-        job, run = self.run_job()
+        job, run = self.start_job()
         self.assertIsNone(self.show_job(job)["progress"])
         self.send_progress(job, run, 42, 420, "märz.csv")
         self.wait_progress(job, done=42, total=420, percent=10.0, text="märz.csv")
@@ -62,7 +62,7 @@ class Progress(Reports):
     def test_where_this_run_began(self):
         """The job shows the progress at which its run began, so that a rate can be computed even
         after resuming from a checkpoint."""
-        job, run = self.run_job(backoff_kind=2, backoff_base_ms=0)
+        job, run = self.start_job(backoff_kind=2, backoff_base_ms=0)
         self.send_progress(job, run, 0, 8)
         self.wait_progress(job, done=0, first_percent=0.0)
         self.send_progress(job, run, 4, 8)
@@ -79,7 +79,7 @@ class Progress(Reports):
         self.assertNotIn("first_at", self.show_job(job)["attempts"][0]["progress"])
 
     def test_kept_with_a_finished_job(self):
-        job, run = self.run_job()
+        job, run = self.start_job()
         self.send_progress(job, run, 7, 7)
         self.worker.results(1, {job: run})
         self.worker.expect("RESULTS_ACK")
@@ -91,7 +91,7 @@ class Progress(Reports):
         self.cluster.peers.append(others)
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "progress")
         wait_for(monitor.out, "the monitor's snapshot")
-        job, run = self.run_job()
+        job, run = self.start_job()
         self.send_progress(job, run, 1, 3, "one")
         wait_for(lambda: '"text":"one"' in monitor.out(), monitor.out)
         self.assertNotIn("progress.default", {event["topic"] for event in others.events()})
@@ -101,7 +101,7 @@ class Progress(Reports):
         forgiven because the run made progress."""
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "progress")
         wait_for(monitor.out, "the monitor's snapshot")
-        job, run = self.run_job(backoff_kind=2, backoff_base_ms=0)
+        job, run = self.start_job(backoff_kind=2, backoff_base_ms=0)
         for number in (1, 2):
             self.send_checkpoint(job, run, 1, number)
             self.worker.results(number, {job: run}, outcome=wire.FAILED)
@@ -117,16 +117,16 @@ class Checkpoints(Reports):
     def test_given_to_the_next_run(self):
         """The next run gets the last checkpoint, and a run that made progress resets the count of
         failures."""
-        job, run = self.run_job(max_attempts=2, backoff_kind=2, backoff_base_ms=0)
+        job, run = self.start_job(max_attempts=2, backoff_kind=2, backoff_base_ms=0)
         self.send_checkpoint(job, run, 1, {"page": 1})
         self.send_checkpoint(job, run, 2, {"page": 2})
         self.assertEqual(self.show_job(job)["checkpoint"], {"page": 2})
         self.worker.results(1, {job: run}, outcome=wire.FAILED)
-        [value] = self.next_run(job, run + 1)
+        [value] = self.checkpoints_of_next_run(job, run + 1)
         self.assertEqual(value, {"page": 2})
         self.assertEqual(self.show_job(job)["failures"], 1)
 
-    def next_run(self, job, run):
+    def checkpoints_of_next_run(self, job, run):
         message = self.worker.expect("JOBS")
         self.assertEqual((message.job_ids(), message.runs), ([job], [run]))
         values = msgpack.Unpacker()
@@ -135,7 +135,7 @@ class Checkpoints(Reports):
 
     def test_after_kill(self):
         """An acknowledged checkpoint survives a kill of the broker."""
-        job, run = self.run_job()
+        job, run = self.start_job()
         self.send_checkpoint(job, run, 1, "x" * 60000)
         self.cluster.broker.kill()
         self.cluster.start_broker()
@@ -144,7 +144,7 @@ class Checkpoints(Reports):
     def test_gone_with_the_job(self):
         ends = ((wire.COMPLETED, None), (wire.PARKED, "here"))
         for number, (outcome, kept) in enumerate(ends, 1):
-            job, run = self.run_job()
+            job, run = self.start_job()
             self.send_checkpoint(job, run, 1, "here")
             self.worker.results(number, {job: run}, outcome=outcome)
             self.worker.expect("RESULTS_ACK")

@@ -29,7 +29,7 @@ class StopHooks(UpCase):
     def test_dev_waits_for_a_hook_until_it_is_killed(self):
         """The hook gets its full time, although `muster dev` hurries its worker after a second."""
         dev = self.start("dev", *ANY_PORT, "--", *COMMAND)
-        self.result("a")
+        self.run_for_result("a")
         dev.signal(signal.SIGINT)
         self.assertEqual(dev.wait(), 0)
         self.assertEqual((dev.out() + dev.log()).count(f"{KILLING} 5s after"), 1)

@@ -21,16 +21,17 @@ class Up(UpCase):
         self.save("app.py", APP % 1)
         words = ["it's", "a b", "$HOME;*", "", "--slots"]
         up = self.start("up", *ANY_PORT, "--queue", "a", "--queue", "default", *COMMAND, *words)
-        self.assertEqual(self.result(queue="a"), [1, *words])
+        self.assertEqual(self.run_for_result(queue="a"), [1, *words])
 
         parts = ("^musterd", "^muster-web", " scheduler", "^muster-worker")
-        old = [self.part(up, name) for name in parts]
+        old = [self.find_child_pid(up, name) for name in parts]
         watched = self.http("jobs", {"kind": "other"})
         for pid in old:
             os.kill(pid, signal.SIGKILL)
-        wait_for(lambda: all(self.part(up, name) not in (None, *old) for name in parts), "restarts")
+        wait_for(lambda: all(self.find_child_pid(up, name) not in (None, *old) for name in parts),
+                 "restarts")
         self.assertEqual(up.log().count("was killed by signal 9; it starts again"), 4)
-        self.assertEqual(self.result()[0], 1)  # The URL has stayed the same.
+        self.assertEqual(self.run_for_result()[0], 1)  # The URL has stayed the same.
         self.assertEqual(self.http("jobs/{id}?token={watch_token}".format(**watched))["state"],
                          "ready")
 
@@ -38,11 +39,11 @@ class Up(UpCase):
         self.save("muster.yaml", "schedules: {a: {every: 1h, kind: other}}\n"
                                  "defaults: {kinds: {work: {priority: 1}}}\n")
         up.signal(signal.SIGHUP)
-        wait_for(lambda: self.result()[0] == 2, "new code")
+        wait_for(lambda: self.run_for_result()[0] == 2, "new code")
         wait_for(lambda: self.http("schedules"), "the new file's schedule")
-        wait_for(lambda: self.http(f"jobs/{self.send()}")["priority"] == 1, "its defaults")
+        wait_for(lambda: self.http(f"jobs/{self.post_job()}")["priority"] == 1, "its defaults")
 
-        job = self.send(args={"gate": "gate", "submit": True})
+        job = self.post_job(args={"gate": "gate", "submit": True})
         # The broker shows the job as running before the worker has it, and a worker that stops then
         # would give it back.
         wait_for((self.folder / "gate.reached").exists, "its start")
@@ -56,14 +57,14 @@ class Up(UpCase):
 
         up = self.start("up", *ANY_PORT)
         self.assertEqual(self.http(f"jobs/{job}")["state"], "completed")
-        self.assertIsNone(self.part(up, "^muster-worker"))
+        self.assertIsNone(self.find_child_pid(up, "^muster-worker"))
 
     def test_sigterm_to_every_process(self):
         self.save("app.py", APP % 1)
         up = self.start("up", *ANY_PORT, *COMMAND)
-        job = self.send(args={"gate": "gate"})
+        job = self.post_job(args={"gate": "gate"})
         wait_for((self.folder / "gate.reached").exists, "its start")
-        worker = self.part(up, "^muster-worker")
+        worker = self.find_child_pid(up, "^muster-worker")
         # In this order, the worker cannot mistake this signal and the one from `muster up` for a
         # single signal.
         os.kill(worker, signal.SIGTERM)
@@ -82,14 +83,14 @@ class Up(UpCase):
     def test_jobs_without_a_worker_are_reported_once(self):
         self.save("app.py", APP % 1)
         up = self.start("up", *ANY_PORT, *COMMAND)
-        self.send("wrok")
+        self.post_job("wrok")
         self.wait_printed(up, "warn +jobs wait: wrok: no worker runs this kind in queue default;")
-        self.send("wrok")
-        self.send(queue="mial")
+        self.post_job("wrok")
+        self.post_job(queue="mial")
         self.wait_printed(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
         self.http(f"workers/{self.http('workers')[0]['name']}/drain", {})
-        self.send()  # This is a kind that the worker handles.
-        self.send("last")
+        self.post_job()  # This is a kind that the worker handles.
+        self.post_job("last")
         self.wait_printed(up, "jobs wait: last")
         self.assertEqual(up.log().count("jobs wait"), 3)
         self.assertEqual(up.stop(), 0)
@@ -99,7 +100,7 @@ class Up(UpCase):
         self.save("app.py", APP.replace('["default"]', '["mail"]') % 1)
         self.save("muster.yaml", "schedules:\n  digest: {every: 1s, kind: work, args: {}}\n")
         up = self.start("up", *ANY_PORT, "--queue-slots", "mail=1", *COMMAND)
-        self.result()
+        self.run_for_result()
         worker, = self.http("workers")
         self.assertEqual((worker["queues"], worker["slots"], worker["queue_slots"]),
                          (["mail", "default"], 5, {"mail": 1}))
@@ -107,14 +108,15 @@ class Up(UpCase):
         up = self.start("up", *ANY_PORT, "--queue", "mail", "--queue", "bulk", *COMMAND)
         self.wait_printed(up, 'warn +no worker handles this kind .* kind=work queue=default '
                               'served_in="mail, bulk"')
-        self.assertRegex(self.http(f"jobs/{self.send()}")["waits"]["text"], "served in mail, bulk$")
+        self.assertRegex(self.http(f"jobs/{self.post_job()}")["waits"]["text"],
+                         "served in mail, bulk$")
 
     def test_each_section_applies_and_nothing_survives_kill_9(self):
         self.save("muster.yaml", EXAMPLE)
         self.save("report.sh", "#!/bin/sh\nsetsid sleep 1000 & touch begun; sleep 1000\n")
         (self.folder / "report.sh").chmod(0o755)
         up = self.start("up", *ANY_PORT)
-        job = self.wait_job_state(self.send("report.daily", {"password": "secret"}), "running")
+        job = self.wait_job_state(self.post_job("report.daily", {"password": "secret"}), "running")
         self.assertEqual(job["max_attempts"], 5)
         self.assertNotEqual(job["args"]["password"], "secret")
         self.assertEqual(self.http("schedules/daily-report")["source"], "muster.yaml")
@@ -185,7 +187,7 @@ class Up(UpCase):
     def test_other_hosts_need_the_token_of_the_first_start(self):
         file, hashes = self.folder / "data/token", self.folder / "data/tokens"
 
-        def accepted(*tokens):
+        def find_accepted_tokens(*tokens):
             """Starts `muster up`, and returns which of these tokens, and of any newly created one,
             it accepts."""
             up = self.start("up", "--data", "data", "--listen", "0.0.0.0:0")
@@ -199,15 +201,15 @@ class Up(UpCase):
             self.assertNotRegex(up.out() + up.log(), "muster_[0-9a-f]{64}")
             return found
 
-        [first] = accepted()
+        [first] = find_accepted_tokens()
         self.assertEqual((file.read_text(), file.stat().st_mode & 0o777), (f"{first}\n", 0o600))
-        self.assertEqual(accepted(first), {first})
+        self.assertEqual(find_accepted_tokens(first), {first})
         # This revokes the token.
         hashes.write_text(re.sub("(?m)^admin .*\n", "", hashes.read_text()))
-        [second] = accepted(first)
+        [second] = find_accepted_tokens(first)
         self.assertNotEqual(second, first)
         file.unlink()
-        self.assertEqual(accepted(first, second), {second})
+        self.assertEqual(find_accepted_tokens(first, second), {second})
         self.assertFalse(file.exists())
 
     def test_a_command_gets_the_api_token_beside_that_of_its_run(self):
@@ -235,7 +237,7 @@ schedules: {{a: {{every: 1h, kind: other}}}}
 defaults: {{}}
 """)
         self.start("up", *ANY_PORT)
-        self.assertEqual(self.result(), 7)
+        self.assertEqual(self.run_for_result(), 7)
 
     def test_usual_ports(self):
         if len(socket.if_nameindex()) > 1:
