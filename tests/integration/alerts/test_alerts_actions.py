@@ -255,8 +255,8 @@ class Actions(UpCase):
         group, = json.loads(body[0])["data"]["groups"]
         self.assertEqual((group["error"], group["args"], group["url"]),
                          ("$(boom)", {"error": "$(boom)"}, f"{self.url}/job?id={job}"))
-        mail, = wait_for(lambda: self.http("jobs?queue=ops")["jobs"], "the alert's job")
-        data = self.http(f"jobs/{mail['id']}")["args"]["data"]
+        mail, = wait_for(lambda: self.call_api("jobs?queue=ops")["jobs"], "the alert's job")
+        data = self.call_api(f"jobs/{mail['id']}")["args"]["data"]
         self.assertEqual((data["rule"], data["groups"][0]["job"]), ("mail", job))
         self.assertNotIn("args", data["groups"][0])
         self.assertEqual(up.stop(), 0)

@@ -10,7 +10,7 @@ from lib.shards import ShardsCase
 class ShardAway(ShardsCase):
     def start_alerts(self) -> None:
         alerts = Alerts(self.cluster, mail={"on": "job.parked", "job": "mail", "timeout": "1s"})
-        self.program = alerts.start(broker=self.listed())
+        self.program = alerts.start(broker=self.endpoint_list())
 
     def park_and_await_alert(self) -> None:
         """Parks a job in shard 0, and waits until its alert is delivered."""
@@ -19,7 +19,7 @@ class ShardAway(ShardsCase):
         wait_for(lambda: self.program.log().count("was delivered") > before, self.program.log)
 
     def alert_ids(self, *shards: int) -> list[str]:
-        return [args["data"]["id"] for shard in shards for args in self.stored(shard)
+        return [args["data"]["id"] for shard in shards for args in self.job_args_in(shard)
                 if "data" in args]
 
     def deliver_until_moved(self) -> int:
@@ -45,7 +45,7 @@ class ShardAway(ShardsCase):
         self.brokers[2].kill()
         self.start_alerts()
         count = self.deliver_until_moved()
-        self.assertIn(f"the broker at {self.listed(2)} is missing", self.program.log())
+        self.assertIn(f"the broker at {self.endpoint_list(2)} is missing", self.program.log())
         self.start_shard(2)
         while not self.alert_ids(2):
             self.park_and_await_alert()

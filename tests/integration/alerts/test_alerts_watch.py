@@ -296,7 +296,7 @@ class Killed(Kills, Case):
             wait_for(lambda moment=moment: time.monotonic() > moment, "the moment of the kill")
             if victim == "alerts":
                 alerts.program.kill()
-            {"alerts": alerts.start, "broker": self.kill_broker,
+            {"alerts": alerts.start, "broker": self.kill_and_replace_broker,
              "receiver": alerts.start_receiver}[victim]()
         times = sorted(job["finished_at"] for job in self.client.all_jobs(state="parked"))
         self.assertGreaterEqual(len(times), 1000)

@@ -88,7 +88,7 @@ class BatchKills(Kills):
                     self.muster(*self.SUBMIT, stdin="".join(lines))
                     continue
                 if victim == "broker":
-                    self.kill_broker()
+                    self.kill_and_replace_broker()
                 else:
                     workers[victim].kill()
                     workers[victim] = self.start_worker()
@@ -139,7 +139,7 @@ class BatchKills(Kills):
     def test_kills(self) -> None:
         self.unlucky: set[int] = set()
         self.kill_repeatedly()
-        self.verify("blocked")
+        self.verify_backup("blocked")
         wait_for(self.clear_parked_and_check_end, lambda: f"all jobs ended: {self.json('queues')}",
                  120 + ORDERS)
         log = Log(self.cluster.handled())
@@ -151,7 +151,7 @@ class BatchKills(Kills):
         failed = 2 * sum("doomed" in MEMBERS[order % len(MEMBERS)] for order in range(ORDERS))
         totals = self.client.ask("BATCHES", totals=1)[0]
         self.assertEqual((totals["completed"], totals["failed"]), (2 * ORDERS - failed, failed))
-        self.verify("ended")
+        self.verify_backup("ended")
 
 
 class OnLmdb(BatchKills, Case):

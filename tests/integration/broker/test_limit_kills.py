@@ -120,7 +120,7 @@ class LimitKills(Kills):
             wait_for(lambda lines=lines: len(self.cluster.handled()) >= lines
                      or self.retry_parked_and_check_end(), "handlers go on", 60)
             if victim is None:
-                self.kill_broker()
+                self.kill_and_replace_broker()
             else:
                 workers[victim].kill()
                 workers[victim] = self.start_worker()
@@ -148,7 +148,7 @@ class LimitKills(Kills):
             if load.scope:
                 self.muster("limit", "set", *load.scope, f"--concurrency={load.concurrency}", *rate)
         self.kill_repeatedly()
-        self.verify("blocked")
+        self.verify_backup("blocked")
         wait_for(self.retry_parked_and_check_end,
                  lambda: f"all jobs completed: {self.json('queues')}", 120)
         runs = parse_runs(self.cluster.handled())
@@ -161,7 +161,7 @@ class LimitKills(Kills):
         for queue in LOADS:
             self.assertEqual([group for group in self.json("groups", queue)
                               if group["active"] or group["blocked"]], [])
-        self.verify("ended")
+        self.verify_backup("ended")
 
 
 class OnLmdb(LimitKills, Case):

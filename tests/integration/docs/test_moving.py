@@ -23,18 +23,18 @@ class Moving(unittest.TestCase):
         return next(text for one, text in self.blocks if one == language and part in text)
 
     def wait_for_job(self, job):
-        self.reader.obey(f"muster wait {job} --timeout 60s")
+        self.reader.run_or_start(f"muster wait {job} --timeout 60s")
         return json.loads(self.reader.run(f"muster --json show {job}"))
 
     def test_bullmq(self):
         self.open_guide("bullmq")
-        self.reader.save("jobs.ts", self.code_block("ts", "job(") +
-                         "const sendWelcome = async (user: number) => `welcome ${user}`;"
-                         'export const dailyReport = job("report.daily");')
-        self.reader.save("submit.mts", self.code_block("ts", ".submit(") +
-                         self.code_block("ts", "syncSchedules("))
+        self.reader.save_file("jobs.ts", self.code_block("ts", "job(") +
+                              "const sendWelcome = async (user: number) => `welcome ${user}`;"
+                              'export const dailyReport = job("report.daily");')
+        self.reader.save_file("submit.mts", self.code_block("ts", ".submit(") +
+                              self.code_block("ts", "syncSchedules("))
         self.reader.start_with_library(self.code_block("sh", "npx"))
-        self.reader.obey("node --import tsx submit.mts")
+        self.reader.run_or_start("node --import tsx submit.mts")
         [job] = json.loads(self.reader.run("muster --json list --kind user.welcome"))
         job = self.wait_for_job(job["id"])
         self.assertEqual((job["result"], job["queue"], job["max_attempts"]),
@@ -45,17 +45,18 @@ class Moving(unittest.TestCase):
     def test_celery(self):
         """The guide's part about Django is tested in sdk/test_django.py."""
         self.open_guide("celery")
-        self.reader.save("jobs.py", self.code_block("python", "# jobs.py") +
-                         "resize_image = lambda *args: args")
-        self.reader.save("submit.py",
-                         "from jobs import resize\n" + self.code_block("python", "# or submit()"))
-        self.reader.save("command.py", "import muster.cli; muster.cli.main()")
+        self.reader.save_file("jobs.py", self.code_block("python", "# jobs.py") +
+                              "resize_image = lambda *args: args")
+        self.reader.save_file("submit.py",
+                              "from jobs import resize\n" + self.code_block("python",
+                                                                            "# or submit()"))
+        self.reader.save_file("command.py", "import muster.cli; muster.cli.main()")
         python = shlex.join(["env", f"PYTHONPATH={TOP}/client/sdk/python", sys.executable, "-B"])
         command = self.code_block("sh", "muster dev").strip().replace("muster",
                                                                       f"{python} command.py")
         self.reader.start(f"{command} --data data", "")
         url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
-        self.reader.obey(f"MUSTER_URL={url} {python} submit.py")
+        self.reader.run_or_start(f"MUSTER_URL={url} {python} submit.py")
         [job] = json.loads(self.reader.run("muster --json list"))
         job = self.wait_for_job(job["id"])
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
@@ -68,9 +69,10 @@ class Moving(unittest.TestCase):
         self.open_guide("cron")
         shop = self.reader.folder / "opt/shop"
         shop.mkdir(parents=True)
-        self.reader.save("opt/shop/cleanup", '#!/bin/sh\necho "$@"\n')
-        self.reader.save("muster.yaml",
-                         self.code_block("yaml", "shop.cleanup").replace("/opt/shop", str(shop)))
+        self.reader.save_file("opt/shop/cleanup", '#!/bin/sh\necho "$@"\n')
+        self.reader.save_file("muster.yaml",
+                              self.code_block("yaml", "shop.cleanup").replace("/opt/shop",
+                                                                              str(shop)))
         self.reader.start(self.code_block("sh", "muster up").strip() + " --data data", "")
         self.assertEqual(self.trigger_and_wait("cleanup")["result"], "--days 14")
 
@@ -101,9 +103,9 @@ class Moving(unittest.TestCase):
         self.open_guide("vercel")
         self.reader.environment |= {"APP_URL": f"http://127.0.0.1:{server.server_port}",
                                     "CRON_SECRET": "s3cret"}
-        self.reader.save("jobs.ts", self.code_block("ts", "job("))
-        self.reader.save("muster.yaml",
-                         self.code_block("yaml", "digest") + "    backoff: fixed:10ms\n")
+        self.reader.save_file("jobs.ts", self.code_block("ts", "job("))
+        self.reader.save_file("muster.yaml",
+                              self.code_block("yaml", "digest") + "    backoff: fixed:10ms\n")
         self.reader.start_with_library(self.code_block("sh", "npx"))
         job = self.trigger_and_wait("digest")
         self.assertEqual(job["result"], 204)

@@ -194,7 +194,7 @@ class File(UpCase):
         self.save("muster.yaml", "limits:\n  kinds: {work: {concurrency: 0}}\n"
                                  "  queues: {q: {concurrency: 3, each_group: {rate: 5/s}}}\n")
         up = self.start("up", *ANY_PORT, *COMMAND)
-        self.assertEqual(self.http(f"jobs/{job}")["waits"]["reason"], "limit")
+        self.assertEqual(self.call_api(f"jobs/{job}")["waits"]["reason"], "limit")
         self.assertEqual(self.current_limits(), {("work", False): (0, None, None),
                                                  ("q", False): (3, None, None),
                                                  ("q", True): (None, "5/1s", None)})

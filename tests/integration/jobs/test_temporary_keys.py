@@ -81,7 +81,7 @@ class TemporaryKeys(WebCase):
     def test_a_wrong_value_is_refused(self):
         for path in ("/v1/jobs", "/v1/jobs/bulk"):
             answer = self.ask("POST", f"{path}?temporary_key=10m", {"kind": "good"})
-            self.refused(answer, 400, "invalid", "temporary_key", "true or false")
+            self.assert_problem(answer, 400, "invalid", "temporary_key", "true or false")
         self.assertEqual(self.json("list"), [])
 
 

@@ -70,7 +70,7 @@ class Reader(threading.Thread):
         self.join(30)
         self.connection.close()
 
-    def of(self, kind):
+    def data_of_type(self, kind):
         """Returns the data of all events of this type that have arrived so far."""
         return [event.data for event in list(self.events) if event.type == kind]
 

@@ -27,12 +27,12 @@ class Kills:
     def replace_broker(self) -> None:
         self.cluster.restart_broker()
 
-    def kill_broker(self) -> None:
+    def kill_and_replace_broker(self) -> None:
         self.client.close()
         self.replace_broker()
         self.client = self.cluster.client()
 
-    def verify(self, name: str) -> None:
+    def verify_backup(self, name: str) -> None:
         """Checks the store with `musterd --verify`. The check runs on a backup, because both LMDB
         and PostgreSQL can write one."""
         backup = self.cluster.folder / name

@@ -10,7 +10,7 @@ FOLDER = pathlib.Path(__file__).resolve().parents[2] / "page"
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 
 
-def need_browser():
+def skip_without_browser():
     """Skips the test with a reason if there is no browser."""
     if not shutil.which("node"):
         raise unittest.SkipTest("node is not installed")
@@ -20,7 +20,7 @@ def need_browser():
         raise unittest.SkipTest("there is no chromium")
 
 
-def browse(script, *words, steps=None):
+def run_browser_script(script, *words, steps=None):
     """Runs a browser script to its end. When the script prints `do WORD`, this calls `steps[WORD]`
     and answers `done`."""
     with subprocess.Popen(["node", FOLDER / script, *words], text=True, stdin=subprocess.PIPE,
@@ -45,7 +45,7 @@ class PageCase(WebCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        need_browser()
+        skip_without_browser()
 
-    def browse(self, script, *words, steps=None):
-        browse(script, self.url, *words, steps=steps)
+    def run_browser_script(self, script, *words, steps=None):
+        run_browser_script(script, self.url, *words, steps=steps)

@@ -145,7 +145,7 @@ class Reader:
                  lambda: f"{command}: {program.out()}\n{program.tail()}")
         return program.out() if expected else ""
 
-    def obey(self, command):
+    def run_or_start(self, command):
         """Runs a command whose output does not matter, but which must succeed."""
         service = re.match(r"systemctl (stop|reload|start|enable --now) (\S+)$", command)
         if service:
@@ -164,7 +164,7 @@ class Reader:
 
     def start_with_library(self, script):
         """Installs the TypeScript library and tsx, and starts the script's `npx ... muster`."""
-        sdk.install(self.folder, sdk.tarballs()[0])
+        sdk.install(self.folder, sdk.pack_tarballs()[0])
         (self.folder / "node_modules/tsx").symlink_to(sdk.LIBRARY / "node_modules/tsx")
         # npx is left out: it does not forward signals, and a test signals only one process.
         command = re.search("^npx --no (muster [^#\n]*)", script, re.M)[1]
@@ -194,7 +194,7 @@ class Reader:
         except AssertionError:
             return log()
 
-    def save(self, name, text):
+    def save_file(self, name, text):
         path = self.folder / name
         path.write_text(text, encoding="utf-8")
         if text.startswith("#!"):
@@ -207,14 +207,14 @@ class Reader:
                 with (self.folder / part["file"]).open("a", encoding="utf-8") as file:
                     file.write(part["text"])
             elif part["file"]:
-                self.save(part["file"], part["text"])
+                self.save_file(part["file"], part["text"])
             elif part["kill"]:
                 self.kill(part["kill"])
             elif part["run"]:
-                self.obey(part["run"])
+                self.run_or_start(part["run"])
             elif part["script"]:
                 for command in LINE.findall(part["script"]):
-                    self.obey(re.sub(r" +# .*", "", command))
+                    self.run_or_start(re.sub(r" +# .*", "", command))
                     yield command, "", ""
             elif part["log"]:
                 for line in part["lines"].splitlines():

@@ -11,7 +11,7 @@ LIBRARY = TOP / "client/sdk/ruby"
 NEWER = TOP / "build/frameworks/rails/usr/share/rubygems-integration/all/gems"
 
 
-def environment(*gems: str, newer: bool = False) -> dict[str, str]:
+def ruby_environment_or_skip(*gems: str, newer: bool = False) -> dict[str, str]:
     """Returns the environment variables for Ruby. Skips the test unless these gems are
     installed."""
     if not shutil.which("ruby") or subprocess.run(
@@ -25,7 +25,7 @@ def environment(*gems: str, newer: bool = False) -> dict[str, str]:
     return {"RUBYLIB": ":".join(map(str, folders)), "MUSTER_BIN": str(bin_folder())}
 
 
-def application(folder: pathlib.Path) -> pathlib.Path:
+def copy_application(folder: pathlib.Path) -> pathlib.Path:
     """Copies the test application into `folder`, and returns the folder."""
     shutil.copytree(TOP / "tests/integration/sdk/rails", folder, dirs_exist_ok=True)
     return folder

@@ -34,7 +34,7 @@ def unpack(commit, folder):
 
 
 @functools.lru_cache
-def released(commit=FIRST, targets=("programs", "muster")):
+def build_release(commit=FIRST, targets=("programs", "muster")):
     """Builds a release if needed, and returns the folder of its source. Its programs are in
     `build/bin` there."""
     folder = bin_folder().parent / "released" / commit
@@ -52,10 +52,10 @@ def released(commit=FIRST, targets=("programs", "muster")):
     return folder
 
 
-def source_copy(commit, folder, todays_libraries):
+def copy_release_source(commit, folder, todays_libraries):
     """Copies a release's source to `folder`, so that its tests of the libraries can run there.
     Returns `folder`."""
-    shutil.copytree(released(commit), folder, ignore=shutil.ignore_patterns("build"))
+    shutil.copytree(build_release(commit), folder, ignore=shutil.ignore_patterns("build"))
     borrowed = "client/sdk" if todays_libraries else "client/sdk/typescript/node_modules"
     shutil.rmtree(folder / borrowed, ignore_errors=True)
     (folder / borrowed).symlink_to(SOURCE / borrowed)
@@ -72,9 +72,9 @@ class Mixed(Cluster):
     def placed(self, name, command):
         if name not in self.old:
             return command
-        return [str(released(self.commit) / "build/bin" / os.path.basename(command[0])),
+        return [str(build_release(self.commit) / "build/bin" / os.path.basename(command[0])),
                 *command[1:]]
 
 
 if __name__ == "__main__":
-    released({"FIRST": FIRST, "SECOND": SECOND, "THIRD": THIRD}[sys.argv[1]])
+    build_release({"FIRST": FIRST, "SECOND": SECOND, "THIRD": THIRD}[sys.argv[1]])

@@ -13,7 +13,7 @@ LIBRARY = TOP / "client/sdk/typescript"
 PACKAGE = TOP / "client/package"
 
 
-def need_tools():
+def skip_without_tools():
     """Skips the test where the library cannot be built."""
     if not (shutil.which("node") and shutil.which("npm")):
         raise unittest.SkipTest("node and npm are not installed")
@@ -57,7 +57,7 @@ def cached_folder(name, sources, make):
     return folder
 
 
-def bundle():
+def ensure_bundle():
     """Returns the folder of the bundled programs: the one from `./run release` if it exists, and
     otherwise a cached one."""
     programs = unsanitized_bin_folder()
@@ -67,11 +67,11 @@ def bundle():
                          lambda folder: run("sh", PACKAGE / "bundle_programs.sh", programs, folder))
 
 
-def tarballs():
+def pack_tarballs():
     """Packs the library and the programs for npm if needed, and returns the paths of both
     tarballs."""
-    need_tools()
-    programs = bundle()
+    skip_without_tools()
+    programs = ensure_bundle()
     folder = cached_folder(
         "npm", [programs, LIBRARY / "scripts", LIBRARY / "src", LIBRARY / "package.json"],
         lambda folder: run("sh", LIBRARY / "scripts/pack.sh", folder, programs))

@@ -22,7 +22,7 @@ class ShardsCase(WebCase):
 
     def start_web(self, *flags, **more):
         if self.cluster.broker:
-            super().start_web(*flags, broker=self.listed(), **more)
+            super().start_web(*flags, broker=self.endpoint_list(), **more)
 
     def setUp(self):
         super().setUp()
@@ -43,36 +43,37 @@ class ShardsCase(WebCase):
         self.brokers[shard] = self.cluster.start(f"musterd{shard}", command)
         self.endpoints[shard] = dict(zip(ANYWHERE, self.brokers[shard].wait_ready(READY).groups()))
 
-    def listed(self, *shards, socket="frontend"):
+    def endpoint_list(self, *shards, socket="frontend"):
         """Returns the endpoints of these shards, or of all, separated by commas."""
         return ",".join(self.endpoints[shard][socket] for shard in shards or range(3))
 
-    def at(self, *shards):
+    def broker_flag(self, *shards):
         """Returns the flag that makes `muster` connect to these shards, or to all."""
-        return "--broker", self.listed(*shards)
+        return "--broker", self.endpoint_list(*shards)
 
     def ask_all_shards(self, *words, **more):
         """Runs `muster` on all shards, and repeats it while its result lacks a broker that did not
         answer in the first second."""
         def answer_if_complete():
-            answer = self.muster(*self.at(), *words, **more)
+            answer = self.muster(*self.broker_flag(), *words, **more)
             return "missing from this result" not in answer.err and answer
         return wait_for(answer_if_complete, "all brokers")
 
-    def stored(self, shard):
+    def job_args_in(self, shard):
         """Returns the args of all jobs in this shard."""
-        return [job["args"] for job in self.json(*self.at(shard), "list", "--limit=100000")]
+        return [job["args"]
+                for job in self.json(*self.broker_flag(shard), "list", "--limit=100000")]
 
-    def key_of(self, shard):
+    def find_key_for_shard(self, shard):
         """Returns an idempotency key for the queue `default` that belongs to this shard."""
         for key in map("key-{}".format, range(200)):
-            job = self.json(*self.at(), "submit", "probe", "--idempotency-key", key)["id"]
-            self.json(*self.at(), "cancel", job)  # Cancelling frees the key.
+            job = self.json(*self.broker_flag(), "submit", "probe", "--idempotency-key", key)["id"]
+            self.json(*self.broker_flag(), "cancel", job)  # Cancelling frees the key.
             if shard_of(job) == shard:
                 return key
         raise AssertionError(f"no key belongs to shard {shard}")
 
-    def await_away(self, key):
+    def await_shard_down(self, key):
         """Waits until muster web knows that the broker of this key is down. Until then, a probe
         would wait for that broker, so each probe has a short timeout."""
         def is_probe_refused():

@@ -11,28 +11,28 @@ class SteppedJob:
         self.case, self.reports = case, 0
         self.worker = case.cluster.raw_worker(kinds=[kind], name="app-1", credit=1)
         self.id = case.post("/v1/jobs", {"kind": kind, "args": args}, 201)["id"]
-        self.next_run()
+        self.await_next_run()
 
-    def next_run(self):
+    def await_next_run(self):
         """Waits until the job is handed out."""
         self.runs = self.worker.jobs(1)
 
-    def write(self, name, step_type="run", state="done", **more):
+    def write_step(self, name, step_type="run", state="done", **more):
         token = f"{self.id}.{self.runs[wire.id_number(self.id)]}"
         return self.case.post(f"/v1/jobs/{self.id}/steps", {
             "token": token, "name": name, "type": step_type, "state": state, **more})
 
-    def wait_at(self, name, step_type, **more):
+    def snooze_at_step(self, name, step_type, **more):
         """Opens a sleep, wait or call, and ends the run with a snooze."""
-        row = self.write(name, step_type, "open", **more)
+        row = self.write_step(name, step_type, "open", **more)
         self.end_run(wire.SNOOZED, delay_ms=row["left_ms"])
 
-    def fail_at(self, name, message):
+    def fail_at_step(self, name, message):
         """Fails a step and its run, and waits for the next run."""
         error = {"code": "Error", "message": message}
-        self.write(name, state="open", error=error)
+        self.write_step(name, state="open", error=error)
         self.end_run(wire.FAILED, delay_ms=10, **error)
-        self.next_run()
+        self.await_next_run()
 
     def end_run(self, outcome, **detail):
         self.reports += 1

@@ -68,21 +68,21 @@ class UpCase(Case):
     def start(self, *words, **more):
         return self.wait_ready(self.launch(*words, **more))
 
-    def http(self, path, body=None, **headers):
+    def call_api(self, path, body=None, **headers):
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(f"{self.url}/v1/{path}", data, headers)
         with urllib.request.urlopen(request, timeout=30) as answer:
             return json.load(answer)
 
     def post_job(self, kind="work", args=None, **options):
-        return self.http("jobs", {"kind": kind, "args": args or {}, **options})["id"]
+        return self.call_api("jobs", {"kind": kind, "args": args or {}, **options})["id"]
 
     def wait_job_state(self, job, state):
         """Waits until the job is in this state, and returns the job."""
         def job_if_in_state():
-            found = self.http(f"jobs/{job}")
+            found = self.call_api(f"jobs/{job}")
             return found["state"] == state and found
-        return wait_for(job_if_in_state, lambda: f"{state}: {self.http(f'jobs/{job}')}")
+        return wait_for(job_if_in_state, lambda: f"{state}: {self.call_api(f'jobs/{job}')}")
 
     def run_for_result(self, *job, **options):
         return self.wait_job_state(self.post_job(*job, **options), "completed")["result"]

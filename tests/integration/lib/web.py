@@ -13,7 +13,7 @@ SOURCE = pathlib.Path(__file__).resolve().parents[3] / "client" / "web"
 ROUTE = re.compile(r'^ROUTE\((\w+), (\w+), "([^"]+)", (\w+), (\w+), "([^"]*)"\)', re.M)
 
 
-def routes():
+def read_routes():
     """Returns the rows of routes.def as (operation, method, path, right, body, [parameter])."""
     text = (SOURCE / "routes.def").read_text(encoding="utf-8")
     return [(*found[:5], found[5].split()) for found in ROUTE.findall(text)]
@@ -67,7 +67,7 @@ class WebCase(Case):
         self.connection.request(method, path, body, headers)
         return Answer(self.connection.getresponse())
 
-    def first(self, method, path, headers=None):
+    def fetch_first_bytes(self, method, path, headers=None):
         """Returns (status, headers, first bytes of the body). The request gets a connection of its
         own, because a stream may never end."""
         connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
@@ -88,7 +88,7 @@ class WebCase(Case):
         self.assertEqual(answer.status, status, answer)
         return answer.json() if answer.type.endswith("json") and answer.body else answer
 
-    def refused(self, answer, status, code, *words):
+    def assert_problem(self, answer, status, code, *words):
         """Asserts that the answer is a problem document with this status and code, and that its
         detail contains all of `words`."""
         self.assertEqual((answer.status, answer.type), (status, "application/problem+json"), answer)
@@ -97,7 +97,7 @@ class WebCase(Case):
         for word in words:
             self.assertIn(word, told["detail"])
 
-    def raw(self, text=b""):
+    def open_raw_socket(self, text=b""):
         """Opens a plain socket to muster web and sends `text`, for requests that http.client cannot
         send."""
         peer = socket.create_connection((self.host, self.port), timeout=60)

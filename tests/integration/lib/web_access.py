@@ -11,7 +11,7 @@ ROLES = ("read", "submit", "operate")
 RIGHT = re.compile(r'^RIGHT\((\w+), ([01, ]+)\)$', re.M)
 
 
-def rights():
+def read_roles_by_right():
     """Returns {right: the roles that have it}, read from rights.def."""
     who = ("anyone", "watch", *ROLES)
     text = (SOURCE / "auth/rights.def").read_text(encoding="utf-8")
@@ -19,7 +19,7 @@ def rights():
             for symbol, columns in RIGHT.findall(text)}
 
 
-def watch_token(token, job, until=None):
+def sign_watch_token(token, job, until=None):
     """Returns a watch token, signed as signed_token.c does it. Anyone who knows a token's hash can
     do this. `job` is a job's ID, or the name of a batch."""
     digest = hashlib.sha256(token.encode()).digest()
@@ -48,6 +48,6 @@ class TokenCase(WebCase):
         made = self.muster("web", "token", name, *flags, "--tokens", self.file)
         self.tokens[name] = made.out.strip()
 
-    def by(self, name):
+    def auth_header(self, name):
         """Returns the headers that authorize a request with the token of this name."""
         return {"Authorization": f"Bearer {self.tokens[name]}"}

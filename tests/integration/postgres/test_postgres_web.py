@@ -7,8 +7,8 @@ from lib.page import PageCase
 
 class Page(PageCase, PairCase):
     def test_database_away(self):
-        self.browse("database.js", steps={"stop the database": self.postgres.stop,
-                                          "start the database": self.postgres.start})
+        self.run_browser_script("database.js", steps={"stop the database": self.postgres.stop,
+                                                      "start the database": self.postgres.start})
 
 
 if __name__ == "__main__":

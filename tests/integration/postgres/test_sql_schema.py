@@ -11,7 +11,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import bin_folder, wait_for
-from lib.released import SECOND, THIRD, released
+from lib.released import SECOND, THIRD, build_release
 
 SUBMIT = "SELECT muster.submit('k')"
 TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
@@ -144,7 +144,7 @@ class Migrate(Empty):
                        stdout=subprocess.DEVNULL)
 
     def test_tables_without_rows(self):
-        for programs in (released(SECOND) / "build/bin", released(THIRD) / "build/bin",
+        for programs in (build_release(SECOND) / "build/bin", build_release(THIRD) / "build/bin",
                          bin_folder()):
             for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
                 self.drop_muster_schemas()
@@ -160,7 +160,7 @@ class Migrate(Empty):
     def test_jobs_rows_and_grants_of_the_second_release(self):
         """The migration keeps jobs, rows and grants when an administrator owns the schema and has
         narrowed the rights."""
-        programs = released(SECOND) / "build/bin"
+        programs = build_release(SECOND) / "build/bin"
         self.migrate(programs, store=self.address)
         self.sql("CREATE ROLE app; CREATE ROLE analyst;"
                  "GRANT USAGE ON SCHEMA muster TO app, analyst, broker;"
@@ -194,7 +194,7 @@ class Migrate(Empty):
 
     def start_old_broker(self, name, line):
         command = self.cluster.broker_command(data=self.cluster.folder / name)
-        old = self.cluster.start(name, [released(SECOND) / "build/bin/musterd", *command[1:]])
+        old = self.cluster.start(name, [build_release(SECOND) / "build/bin/musterd", *command[1:]])
         old.wait_ready(line)
         return old
 
@@ -207,7 +207,7 @@ class Migrate(Empty):
     def test_not_under_an_older_broker(self):
         """--migrate refuses while an older broker or standby runs, because that would drop the
         options that it does not know."""
-        self.migrate(released(SECOND) / "build/bin")
+        self.migrate(build_release(SECOND) / "build/bin")
         self.cluster.settings["shard"] = 7
         old = self.start_old_broker("old", READY)
         self.assert_migrate_refused("serving shard 7")
@@ -221,7 +221,7 @@ class Migrate(Empty):
         self.assertIn("is ready", self.migrate())
 
     def test_an_older_broker_that_was_cut_off_does_not_return(self):
-        self.migrate(released(SECOND) / "build/bin")
+        self.migrate(build_release(SECOND) / "build/bin")
         old = self.start_old_broker("old", READY)
         old.signal(signal.SIGSTOP)
         wait_for(lambda: not self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"

@@ -111,7 +111,7 @@ class Npm(Installed):
             os.kill(pid, signal.SIGKILL)
         self.assertNothingRuns()
         self.start_server(*command)
-        self.http(f"jobs/{job}/run-now", {})
+        self.call_api(f"jobs/{job}/run-now", {})
         self.assertEqual(self.wait_job_state(job, "completed")["result"], "old")
 
     def test_each_system_gets_its_programs(self):

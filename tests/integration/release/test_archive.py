@@ -33,7 +33,7 @@ class Archive(UpCase):
         root = self.folder / "root"
         for folder in "proc", "dev", "tmp":
             (root / folder).mkdir(parents=True)
-        bundle = sdk.bundle()
+        bundle = sdk.ensure_bundle()
         if "static" in (bundle / "platform").read_text():
             (root / "bin").mkdir()
             shutil.copy("/bin/busybox", root / "bin/sh")  # Debian's busybox-static
@@ -53,7 +53,7 @@ alerts: {parked: {on: job.parked, command: "echo >/tmp/told"}}
         self.wait_ready(self.cluster.start(
             "up", [*UNSHARE, "sh", "-c", ENTER, "sh", "muster", "up", "--data=/data", *ANY_PORT]))
         self.assertEqual(self.run_for_result(), 7)
-        self.assertIn("T06:30:00", str(self.http("schedules")))
+        self.assertIn("T06:30:00", str(self.call_api("schedules")))
         self.post_job("bad")
         wait_for((self.folder / "root/tmp/told").exists, "the alert")
         wait_for((self.folder / "root/tmp/ticked").exists, "the scheduled job")

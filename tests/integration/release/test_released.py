@@ -12,7 +12,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIRST, SECOND, SOURCE, THIRD, Mixed, released
+from lib.released import FIRST, SECOND, SOURCE, THIRD, Mixed, build_release
 from lib.web_access import TokenCase
 from jobs.test_job_options import sample_flag_args
 
@@ -143,7 +143,7 @@ class Web(TokenCase):
         self.cluster.start_worker(kinds=KINDS)
         self.make_token("team", "--role", "operate", "--queue", "default")
         self.submit("work", "--queue=other", "--batch=other")
-        team = self.by("team")
+        team = self.auth_header("team")
         for old in "web", "musterd":
             with self.subTest(old=old):
                 self.connection.close()
@@ -307,7 +307,7 @@ class Data(Case):
         current broker has stopped cleanly."""
         cluster = self.cluster
         for commit in FIRST, SECOND:
-            program = released(commit, ("musterd",)) / "build/bin/musterd"
+            program = build_release(commit, ("musterd",)) / "build/bin/musterd"
             cluster.start_broker()
             jobs = [self.submit("work") for _ in range(3)]
             cluster.broker.kill()
@@ -410,7 +410,7 @@ class Library(Case):
     def test_symbols_keep_their_versions(self):
         then, today = (set(re.findall(r" [A-Z] (muster_\w+@@\w+)", subprocess.check_output(
             ["nm", "-D", "--defined-only", build / "libmuster.so"], text=True)))
-                       for build in (released(self.commit) / "build", bin_folder().parent))
+                       for build in (build_release(self.commit) / "build", bin_folder().parent))
         self.assertTrue(then)
         self.assertEqual(then - today, set())
 
@@ -418,7 +418,7 @@ class Library(Case):
         """A program compiled with the released headers and library runs with the current
         library."""
         program = self.cluster.folder / "consumer"
-        source = released(self.commit)
+        source = build_release(self.commit)
         build = source / "build"
         subprocess.run(["cc", "-std=c99", SOURCE / "tests/consumer/consumer.c",
                         f"-I{source / 'client/include'}", f"-L{build}", "-lmuster", "-pthread",

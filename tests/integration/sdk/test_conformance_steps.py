@@ -385,7 +385,7 @@ class StepKills(Kills):
             self.connection.close()
             self.start_web(*self.flags)
         else:
-            self.kill_broker()
+            self.kill_and_replace_broker()
 
     def start_order(self, client: peers.Client) -> tuple[str, list[Any]]:
         """Returns a new job, and the result that it must have."""
@@ -425,7 +425,7 @@ class StepKills(Kills):
                 self.assert_no_repeat(job)
                 self.assertEqual((len(self.child_jobs(job)), len(self.collectors(job))), (3, 2))
             print(f"{KILLS} kills, {len(results)} jobs, {cut} runs were cut off")
-        self.verify("backup")
+        self.verify_backup("backup")
 
 
 class Killed(StepKills, RealCase):

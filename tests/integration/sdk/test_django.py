@@ -51,7 +51,7 @@ class Django(unittest.TestCase):
 
     def copy_project(self, settings=""):
         shutil.copytree(PROJECT, self.reader.folder, dirs_exist_ok=True)
-        self.reader.save("settings.py", (PROJECT / "settings.py").read_text() + settings)
+        self.reader.save_file("settings.py", (PROJECT / "settings.py").read_text() + settings)
 
     def json(self, *words):
         return json.loads(self.reader.run(shlex.join(["muster", "--json", *words])))
@@ -65,13 +65,13 @@ class Django(unittest.TestCase):
         self.copy_project()
         for name, text in NOT_TO_IMPORT.items():
             (self.reader.folder / "shop" / name).parent.mkdir(exist_ok=True)
-            self.reader.save(f"shop/{name}", TRAP + text)
-        self.reader.save("shop/broken.py", "import missing\n" + TASK)
+            self.reader.save_file(f"shop/{name}", TRAP + text)
+        self.reader.save_file("shop/broken.py", "import missing\n" + TASK)
         self.start_muster("python manage.py muster_work --up --slots 3")
-        self.reader.obey("python manage.py test --keepdb shop.test_offline </dev/null")
-        self.reader.obey("python -m pytest --ds=settings --reuse-db shop/test_offline.py")
+        self.reader.run_or_start("python manage.py test --keepdb shop.test_offline </dev/null")
+        self.reader.run_or_start("python -m pytest --ds=settings --reuse-db shop/test_offline.py")
         self.assertEqual(self.json("list"), [])
-        self.reader.obey("python manage.py test --keepdb shop.tests </dev/null")
+        self.reader.run_or_start("python manage.py test --keepdb shop.tests </dev/null")
         [worker] = self.json("workers")
         self.assertEqual(worker["slots"], 3)
         self.assertFalse((self.reader.folder / "imported").exists())
@@ -84,11 +84,11 @@ class Django(unittest.TestCase):
         self.copy_project(f"""
 DATABASES["ledger"] = {{"ENGINE": "django.db.backends.postgresql", "HOST": "{postgres.folder}",
                        "USER": "muster", "NAME": "postgres"}}""")
-        self.reader.obey("python manage.py test shop.test_transactions </dev/null")
+        self.reader.run_or_start("python manage.py test shop.test_transactions </dev/null")
 
     def test_units_with_newer_packages(self):
         tests = shlex.quote(str(LIBRARY / "tests"))
-        self.reader.obey(f"python -Bm pytest -p no:cacheprovider {tests}")
+        self.reader.run_or_start(f"python -Bm pytest -p no:cacheprovider {tests}")
 
     def test_one_slot_has_the_main_thread(self):
         self.copy_project()
@@ -114,8 +114,8 @@ for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_siz
 
     def test_gevent(self):
         self.copy_project()
-        self.reader.save("manage.py", "from gevent import monkey\nmonkey.patch_all()\n" +
-                         (PROJECT / "manage.py").read_text())
+        self.reader.save_file("manage.py", "from gevent import monkey\nmonkey.patch_all()\n" +
+                              (PROJECT / "manage.py").read_text())
         self.start_muster("python manage.py muster_work --up")
         waiting = self.json("submit", "ajob", '{"outcome": "cancel"}')["id"]
         wait_for(lambda: self.json("show", waiting)["progress"], "an async job runs")
@@ -123,7 +123,7 @@ for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_siz
         self.json("cancel", waiting)
 
     def test_gevent_patched_after_the_library_is_loaded(self):
-        self.reader.save("green.py", """from gevent import monkey
+        self.reader.save_file("green.py", """from gevent import monkey
 monkey.patch_all()
 import muster
 @muster.job("nap")
@@ -173,32 +173,33 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
 
         def wait_for_task(task):
             [job] = json.loads(self.reader.run(f"muster --json list --kind shop.tasks.{task}"))
-            self.reader.obey(f"muster wait {job['id']} --timeout 60s")
+            self.reader.run_or_start(f"muster wait {job['id']} --timeout 60s")
             return json.loads(self.reader.run(f"muster --json show {job['id']}"))
-        self.reader.obey("python -m django startproject mysite . && mkdir shop")
+        self.reader.run_or_start("python -m django startproject mysite . && mkdir shop")
         with open(self.reader.folder / "mysite/settings.py", "a") as settings:
             settings.write('INSTALLED_APPS += ["shop"]\n' + find_block("# settings.py"))
             settings.write(find_block('"QUEUES"').splitlines()[-1])
-        self.reader.save("shop/tasks.py",
-                         find_block("# shop/tasks.py") + find_block("def welcome") +
-                         find_block("# shop/tasks.py, continued") + find_block("class Sentry") +
-                         "resize_image = delete_carts = lambda *args: args\n")
+        self.reader.save_file("shop/tasks.py",
+                              find_block("# shop/tasks.py") + find_block("def welcome") +
+                              find_block("# shop/tasks.py, continued") +
+                              find_block("class Sentry") +
+                              "resize_image = delete_carts = lambda *args: args\n")
         with open(self.reader.folder / "mysite/urls.py", "a") as urls:
             urls.write(find_block("# urls.py"))
-        self.reader.save("shop/__init__.py", "")
+        self.reader.save_file("shop/__init__.py", "")
         shutil.copy(PROJECT / "shop/test_page.py", self.reader.folder / "shop")
         self.start_muster(find_block("muster_work").strip())
         code = "from shop.tasks import *\ncount_all(['a b', 'c'])\n" + find_block(".enqueue(")
         code += find_block("sync_schedules")
-        self.reader.obey(f"python manage.py shell --no-imports -c {shlex.quote(code)}")
+        self.reader.run_or_start(f"python manage.py shell --no-imports -c {shlex.quote(code)}")
         job = wait_for_task("resize")
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
         self.assertEqual(wait_for_task("total")["result"], 3)
-        self.reader.obey("muster schedule trigger cleanup")
+        self.reader.run_or_start("muster schedule trigger cleanup")
         self.assertEqual(wait_for_task("cleanup")["result"], [14])
         self.assertIn("welcomed 7 at attempt 1", self.reader.run(
             """muster submit shop.tasks.welcome '{"kwargs": {"user": 7}}' --queue mail --wait"""))
-        self.reader.obey("python manage.py test shop.test_page </dev/null")
+        self.reader.run_or_start("python manage.py test shop.test_page </dev/null")
 
 
 if __name__ == "__main__":

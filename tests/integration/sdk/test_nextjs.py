@@ -59,9 +59,9 @@ class Shop(unittest.TestCase):
 
     def test_in_the_browser(self):
         self.start()
-        page.browse("nextjs.js", self.url, self.muster,
-                    steps={"kill the worker": self.kill_worker,
-                           "wait for the report": self.wait_for_report})
+        page.run_browser_script("nextjs.js", self.url, self.muster,
+                                steps={"kill the worker": self.kill_worker,
+                                       "wait for the report": self.wait_for_report})
 
         self.check_syncs()
         wait_for(lambda: len(self.mails) > 2, "the report of the import")
@@ -98,8 +98,9 @@ class Shop(unittest.TestCase):
             self.mail_server.accepts.clear()
             self.mail_server.greeting = READY
         self.mail_server.greeting = b"554 not today\r\n"
-        page.browse("nextjs_mount.js", f"{self.url}/admin", self.muster, PASSWORD,
-                    steps={"hold mails": hold_mails, "accept mails": self.mail_server.accepts.set})
+        page.run_browser_script("nextjs_mount.js", f"{self.url}/admin", self.muster, PASSWORD,
+                                steps={"hold mails": hold_mails,
+                                       "accept mails": self.mail_server.accepts.set})
         orders = [order["what"] for order in self.get("orders") if order.get("user") == "Zoë"]
         self.assertEqual(orders, ["pause", "retry"])
 
@@ -185,8 +186,8 @@ class Shop(unittest.TestCase):
 
 
 def install_example(shop):
-    page.need_browser()
-    tarballs = sdk.tarballs()
+    page.skip_without_browser()
+    tarballs = sdk.pack_tarballs()
     shutil.copytree(sdk.TOP / "docs/examples/nextjs", shop, ignore=shutil.ignore_patterns(*LOCAL))
     sdk.run("npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund",
             # By default, a stalled request takes 5 minutes.

@@ -160,7 +160,7 @@ class Installed(Case):
         skip_without_modules("pip", "setuptools", "wheel")
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's wheels "))
         cls.addClassCleanup(shutil.rmtree, cls.top)
-        sdk.run("sh", LIBRARY / "pack.sh", cls.top, sdk.bundle())
+        sdk.run("sh", LIBRARY / "pack.sh", cls.top, sdk.ensure_bundle())
         words = re.search("^pip install (.*)", PAGE, re.M)[1].split()
         cls.from_page = [cls.top if word.startswith("/path/to/") else word for word in words]
         cls.bare = install_in_venv(cls.top / "bare", *cls.from_page)

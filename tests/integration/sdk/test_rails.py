@@ -82,8 +82,8 @@ class Rails(Case):
     broker_first = False
 
     def run_cases(self, newer: bool) -> None:
-        environment = rails.environment(*GEMS, newer=newer)
-        self.app = rails.application(self.cluster.folder / "app")
+        environment = rails.ruby_environment_or_skip(*GEMS, newer=newer)
+        self.app = rails.copy_application(self.cluster.folder / "app")
         self.dev = dev = self.cluster.start(
             "dev", [rails.LIBRARY / "exe/muster", "dev", "--listen=127.0.0.1:0", "--slots=6"],
             environment | {"SENTRY_DSN": start_fake_sentry(self, self.app / "sentry")},
@@ -126,8 +126,9 @@ class Rails(Case):
 
     def check_transactions(self, newer: bool) -> None:
         rule = self.cluster.start("rule", ["ruby", "transactions.rb"],
-                                  rails.environment(*GEMS, newer=newer) | {"RAILS_ENV": "test"},
-                                  cwd=rails.application(self.cluster.folder / "app"))
+                                  rails.ruby_environment_or_skip(*GEMS, newer=newer) |
+                                  {"RAILS_ENV": "test"},
+                                  cwd=rails.copy_application(self.cluster.folder / "app"))
         self.assertEqual(rule.wait(120), 0, rule.out() + rule.log())
         self.assertRegex(rule.out(), r"1 runs, .* 0 failures, 0 errors, 0 skips")
 
@@ -142,17 +143,17 @@ class Rails(Case):
         postgres = Postgres()
         self.addCleanup(postgres.close)
         for newer in False, True:
-            environment = rails.environment(*GEMS, "pg", newer=newer)
+            environment = rails.ruby_environment_or_skip(*GEMS, "pg", newer=newer)
             cases = self.cluster.start(
                 "aborted", ["ruby", "aborted.rb"],
                 environment | {"RAILS_ENV": "test", "PGHOST": str(postgres.folder)},
-                cwd=rails.application(self.cluster.folder / "app"))
+                cwd=rails.copy_application(self.cluster.folder / "app"))
             self.assertEqual(cases.wait(120), 0, cases.out() + cases.log())
             self.assertRegex(cases.out(), r"2 runs, .* 0 failures, 0 errors, 0 skips")
 
     def test_the_page(self) -> None:
-        environment = rails.environment(*GEMS)
-        app = rails.application(self.cluster.folder / "app")
+        environment = rails.ruby_environment_or_skip(*GEMS)
+        app = rails.copy_application(self.cluster.folder / "app")
         (app / "storage").mkdir()
         for name, text in FILES.items():
             (app / name).parent.mkdir(exist_ok=True)

@@ -20,7 +20,7 @@ class Readme(unittest.TestCase):
         self.addCleanup(lambda: self.assertFalse(reader.close()))
         for language, code in FENCED.findall(text):
             if language == "ts":
-                reader.save(re.match("// (.*)", code)[1], code)
+                reader.save_file(re.match("// (.*)", code)[1], code)
         reader.start_with_library(text)
         submit = re.search(r"^npx tsx (\S+)", text, re.M)[1]
         self.assertEqual(reader.run(f"node --import tsx {submit}"), "Hello, Ada\n")
@@ -28,7 +28,7 @@ class Readme(unittest.TestCase):
                  "the second attempt")
 
     def test_installed_project_also_installs_on_a_mac(self):
-        packages = sdk.tarballs()[0].parent
+        packages = sdk.pack_tarballs()[0].parent
         for page in PAGES:
             with self.subTest(page), tempfile.TemporaryDirectory() as folder:
                 lines = re.findall(r"^(?:mkdir|npm) .*vendor.*",

@@ -9,7 +9,7 @@ import unittest
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import THIRD, released, source_copy
+from lib.released import THIRD, build_release, copy_release_source
 
 JOBS = ("Real.test_each_language_submits_to_each", "Real.test_drain")
 SUPERVISION = "Real.test_a_job_harms_no_neighbour"
@@ -17,9 +17,9 @@ SUPERVISION = "Real.test_a_job_harms_no_neighbour"
 
 class Conformance(unittest.TestCase):
     def run_released_suite(self, *tests: str, todays_libraries: bool, **environment: str) -> None:
-        programs = released(THIRD) / "build/bin" if todays_libraries else bin_folder()
+        programs = build_release(THIRD) / "build/bin" if todays_libraries else bin_folder()
         with tempfile.TemporaryDirectory(prefix="muster-released-") as folder:
-            source = source_copy(THIRD, pathlib.Path(folder, "source"), todays_libraries)
+            source = copy_release_source(THIRD, pathlib.Path(folder, "source"), todays_libraries)
             driver = source / "tests/integration/sdk/test_conformance.py"
             done = subprocess.run(
                 [sys.executable, "-B", driver, programs, *tests], text=True, check=False,

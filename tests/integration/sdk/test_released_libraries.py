@@ -14,7 +14,7 @@ from lib import rails
 from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import SOURCE, THIRD, source_copy
+from lib.released import SOURCE, THIRD, copy_release_source
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
@@ -27,8 +27,8 @@ def setUpModule() -> None:
     folder = tempfile.TemporaryDirectory(prefix="muster-released-")
     unittest.addModuleCleanup(folder.cleanup)
     for version in OLD, NEW:
-        TREES[version] = source_copy(THIRD, pathlib.Path(folder.name, version),
-                                     todays_libraries=version == NEW)
+        TREES[version] = copy_release_source(THIRD, pathlib.Path(folder.name, version),
+                                             todays_libraries=version == NEW)
 
 
 class Upgrade(WebCase):
@@ -125,7 +125,8 @@ class Upgrade(WebCase):
         puts JSON.generate([echo, flaky, mail].map(&:provider_job_id) << plain)"""
 
     def test_active_job(self) -> None:
-        environment = rails.environment("railties", "activerecord", "actionmailer", "sqlite3")
+        environment = rails.ruby_environment_or_skip("railties", "activerecord", "actionmailer",
+                                                     "sqlite3")
         first, second = (TREES[version] / "client/sdk/ruby"
                          for version in (self.first, self.second))
 

@@ -132,7 +132,7 @@ class Page(Case):
 
     def test_from_the_gem(self):
         source = self.project / ".source"
-        sdk.run("sh", LIBRARY / "pack.sh", source / "build/packages", sdk.bundle())
+        sdk.run("sh", LIBRARY / "pack.sh", source / "build/packages", sdk.ensure_bundle())
         self.variables["MUSTER_BIN"] = ""
         install = INSTALL["gem"].replace("/path/to/muster", str(source))
         self.run_to_end("sh", "-ec", install)

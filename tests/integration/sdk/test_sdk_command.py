@@ -67,7 +67,7 @@ class Command(Case):
 
     @classmethod
     def setUpClass(cls):
-        cls.tarballs = sdk.tarballs()
+        cls.tarballs = sdk.pack_tarballs()
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's project "))
         cls.addClassCleanup(shutil.rmtree, cls.top)
         sdk.install(cls.top, *cls.tarballs)

@@ -101,7 +101,7 @@ class Page(Case):
 
     @classmethod
     def setUpClass(cls):
-        library, = (path for path in sdk.tarballs() if "linux" not in path.name)
+        library, = (path for path in sdk.pack_tarballs() if "linux" not in path.name)
         cls.project = pathlib.Path(tempfile.mkdtemp(prefix="muster-page-"))
         cls.addClassCleanup(shutil.rmtree, cls.project)
         for name, text in (FILES | OURS).items():

@@ -16,13 +16,13 @@ class ShardAway(ShardsCase):
                 for language, subject in SUBJECTS.items()}
 
     def kill_shards(self, *shards):
-        keys = [self.key_of(shard) for shard in shards]
+        keys = [self.find_key_for_shard(shard) for shard in shards]
         for shard, key in zip(shards, keys):
             self.brokers[shard].kill()
-            self.await_away(key)
+            self.await_shard_down(key)
 
     def stored_numbers(self, language):
-        return sorted(args[1] for shard in range(3) for args in self.stored(shard)
+        return sorted(args[1] for shard in range(3) for args in self.job_args_in(shard)
                       if args and args[0] == language)
 
     def test_plain_jobs_go_to_the_others_once(self):
@@ -45,7 +45,7 @@ class ShardAway(ShardsCase):
 
     def test_others_are_reported_as_not_stored(self):
         self.start_web()
-        key = self.key_of(0)
+        key = self.find_key_for_shard(0)
         self.kill_shards(0)
         for language, client in self.start_clients("2s").items():
             asked = [client.send_command("submit", kind="echo", args=[language, 0], options=options)
@@ -58,7 +58,7 @@ class ShardAway(ShardsCase):
         """Jobs for other shards do not wait for those of the missing shard, which fill more than
         one request and keep their order."""
         self.start_web()
-        key = self.key_of(0)
+        key = self.find_key_for_shard(0)
         self.kill_shards(0)
         waiting = {}
         for language, client in self.start_clients("5m").items():
@@ -94,7 +94,7 @@ class ShardAway(ShardsCase):
     def test_a_job_in_doubt_stays_with_its_broker(self):
         """The broker was sent jobs before it died, and gets them again after its restart."""
         self.start_web("--timeout=300ms")
-        key = self.key_of(1)
+        key = self.find_key_for_shard(1)
         wait_for(lambda: self.ask("POST", "/v1/jobs", {"kind": "probe", "idempotency_key": key})
                  .status < 300, "muster web has found the broker")
         for language, client in self.start_clients("5m").items():
@@ -102,9 +102,10 @@ class ShardAway(ShardsCase):
             self.brokers[1].signal(signal.SIGSTOP)
             many = client.send_command("submit_many", kind="echo",
                                        args=[[language, n] for n in range(90)])
-            wait_for(lambda: [language] in [args[:1] for args in self.stored(0) if args], "a part")
+            wait_for(lambda: [language] in [args[:1] for args in self.job_args_in(0) if args],
+                     "a part")
             self.brokers[1].kill()
-            self.await_away(key)
+            self.await_shard_down(key)
             for _ in range(30):  # Meanwhile, the library retries the jobs in doubt.
                 client.submit("echo", {})
             self.start_shard(1)
@@ -115,7 +116,7 @@ class ShardAway(ShardsCase):
         """Calls `begin` for each library while the shard's broker hangs, before muster web has
         noticed."""
         self.start_web("--timeout=300ms")
-        job = {"kind": "probe", "idempotency_key": self.key_of(shard)}
+        job = {"kind": "probe", "idempotency_key": self.find_key_for_shard(shard)}
         wait_for(lambda: self.ask("POST", "/v1/jobs", job).status < 300, "the broker is found")
         clients = self.start_clients("3s")
         for client in clients.values():
@@ -145,7 +146,7 @@ class ShardAway(ShardsCase):
             "submit_mixed", kind="echo",
             args=[[[language, n], {"group_key": language} if n % 10 == 0 else {}]
                   for n in range(1200)]))
-        wait_for(lambda: {args[0] for args in self.stored(1) if args and args[1] > 1000}
+        wait_for(lambda: {args[0] for args in self.job_args_in(1) if args and args[1] > 1000}
                  == set(calls), "the second request of each")
         self.brokers[0].signal(signal.SIGCONT)
         for language, (client, call) in calls.items():

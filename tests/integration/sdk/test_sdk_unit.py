@@ -7,7 +7,7 @@ from lib.main import main
 
 class Unit(unittest.TestCase):
     def test_library(self):
-        sdk.need_tools()
+        sdk.skip_without_tools()
         self.assertRegex(sdk.run("npm", "test", cwd=sdk.LIBRARY), r"(?m)^. pass [1-9]")
 
 

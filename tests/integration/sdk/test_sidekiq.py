@@ -43,7 +43,8 @@ class Leaving(WebCase):
             self.skipTest("there is no redis-server")
         self.folder = self.cluster.folder
         self.socket = self.folder / "redis.sock"
-        self.environment = {**rails.environment(*gems, newer=newer), "MUSTER_URL": self.url,
+        self.environment = {**rails.ruby_environment_or_skip(*gems, newer=newer),
+                            "MUSTER_URL": self.url,
                             "REDIS_URL": f"unix://{self.socket}"}
         self.cluster.start("redis", ["redis-server", "--port", "0", "--unixsocket", self.socket,
                                      "--save", ""], cwd=self.folder)
@@ -137,7 +138,7 @@ class Leaving(WebCase):
 
         def find_block(part: str) -> str:
             return str(next(text for _, text in FENCED.findall("".join(pages)) if part in text))
-        self.folder = rails.application(self.folder / "app")
+        self.folder = rails.copy_application(self.folder / "app")
         for name, text in APPLICATION.items():
             self.save(name, text)
         self.environment["GEM_HOME"] = str(self.cluster.folder / "gems")

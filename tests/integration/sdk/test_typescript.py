@@ -67,7 +67,7 @@ class Library(WebCase):
 
     @classmethod
     def setUpClass(cls):
-        library, = (path for path in sdk.tarballs() if "linux" not in path.name)
+        library, = (path for path in sdk.pack_tarballs() if "linux" not in path.name)
         cls.project = pathlib.Path(tempfile.mkdtemp(prefix="muster-typescript-"))
         cls.addClassCleanup(shutil.rmtree, cls.project)
         (cls.project / "package.json").write_text('{"type": "module"}')
@@ -223,7 +223,7 @@ class Library(WebCase):
         worker.stop()
 
     def test_progress_bars_leave_the_browser_its_connections(self):
-        page.need_browser()
+        page.skip_without_browser()
         self.start_worker()
         results = [("date", "invalid_result"), ("large", 100_000), ("cut", "too_big"), (None, 1)]
         jobs = []
@@ -231,8 +231,9 @@ class Library(WebCase):
             job = self.submit_job("hold", {"file": self.gate, "result": result})
             jobs.append({"url": self.url, "id": job["id"], "watchToken": job["watch_token"],
                          "expected": expected})
-        page.browse(FILES / "watch.js", self.project / "node_modules/muster-jobs/dist/esm",
-                    json.dumps(jobs), steps={"open the gate": self.cluster.open_gate})
+        page.run_browser_script(FILES / "watch.js",
+                                self.project / "node_modules/muster-jobs/dist/esm",
+                                json.dumps(jobs), steps={"open the gate": self.cluster.open_gate})
 
 
 if __name__ == "__main__":

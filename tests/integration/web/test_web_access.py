@@ -7,15 +7,15 @@ from lib import wire
 from lib.events import Reader
 from lib.main import main
 from lib.programs import bin_folder, wait_for
-from lib.web import Answer, WebCase, routes
-from lib.web_access import ROLES, TokenCase, rights, watch_token
+from lib.web import Answer, WebCase, read_routes
+from lib.web_access import ROLES, TokenCase, read_roles_by_right, sign_watch_token
 
 JOB = "0000000000001"
 
 
 def sample_requests():
     """Yields each route as (method, path with sample values filled in, right, parameters)."""
-    for _, method, path, right, _, params in routes():
+    for _, method, path, right, _, params in read_routes():
         yield method, path.replace("{ID}", JOB).replace("{NAME}", "some"), right, params
 
 
@@ -26,17 +26,17 @@ class Roles(TokenCase):
     def path_and_headers_for(self, path, who):
         """Returns the (path, headers) with which `who` calls this path."""
         if who in ROLES:
-            return path, self.by(who)
+            return path, self.auth_header(who)
         subject = "some" if path.startswith("/v1/batches/") else 1
-        return (f"{path}?token={watch_token(self.tokens['submit'], subject)}" if who == "watch"
+        return (f"{path}?token={sign_watch_token(self.tokens['submit'], subject)}" if who == "watch"
                 else path), {}
 
     def test_each_route_for_everybody(self):
-        table = rights()
+        table = read_roles_by_right()
         for method, path, right, params in sample_requests():
             for who in ("anyone", "watch", *ROLES):
                 with self.subTest(f"{method} {path} by {who}"):
-                    status, headers, text = self.first(
+                    status, headers, text = self.fetch_first_bytes(
                         method, *self.path_and_headers_for(path, who))
                     if who == "watch" and right == "ANYONE":
                         self.assertEqual(status, 400, "there is no such parameter")
@@ -52,9 +52,9 @@ class Roles(TokenCase):
         """The audit log names who gave each order, and never contains a token's secret."""
         for method, path, right, _ in sample_requests():
             if right in ("ORDER", "SCHEDULE", "OPERATE"):
-                self.first(method, path, self.by("operate"))
+                self.fetch_first_bytes(method, path, self.auth_header("operate"))
                 self.assertIn(f'audit: order token=operate order="{method} {path}"', self.web.log())
-        self.first("GET", f"/v1/stats?token={self.tokens['read']}")
+        self.fetch_first_bytes("GET", f"/v1/stats?token={self.tokens['read']}")
         self.assertIn('audit: refused order="GET /v1/stats"', self.web.log())
         for token in self.tokens.values():
             self.assertNotIn(token, self.web.log())
@@ -69,12 +69,12 @@ class Roles(TokenCase):
             self.web.signal(signal.SIGHUP)
             wait_for(lambda: self.web.log().count(said) > before, said)
 
-        self.get("/v1/session", **self.by("read"))
+        self.get("/v1/session", **self.auth_header("read"))
         reload_tokens(whole + "nonsense\n", f"{self.file}:7: nonsense: the role is missing")
-        self.get("/v1/session", **self.by("read"))
+        self.get("/v1/session", **self.auth_header("read"))
         reload_tokens("".join(lines), "tokens reloaded: 2")
-        self.get("/v1/session", 401, **self.by("read"))
-        self.get("/v1/session", **self.by("submit"))
+        self.get("/v1/session", 401, **self.auth_header("read"))
+        self.get("/v1/session", **self.auth_header("submit"))
 
     def revoke_token(self, name):
         lines = self.file.read_text().splitlines(True)
@@ -85,12 +85,12 @@ class Roles(TokenCase):
     def test_what_lasts_ends_with_its_token(self):
         """Revoking a token ends its event stream and its upload. The upload's answer says what
         became of its jobs."""
-        reader = Reader(self, "/v1/events", headers=self.by("submit"))
+        reader = Reader(self, "/v1/events", headers=self.auth_header("submit"))
         self.cluster.broker.signal(signal.SIGSTOP)
         line = b'{"kind":"none"}\n'
-        upload = self.raw(f"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
-                          f"Authorization: Bearer {self.tokens['submit']}\r\n"
-                          f"Content-Length: {3 * len(line)}\r\n\r\n".encode() + line)
+        upload = self.open_raw_socket(f"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
+                                      f"Authorization: Bearer {self.tokens['submit']}\r\n"
+                                      f"Content-Length: {3 * len(line)}\r\n\r\n".encode() + line)
         self.get("/healthz")  # After this round trip, the first job has been sent.
         self.revoke_token("submit")
         reader.wait_end()
@@ -106,29 +106,30 @@ class Roles(TokenCase):
     def test_waiting_ends_with_its_token(self):
         """A request that waits for a job gets no result if its token is revoked before the job
         ends."""
-        job = self.post("/v1/jobs", {"kind": "hold"}, 201, **self.by("submit"))["id"]
-        self.connection.request("GET", f"/v1/jobs/{job}?wait=1m", headers=self.by("read"))
-        self.first("GET", "/healthz")  # After this round trip, the request is waiting.
+        job = self.post("/v1/jobs", {"kind": "hold"}, 201, **self.auth_header("submit"))["id"]
+        self.connection.request("GET", f"/v1/jobs/{job}?wait=1m", headers=self.auth_header("read"))
+        self.fetch_first_bytes("GET", "/healthz")  # After this round trip, the request is waiting.
         self.revoke_token("read")
         self.cluster.open_gate()
-        self.refused(Answer(self.connection.getresponse()), 403, "denied")
+        self.assert_problem(Answer(self.connection.getresponse()), 403, "denied")
 
     def test_long_orders_end_with_their_token(self):
         """An order for many jobs runs in slices. If its token is revoked midway, the answer says
         how much was done."""
         later = '{"kind":"none","delay":"1h"}\n' * 5000
-        self.ask("POST", "/v1/jobs/bulk", later, **self.by("operate"))
+        self.ask("POST", "/v1/jobs/bulk", later, **self.auth_header("operate"))
         self.cluster.broker.signal(signal.SIGSTOP)
-        self.connection.request("POST", "/v1/jobs/cancel?all=true", headers=self.by("operate"))
+        self.connection.request("POST", "/v1/jobs/cancel?all=true",
+                                headers=self.auth_header("operate"))
         wait_for(lambda: "jobs/cancel?all=true" in self.web.log(), "it has begun")
         self.revoke_token("operate")
         self.cluster.broker.signal(signal.SIGCONT)
-        self.refused(Answer(self.connection.getresponse()), 403, "denied",
-                     "repeat the call for the rest")
+        self.assert_problem(Answer(self.connection.getresponse()), 403, "denied",
+                            "repeat the call for the rest")
 
     def test_a_browser(self):
         """A browser exchanges its token for a cookie, which stays valid after a restart."""
-        answer = self.ask("POST", "/v1/session", **self.by("operate"))
+        answer = self.ask("POST", "/v1/session", **self.auth_header("operate"))
         self.assertEqual(answer.json(), {"name": "operate", "role": "operate", "queues": [],
                                          "schedules": []})
         cookie = answer.headers["Set-Cookie"]
@@ -154,7 +155,7 @@ class Roles(TokenCase):
         """A browser sends the cookies of both servers on a host to each. Signing in to one must not
         sign the user out of the other."""
         def sign_in(**sent):
-            answer = self.ask("POST", "/v1/session", **self.by("operate"), **sent)
+            answer = self.ask("POST", "/v1/session", **self.auth_header("operate"), **sent)
             return answer.headers["Set-Cookie"].split(";")[0]
 
         first, port = sign_in(), self.port
@@ -180,10 +181,11 @@ class Reach(TokenCase):
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded: 5" in self.web.log(), "the new tokens")
         self.jobs = {queue: self.post("/v1/jobs", {"kind": "none", "queue": queue}, 201,
-                                      **self.by("submit"))["id"] for queue in ("shop.a", "other")}
+                                      **self.auth_header("submit"))["id"]
+                     for queue in ("shop.a", "other")}
 
     def test_jobs(self):
-        shop = self.by("shop")
+        shop = self.auth_header("shop")
         ours, others = self.jobs["shop.a"], self.jobs["other"]
         self.get(f"/v1/jobs/{ours}", **shop)
         self.get(f"/v1/jobs/{others}", 410, **shop)
@@ -192,7 +194,7 @@ class Reach(TokenCase):
         self.assertEqual([job["id"] for job in self.get("/v1/jobs", **shop)["jobs"]], [ours])
         self.get("/v1/jobs?queue=other", 403, **shop)
         self.post("/v1/jobs", {"kind": "none", "queue": "other", "args": "secret"}, 201,
-                  **self.by("submit"))
+                  **self.auth_header("submit"))
         self.assertEqual(self.get("/v1/jobs?text=secret&limit=1", **shop),
                          # The token does not even learn that the job exists.
                          {"jobs": [], "next": None, "looked_to": None})
@@ -205,11 +207,12 @@ class Reach(TokenCase):
     def test_events_while_the_broker_is_away(self):
         """A limited token's streams wait for the broker like any other. A job of another queue then
         looks missing, whether or not somebody else follows it."""
-        follower = Reader(self, f"/v1/jobs/{self.jobs['other']}/events", headers=self.by("read"))
-        follower.wait(lambda r: r.of("state"))
+        follower = Reader(self, f"/v1/jobs/{self.jobs['other']}/events",
+                          headers=self.auth_header("read"))
+        follower.wait(lambda r: r.data_of_type("state"))
         self.cluster.broker.kill()
         jobs = (self.jobs["shop.a"], self.jobs["other"], wire.id_text(1 << 40))
-        ours, *others = [Reader(self, f"/v1/jobs/{job}/events", headers=self.by("shop"))
+        ours, *others = [Reader(self, f"/v1/jobs/{job}/events", headers=self.auth_header("shop"))
                          for job in jobs]
         self.assertFalse(any(reader.events for reader in (ours, *others)))
         self.cluster.start_broker()
@@ -218,13 +221,13 @@ class Reach(TokenCase):
             absent = {"id": job, "state": None}
             self.assertEqual([(event.id, event.type, event.data) for event in reader.events],
                              [(None, "state", absent), (None, "end", absent)])
-        ours.wait(lambda r: r.of("state"), 60)
-        self.post(f"/v1/jobs/{jobs[0]}/cancel", **self.by("shop"))
+        ours.wait(lambda r: r.data_of_type("state"), 60)
+        self.post(f"/v1/jobs/{jobs[0]}/cancel", **self.auth_header("shop"))
         ours.wait_end()
-        self.assertEqual(ours.of("end")[0]["state"], "cancelled")
+        self.assertEqual(ours.data_of_type("end")[0]["state"], "cancelled")
 
     def test_submits(self):
-        shop = self.by("shop")
+        shop = self.auth_header("shop")
         self.post("/v1/jobs", {"kind": "none", "queue": "shop.b"}, 201, **shop)
         self.post("/v1/jobs", {"kind": "none"}, 403, **shop)
         self.assertIn('audit: refused order="POST /v1/jobs" text="the token shop is not for the '
@@ -235,7 +238,7 @@ class Reach(TokenCase):
         self.assertEqual(lines[1]["error"]["code"], "denied")
 
     def test_queues_and_figures(self):
-        shop = self.by("shop")
+        shop = self.auth_header("shop")
         self.assertEqual([queue["queue"] for queue in self.get("/v1/queues", **shop)], ["shop.a"])
         self.post("/v1/queues/other/pause", status=403, **shop)
         self.post("/v1/queues/shop.a/pause", **shop)
@@ -244,7 +247,7 @@ class Reach(TokenCase):
         self.get("/metrics", 403, **shop)
 
     def test_schedules(self):
-        shop, cron = self.by("shop"), self.by("cron")
+        shop, cron = self.auth_header("shop"), self.auth_header("cron")
         for name, queue in (("nightly", "other"), ("weekly", "shop.a")):
             self.muster("schedule", "put", name, "--every", "1h", "--kind", "none",
                         "--queue", queue)
@@ -264,7 +267,7 @@ class Reach(TokenCase):
     def test_watch_token(self):
         """A watch token shows one job, to a page of any site, and without its private fields."""
         made = self.post("/v1/jobs", {"kind": "good", "args": {"secret": 1}}, 201,
-                         **self.by("submit"))
+                         **self.auth_header("submit"))
         path = f"/v1/jobs/{made['id']}?wait=30s&token="
         answer = self.ask("GET", path + made["watch_token"], Origin="https://shop.example")
         self.assertEqual(answer.headers["Access-Control-Allow-Origin"], "*")
@@ -280,19 +283,21 @@ class Reach(TokenCase):
     def test_events(self):
         """A limited token gets only its queues' events. A watch token gets its job's events,
         without the private fields."""
-        made = self.post("/v1/jobs", {"kind": "none", "queue": "shop.b"}, 201, **self.by("shop"))
+        made = self.post("/v1/jobs", {"kind": "none", "queue": "shop.b"}, 201,
+                         **self.auth_header("shop"))
         stream = f"/v1/jobs/{made['id']}/events?token={made['watch_token']}"
         self.get(f"{stream}&log=1", 403)
-        self.get(f"/v1/jobs/{self.jobs['other']}/events", 410, **self.by("shop"))
-        readers = [Reader(self, "/v1/events?topic=job.cancelled", headers=self.by("shop")),
+        self.get(f"/v1/jobs/{self.jobs['other']}/events", 410, **self.auth_header("shop"))
+        readers = [Reader(self, "/v1/events?topic=job.cancelled", headers=self.auth_header("shop")),
                    Reader(self, stream)]
-        readers[1].wait(lambda r: r.of("state"))
+        readers[1].wait(lambda r: r.data_of_type("state"))
         for job in (self.jobs["other"], made["id"]):
-            self.post(f"/v1/jobs/{job}/cancel", **self.by("operate"))
-        readers[0].wait(lambda r: r.of("message"))
-        self.assertEqual([event["id"] for event in readers[0].of("message")], [made["id"]])
+            self.post(f"/v1/jobs/{job}/cancel", **self.auth_header("operate"))
+        readers[0].wait(lambda r: r.data_of_type("message"))
+        self.assertEqual([event["id"] for event in readers[0].data_of_type("message")],
+                         [made["id"]])
         readers[1].wait_end()
-        [end] = readers[1].of("end")
+        [end] = readers[1].data_of_type("end")
         self.assertEqual(end["state"], "cancelled")
         self.assertFalse({"worker", "queue", "attempts"} & set(end))
 
@@ -303,7 +308,7 @@ class Start(WebCase):
         pages."""
         for method, path, _, _ in sample_requests():
             with self.subTest(f"{method} {path}"):
-                self.assertNotIn(self.first(method, path)[0], (401, 403))
+                self.assertNotIn(self.fetch_first_bytes(method, path)[0], (401, 403))
                 self.assertEqual(self.ask(method, path, Host="elsewhere.example").status, 421)
                 if method != "GET":
                     answer = self.ask(method, path, Origin="http://elsewhere.example")
@@ -321,7 +326,7 @@ class Start(WebCase):
         self.connection.close()
         self.web.stop()
         self.start_web()
-        self.refused(self.ask("GET", path), 401, "denied", "started again", "--tokens")
+        self.assert_problem(self.ask("GET", path), 401, "denied", "started again", "--tokens")
 
     def test_refused(self):
         """muster web refuses to serve other machines without tokens. The address here is reserved

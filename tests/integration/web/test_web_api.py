@@ -14,7 +14,7 @@ import jsonschema
 
 from lib.main import main
 from lib.page import BROWSERS
-from lib.web import SOURCE, Answer, WebCase, routes
+from lib.web import SOURCE, Answer, WebCase, read_routes
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "page"
 API = json.loads((SOURCE / "openapi.json").read_text(encoding="utf-8"))
@@ -54,7 +54,7 @@ class Api(WebCase):
 
     def read_stream_start(self, path):
         """Returns the answer of a stream, with only its first bytes as the body."""
-        status, headers, body = self.first("GET", path)
+        status, headers, body = self.fetch_first_bytes("GET", path)
         return Told(status, headers, body)
 
     def call_checked(self, operation, status, *, body=None, query="", endless=False, **path):
@@ -84,7 +84,7 @@ class Api(WebCase):
             names = [one["name"] for one in map(resolve_refs, about.get("parameters", ()))
                      if one["in"] == "query"]
             told[operation] = (method, path, sorted(names))
-        rows = {row[0]: (row[1], row[2], sorted(row[5])) for row in routes()}
+        rows = {row[0]: (row[1], row[2], sorted(row[5])) for row in read_routes()}
         self.assertEqual(told, rows)
         for about in resolve_refs(API["components"]["schemas"]).values():
             jsonschema.Draft202012Validator.check_schema(about)
@@ -230,7 +230,8 @@ class Api(WebCase):
         self.call_checked("schedules_sync", 200, query="?source=app/shop", body={"c": entry})
         self.assertIn("event: end\n", self.call_checked("job_events", 200, ID=job).body)
         self.assertIn("retry: ", self.call_checked("events", 200, endless=True).body)
-        self.assertEqual(self.called, {row[0] for row in routes()}, "each call has its line here")
+        self.assertEqual(self.called, {row[0] for row in read_routes()},
+                         "each call has its line here")
 
 
 class Printed(io.BytesIO):

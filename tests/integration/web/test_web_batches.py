@@ -17,7 +17,7 @@ class Calls(TokenCase):
     def ask(self, method, path, body=None, **headers):
         """Sends a request as `operate`, unless the path has a watch token, which must be the only
         token."""
-        own = {} if "token=" in path else self.by("operate")
+        own = {} if "token=" in path else self.auth_header("operate")
         return super().ask(method, path, body, **(headers or own))
 
     def post_job(self, kind="good", **job):
@@ -37,7 +37,8 @@ class Calls(TokenCase):
         bad = self.post_job("bad", batch="a/2", after="a/1", max_attempts=1)["id"]
         self.post_job(batch="b", after=["a/2"])
         self.assertEqual(self.get("/v1/batches/a%2F1?wait=1ms")["state"], "running")
-        self.connection.request("GET", "/v1/batches/a%2F2?wait=1m", headers=self.by("read"))
+        self.connection.request("GET", "/v1/batches/a%2F2?wait=1m",
+                                headers=self.auth_header("read"))
         self.cluster.open_gate()
         batch = json.load(self.connection.getresponse())
         self.assertEqual((batch["state"], [job["id"] for job in batch["held_by"]]),
@@ -56,8 +57,8 @@ class Calls(TokenCase):
         for order in "cancel", "retry", "delete":
             self.post(f"/v1/jobs/{order}?batch=", status=400)
         self.get("/v1/batches/nothing", 404)
-        self.refused(self.ask("POST", "/v1/jobs", {"kind": "good", "batch": "a/1"}), 409,
-                     "batch_ended")
+        self.assert_problem(self.ask("POST", "/v1/jobs", {"kind": "good", "batch": "a/1"}), 409,
+                            "batch_ended")
 
         metrics = re.sub(r'broker="[^"]*",?', "", self.get("/metrics").body)
         self.assertEqual(re.findall(r'^muster_batches\{state="(\w+)"\} 1$', metrics, re.M),
@@ -91,7 +92,7 @@ class Calls(TokenCase):
         self.make_token("shop", "--role", "operate", "--queue", "shop")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
-        shop, before = self.by("shop"), self.get("/v1/batches/one")
+        shop, before = self.auth_header("shop"), self.get("/v1/batches/one")
         jobs = [{"queue": "shop", **job} for job in (
             {"batch": "own"}, {"batch": "one"}, {"batch": "own"}, {"after": ["own", "one"]},
             {"batch": "next", "after": "own"})]
@@ -118,7 +119,7 @@ class Page(PageCase):
             self.post("/v1/jobs", {"kind": kind, "batch": f"order/{step}", "max_attempts": 1,
                                    "after": after and [f"order/{one}" for one in after]}, 201)
         self.get("/v1/batches/order%2Fpack?wait=30s")
-        self.browse("batches.js")
+        self.run_browser_script("batches.js")
 
 
 if __name__ == "__main__":

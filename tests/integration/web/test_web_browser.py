@@ -51,9 +51,9 @@ class Files(WebCase):
         self.assertLess(bytes_sent, 60 << 10)
 
     def test_nothing_there(self):
-        self.refused(self.ask("GET", "/page/0123456789ab/main.js"), 404, "not_found")
-        self.refused(self.ask("GET", "/page/../routes.def"), 404, "not_found")
-        self.refused(self.ask("POST", "/"), 404, "not_found")
+        self.assert_problem(self.ask("GET", "/page/0123456789ab/main.js"), 404, "not_found")
+        self.assert_problem(self.ask("GET", "/page/../routes.def"), 404, "not_found")
+        self.assert_problem(self.ask("POST", "/"), 404, "not_found")
 
 
 @unittest.skipUnless(shutil.which("node"), "node is not installed")

@@ -50,7 +50,7 @@ class Requests(Alone):
     def send_raw_request(self, line, *headers, body=""):
         """Sends a raw request, reads until the server closes, and returns (head, body)."""
         head = "".join(f"{header}\r\n" for header in (f"{line} HTTP/1.1", *headers))
-        peer = self.raw(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+        peer = self.open_raw_socket(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
         answer = b"".join(iter(lambda: peer.recv(65536), b""))
         head, _, body = answer.partition(b"\r\n\r\n")
         return head.decode(), body
@@ -107,12 +107,12 @@ class Requests(Alone):
                                (lines.encode("utf-16"), "UTF-16"),
                                (lines.encode("utf-16-be"), "UTF-16"),
                                (lines.encode("utf-32"), "UTF-32")):
-                self.refused(self.ask("POST", path, body), 400, "invalid", name)
+                self.assert_problem(self.ask("POST", path, body), 400, "invalid", name)
             for coding in ("GZIP", "identity, br"):
-                self.refused(self.ask("POST", path, b"\x1b\x03", Content_Encoding=coding),
-                             415, "invalid", coding.split()[-1].lower())
-        self.refused(self.ask("POST", "/v1/jobs/bulk", f"[{JOB}]".encode("utf-8-sig")),
-                     400, "invalid", "JSON array")
+                self.assert_problem(self.ask("POST", path, b"\x1b\x03", Content_Encoding=coding),
+                                    415, "invalid", coding.split()[-1].lower())
+        self.assert_problem(self.ask("POST", "/v1/jobs/bulk", f"[{JOB}]".encode("utf-8-sig")),
+                            400, "invalid", "JSON array")
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
         answer = self.ask("POST", "/v1/jobs/bulk", lines.encode("utf-8-sig"),
                           Content_Encoding="utf-8")
@@ -129,7 +129,7 @@ class Settings(Alone):
             self.start_web(f"--config={file}", *flags)
             self.assertEqual(self.get(f"/v1/jobs/{job}")["args"],
                              {"a": "[hidden]", "b c": "[hidden]", "d": 3}, text)
-        self.assertEqual(self.first("GET", "/v1/events?topic=+job.failed+")[0], 200)
+        self.assertEqual(self.fetch_first_bytes("GET", "/v1/events?topic=+job.failed+")[0], 200)
 
         broker = self.cluster.endpoints["frontend"]
         host = broker.removeprefix("tcp://")
@@ -187,15 +187,15 @@ class Streams(Alone):
         last_id = self.first_event_id(path)
         job = self.post("/v1/jobs", JOB, 201)["id"]
         reader = Reader(self, path, last_id)
-        self.assertEqual(reader.wait(lambda _: reader.of("message"))[0]["id"], job)
+        self.assertEqual(reader.wait(lambda _: reader.data_of_type("message"))[0]["id"], job)
 
         # The feed is interrupted, and no event is numbered during the interruption.
         path = "/v1/events?topic=job.failed"
         last_id, staying = self.first_event_id(path), Reader(self, path)
         self.cluster.restart_broker()
-        staying.wait(lambda _: staying.of("gap"))
+        staying.wait(lambda _: staying.data_of_type("gap"))
         back = Reader(self, path, last_id)
-        back.wait(lambda _: back.of("gap"))
+        back.wait(lambda _: back.data_of_type("gap"))
 
     def test_characters_stay_whole(self):
         script = self.cluster.folder / "writer.py"
@@ -207,7 +207,7 @@ class Streams(Alone):
 
         def follow_log(job):
             reader = Reader(self, f"/v1/jobs/{job}/events?log=true")
-            return reader, lambda: "".join(part["text"] for part in reader.of("log"))
+            return reader, lambda: "".join(part["text"] for part in reader.data_of_type("log"))
 
         job = submit_write_job("a😀b😀", 2, 9, 10)
         reader, text = follow_log(job)

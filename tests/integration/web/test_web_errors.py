@@ -93,7 +93,7 @@ class Groups(Case):
                              ("since=yesterday", "a time such as"), ("before=1", "a job's id"),
                              ("state=ready", "unknown parameter")):
             with self.subTest(query=query):
-                self.refused(self.ask("GET", f"/v1/errors?{query}"), 400, "invalid", words)
+                self.assert_problem(self.ask("GET", f"/v1/errors?{query}"), 400, "invalid", words)
 
 
 class Many(WebCase):
@@ -107,9 +107,9 @@ class Many(WebCase):
                                   name="server", slots=1)
         self.muster("submit", "--file=-", stdin='{"kind": "no"}\n' * self.JOBS)
         wait_for(lambda: self.get("/v1/stats")["parked"] == self.JOBS, "all are parked")
-        looks = [self.raw(b"GET /v1/errors HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        looks = [self.open_raw_socket(b"GET /v1/errors HTTP/1.1\r\nHost: localhost\r\n\r\n")
                  for _ in range(4)]
-        self.assertEqual(self.first("GET", "/v1/jobs?limit=1")[0], 200)
+        self.assertEqual(self.fetch_first_bytes("GET", "/v1/jobs?limit=1")[0], 200)
         self.assertEqual(select.select(looks, [], [], 0)[0], [], "the list had to wait for them")
         for look in looks:
             self.assertIn(b"200 OK", look.recv(100))
@@ -151,9 +151,10 @@ class Orders(Case):
             with self.subTest(body=str(body)[:40]):
                 for what in ("retry", "export"):
                     answer = self.ask("POST", f"/v1/jobs/{what}", body)
-                    self.refused(answer, 400, "invalid", words)
-        self.refused(self.ask("POST", "/v1/jobs/delete?queue=a", {"ids": [job]}), 400, "invalid",
-                     "not both")
+                    self.assert_problem(answer, 400, "invalid", words)
+        self.assert_problem(self.ask("POST", "/v1/jobs/delete?queue=a", {"ids": [job]}), 400,
+                            "invalid",
+                            "not both")
 
     def test_export(self):
         """The lines of an export can be submitted to create the same jobs again."""
@@ -167,8 +168,8 @@ class Orders(Case):
             {"kind": "image.resize", "queue": "default", "args": {"a": [1.5, None, "\u202e"]}}])
         done = self.submit("image.resize", f'"{"x" * 4096}"', "--queue=done")
         self.post(f"/v1/jobs/{done}/cancel")
-        self.refused(self.ask("POST", "/v1/jobs/export", {"ids": [*ids, done]}), 409,
-                     "wrong_state", done, "retain-args")
+        self.assert_problem(self.ask("POST", "/v1/jobs/export", {"ids": [*ids, done]}), 409,
+                            "wrong_state", done, "retain-args")
         (self.cluster.folder / "again.ndjson").write_text(lines.body)
         self.muster("submit", "--file", self.cluster.folder / "again.ndjson")
         wait_for(lambda: self.get("/v1/errors")["looked"] == 4, "they have failed again")
@@ -184,7 +185,7 @@ class Tokens(TokenCase, Case):
         self.make_token("post", "--role", "operate", "--queue", "mail")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the token is known")
-        self.headers, mine = self.by("operate"), self.by("post")
+        self.headers, mine = self.auth_header("operate"), self.auth_header("post")
         [ours], [theirs] = (self.make_parked_jobs("mail.send", 1, queue=queue)
                             for queue in self.queues)
         told = self.get("/v1/errors", **mine)
@@ -211,7 +212,7 @@ class Page(PageCase, Case):
             "mail.send": "cat", "image.resize": "echo vips: not found >&2; exit 65"})
         self.muster("workers", "drain", "worker")
         self.make_parked_jobs("image.resize", 1, 2)
-        self.browse("errors.js", steps={"fail": self.make_failing_jobs})
+        self.run_browser_script("errors.js", steps={"fail": self.make_failing_jobs})
         self.assertEqual(self.get("/v1/stats")["failing"], 6)
         listed = self.muster("list", "--failing", "--json").out
         self.assertEqual(listed.count('"crm.sync"'), 6)

@@ -32,7 +32,7 @@ KINDS = {
 
 
 def count_topics(reader):
-    return collections.Counter(data["topic"] for data in reader.of("message"))
+    return collections.Counter(data["topic"] for data in reader.data_of_type("message"))
 
 
 class EventsCase(WebCase):
@@ -78,27 +78,28 @@ class Job(EventsCase):
         job = self.submit_paused("export")
         reader, silent = self.follow_job(job, log=True), self.follow_job(job)
         for one in (reader, silent):
-            one.wait(lambda r: r.of("state"))
+            one.wait(lambda r: r.data_of_type("state"))
         self.resume_default_queue()
-        reader.wait(lambda r: r.of("progress") and r.of("progress")[-1]["done"] == 3)
-        self.assertEqual(reader.of("progress")[-1]["percent"], 100)
-        self.assertEqual(reader.of("progress")[-1]["text"], "pages")
-        self.assertFalse(reader.of("end"))
+        reader.wait(lambda r: r.data_of_type("progress")
+                    and r.data_of_type("progress")[-1]["done"] == 3)
+        self.assertEqual(reader.data_of_type("progress")[-1]["percent"], 100)
+        self.assertEqual(reader.data_of_type("progress")[-1]["text"], "pages")
+        self.assertFalse(reader.data_of_type("end"))
         self.cluster.open_gate()
         reader.wait_end()
         silent.wait_end()
-        states = [state["state"] for state in reader.of("state")]
+        states = [state["state"] for state in reader.data_of_type("state")]
         self.assertEqual(list(dict.fromkeys(states)), ["ready", "running", "completed"])
-        self.assertEqual("".join(part["text"] for part in reader.of("log")),
+        self.assertEqual("".join(part["text"] for part in reader.data_of_type("log")),
                          "page 1\npage 2\npage 3\nlast page: Käse\n")
-        self.assertEqual({part["missed"] for part in reader.of("log")}, {0})
+        self.assertEqual({part["missed"] for part in reader.data_of_type("log")}, {0})
         self.assert_ids_resumable(reader)
         for one in (reader, silent):
             self.assertEqual(one.events[-1].type, "end")
-            [end] = one.of("end")
+            [end] = one.data_of_type("end")
             self.assertEqual((end["id"], end["result"]), (job, {"url": "/files/1.csv"}))
             self.assertNotIn("args", end)
-        self.assertFalse(silent.of("log"))
+        self.assertFalse(silent.data_of_type("log"))
         # A browser reconnects after the stream ends. It gets the end if it may have missed it, and
         # is otherwise told to stop.
         again = self.follow_job(job)
@@ -111,28 +112,28 @@ class Job(EventsCase):
         bad = self.submit("bad")
         reader = self.follow_job(bad)
         reader.wait_end()
-        self.assertEqual(reader.of("end")[0]["state"], "parked")
-        self.assertEqual(reader.of("end")[0]["error"]["code"], "exit_65")
+        self.assertEqual(reader.data_of_type("end")[0]["state"], "parked")
+        self.assertEqual(reader.data_of_type("end")[0]["error"]["code"], "exit_65")
         waiting = self.submit("never")
         reader = self.follow_job(waiting)
-        reader.wait(lambda r: r.of("state"))
+        reader.wait(lambda r: r.data_of_type("state"))
         self.json("cancel", waiting)
         reader.wait_end()
-        self.assertEqual(reader.of("end")[0]["state"], "cancelled")
+        self.assertEqual(reader.data_of_type("end")[0]["state"], "cancelled")
         # No event announces an expiry, and nobody else reads the job.
         reader = self.follow_job(self.submit("never", "--expires-in=1s"))
         reader.wait_end()
-        self.assertEqual(reader.of("end")[0]["state"], "expired")
+        self.assertEqual(reader.data_of_type("end")[0]["state"], "expired")
 
     def test_attempts(self):
         job = self.submit_paused("twice", "--backoff", "fixed:1s")
         reader = self.follow_job(job, log=True)
-        reader.wait(lambda r: r.of("state"))
+        reader.wait(lambda r: r.data_of_type("state"))
         self.resume_default_queue()
         reader.wait_end()
-        self.assertEqual(reader.of("end")[0]["state"], "completed")
+        self.assertEqual(reader.data_of_type("end")[0]["state"], "completed")
         text = {}
-        for part in reader.of("log"):
+        for part in reader.data_of_type("log"):
             text[part["attempt"]] = text.get(part["attempt"], "") + part["text"]
         for attempt, lines in text.items():
             self.assertIn(f"attempt {attempt}\n", lines)
@@ -148,7 +149,7 @@ class Job(EventsCase):
         job = self.submit("gate")
         self.wait_handled("start", job)
         reader = self.follow_job(job, log=True)
-        reader.wait(lambda r: r.of("state"))
+        reader.wait(lambda r: r.data_of_type("state"))
         self.cluster.broker.kill()
         # Pages are opened and reloaded meanwhile. They must not be refused, because a refused
         # browser never reconnects.
@@ -158,21 +159,22 @@ class Job(EventsCase):
         self.cluster.open_gate()
         for one in (reader, *others):
             one.wait_end(60)
-        self.assertEqual([one.of("end")[0]["state"] for one in (reader, *others)],
+        self.assertEqual([one.data_of_type("end")[0]["state"] for one in (reader, *others)],
                          ["completed", "completed", "completed", None])
 
     def test_web_restarted(self):
         job = self.submit("export")
         reader = self.follow_job(job, log=True)
-        reader.wait(lambda r: r.of("log"))
+        reader.wait(lambda r: r.data_of_type("log"))
         self.restart_web()
         reader.wait_end()
         again = self.follow_job(job, log=True, last_id=reader.last_id)
         self.cluster.open_gate()
         again.wait_end()
-        self.assertEqual("".join(part["text"] for part in reader.of("log") + again.of("log")),
+        parts = reader.data_of_type("log") + again.data_of_type("log")
+        self.assertEqual("".join(part["text"] for part in parts),
                          "page 1\npage 2\npage 3\nlast page: Käse\n")
-        self.assertEqual(again.of("end")[0]["state"], "completed")
+        self.assertEqual(again.data_of_type("end")[0]["state"], "completed")
 
 
 class All(EventsCase):
@@ -189,8 +191,8 @@ class All(EventsCase):
                                               "queue.paused.mail": 1})
         self.assertLessEqual({"job.submitted.mail", "job.started.default"},
                              set(count_topics(everything)))
-        self.refused(self.ask("GET", "/v1/events?topic=job.complete&topic=jobs.failed"), 400,
-                     "invalid", "jobs.failed", "did you mean \"job.failed")
+        self.assert_problem(self.ask("GET", "/v1/events?topic=job.complete&topic=jobs.failed"), 400,
+                            "invalid", "jobs.failed", "did you mean \"job.failed")
         self.assertEqual(self.stream_status("/v1/events?topic=broker.beat"), 400)
 
     def test_last_event_id(self):
@@ -202,14 +204,15 @@ class All(EventsCase):
         again = self.open_event_reader("/v1/events?topic=job.submitted", reader.last_id)
         jobs.append(self.submit("never"))
         again.wait(lambda r: len(r.events) == 6)
-        self.assertEqual([data["id"] for data in reader.of("message") + again.of("message")], jobs)
+        messages = reader.data_of_type("message") + again.data_of_type("message")
+        self.assertEqual([data["id"] for data in messages], jobs)
         # muster web did not receive other topics while nobody subscribed to them, so there is a
         # gap.
         other = self.open_event_reader("/v1/events?topic=queue.paused", reader.last_id)
-        other.wait(lambda r: r.of("gap"))
+        other.wait(lambda r: r.data_of_type("gap"))
         for invented in ("x", f"{reader.last_id}0", "-", "0" * 500):
             self.open_event_reader("/v1/events?topic=job.submitted", invented).wait(
-                lambda r: r.of("gap"))
+                lambda r: r.data_of_type("gap"))
 
     def test_web_restarted(self):
         reader = self.open_event_reader("/v1/events?topic=job.submitted")
@@ -220,17 +223,17 @@ class All(EventsCase):
         again.wait(lambda r: r.events)
         self.assertEqual([event.type for event in again.events], ["gap"])
         job = self.submit("never")
-        again.wait(lambda r: [data["id"] for data in r.of("message")] == [job])
+        again.wait(lambda r: [data["id"] for data in r.data_of_type("message")] == [job])
 
     def test_broker_killed_and_back(self):
         reader = self.open_event_reader("/v1/events?topic=job")
         self.submit("never")
         reader.wait(lambda r: r.events)
         self.cluster.restart_broker()
-        reader.wait(lambda r: r.of("gap"), 60)
+        reader.wait(lambda r: r.data_of_type("gap"), 60)
         job = self.submit("never")
-        reader.wait(lambda r: job in [data["id"] for data in r.of("message")])
-        self.assertEqual(len(reader.of("gap")), 1)
+        reader.wait(lambda r: job in [data["id"] for data in r.data_of_type("message")])
+        self.assertEqual(len(reader.data_of_type("gap")), 1)
 
     def test_connection_is_kept(self):
         reader = self.open_event_reader("/v1/events?topic=queue")
@@ -253,16 +256,17 @@ class Two(EventsCase):
         reader = self.open_event_reader("/v1/events?topic=job.submitted")
         jobs = [wire.id_text(cluster.client().submit("never")[0])
                 for cluster in (self.cluster, self.other)]
-        reader.wait(lambda r: sorted(data["id"] for data in r.of("message")) == sorted(jobs))
-        self.assertFalse(reader.of("gap"))
+        reader.wait(lambda r: sorted(data["id"]
+                                     for data in r.data_of_type("message")) == sorted(jobs))
+        self.assertFalse(reader.data_of_type("gap"))
         followers = [self.follow_job(job) for job in jobs]
         for one in followers:
-            one.wait(lambda r: r.of("state"))
+            one.wait(lambda r: r.data_of_type("state"))
         self.other.broker.kill()
         self.json("cancel", jobs[0])
         followers[0].wait_end()
         self.other.start_broker(shard=1)
-        reader.wait(lambda r: r.of("gap"), 60)
+        reader.wait(lambda r: r.data_of_type("gap"), 60)
         self.other.client().ask("CANCEL", ids=[wire.id_number(jobs[1])])
         followers[1].wait_end(60)
 
@@ -291,7 +295,7 @@ class Crowd(EventsCase):
         for count in range(500, 19001, 500):
             client.submit(args=[{}] * 500, **names)
             quick.wait(lambda r, count=count: len(r.events) >= count)
-        self.assertFalse(quick.of("gap"))
+        self.assertFalse(quick.data_of_type("gap"))
         text = b""
         slow.settimeout(30)
         while b"event: gap" not in text[-200000:]:
@@ -426,19 +430,19 @@ class WithKeys(KeyCase):
         that client gets an error."""
         self.start_web(environment=self.some.environment())
         for _ in range(2):
-            self.assertEqual(WebCase.first(self, "GET", "/v1/events")[0], 502)
+            self.assertEqual(WebCase.fetch_first_bytes(self, "GET", "/v1/events")[0], 502)
 
     def test_without_right_to_the_feed(self):
         """Without the right to read the feed, single jobs can still be followed."""
         self.start_web(environment=self.some.environment())
         [job] = self.admin.submit("never")
         reader = Reader(self, f"/v1/jobs/{wire.id_text(job)}/events")
-        reader.wait(lambda r: r.of("state"))
+        reader.wait(lambda r: r.data_of_type("state"))
         wait_for(lambda: "refuses this key" in self.web.log(), self.web.log)
         self.assertEqual(self.ask("GET", "/v1/events").status, 502)
         self.admin.ask("CANCEL", ids=[job])
         reader.wait_end()
-        self.assertEqual(reader.of("end")[0]["state"], "cancelled")
+        self.assertEqual(reader.data_of_type("end")[0]["state"], "cancelled")
 
 
 if __name__ == "__main__":

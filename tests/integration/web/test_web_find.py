@@ -27,7 +27,8 @@ class Far(WebCase):
         self.assertEqual(times[:-1], sorted(times[:-1], reverse=True))
         self.assertGreaterEqual(times[-2], created)
         self.assertEqual(self.get(f"/v1/jobs?text=ada&until={created}")["jobs"], [])
-        self.refused(self.ask("GET", "/v1/jobs?text=M%FCller"), 400, "invalid", "text is not UTF-8")
+        self.assert_problem(self.ask("GET", "/v1/jobs?text=M%FCller"), 400, "invalid",
+                            "text is not UTF-8")
         [found] = self.get("/v1/jobs?text=ada&after=0000000000000&limit=1")["jobs"]
         self.assertEqual(found["id"], job)
 
@@ -62,9 +63,10 @@ class Keys(WebCase):
         self.wait_state(first, "completed")
         self.assertEqual(self.search_ids(**key), [])
         self.assertEqual(self.search_ids(**{**key, "queue": "other"}), [elsewhere])
-        self.refused(self.ask("GET", "/v1/jobs?unique_key=a&kind=hold"), 400, "invalid",
-                     "needs a queue and a kind")
-        self.refused(self.ask("GET", "/v1/jobs?unique_key="), 400, "invalid", "must not be empty")
+        self.assert_problem(self.ask("GET", "/v1/jobs?unique_key=a&kind=hold"), 400, "invalid",
+                            "needs a queue and a kind")
+        self.assert_problem(self.ask("GET", "/v1/jobs?unique_key="), 400, "invalid",
+                            "must not be empty")
         self.assertIn("needs --queue", self.muster("list", "--unique=a", status=2).err)
 
     def test_idempotency_key(self):
@@ -93,7 +95,7 @@ class Field(PageCase):
         self.muster("submit", "--file=-", stdin='{"kind": "none", "delay": "1h"}\n' * 249)
         self.wait_state(self.submit("bad", "--max-attempts", "1"), "parked")
         self.wait_state(job, "completed")
-        self.browse("find.js", job, steps={"submit more": self.submit_and_check_fields})
+        self.run_browser_script("find.js", job, steps={"submit more": self.submit_and_check_fields})
 
     def assert_finds(self, jobs, **filters):
         """Asserts that these filters find exactly `jobs`, both over HTTP and with `muster list`."""

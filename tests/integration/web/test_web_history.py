@@ -5,7 +5,7 @@ from unittest import mock
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import SECOND, THIRD, released
+from lib.released import SECOND, THIRD, build_release
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -59,7 +59,7 @@ class History(WebCase):
         self.restart_web(kill=False)
         self.assertIn(2, self.read_history("mail", "blocked").values())
         before = self.read_history("mail")
-        with mock.patch("lib.web.bin_folder", return_value=released(THIRD) / "build/bin"):
+        with mock.patch("lib.web.bin_folder", return_value=build_release(THIRD) / "build/bin"):
             self.restart_web()
         self.assertEqual(self.read_history("mail"), before)
         self.restart_web()
@@ -79,7 +79,7 @@ class History(WebCase):
         start, end = (datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=hours)
                       for hours in (4, 3))
         self.muster("schedule", "backfill", "tick", f"--from={start:%FT%TZ}", f"--to={end:%FT%TZ}")
-        with mock.patch("lib.web.bin_folder", return_value=released(commit) / "build/bin"):
+        with mock.patch("lib.web.bin_folder", return_value=build_release(commit) / "build/bin"):
             self.restart_web()
         before = wait_for(lambda: self.read_history("mail"), "a sample")
         [schedule] = self.get("/v1/calendar")["schedules"]
@@ -120,7 +120,7 @@ class History(WebCase):
     def test_parameters(self):
         for query, word in (("span=1w", "1h or 3d"), ("figure=size", "wait_ms"),
                             ("points=1", "points"), ("limit=3", "limit")):
-            self.refused(self.ask("GET", f"/v1/history?{query}"), 400, "invalid", word)
+            self.assert_problem(self.ask("GET", f"/v1/history?{query}"), 400, "invalid", word)
         told = self.get("/v1/history?points=60&span=3d")
         self.assertEqual((told["points"], told["step_s"], told["others"]), (54, 4800, None))
 
@@ -136,11 +136,12 @@ class Reach(TokenCase):
         self.submit("nobody", "--queue", "bank")
 
         def history_queue_names(name, query=""):
-            answer = self.get(f"/v1/history{query}", **self.by(name))
+            answer = self.get(f"/v1/history{query}", **self.auth_header(name))
             return {one["queue"] for one in answer["queues"]}
         wait_for(lambda: history_queue_names("read") == {"shop.mail", "bank"}, "a sample")
         self.assertEqual(history_queue_names("shop"), {"shop.mail"})
-        self.refused(self.ask("GET", "/v1/history?queue=bank", **self.by("shop")), 403, "denied")
+        self.assert_problem(self.ask("GET", "/v1/history?queue=bank", **self.auth_header("shop")),
+                            403, "denied")
 
 
 class Page(PageCase):
@@ -151,13 +152,13 @@ class Page(PageCase):
     def test_queue(self):
         self.submit("mail.send", "--queue", "default")
         self.submit("nobody", "--queue", "default")
-        self.browse("queue.js")
+        self.run_browser_script("queue.js")
 
     def test_nobody_is_kept_out(self):
         self.submit("nobody", "--queue", "default")
         for number in range(45):  # more queues than the home page shows at first
             self.submit("nobody", "--queue", f"tenant.{number}")
-        self.browse("views.js", "./", "queue?name=default", "queue?name=nothing.here")
+        self.run_browser_script("views.js", "./", "queue?name=default", "queue?name=nothing.here")
 
 
 class Home(PageCase):
@@ -180,7 +181,8 @@ class Home(PageCase):
         self.submit("nobody", "--queue", "lonely")
         wait_for(lambda: sum(one["oldest_ready_s"] > 5 for one in self.get("/v1/queues")) == 2,
                  "they wait for long enough to be asked why")
-        self.browse("home.js", steps={"cancel": lambda: self.post("/v1/jobs/cancel?queue=low")})
+        self.run_browser_script("home.js",
+                                steps={"cancel": lambda: self.post("/v1/jobs/cancel?queue=low")})
 
 
 if __name__ == "__main__":

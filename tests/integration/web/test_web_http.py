@@ -22,17 +22,18 @@ class Requests(WebCase):
     flags = ("--max-body=64KiB",)
 
     def test_paths_and_methods(self):
-        self.refused(self.ask("GET", "/v2/jobs"), 404, "not_found", "/v1/openapi.json")
+        self.assert_problem(self.ask("GET", "/v2/jobs"), 404, "not_found", "/v1/openapi.json")
         answer = self.ask("PUT", "/v1/jobs")
-        self.refused(answer, 405, "method_not_allowed")
+        self.assert_problem(answer, 405, "method_not_allowed")
         self.assertEqual(answer.headers["Allow"], "POST, GET")
-        self.refused(self.ask("GET", "/v1/jobs?stat=ready"), 400, "invalid",
-                     'did you mean "state"?')
-        self.refused(self.ask("GET", "/v1/jobs?queue=a&queue=b"), 400, "invalid", "twice")
-        self.refused(self.ask("POST", "/v1/jobs/retry?queue=a&from_start=yes"), 400, "invalid",
-                     "from_start is true or false")
-        self.refused(self.ask("GET", "/v1/jobs/%zz"), 400, "invalid", "hexadecimal")
-        self.refused(self.ask("POST", "/v1/queues/a%00b/pause"), 400, "invalid")
+        self.assert_problem(self.ask("GET", "/v1/jobs?stat=ready"), 400, "invalid",
+                            'did you mean "state"?')
+        self.assert_problem(self.ask("GET", "/v1/jobs?queue=a&queue=b"), 400, "invalid", "twice")
+        self.assert_problem(self.ask("POST", "/v1/jobs/retry?queue=a&from_start=yes"), 400,
+                            "invalid",
+                            "from_start is true or false")
+        self.assert_problem(self.ask("GET", "/v1/jobs/%zz"), 400, "invalid", "hexadecimal")
+        self.assert_problem(self.ask("POST", "/v1/queues/a%00b/pause"), 400, "invalid")
         head = self.ask("HEAD", "/healthz")
         self.assertEqual((head.status, head.body), (200, ""))
 
@@ -42,43 +43,44 @@ class Requests(WebCase):
         for host in ("localhost", f"127.0.0.1:{self.port}", "[::1]:80", "LOCALHOST"):
             self.get("/healthz", Host=host)
         for host in ("evil.example", "localhost.evil.example", "127.0.0.1.evil.example", ""):
-            self.refused(self.ask("GET", "/healthz", Host=host), 421, "denied")
+            self.assert_problem(self.ask("GET", "/healthz", Host=host), 421, "denied")
 
     def test_body_over_limit(self):
         """A body that is announced as too large is refused before the client has sent any of it."""
-        peer = self.raw(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
-                        b"Content-Length: 1000000000\r\n\r\n")
+        peer = self.open_raw_socket(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
+                                    b"Content-Length: 1000000000\r\n\r\n")
         response = http.client.HTTPResponse(peer)
         response.begin()
-        self.refused(Answer(response), 413, "too_big", "65536 bytes")
-        self.refused(self.ask("POST", "/v1/jobs", b"x" * 65_537), 413, "too_big")
+        self.assert_problem(Answer(response), 413, "too_big", "65536 bytes")
+        self.assert_problem(self.ask("POST", "/v1/jobs", b"x" * 65_537), 413, "too_big")
         chunks = (b"x" * 1000 for _ in range(100))
-        self.refused(self.ask("POST", "/v1/jobs", chunks), 413, "too_big")
+        self.assert_problem(self.ask("POST", "/v1/jobs", chunks), 413, "too_big")
         self.get("/healthz")  # The same connection still works.
 
     def test_body_that_is_sent_all_the_same(self):
         """The server reads and discards an oversized body, because most clients read no answer
         until they have sent everything."""
         for _ in range(3):
-            self.refused(self.ask("POST", "/v1/jobs", b"x" * 5_000_000), 413, "too_big")
-            self.refused(self.ask("POST", "/v2/jobs", b"x" * 5_000_000), 404, "not_found")
+            self.assert_problem(self.ask("POST", "/v1/jobs", b"x" * 5_000_000), 413, "too_big")
+            self.assert_problem(self.ask("POST", "/v2/jobs", b"x" * 5_000_000), 404, "not_found")
         # A very large body is refused at once. The client finds the answer when it has sent
         # everything.
-        self.refused(self.ask("POST", "/v1/jobs", b"x" * 100_000_000), 413, "too_big")
+        self.assert_problem(self.ask("POST", "/v1/jobs", b"x" * 100_000_000), 413, "too_big")
         # A client that sends Expect: 100-continue is refused at once.
-        peer = self.raw(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
-                        b"Expect: 100-continue\r\nContent-Length: 5000000\r\n\r\n")
+        peer = self.open_raw_socket(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
+                                    b"Expect: 100-continue\r\nContent-Length: 5000000\r\n\r\n")
         self.assertIn(b" 413 ", peer.recv(4096))
 
     def test_headers_over_limit(self):
-        peer = self.raw(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\nX: " + b"x" * 100_000)
+        peer = self.open_raw_socket(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\nX: " +
+                                    b"x" * 100_000)
         self.assertIn(peer.recv(100).split(b" ")[1], (b"431", b"413"))
         self.get("/healthz")
 
     def test_no_http(self):
         for text in (b"\0" * 100 + b"\r\n\r\n", b"GET\r\n\r\n", b"GET / HTTP/9.9\r\n\r\n"):
             with self.subTest(text=text):
-                peer = self.raw(text)
+                peer = self.open_raw_socket(text)
                 peer.shutdown(socket.SHUT_WR)
                 wait_for(lambda: not peer.recv(4096), "the connection is closed")
         self.get("/healthz")
@@ -94,8 +96,8 @@ class Requests(WebCase):
     def test_jobs_as_they_arise(self):
         """A line of a bulk upload is submitted as soon as it is complete, without waiting for the
         next line."""
-        peer = self.raw(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
-                        b"Content-Length: 5000\r\n\r\n" b'{"kind":')
+        peer = self.open_raw_socket(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
+                                    b"Content-Length: 5000\r\n\r\n" b'{"kind":')
         self.get("/healthz")  # After this round trip, the server has read that part.
         peer.sendall(b'"none"}\n')
         wait_for(lambda: self.get("/v1/jobs?kind=none")["jobs"], "the job is there")
@@ -108,7 +110,7 @@ class Slow(WebCase):
         """Returns the seconds until the server disconnects a client that sends `text`, and then
         `drip` now and then."""
         begun = time.monotonic()
-        peer = self.raw(text)
+        peer = self.open_raw_socket(text)
 
         def drip_and_check_closed():
             try:
@@ -135,7 +137,7 @@ class Slow(WebCase):
     def test_more_clients_than_places(self):
         """When there are too many connections, the one that has been silent longest is closed."""
         for _ in range(300):
-            self.raw()
+            self.open_raw_socket()
         self.connection.close()
         self.get("/healthz")
 
@@ -143,10 +145,10 @@ class Slow(WebCase):
         """Streams cannot use up all connections; some are reserved for other requests."""
         self.connection.close()
         for _ in range(90):
-            peer = self.raw(b"GET /v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            peer = self.open_raw_socket(b"GET /v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n")
             self.assertIn(b" 200 ", peer.recv(4096))
         for _ in range(10):
-            self.assertEqual(self.first("GET", "/healthz")[0], 200)
+            self.assertEqual(self.fetch_first_bytes("GET", "/healthz")[0], 200)
 
 
 class Away(WebCase):
@@ -164,7 +166,7 @@ class Away(WebCase):
         for method, path, body in (("GET", "/v1/queues", None), ("GET", "/v1/jobs", None),
                                    ("POST", "/v1/jobs", {"kind": "good"})):
             answer = self.ask(method, path, body)
-            self.refused(answer, 503, "no_broker")
+            self.assert_problem(answer, 503, "no_broker")
             self.assertEqual(answer.headers["Retry-After"], "1")
         told = self.ask("POST", "/v1/jobs/bulk", '{"kind":"good"}\n').lines()
         self.assertEqual(told[0]["error"]["code"], "no_broker")
@@ -195,15 +197,15 @@ class Away(WebCase):
         for number, connection in enumerate(connections):
             self.addCleanup(connection.close)
             connection.request("POST", "/v1/jobs", f'{{"kind":"none","args":{number}}}')
-            self.first("GET", "/healthz")
+            self.fetch_first_bytes("GET", "/healthz")
         answers = [Answer(connection.getresponse()) for connection in connections]
         unsure = {number for number, answer in enumerate(answers) if answer.status == 504}
         for number, answer in enumerate(answers):
             if number in unsure:
-                self.refused(answer, 504, "timeout", "may have been stored")
+                self.assert_problem(answer, 504, "timeout", "may have been stored")
                 continue
             # On a slow machine, the frozen broker counts as disconnected by now.
-            self.refused(answer, 503, answer.json()["code"], "was not stored")
+            self.assert_problem(answer, 503, answer.json()["code"], "was not stored")
             self.assertIn(answer.json()["code"], ("busy", "no_broker"))
             self.assertEqual(answer.headers["Retry-After"], "1")
         self.assertIn(0, unsure)
@@ -224,10 +226,10 @@ class Plain(WebCase):
         """On SIGTERM, muster web answers the waiting requests and exits."""
         job = self.post("/v1/jobs", {"kind": "hold"}, 201)["id"]
         self.connection.request("GET", f"/v1/jobs/{job}?wait=1m")
-        self.raw(b"GET / HT")
+        self.open_raw_socket(b"GET / HT")
         wait_for(lambda: self.muster("--json", "stats").json()["running"] == 1, "it runs")
         self.web.signal(signal.SIGTERM)
-        self.refused(Answer(self.connection.getresponse()), 503, "shutting_down")
+        self.assert_problem(Answer(self.connection.getresponse()), 503, "shutting_down")
         self.assertEqual(self.web.wait(), 0)
 
     def test_end_of_a_bulk_answer(self):
@@ -251,9 +253,9 @@ class Plain(WebCase):
         self.cluster.broker.signal(signal.SIGSTOP)
         self.connection.request("POST", "/v1/jobs", '{"kind":"none"}')
         connection.request("POST", "/v1/jobs/bulk", '{"kind":"none"}\n')
-        self.first("GET", "/healthz")
+        self.fetch_first_bytes("GET", "/healthz")
         self.cluster.broker.kill()
-        wait_for(lambda: self.first("GET", "/readyz")[0] == 503, "it is away")
+        wait_for(lambda: self.fetch_first_bytes("GET", "/readyz")[0] == 503, "it is away")
         answer = Answer(self.connection.getresponse())
         self.assert_consistent_outcome(answer, answer.json()["code"], answer.json()["detail"])
         [line] = Answer(connection.getresponse()).lines()
@@ -264,7 +266,7 @@ class Plain(WebCase):
         what is known."""
         self.cluster.broker.signal(signal.SIGSTOP)
         self.connection.request("POST", "/v1/jobs", '{"kind":"none"}')
-        self.first("GET", "/healthz")
+        self.fetch_first_bytes("GET", "/healthz")
         self.web.signal(signal.SIGTERM)
         wait_for(self.refuses_connections, "the signal has come")
         self.web.signal(signal.SIGTERM)
@@ -285,7 +287,7 @@ class Plain(WebCase):
 
     def refuses_connections(self):
         try:
-            self.raw()
+            self.open_raw_socket()
         except (ConnectionRefusedError, ConnectionResetError):
             return True
         return False
@@ -294,8 +296,8 @@ class Plain(WebCase):
         """Memory is allocated for the bytes that have arrived, not for the announced length, so
         other requests still fit."""
         for _ in range(70):
-            self.raw(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
-                     b"Content-Length: 4194304\r\n\r\n{")
+            self.open_raw_socket(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
+                                 b"Content-Length: 4194304\r\n\r\n{")
         self.get("/healthz")
         self.post("/v1/jobs", {"kind": "none"}, 201)
 
@@ -347,14 +349,14 @@ class Below(WebCase):
         index = self.get("/ops/muster/").body
         self.assertEqual(self.get("/ops/muster/jobs?q=a").body, index)
         script = re.search(r'src="(page/.+?)"', index)[1]
-        self.assertEqual(self.first("HEAD", f"/ops/muster/{script}")[0], 200)
+        self.assertEqual(self.fetch_first_bytes("HEAD", f"/ops/muster/{script}")[0], 200)
         job = self.ask("POST", "/ops/muster/v1/jobs", {"kind": "good"})
         place = job.headers["Location"]
         self.assertEqual(place, f"/ops/muster/v1/jobs/{job.json()['id']}")
         self.assertEqual(self.get(f"{place}?wait=30s")["state"], "completed")
         self.get("/healthz")  # A local health check needs no base path.
         for path in ("/ops/musters/v1/jobs", "/ops/v1/jobs", "/ops/muster/ops/muster/v1/jobs"):
-            self.refused(self.ask("GET", path), 404, "not_found")
+            self.assert_problem(self.ask("GET", path), 404, "not_found")
 
     def test_what_is_no_path(self):
         for path in ("muster", "/a b", "/a//b", "/" + 200 * "a", "https://jobs.example.org/muster"):
@@ -399,7 +401,7 @@ class Large(WebCase):
         peers, status = [], b"200"
         while status == b"200":
             self.assertLess(len(peers), 25, "there is room for all")
-            peers.append(self.raw(b"GET /v1/jobs HTTP/1.1\r\nHost: localhost\r\n\r\n"))
+            peers.append(self.open_raw_socket(b"GET /v1/jobs HTTP/1.1\r\nHost: localhost\r\n\r\n"))
             status = peers[-1].recv(12)[-3:]
         self.assertEqual(status, b"503")
         self.get("/v1/queues")

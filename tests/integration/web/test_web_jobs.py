@@ -24,10 +24,10 @@ class Submit(WebCase):
                 ('[1]', ("not a JSON object",)),
                 ("", ("empty",))):
             with self.subTest(body=body):
-                self.refused(self.ask("POST", "/v1/jobs", body), 400, "invalid", *words)
+                self.assert_problem(self.ask("POST", "/v1/jobs", body), 400, "invalid", *words)
         large = json.dumps({"kind": "good", "args": "x" * 300_000})
-        self.refused(self.ask("POST", "/v1/jobs", large), 413, "too_big",
-                     "bytes are over the broker's limit of 262144", "pass a reference")
+        self.assert_problem(self.ask("POST", "/v1/jobs", large), 413, "too_big",
+                            "bytes are over the broker's limit of 262144", "pass a reference")
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
 
     def test_idempotency_key(self):
@@ -43,13 +43,15 @@ class Submit(WebCase):
             told = {**again.json(), "watch_token": first.json()["watch_token"]}
             self.assertEqual((again.status, told), (200, {**first.json(), "duplicate": True}))
         other = self.ask("POST", "/v1/jobs", {"kind": "good"}, Idempotency_Key='"a b"')
-        self.refused(other, 422, "key_conflict", first.json()["id"])
+        self.assert_problem(other, 422, "key_conflict", first.json()["id"])
         differ = self.ask("POST", "/v1/jobs", {**body, "idempotency_key": "c"}, Idempotency_Key="a")
-        self.refused(differ, 400, "invalid", "differ")
-        self.refused(self.ask("POST", "/v1/jobs", body, Idempotency_Key='""'), 400, "invalid")
+        self.assert_problem(differ, 400, "invalid", "differ")
+        self.assert_problem(self.ask("POST", "/v1/jobs", body, Idempotency_Key='""'), 400,
+                            "invalid")
         for path in "/v1/jobs", "/v1/jobs/bulk":  # http.client sends text as Latin-1
-            self.refused(self.ask("POST", path, body, Idempotency_Key="caf\u00e9"), 400, "invalid",
-                         "Idempotency-Key: must be UTF-8")
+            self.assert_problem(self.ask("POST", path, body, Idempotency_Key="caf\u00e9"), 400,
+                                "invalid",
+                                "Idempotency-Key: must be UTF-8")
         self.post("/v1/jobs", body, 201, Idempotency_Key="caf\u00e9".encode())
 
     def test_retry_of_parked_jobs_alone(self):
@@ -57,15 +59,16 @@ class Submit(WebCase):
         job = self.post("/v1/jobs", {"kind": "bad", "backoff": "fixed:1h"}, 201)["id"]
         wait_for(lambda: self.get(f"/v1/jobs/{job}")["failures"] == 1, "it has failed")
         self.assertEqual(self.post("/v1/jobs/retry?all=true&state=parked"), {"retried": 0})
-        self.refused(self.ask("POST", "/v1/jobs/retry?all=true&state=ready"), 400, "invalid",
-                     "state is parked")
+        self.assert_problem(self.ask("POST", "/v1/jobs/retry?all=true&state=ready"), 400, "invalid",
+                            "state is parked")
         self.assertEqual(self.post("/v1/jobs/retry?all=true"), {"retried": 1})
 
     def test_key_of_a_trigger(self):
         """A trigger refuses an Idempotency-Key instead of ignoring it, because the key would not
         prevent a second run."""
-        self.refused(self.ask("POST", "/v1/schedules/nightly/trigger", Idempotency_Key="t-1"),
-                     400, "invalid", "no Idempotency-Key", "its runs")
+        self.assert_problem(self.ask("POST", "/v1/schedules/nightly/trigger",
+                                     Idempotency_Key="t-1"),
+                            400, "invalid", "no Idempotency-Key", "its runs")
 
     def test_trace(self):
         """The request's traceparent reaches the handler. An invalid one is ignored."""
@@ -83,14 +86,16 @@ class Submit(WebCase):
         self.assertIn(self.get(f"/v1/jobs/{job}?wait=200ms")["state"], ("ready", "running"))
         self.cluster.open_gate()
         self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s")["state"], "completed")
-        self.refused(self.ask("GET", f"/v1/jobs/{job}?wait=2m"), 400, "invalid", "at most 1m")
+        self.assert_problem(self.ask("GET", f"/v1/jobs/{job}?wait=2m"), 400, "invalid",
+                            "at most 1m")
 
     def test_pages(self):
         ids = [self.post("/v1/jobs", {"kind": "none"}, 201)["id"] for _ in range(5)]
         self.assertEqual(self.page_through_job_ids("before"), ids[::-1])
         self.assertEqual(self.page_through_job_ids("after", ids[0]), ids[1:])
-        self.refused(self.ask("GET", f"/v1/jobs?before={ids[0]}&after={ids[0]}"), 400, "invalid",
-                     "not both")
+        self.assert_problem(self.ask("GET", f"/v1/jobs?before={ids[0]}&after={ids[0]}"), 400,
+                            "invalid",
+                            "not both")
 
     def page_through_job_ids(self, way, cursor=""):
         """Returns the IDs of all jobs, fetched in pages of two."""
@@ -121,8 +126,8 @@ class Trigger(WebCase):
     def test_broker_lost(self):
         """The answer is 504, because the run may have started. A 503 would invite a retry that runs
         it twice."""
-        self.refused(self.ask("POST", "/v1/schedules/nightly/trigger"), 504, "timeout",
-                     "look at its runs")
+        self.assert_problem(self.ask("POST", "/v1/schedules/nightly/trigger"), 504, "timeout",
+                            "look at its runs")
 
 
 class Crowd(WebCase):
@@ -136,8 +141,9 @@ class Crowd(WebCase):
         self.cluster.broker.signal(signal.SIGSTOP)
         for number in range(125):  # 25 MB in all, of which 16 MB can be in flight
             body = json.dumps({"kind": f"none{number}", "args": "x" * 200_000})
-            peers.append(self.raw(f"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
-                                  f"Content-Length: {len(body)}\r\n\r\n{body}".encode()))
+            peers.append(self.open_raw_socket(f"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\n"
+                                              f"Content-Length: {len(body)}\r\n\r\n"
+                                              f"{body}".encode()))
         self.get("/healthz")  # Other requests do not have to wait.
         self.cluster.broker.signal(signal.SIGCONT)
         refused = [answer for answer in (peer.recv(4096) for peer in peers)
@@ -173,7 +179,7 @@ class Bulk(WebCase):
                 ('[{"kind":"none"},\n{"kind":"none"}]', "is a JSON array", "muster import"),
                 ('{\n  "kind": "none"\n}\n', "span several lines"), (rows, "is CSV")):
             with self.subTest(text=text[:40]):
-                self.refused(self.ask("POST", "/v1/jobs/bulk", text), 400, "invalid", *words)
+                self.assert_problem(self.ask("POST", "/v1/jobs/bulk", text), 400, "invalid", *words)
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
 
     def test_many(self):
@@ -198,8 +204,8 @@ class Bulk(WebCase):
     def announce_upload(self, size):
         """Announces an upload, and returns its connection if the server accepts it, or else
         None."""
-        peer = self.raw(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
-                        b"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" % size)
+        peer = self.open_raw_socket(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
+                                    b"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" % size)
         status = int(peer.recv(4096).split()[1])
         self.assertIn(status, (100, 503))
         return peer if status == 100 else None
@@ -226,8 +232,9 @@ class Bulk(WebCase):
     def test_client_leaves(self):
         """If a client disconnects during its upload, its complete lines become jobs, and other
         clients are still served."""
-        peer = self.raw(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
-                        b"Content-Length: 1000000\r\n\r\n" + b'{"kind":"none"}\n' * 100 + b'{"ki')
+        peer = self.open_raw_socket(b"POST /v1/jobs/bulk HTTP/1.1\r\nHost: localhost\r\n"
+                                    b"Content-Length: 1000000\r\n\r\n" +
+                                    b'{"kind":"none"}\n' * 100 + b'{"ki')
         wait_for(lambda: self.get("/v1/queues") and self.get("/v1/queues")[0]["ready"] == 100,
                  "100 jobs")
         peer.close()

@@ -36,14 +36,14 @@ WRONG = (
 
 class Calls(TokenCase):
     def ask(self, method, path, body=None, **headers):
-        return super().ask(method, path, body, **(headers or self.by("operate")))
+        return super().ask(method, path, body, **(headers or self.auth_header("operate")))
 
     def put_limit(self, body, status=200, **headers):
         return self.expect(status, self.ask("PUT", "/v1/limits", body, **headers))
 
     def delete_limit(self, status=200, who="operate", **scope):
         return self.expect(status, self.ask("DELETE", f"/v1/limits?{urlencode(scope)}",
-                                            **self.by(who)))
+                                            **self.auth_header(who)))
 
     def post_job(self, **job):
         return self.post("/v1/jobs", {"kind": "hold", **job}, 201)["id"]
@@ -54,7 +54,7 @@ class Calls(TokenCase):
     def test_limits(self):
         for body, words in WRONG:
             with self.subTest(body):
-                self.refused(self.ask("PUT", "/v1/limits", body), 400, "invalid", words)
+                self.assert_problem(self.ask("PUT", "/v1/limits", body), 400, "invalid", words)
         self.delete_limit(400)
         self.assertEqual(self.get("/v1/limits"), [])
 
@@ -87,7 +87,7 @@ class Calls(TokenCase):
         self.make_token("shop", "--role", "operate", "--queue", "shop.*")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
-        shop, before = self.by("shop"), self.get("/v1/limits")
+        shop, before = self.auth_header("shop"), self.get("/v1/limits")
         for scope in {"queue": "default"}, {"kind": "good"}, {"queue": "default", "group_key": "g"}:
             self.put_limit({**scope, "concurrency": 0}, 403, **shop)
             self.delete_limit(403, "shop", **scope)
@@ -101,8 +101,9 @@ class Calls(TokenCase):
     def test_max_waiting(self):
         self.assertEqual(self.put_limit({"queue": "q", "max_waiting": 1})["max_waiting"], 1)
         self.post_job(queue="q")
-        self.refused(self.ask("POST", "/v1/jobs", {"kind": "k", "queue": "q"}), 409, "queue_full",
-                     "queue q is full")
+        self.assert_problem(self.ask("POST", "/v1/jobs", {"kind": "k", "queue": "q"}), 409,
+                            "queue_full",
+                            "queue q is full")
         self.assertIsNone(self.delete_limit(queue="q")["max_waiting"])
         self.post_job(queue="q")
 
@@ -110,14 +111,14 @@ class Calls(TokenCase):
         self.make_token("shop", "--role", "operate", "--queue", "shop")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
-        shop, path = self.by("shop"), "/v1/jobs/delete-finished"
+        shop, path = self.auth_header("shop"), "/v1/jobs/delete-finished"
         own, other = self.post_job(queue="shop", args="bob"), self.post_job(queue="other",
                                                                             args="ada")
         self.post("/v1/jobs/cancel?all=true")
         waiting = self.post_job(queue="shop", args="ada")
         self.post(path, status=400)
         self.post(f"{path}?all=true", status=400)
-        self.post(path, {"ids": [own]}, status=403, **self.by("submit"))
+        self.post(path, {"ids": [own]}, status=403, **self.auth_header("submit"))
         self.post(f"/v1/jobs/{waiting}/delete", status=409)
         self.post(f"/v1/jobs/{other}/delete", status=410, **shop)
         self.assertEqual(self.post("/v1/jobs/delete?all=true"), {"deleted": 0})
@@ -183,7 +184,7 @@ class Page(PageCase):
         self.expect(200, self.ask("PUT", "/v1/limits", {"kind": "good", "concurrency": 9}))
         self.ask("POST", "/v1/jobs/bulk", "".join(
             f'{{"kind": "good", "group_key": "tenant-{i:02}"}}\n' for i in range(21)))
-        self.browse("limits.js", failed, behind)
+        self.run_browser_script("limits.js", failed, behind)
 
 
 if __name__ == "__main__":

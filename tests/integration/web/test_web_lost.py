@@ -10,12 +10,12 @@ class Lost(PageCase):
 
     def test_lines(self):
         self.submit("nobody")
-        self.browse("lost.js", steps={"submit a job": lambda: self.submit("nobody")})
+        self.run_browser_script("lost.js", steps={"submit a job": lambda: self.submit("nobody")})
 
     def test_stopping(self):
         job = self.submit("stubborn")
         self.wait_state(job, "running")
-        self.browse("stopping.js", job, steps={"open the gate": self.cluster.open_gate})
+        self.run_browser_script("stopping.js", job, steps={"open the gate": self.cluster.open_gate})
 
     def test_jobs(self):
         deleted, other, tried = (self.submit("bad") for _ in range(3))
@@ -25,7 +25,7 @@ class Lost(PageCase):
         def delete_once_parked(job):
             self.wait_state(job, "parked")
             self.post(f"/v1/jobs/{job}/delete")
-        self.browse("gone.js", deleted, steps={
+        self.run_browser_script("gone.js", deleted, steps={
             "delete the job": lambda: delete_once_parked(deleted),
             "delete the tried one": lambda: delete_once_parked(tried)})
 

@@ -18,27 +18,28 @@ class Calls(TokenCase):
     def test_the_user_is_named(self):
         self.submit("none", "--queue", "mail/eu")
         user = {"Muster-User": quote('Zoë "Z"\n+1')}
-        by = {**self.by("operate"), **user}
+        by = {**self.auth_header("operate"), **user}
         self.assertEqual(self.get("/v1/session", **by)["user"], 'Zoë "Z" +1')
         self.assertEqual(self.post("/v1/queues/mail~eu/pause", **by)["queue"], "mail/eu")
-        self.post("/v1/queues/mail%7Eeu/resume", **self.by("operate"))
+        self.post("/v1/queues/mail%7Eeu/resume", **self.auth_header("operate"))
         self.assertEqual([(one["who"], one.get("user"), one["name"])
                           for one in self.get("/v1/orders", **by)],
                          [("operate", None, "mail/eu"), ("operate", 'Zoë "Z" +1', "mail/eu")])
-        self.post("/v1/queues/mail~eu/pause", status=403, **self.by("read"), **user)
+        self.post("/v1/queues/mail~eu/pause", status=403, **self.auth_header("read"), **user)
         for line in "order token=operate", "refused":
             self.assertIn(f"audit: {line} user=\"Zoë 'Z' +1\" order=\"POST /v1/queues/mail/eu/",
                           self.web.log())
         for wrong in "%", "%FF", "%00", "x" * 257, "%41" * 300:
-            self.refused(self.ask("GET", "/v1/session", **self.by("read"), Muster_User=wrong),
-                         400, "invalid", "Muster-User")
+            self.assert_problem(self.ask("GET", "/v1/session", **self.auth_header("read"),
+                                         Muster_User=wrong),
+                                400, "invalid", "Muster-User")
 
     def poll_brief_streams(self, job, events, until):
         """Reads short streams into `events`, reconnecting as a browser does, until an event
         satisfies `until`."""
         def read_one_stream():
             reader = Reader(self, f"/v1/jobs/{job}/events?log=true&brief=true", self.last_id,
-                            self.by("read"))
+                            self.auth_header("read"))
             reader.wait_end()
             self.last_id = reader.last_id
             events.extend(reader.events)
@@ -69,8 +70,8 @@ class Page(TokenCase, PageCase):
     def test_inside_an_application(self):
         job = self.submit("steps", "--queue", "mail/eu")
         self.wait_state(job, "running")
-        self.browse("mounted.js", self.tokens["operate"], job,
-                    steps={"open the gate": self.cluster.open_gate})
+        self.run_browser_script("mounted.js", self.tokens["operate"], job,
+                                steps={"open the gate": self.cluster.open_gate})
         self.assertNotIn("audit: refused", self.web.log())
         self.cluster.open_gate("last")
 

@@ -159,7 +159,7 @@ class Tokens(PageCase):
     def test_token(self):
         token = self.run_shell_example("token").strip()
         super().start_web(f"--tokens={self.cluster.folder}/tokens")
-        self.refused(self.ask("GET", "/v1/queues"), 401, "denied")
+        self.assert_problem(self.ask("GET", "/v1/queues"), 401, "denied")
         self.assertEqual(json.loads(self.run_shell_example("bearer", TOKEN=token)), [])
 
 
@@ -197,8 +197,9 @@ class Proxies(PageCase):
     def check_refusal_and_events(self):
         """Checks that the proxy refuses outside requests without tokens, and that events arrive
         while the job runs."""
-        self.refused(self.request_through_proxy("GET", "/v1/queues", host="jobs.example.org"), 421,
-                     "denied")
+        self.assert_problem(self.request_through_proxy("GET", "/v1/queues",
+                                                       host="jobs.example.org"), 421,
+                            "denied")
         job = self.request_through_proxy("POST", "/v1/jobs", '{"kind": "hold"}').json()["id"]
         connection = self.connect()
         connection.request("GET", f"/v1/jobs/{job}/events")

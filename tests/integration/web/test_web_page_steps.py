@@ -10,18 +10,18 @@ WEEK_MS = 7 * 86400 * 1000
 
 class Page(TokenCase, PageCase):
     def ask(self, method, path, body=None, **headers):
-        return super().ask(method, path, body, **(headers or self.by("operate")))
+        return super().ask(method, path, body, **(headers or self.auth_header("operate")))
 
     def test_from_the_first_step_to_the_last(self):
         job = SteppedJob(self, "order")
-        job.write("invoice", result="x" * 2000, took_ms=20)
-        job.fail_at("charge", "declined")
-        job.write("charge", result={"paid": "<b>12</b>"})
-        job.wait_at("cool-off", "sleep", timeout_ms=WEEK_MS)
+        job.write_step("invoice", result="x" * 2000, took_ms=20)
+        job.fail_at_step("charge", "declined")
+        job.write_step("charge", result={"paid": "<b>12</b>"})
+        job.snooze_at_step("cool-off", "sleep", timeout_ms=WEEK_MS)
 
         def advance_to_step(name, step_type, **more):
-            job.next_run()
-            job.wait_at(name, step_type, **more)
+            job.await_next_run()
+            job.snooze_at_step(name, step_type, **more)
 
         def approve_elsewhere():
             self.post(f"/v1/jobs/{job.id}/signals", {"name": "approved", "value": "first"})
@@ -34,11 +34,11 @@ class Page(TokenCase, PageCase):
 
         def park_at_mail_step():
             self.post(f"/v1/jobs/{job.id}/signals", {"name": "ship", "value": []})
-            job.next_run()
-            job.write("mail", state="open", error={"code": "E", "message": "no such address"})
+            job.await_next_run()
+            job.write_step("mail", state="open", error={"code": "E", "message": "no such address"})
             job.end_run(wire.PARKED, code="E", message="no such address")
 
-        self.browse("steps.js", job.id, *self.tokens.values(), steps={
+        self.run_browser_script("steps.js", job.id, *self.tokens.values(), steps={
             "wait for the approval": lambda: advance_to_step("approved", "wait",
                                                              timeout_ms=WEEK_MS),
             "approve elsewhere": approve_elsewhere,
@@ -48,12 +48,12 @@ class Page(TokenCase, PageCase):
 
     def test_a_thousand_steps(self):
         job = SteppedJob(self, "import")
-        job.write("first", state="open", error={"code": "E", "message": "still failing"})
+        job.write_step("first", state="open", error={"code": "E", "message": "still failing"})
         for number in range(2, 1000):
-            job.write(f"page {number}", result=number)
-        job.wait_at("w" * 128, "wait")
-        self.browse("many_steps.js", job.id, self.tokens["submit"],
-                    steps={"cancel": lambda: self.muster("cancel", job.id)})
+            job.write_step(f"page {number}", result=number)
+        job.snooze_at_step("w" * 128, "wait")
+        self.run_browser_script("many_steps.js", job.id, self.tokens["submit"],
+                                steps={"cancel": lambda: self.muster("cancel", job.id)})
 
 
 if __name__ == "__main__":

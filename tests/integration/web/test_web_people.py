@@ -24,9 +24,9 @@ class Hidden(WebCase):
         job = self.post("/v1/jobs", {"kind": "echo", "args": args}, 201)["id"]
         self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s")["result"], shown)
         follower = Reader(self, f"/v1/jobs/{job}/events")
-        follower.wait(lambda r: r.of("end"))
+        follower.wait(lambda r: r.data_of_type("end"))
         reader.wait(lambda r: any(data["topic"].startswith("job.completed")
-                                  for data in r.of("message")))
+                                  for data in r.data_of_type("message")))
         for one in (reader, follower):
             self.assertNotIn(SECRET, str([event.data for event in one.events]))
         self.assertEqual(self.muster("show", later, "--json").json()["args"], args)
@@ -46,22 +46,22 @@ class Hidden(WebCase):
 class Orders(TokenCase):
     def test_who_did_what(self):
         """The activity log leaves out refused requests, and requests that only read."""
-        operate, submit = self.by("operate"), self.by("submit")
+        operate, submit = self.auth_header("operate"), self.auth_header("submit")
         job = self.post("/v1/jobs", {"kind": "good", "delay": "1h"}, 201, **submit)["id"]
         self.post("/v1/queues/default/pause", **operate)
-        self.refused(self.ask("POST", "/v1/queues/default/resume", **submit), 403, "denied")
+        self.assert_problem(self.ask("POST", "/v1/queues/default/resume", **submit), 403, "denied")
         self.post("/v1/jobs/cancel?queue=mail&kind=x", **operate)
         self.post(f"/v1/jobs/{job}/cancel", **submit)
-        told = self.get("/v1/orders", **self.by("read"))
+        told = self.get("/v1/orders", **self.auth_header("read"))
         rows = [(one["who"], one["what"], one["about"], one["name"], one["params"]) for one in told]
         self.assertEqual(rows, [("submit", "cancel", "jobs", job, None),
                                 ("operate", "cancel", "jobs", None, "queue=mail kind=x"),
                                 ("operate", "pause", "queues", "default", None)])
-        self.assertEqual(self.get(f"/v1/orders?name={job}", **self.by("read")), told[:1])
+        self.assertEqual(self.get(f"/v1/orders?name={job}", **self.auth_header("read")), told[:1])
         self.assertEqual([one["status"] for one in told], [200, 200, 200])
 
     def test_jobs_in_the_body(self):
-        operate = self.by("operate")
+        operate = self.auth_header("operate")
         later = {"kind": "good", "delay": "1h"}
         first, second = (self.post("/v1/jobs", later, 201, **operate)["id"] for _ in range(2))
         self.post("/v1/jobs/cancel", {"ids": [first]}, **operate)
@@ -73,9 +73,9 @@ class Orders(TokenCase):
         self.assertIn(f"audit: jobs token=operate count=2 first={second}", self.web.log())
 
     def test_what_came_of_it(self):
-        operate = self.by("operate")
-        self.refused(self.ask("POST", "/v1/queues/none/pause", **operate), 404, "not_found")
-        [order] = self.get("/v1/orders", **self.by("read"))
+        operate = self.auth_header("operate")
+        self.assert_problem(self.ask("POST", "/v1/queues/none/pause", **operate), 404, "not_found")
+        [order] = self.get("/v1/orders", **self.auth_header("read"))
         self.assertEqual((order["what"], order["name"], order["status"]), ("pause", "none", 404))
 
 

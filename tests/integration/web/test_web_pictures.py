@@ -49,14 +49,14 @@ class Pictures(PageCase):
         """Plays an order through its steps, and returns the ID of the job, which then waits for a
         signal."""
         job = SteppedJob(self, "order.fulfil", {"id": 4711})
-        job.write("reserve", result={"warehouse": "north"}, took_ms=20)
-        job.fail_at("charge", "the gateway did not answer")
-        job.write("charge", result={"charge": "ch_3Nq8", "cents": 12900})
-        job.wait_at("cool-off", "sleep", timeout_ms=300)
-        job.next_run()
-        job.write("cool-off", "sleep", "open")
-        job.write("ask for approval", result="sent to ada@example.com", took_ms=5)
-        job.wait_at("approved", "wait", timeout_ms=7 * DAY_MS)
+        job.write_step("reserve", result={"warehouse": "north"}, took_ms=20)
+        job.fail_at_step("charge", "the gateway did not answer")
+        job.write_step("charge", result={"charge": "ch_3Nq8", "cents": 12900})
+        job.snooze_at_step("cool-off", "sleep", timeout_ms=300)
+        job.await_next_run()
+        job.write_step("cool-off", "sleep", "open")
+        job.write_step("ask for approval", result="sent to ada@example.com", took_ms=5)
+        job.snooze_at_step("approved", "wait", timeout_ms=7 * DAY_MS)
         return job.id
 
     def test_pictures(self):
@@ -65,7 +65,8 @@ class Pictures(PageCase):
         folder.mkdir(exist_ok=True)
         views = {"home": "./", "job": f"job?id={job}", "errors": "errors",
                  "steps": f"job?id={self.create_order_job()}"}
-        self.browse("pictures.js", folder, *(f"{name}={view}" for name, view in views.items()))
+        self.run_browser_script("pictures.js", folder,
+                                *(f"{name}={view}" for name, view in views.items()))
         named = re.findall(r"\]\(pictures/(\w+)\.png\)", (TOP / "docs/web.md").read_text("utf-8"))
         self.assertEqual(set(named), set(views))
         for name in views:

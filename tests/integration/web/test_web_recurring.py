@@ -86,9 +86,10 @@ class Backfill(WebCase):
                             ("from=2026-01-01T00:00:00Z&overlap=cancel_old", "queue_one"),
                             ("from=2026-01-01T00:00:00Z&dry_run=maybe", "dry_run"),
                             ("from=2026-01-01T00:00:00Z&to=2026-01-02T00:00:00Z", "to")):
-            self.refused(self.ask("POST", f"{path}?{query}"), 400, "invalid", word)
-        self.refused(self.ask("POST", "/v1/schedules/tock/backfill?from=2026-01-01T00:00:00Z"),
-                     404, "not_found", "tock")
+            self.assert_problem(self.ask("POST", f"{path}?{query}"), 400, "invalid", word)
+        self.assert_problem(self.ask("POST",
+                                     "/v1/schedules/tock/backfill?from=2026-01-01T00:00:00Z"),
+                            404, "not_found", "tock")
         told = self.post_backfill("tick", time.time() + 3600, time.time() + 7200)
         self.assertEqual((told["fired"], told["next"]), (0, None))
 
@@ -98,7 +99,7 @@ class Trigger(WebCase):
         """Each of many concurrent triggers starts a run of its own."""
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "1h")
         with concurrent.futures.ThreadPoolExecutor(20) as pool:
-            answers = [pool.submit(self.first, "POST", "/v1/schedules/tick/trigger")
+            answers = [pool.submit(self.fetch_first_bytes, "POST", "/v1/schedules/tick/trigger")
                        for _ in range(20)]
         told = [answer.result() for answer in answers]
         self.assertEqual({status for status, _, _ in told}, {201}, told)
@@ -181,8 +182,8 @@ class Calendar(WebCase):
         wait_for(lambda: self.calendar_days("tick")[1] == [], "it is paused")
         self.muster("schedule", "delete", "tick")
         wait_for(lambda: self.get("/v1/calendar")["schedules"] == [], "it is gone")
-        self.refused(self.ask("GET", "/v1/calendar?timezone=Berlin"), 400, "invalid",
-                     "Europe/Berlin")
+        self.assert_problem(self.ask("GET", "/v1/calendar?timezone=Berlin"), 400, "invalid",
+                            "Europe/Berlin")
 
 
 class Workers(WebCase):
@@ -232,15 +233,16 @@ class Workers(WebCase):
 
 class Page(PageCase):
     def test_a_view_that_loads_before_its_effect(self):
-        self.browse("late_effects.js")
+        self.run_browser_script("late_effects.js")
 
     def test_an_operator(self):
         """An operator triggers a schedule, backfills a gap that includes the change to summer time,
         and drains a worker."""
         self.muster("schedule", "put", "nightly", "--kind", "good", "--cron", "30 2 * * *",
                     "--timezone", "Europe/Berlin")
-        self.browse("recurring.js", steps={"trouble": self.trigger_stuck_runs,
-                                           "resume": lambda: self.muster("resume", "reports")})
+        self.run_browser_script("recurring.js", steps={"trouble": self.trigger_stuck_runs,
+                                                       "resume": lambda: self.muster("resume",
+                                                                                     "reports")})
         self.assertRegex(self.muster("schedule", "history", "sync").out, r"fired .* failing\n")
         runs = self.get("/v1/schedules/nightly/runs")["runs"]
         self.assertEqual([run["reason"] for run in runs], ["trigger"] + ["backfill"] * 3)

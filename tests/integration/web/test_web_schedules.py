@@ -42,10 +42,11 @@ class Schedules(Changes, WebCase):
         self.post(f"{path}/pause")
         changed = self.put(path, {**entry, "cron": "0 4 * * *"})
         self.assertEqual((changed["paused"], changed["entry"]["cron"]), (True, "0 4 * * *"))
-        self.refused(self.ask("DELETE", f"{path}?source=app/shop"), 409, "owned", "source app,")
+        self.assert_problem(self.ask("DELETE", f"{path}?source=app/shop"), 409, "owned",
+                            "source app,")
         self.assertEqual(self.expect(200, self.ask("DELETE", path)),
                          {"name": "digest/acme", "deleted": True})
-        self.refused(self.ask("DELETE", path), 404, "not_found", "digest/acme")
+        self.assert_problem(self.ask("DELETE", path), 404, "not_found", "digest/acme")
         self.assertEqual([(one["what"], one["status"]) for one in self.get("/v1/orders?limit=4")],
                          [("DELETE", 404), ("DELETE", 200), ("DELETE", 409), ("PUT", 200)])
 
@@ -72,7 +73,8 @@ class Schedules(Changes, WebCase):
                 ({"jitter": "1s\0"}, "jitter has a NUL"), ({"cron": ""}, "cron: ")):
             entry = {**DAILY, **change}
             for path, body in (SHOP, {"new": DAILY, "bad": entry}), ("/v1/schedules/bad", entry):
-                self.refused(self.ask("PUT", path, body), 400, "invalid", f"schedule bad: {said}")
+                self.assert_problem(self.ask("PUT", path, body), 400, "invalid",
+                                    f"schedule bad: {said}")
         for path, body, said in (
                 (SHOP, {"a b": DAILY}, "a name is"), (SHOP, {"": DAILY}, "a name is"),
                 (SHOP, {"a": 1}, "is an object"), (SHOP, [], "must be an object"),
@@ -80,11 +82,12 @@ class Schedules(Changes, WebCase):
                 ("/v1/schedules", {"new": DAILY}, "source must be"),
                 ("/v1/schedules/manual?source=cli", DAILY, "source must be"),
                 ("/v1/schedules/new?source=apple", DAILY, "source must be")):
-            self.refused(self.ask("PUT", path, body), 400, "invalid", said)
+            self.assert_problem(self.ask("PUT", path, body), 400, "invalid", said)
         large = {"new": DAILY, "large": {**DAILY, "args": "x" * 300000}}
-        self.refused(self.ask("PUT", SHOP, large), 413, "too_big", "schedule large: args: ")
+        self.assert_problem(self.ask("PUT", SHOP, large), 413, "too_big", "schedule large: args: ")
         many = {**{f"s{i}": DAILY for i in range(600)}, "manual": DAILY}
-        self.refused(self.ask("PUT", SHOP, many), 409, "owned", "manual belongs to the source cli")
+        self.assert_problem(self.ask("PUT", SHOP, many), 409, "owned",
+                            "manual belongs to the source cli")
         self.assertEqual(self.sources_by_schedule(), {"manual": "cli", "old": "app/shop"})
 
     def test_sets_larger_than_a_message(self):
@@ -127,15 +130,19 @@ class Rights(Changes, TokenCase):
         for who, said in ("submit", "--manage-schedules"), ("cron", "limited by --schedule"):
             for method, path in ("PUT", SHOP), ("PUT", "/v1/schedules/a"), ("DELETE",
                                                                             "/v1/schedules/a"):
-                self.refused(self.ask(method, path, DAILY, **self.by(who)), 403, "denied", said)
-        deploy, mail, in_mail = self.by("deploy"), self.by("mail"), {**DAILY, "queue": "mail"}
+                self.assert_problem(self.ask(method, path, DAILY, **self.auth_header(who)), 403,
+                                    "denied", said)
+        deploy, mail = self.auth_header("deploy"), self.auth_header("mail")
+        in_mail = {**DAILY, "queue": "mail"}
         self.put(SHOP, {"other": DAILY, "old": in_mail}, **deploy)
         self.assertIn(f'audit: order token=deploy order="PUT {SHOP}"', self.web.log())
         self.post("/v1/schedules/other/pause", status=403, **deploy)
 
         self.put("/v1/schedules/new", in_mail, **mail)
-        self.refused(self.ask("PUT", "/v1/schedules/new", DAILY, **mail), 403, "denied", "default")
-        self.refused(self.ask("PUT", SHOP, {"other": in_mail}, **mail), 403, "denied", "other")
+        self.assert_problem(self.ask("PUT", "/v1/schedules/new", DAILY, **mail), 403, "denied",
+                            "default")
+        self.assert_problem(self.ask("PUT", SHOP, {"other": in_mail}, **mail), 403, "denied",
+                            "other")
         self.expect(404, self.ask("DELETE", "/v1/schedules/other?source=app/shop", **mail))
         self.assertEqual(self.put(SHOP, {"own": in_mail}, **mail)["deleted"], ["old"])
         self.assertEqual(self.sources_by_schedule(**deploy).keys(), {"new", "other", "own"})
@@ -153,7 +160,7 @@ class Schedulers(UpCase):
             body = json.dumps({"every": "1s", "kind": "tick"}).encode()
             request = urllib.request.Request(f"{self.url}/v1/schedules/tick", body, method="PUT")
             urllib.request.urlopen(request, timeout=30).close()
-            wait_for(lambda: self.http("jobs?kind=tick")["jobs"], "a run")
+            wait_for(lambda: self.call_api("jobs?kind=tick")["jobs"], "a run")
             program.stop()
 
 
@@ -180,7 +187,7 @@ class Shards(Changes, ShardsCase):
         self.start_web()
         self.put(SHOP, {"a": DAILY, "b": DAILY})
         self.assertEqual(self.put(SHOP, {"a": DAILY})["deleted"], ["b"])
-        self.assertEqual([len(self.json(*self.at(shard), "schedule", "list"))
+        self.assertEqual([len(self.json(*self.broker_flag(shard), "schedule", "list"))
                           for shard in self.brokers], [1, 0, 0])
 
 

@@ -14,17 +14,17 @@ def to_ndjson(jobs):
 
 class ShardAway(ShardsCase):
     def all_stored_args(self):
-        return [args for shard in range(3) for args in self.stored(shard) if args != {}]
+        return [args for shard in range(3) for args in self.job_args_in(shard) if args != {}]
 
     def test_only_its_jobs_are_refused_and_never_stored(self):
         """The missing shard gets more jobs than the client handle can buffer, which would stall the
         upload if they were kept."""
-        keys = [self.key_of(shard) for shard in range(3)]
+        keys = [self.find_key_for_shard(shard) for shard in range(3)]
         self.brokers[1].kill()
         self.start_web("--timeout=60s")
         jobs = [{"kind": "k", "args": n, "idempotency_key": key} for n, key in enumerate(keys)]
-        self.refused(answer := self.ask("POST", "/v1/jobs", jobs[1]), 503, "shard_away",
-                     "the job was not stored")
+        self.assert_problem(answer := self.ask("POST", "/v1/jobs", jobs[1]), 503, "shard_away",
+                            "the job was not stored")
         self.assertIn("Retry-After", answer.headers)
         for shard in 0, 2:
             self.assertEqual(shard_of(self.post("/v1/jobs", jobs[shard], 201)["id"]), shard)
@@ -38,16 +38,16 @@ class ShardAway(ShardsCase):
         self.assertTrue(all("idempotency_key" in job for job in refused))
         self.start_shard(1)
         wait_for(lambda: self.ask("POST", "/v1/jobs", jobs[1]).status == 201, "it is back")
-        self.assertEqual(self.stored(1).count(1), 1)
+        self.assertEqual(self.job_args_in(1).count(1), 1)
         self.assertEqual(sorted(self.all_stored_args()),
                          sorted(set(range(20000)) - {job["args"] for job in refused}))
 
     def test_groups_and_batches_need_the_lowest(self):
         self.start_web("--timeout=60s")
-        key = self.key_of(0)
+        key = self.find_key_for_shard(0)
         self.post("/v1/jobs", {"kind": "k", "group_key": "g"}, 201)
         self.brokers[0].kill()
-        self.await_away(key)
+        self.await_shard_down(key)
         options = [{"group_key": "g"}, {}, {"batch": "b"}, {"after": "b"}, {"unique_key": "u"}, {}]
         told = self.ask("POST", "/v1/jobs/bulk", to_ndjson({"kind": "k", **one} for one in options))
         self.assertEqual([line.get("error", {}).get("code") for line in told.lines()],
@@ -62,18 +62,19 @@ class ShardAway(ShardsCase):
         self.connection.putrequest("POST", "/v1/jobs/bulk")
         self.connection.putheader("Content-Length", len(first + second))
         self.connection.endheaders(first)
-        wait_for(lambda: self.stored(1) + self.stored(2) == ["plain"], "the first lines are read")
+        wait_for(lambda: self.job_args_in(1) + self.job_args_in(2) == ["plain"],
+                 "the first lines are read")
         self.start_shard(0)
-        wait_for(lambda: self.first("GET", "/v1/batches")[0] == 200, "it is back")
+        wait_for(lambda: self.fetch_first_bytes("GET", "/v1/batches")[0] == 200, "it is back")
         self.connection.send(second)
         told = [json.loads(line) for line in self.connection.getresponse().read().splitlines()]
         self.assertEqual(["error" in line for line in told], [True, False, True])
-        self.assertEqual(self.stored(0), [])
+        self.assertEqual(self.job_args_in(0), [])
 
     def test_one_that_never_answers(self):
         """muster web waits for a broker that may still be connecting, and then gives a definite
         answer for its job."""
-        key = self.key_of(2)
+        key = self.find_key_for_shard(2)
         self.brokers[2].signal(signal.SIGSTOP)
         self.start_web("--timeout=60s")
         job = {"kind": "k", "args": 1, "idempotency_key": key}

@@ -19,10 +19,11 @@ class Orders(ShardsCase):
     def fill_shard(self, shard, kind, count):
         jobs = self.cluster.folder / "jobs.ndjson"
         jobs.write_text((json.dumps({"kind": kind}) + "\n") * count)
-        self.muster(*self.at(shard), "submit", "--file", jobs)
+        self.muster(*self.broker_flag(shard), "submit", "--file", jobs)
 
     def queue_counts(self, name, *shards, queue="default"):
-        return [row[name] for shard in shards for row in self.json(*self.at(shard), "queues")
+        return [row[name] for shard in shards
+                for row in self.json(*self.broker_flag(shard), "queues")
                 if row["queue"] == queue]
 
     def start_web_for_all_shards(self):
@@ -35,30 +36,30 @@ class Orders(ShardsCase):
 
     def assert_order_incomplete(self, shard, path, *words, body=None, method="POST"):
         answer = self.ask(method, path, body)
-        self.refused(answer, 503, "no_broker",
-                     f"no answer from shard {shard} ({self.listed(shard)})")
+        self.assert_problem(answer, 503, "no_broker",
+                            f"no answer from shard {shard} ({self.endpoint_list(shard)})")
         for word in words:
             self.assertIn(word, answer.json()["detail"])
         self.assertNotIn("may have been", answer.json()["detail"])
         self.assertEqual(answer.headers["Muster-Missing-Shards"],
-                         f"{self.listed(shard)};shard={shard}")
+                         f"{self.endpoint_list(shard)};shard={shard}")
 
     def test_pause_where_the_queue_is_new(self):
         self.start_web_for_all_shards()
         for queue in "abc":
-            self.submit("k", f"--queue={queue}", *self.at(1))
-        self.muster(*self.at(), "pause", "a")
+            self.submit("k", f"--queue={queue}", *self.broker_flag(1))
+        self.muster(*self.broker_flag(), "pause", "a")
         self.expect(200, self.ask("POST", "/v1/queues/b/pause"))
         self.brokers[2].kill()
         self.start_shard(2)
         for queue in "ab":
-            self.submit("k", f"--queue={queue}", *self.at(2))
+            self.submit("k", f"--queue={queue}", *self.broker_flag(2))
             self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue=queue), [True] * 3)
-        self.muster(*self.at(), "resume", "a")
+        self.muster(*self.broker_flag(), "resume", "a")
         self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="a"), [False] * 3)
-        self.muster(*self.at(), "resume", "c")
+        self.muster(*self.broker_flag(), "resume", "c")
         self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="c"), [False])
-        self.muster(*self.at(), "pause", "typo", status=3)
+        self.muster(*self.broker_flag(), "pause", "typo", status=3)
         self.connection.close()
         self.start_web_for_all_shards()
         self.expect(404, self.ask("POST", "/v1/queues/typo/pause"))
@@ -67,9 +68,9 @@ class Orders(ShardsCase):
     def test_pause_without_a_shard(self):
         self.start_web_for_all_shards()
         for queue in "ab":
-            self.submit("k", f"--queue={queue}", *self.at(1))
+            self.submit("k", f"--queue={queue}", *self.broker_flag(1))
         self.kill_shard(0)
-        self.muster(*self.at(), "--timeout=2s", "pause", "a", status=4)
+        self.muster(*self.broker_flag(), "--timeout=2s", "pause", "a", status=4)
         self.assert_order_incomplete(0, "/v1/queues/b/pause")
         for queue in "ab":
             self.assertEqual(self.queue_counts("paused", 1, 2, queue=queue), [True] * 2)
@@ -79,11 +80,11 @@ class Orders(ShardsCase):
         for kind in "ab":
             self.fill_shard(0, kind, 3)
             self.fill_shard(2, kind, MANY)
-        listed = [self.submit("c", *self.at(shard)) for shard in range(3)]
+        listed = [self.submit("c", *self.broker_flag(shard)) for shard in range(3)]
         self.kill_shard(1)
-        told = self.muster(*self.at(), "--timeout=2s", "cancel", "--kind=a", status=4)
+        told = self.muster(*self.broker_flag(), "--timeout=2s", "cancel", "--kind=a", status=4)
         self.assertEqual(told.out, f"cancelled {MANY + 3} jobs\n")
-        self.assertIn(self.listed(1), told.err)
+        self.assertIn(self.endpoint_list(1), told.err)
         self.assert_order_incomplete(1, "/v1/jobs/cancel?kind=b", f"{MANY + 3} cancelled")
         self.assert_order_incomplete(1, "/v1/jobs/export", body={"ids": listed})
         self.assert_order_incomplete(1, "/v1/jobs/cancel", "2 cancelled", body={"ids": listed})
@@ -93,7 +94,7 @@ class Orders(ShardsCase):
     def test_retry_and_delete_without_a_shard(self):
         self.start_web_for_all_shards()
         worker = self.cluster.start("worker", self.cluster.worker_command(
-            f"--broker={self.listed(1, 2, socket='backend')}", name="w", slots=8,
+            f"--broker={self.endpoint_list(1, 2, socket='backend')}", name="w", slots=8,
             kinds=dict.fromkeys("abc", "exit 65")))
         for kind in "abc":
             self.fill_shard(1, kind, 3)
@@ -103,28 +104,29 @@ class Orders(ShardsCase):
         self.kill_shard(0)
         self.assert_order_incomplete(0, "/v1/jobs/delete?kind=a", f"{MANY + 3} deleted")
         self.assert_order_incomplete(0, "/v1/jobs/retry?kind=b", "7 retried")
-        told = self.muster(*self.at(), "--timeout=2s", "--json", "retry", "--all", status=4)
+        told = self.muster(*self.broker_flag(), "--timeout=2s", "--json", "retry", "--all",
+                           status=4)
         self.assertEqual([job["kind"] for job in told.json()], ["c"] * 7)
         self.assertEqual(self.queue_counts("parked", 1, 2), [0, 0])
 
     def test_an_order_that_was_sent_may_have_been_done(self):
-        job = self.submit("k", *self.at(0))
-        self.submit("k", *self.at(1))
+        job = self.submit("k", *self.broker_flag(0))
+        self.submit("k", *self.broker_flag(1))
         self.start_web("--timeout=7s")
         self.get(f"/v1/jobs/{job}")
         self.brokers[0].signal(signal.SIGSTOP)
         try:
-            self.refused(self.ask("POST", "/v1/jobs/cancel?kind=k"), 504, "timeout",
-                         f"1 cancelled; repeat the call for the rest: no answer from shard 0 "
-                         f"({self.listed(0)})")
+            self.assert_problem(self.ask("POST", "/v1/jobs/cancel?kind=k"), 504, "timeout",
+                                f"1 cancelled; repeat the call for the rest: no answer from "
+                                f"shard 0 ({self.endpoint_list(0)})")
         finally:
             self.brokers[0].signal(signal.SIGCONT)
         self.get(f"/v1/jobs/{job}")
-        job = self.submit("k", *self.at(0))
+        job = self.submit("k", *self.broker_flag(0))
         self.brokers[0].signal(signal.SIGSTOP)
         try:
-            self.refused(self.ask("POST", f"/v1/jobs/{job}/cancel"), 504, "timeout",
-                         "it may have been done")
+            self.assert_problem(self.ask("POST", f"/v1/jobs/{job}/cancel"), 504, "timeout",
+                                "it may have been done")
         finally:
             self.brokers[0].signal(signal.SIGCONT)
 
@@ -155,7 +157,7 @@ class Orders(ShardsCase):
         for peer in gone:
             with contextlib.suppress(ConnectionResetError):
                 self.assertEqual(peer.recv(12), b"")
-        self.assertEqual(self.stored(0), ["patient"])
+        self.assertEqual(self.job_args_in(0), ["patient"])
 
 
 if __name__ == "__main__":

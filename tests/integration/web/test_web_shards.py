@@ -1,7 +1,7 @@
 """muster web shows three shards as one system, and says so when a shard is missing."""
 from lib.cluster import Cluster
 from lib.main import main
-from lib.page import PageCase, browse, need_browser
+from lib.page import PageCase, run_browser_script, skip_without_browser
 from lib.programs import wait_for
 from lib.web import WebCase
 
@@ -92,7 +92,7 @@ class Shards(WebCase):
                  == [3], "a sample with the jobs of all shards")
 
     def test_page(self):
-        need_browser()
+        skip_without_browser()
         self.expect(200, self.ask("PUT", "/v1/limits", {"queue": "default", "concurrency": 2}))
         steps = {"fill a queue of shard 2": lambda: self.muster(
             "limit", "set", "--queue=mail", "--max-waiting=1", "--broker", self.frontends[2]),
@@ -101,7 +101,7 @@ class Shards(WebCase):
         for number, shard in enumerate(self.shards):
             steps |= {f"kill {number}": lambda one=shard: one.broker.kill(),
                       f"start {number}": shard.start_broker}
-        browse("shards.js", self.url, *self.frontends, steps=steps)
+        run_browser_script("shards.js", self.url, *self.frontends, steps=steps)
 
 
 if __name__ == "__main__":

@@ -40,12 +40,14 @@ class StepsCase(TokenCase):
         self.job = self.made["id"]
 
     def submit_and_start_job(self, queue="held"):
-        made = self.post("/v1/jobs", {"kind": "k", "queue": queue}, 201, **self.by("submit"))
+        made = self.post("/v1/jobs", {"kind": "k", "queue": queue}, 201,
+                         **self.auth_header("submit"))
         self.assertEqual(self.worker.jobs(1), {wire.id_number(made["id"]): 1})
         return made
 
     def post_to_job(self, route, body, who="submit", job=None):
-        return self.ask("POST", f"/v1/jobs/{job or self.job}/{route}", body, **self.by(who))
+        return self.ask("POST", f"/v1/jobs/{job or self.job}/{route}", body,
+                        **self.auth_header(who))
 
     def write_step(self, name, run=1, **step):
         return self.post_to_job("steps", {"token": f"{self.job}.{run}", "name": name, **step})
@@ -69,7 +71,7 @@ class Steps(StepsCase):
         for answer in (self.post_to_job("steps", body.encode()),
                        self.write_step("a", **DONE, result="second"),
                        self.post_to_job("replay", {"token": f"{self.job}.1"}),
-                       self.ask("GET", f"/v1/jobs/{self.job}", **self.by("read"))):
+                       self.ask("GET", f"/v1/jobs/{self.job}", **self.auth_header("read"))):
             self.assertIn(f'"result":{value},', answer.body)
 
     def test_sizes(self):
@@ -79,10 +81,11 @@ class Steps(StepsCase):
         for value in largest + "x", largest * 8:
             for answer in (self.write_step("big", **DONE, result=value),
                            self.post_to_job("signals", {"name": "big", "value": value})):
-                self.refused(answer, 413, "too_big", "step big: ", "262144 (max-payload)")
+                self.assert_problem(answer, 413, "too_big", "step big: ", "262144 (max-payload)")
         for number in range(16):
             self.expect(200, self.write_step(f"s{number}", **DONE, result=largest))
-        self.refused(self.write_step("more", **DONE, result=largest), 413, "too_big", "step more: ")
+        self.assert_problem(self.write_step("more", **DONE, result=largest), 413, "too_big",
+                            "step more: ")
         self.assertEqual([step["result"] == largest for step in self.replay_steps()], [True] * 16)
 
     def test_errors_are_cut_and_mended(self):
@@ -95,12 +98,12 @@ class Steps(StepsCase):
         step = self.expect(200,
                            self.write_step("ok", type="wait", state="open", timeout_ms=3600000))
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
-        self.refused(self.write_step("late", **DONE), 409, "wrong_state")
+        self.assert_problem(self.write_step("late", **DONE), 409, "wrong_state")
         for duplicate in False, True:
             self.assertEqual(self.expect(200, self.post_to_job("signals", {"name": "ok"})),
                              {"duplicate": duplicate})
-        self.refused(self.post_to_job("signals", {"name": "ok", "value": 1}),
-                     422, "key_conflict", "ok")
+        self.assert_problem(self.post_to_job("signals", {"name": "ok", "value": 1}),
+                            422, "key_conflict", "ok")
         self.assertEqual(list(self.worker.jobs(1).values()), [2])
         self.assertIs(self.replay_steps(run=2)[0]["result"], True)
 
@@ -109,12 +112,13 @@ class Steps(StepsCase):
         self.expect(200, self.post_to_job("signals", {"name": "nothing", "value": None}))
         self.expect(200, self.post_to_job("signals", {"name": "bad", "error": error}))
         self.expect(200, self.write_step("over", type="wait", state="open", timeout_ms=0))
-        self.refused(self.post_to_job("signals", {"name": "over"}), 409, "too_late", "step over: ")
+        self.assert_problem(self.post_to_job("signals", {"name": "over"}), 409, "too_late",
+                            "step over: ")
         self.assertEqual([(step["state"], step["result"], step["error"])
                           for step in self.replay_steps()],
                          [("done", None, None), ("failed", None, error), ("timeout", None, None)])
         self.end_run(wire.COMPLETED)
-        self.refused(self.post_to_job("signals", {"name": "new"}), 409, "wrong_state")
+        self.assert_problem(self.post_to_job("signals", {"name": "new"}), 409, "wrong_state")
 
     def test_bad_bodies(self):
         other = self.submit_and_start_job()["id"]
@@ -137,17 +141,19 @@ class Steps(StepsCase):
                 ({"state": "failed", "error": "x"}, "step pay: error must be a JSON object"),
                 ({"state": "failed", "error": {"message": "x"}}, "step pay: an error needs")):
             with self.subTest(change):
-                self.refused(self.post_to_job("steps", {**good, **change}), 400, "invalid", words)
+                self.assert_problem(self.post_to_job("steps", {**good, **change}), 400, "invalid",
+                                    words)
         for route in "replay", "steps", "signals":
             for body, words in ("", "JSON object"), ("[]", "JSON object"), ("{", "not JSON"):
-                self.refused(self.post_to_job(route, body), 400, "invalid", words)
-            self.refused(self.post_to_job(route, {}, job="x"), 400, "invalid")
+                self.assert_problem(self.post_to_job(route, body), 400, "invalid", words)
+            self.assert_problem(self.post_to_job(route, {}, job="x"), 400, "invalid")
         both = {"name": "pay", "value": 1, "error": {"code": "x"}}
-        self.refused(self.post_to_job("signals", both), 400, "invalid", "step pay: ", "not both")
+        self.assert_problem(self.post_to_job("signals", both), 400, "invalid", "step pay: ",
+                            "not both")
         self.assertEqual(self.replay_steps(), [])
         self.expect(200, self.post_to_job("steps", good))
-        self.refused(self.write_step("pay", type="wait", state="open"), 400, "invalid",
-                     "step pay: ")
+        self.assert_problem(self.write_step("pay", type="wait", state="open"), 400, "invalid",
+                            "step pay: ")
 
 
 class Access(StepsCase):
@@ -156,10 +162,11 @@ class Access(StepsCase):
         self.assertEqual(self.write_step("a", **DONE, result=secret).json()["result"], secret)
         self.expect(200, self.post_to_job("signals", {"name": "b", "value": secret}))
         self.assertEqual([step["result"] for step in self.replay_steps()], [secret] * 2)
-        shown = self.get(f"/v1/jobs/{self.job}", **self.by("operate"))["steps"]
+        shown = self.get(f"/v1/jobs/{self.job}", **self.auth_header("operate"))["steps"]
         self.assertEqual([step["result"] for step in shown], [{"password": "[hidden]"}] * 2)
-        self.refused(self.post_to_job("replay", {"token": f"{self.job}.1"}, "read"), 403, "denied")
-        [order] = self.get("/v1/orders", **self.by("read"))
+        self.assert_problem(self.post_to_job("replay", {"token": f"{self.job}.1"}, "read"), 403,
+                            "denied")
+        [order] = self.get("/v1/orders", **self.auth_header("read"))
         self.assertEqual((order["what"], order["name"], json.loads(order["params"])),
                          ("signals", self.job, {"name": "b"}))
         self.assertNotIn("sesame", self.web.log())
@@ -184,12 +191,12 @@ class Access(StepsCase):
     def test_watch_token_sees_no_steps(self):
         path, query = f"/v1/jobs/{self.job}", f"?token={self.made['watch_token']}"
         watcher = Reader(self, f"{path}/events{query}")
-        watcher.wait(lambda reader: reader.of("state"))
+        watcher.wait(lambda reader: reader.data_of_type("state"))
         self.expect(200, self.write_step("private-1", **DONE, result="private"))
         step = self.expect(200, self.write_step("private-2", type="wait", state="open"))
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
-        self.assertIn("private-2", self.get(path, **self.by("read"))["waits"]["text"])
-        watcher.wait(lambda reader: reader.of("state")[-1]["state"] == "scheduled")
+        self.assertIn("private-2", self.get(path, **self.auth_header("read"))["waits"]["text"])
+        watcher.wait(lambda reader: reader.data_of_type("state")[-1]["state"] == "scheduled")
         seen = self.get(path + query)
         self.muster("cancel", self.job)
         watcher.wait_end()
@@ -205,12 +212,12 @@ class Shards(ShardsCase):
         for shard, endpoints in self.endpoints.items():
             worker = wire.Worker(endpoints["backend"])
             self.cluster.peers.append(worker)
-            job = self.submit("k", *self.at(shard))
+            job = self.submit("k", *self.broker_flag(shard))
             worker.hello(credit=1).jobs(1)
             self.assertEqual(shard_of(job), shard)
             self.post(f"/v1/jobs/{job}/steps", {"token": f"{job}.1", "name": "a", **DONE})
             self.post(f"/v1/jobs/{job}/signals", {"name": "b"})
-            self.muster(*self.at(), "signal", job, "c")
+            self.muster(*self.broker_flag(), "signal", job, "c")
             steps = self.post(f"/v1/jobs/{job}/replay", {"token": f"{job}.1"})["steps"]
             self.assertEqual([step["name"] for step in steps], ["a", "b", "c"])
 

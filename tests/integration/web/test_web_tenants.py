@@ -19,7 +19,7 @@ class Tenants(TokenCase):
         self.make_token("shop", "--role", "operate", "--queue", "shop")
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
-        self.shop, self.all = self.by("shop"), self.by("operate")
+        self.shop, self.all = self.auth_header("shop"), self.auth_header("operate")
 
     def post_job(self, kind="none", **job):
         return self.post("/v1/jobs", {"kind": kind, **job}, 201, **self.all)["id"]

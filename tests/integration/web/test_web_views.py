@@ -64,19 +64,21 @@ class Views(PageCase):
                 self.submit("good", "--delay", "1h"), self.submit("flaky", "--backoff=fixed:1h")]
         self.wait_state(jobs[-1], "scheduled")
         self.muster("schedule", "put", "nightly", "--cron", "0 2 * * *", "--kind", "good")
-        self.browse("views.js", "./", "jobs", "jobs?q=state:parked", "errors", "workers",
-                    "schedules", *(f"job?id={job}" for job in jobs))
+        self.run_browser_script("views.js", "./", "jobs", "jobs?q=state:parked", "errors",
+                                "workers",
+                                "schedules", *(f"job?id={job}" for job in jobs))
 
     def test_nothing_there_yet(self):
-        self.browse("views.js", "./", "jobs", "errors", "schedules", "job?id=0000000000001")
+        self.run_browser_script("views.js", "./", "jobs", "errors", "schedules",
+                                "job?id=0000000000001")
 
     def test_calls_that_come_with_the_page(self):
-        self.browse("first.js")
+        self.run_browser_script("first.js")
 
     def test_what_users_wrote(self):
         long = "x" * (MAX_ARGS - len(json.dumps(WRITTEN)) - 100)
         job = self.post("/v1/jobs", {"kind": "nobody", "args": {**WRITTEN, "long": long}}, 201)
-        self.browse("texts.js", job["id"], str(len(long)))
+        self.run_browser_script("texts.js", job["id"], str(len(long)))
 
     def test_run_again(self):
         parked = self.submit("echo", '{"number": 1234567890123456789, "bad": true}')
@@ -86,7 +88,7 @@ class Views(PageCase):
         self.wait_state(parked, "parked")
         self.wait_state(completed, "completed")
         self.assertRegex(self.muster("show", completed).out, "args +null, or not kept")
-        self.browse("again.js", parked, completed, delayed)
+        self.run_browser_script("again.js", parked, completed, delayed)
 
     def test_log(self):
         job = self.submit("twice", "--backoff", "fixed:10ms")
@@ -94,14 +96,14 @@ class Views(PageCase):
         def finish_job():
             self.cluster.open_gate("second")
             self.wait_state(job, "completed")
-        self.browse("log.js", job, steps={
+        self.run_browser_script("log.js", job, steps={
             "end the first run": lambda: self.cluster.open_gate("first"),
             "end the second run": finish_job})
 
     def test_broker_away(self):
         job = self.submit("hold")
         self.wait_state(job, "running")
-        self.browse("away.js", job, steps={
+        self.run_browser_script("away.js", job, steps={
             "kill the broker": self.cluster.broker.kill,
             "start the broker": self.cluster.start_broker,
             "open the gate": self.cluster.open_gate})
@@ -109,11 +111,11 @@ class Views(PageCase):
     def test_many_windows(self):
         job = self.submit("hold")
         self.wait_state(job, "running")
-        self.browse("windows.js", job, steps={
+        self.run_browser_script("windows.js", job, steps={
             "look at the job": lambda: self.wait_state(job, "cancelled")})
 
     def test_slow_line(self):
-        self.browse("slow.js", self.run_job_to_end("bad"))
+        self.run_browser_script("slow.js", self.run_job_to_end("bad"))
 
 
 class Prefix(PageCase):
@@ -150,7 +152,8 @@ class Prefix(PageCase):
         job = self.submit("steps")
         self.wait_state(job, "running")
         self.url = self.address
-        self.browse("prefix.js", self.token, job, steps={"open the gate": self.cluster.open_gate})
+        self.run_browser_script("prefix.js", self.token, job,
+                                steps={"open the gate": self.cluster.open_gate})
         # Only the wrong token is logged as a refusal.
         self.assertEqual(re.findall(r'audit: refused order="(.*?)"', self.web.log()),
                          ["POST /v1/session"])

@@ -34,7 +34,7 @@ class Dev(UpCase):
         self.assertLess(quiet_time() - began, 1, what)
 
     def schedule_names(self):
-        return [one["name"] for one in self.http("schedules")]
+        return [one["name"] for one in self.call_api("schedules")]
 
     def test_code_and_jobs(self):
         self.save("app.py", "print('tries', flush=True); exec('this is no Python')")
@@ -120,7 +120,7 @@ class Dev(UpCase):
         stray = self.post_job("stray")
         self.post_job("stray")
         self.wait_printed(dev, r" skipped +schedule tick: .* earlier job \(wrok\) .*cancel")
-        wait_for(lambda: self.http("stats")["schedule_skipped"] >= 2, "time for two looks")
+        wait_for(lambda: self.call_api("stats")["schedule_skipped"] >= 2, "time for two looks")
         self.assertNotIn(" waiting ", dev.out())
 
         self.save("app.py", APP % 1)
@@ -131,7 +131,7 @@ class Dev(UpCase):
         self.assertEqual(skipped, blocker)
         self.save("muster.yaml", "schedules:\n  tick: {every: 1s, kind: work}\n")
         self.wait_printed(dev, "1 new or changed", 2)
-        self.http(f"jobs/{blocker}/cancel", {})
+        self.call_api(f"jobs/{blocker}/cancel", {})
         self.save("app.py", "nor is this, either:")
         self.wait_printed(dev, "your new code did not start")
         self.post_job("unfinished")
@@ -165,7 +165,7 @@ class Dev(UpCase):
         self.assertEqual(self.schedule_names(), [])
 
         def options_of_new_job(kind):
-            job = self.http(f"jobs/{self.post_job(kind, delay='1h')}")
+            job = self.call_api(f"jobs/{self.post_job(kind, delay='1h')}")
             return job["priority"], job["max_attempts"]
         wait_for(lambda: (options_of_new_job("work"), options_of_new_job("other")) ==
                  ((1, 3), (2, 25)), "defaults")
@@ -206,7 +206,8 @@ class Dev(UpCase):
         told = dict(re.findall(r"^  (MUSTER_\w+)=(.*)$", dev.out(), re.M))
         with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
             self.post_job()
-        job = self.http("jobs", {"kind": "work"}, Authorization=f"Bearer {told['MUSTER_TOKEN']}")
+        job = self.call_api("jobs", {"kind": "work"},
+                            Authorization=f"Bearer {told['MUSTER_TOKEN']}")
         host, port = told["MUSTER_CHANNEL"].removeprefix("tcp://").split(":")
         with socket.create_connection((host, int(port)), 30) as channel:
             hello = {"hello": 1, "slots": 1, "kinds": ["work"], "queues": ["default"],

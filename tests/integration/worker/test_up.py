@@ -25,14 +25,14 @@ class Up(UpCase):
 
         parts = ("^musterd", "^muster-web", " scheduler", "^muster-worker")
         old = [self.find_child_pid(up, name) for name in parts]
-        watched = self.http("jobs", {"kind": "other"})
+        watched = self.call_api("jobs", {"kind": "other"})
         for pid in old:
             os.kill(pid, signal.SIGKILL)
         wait_for(lambda: all(self.find_child_pid(up, name) not in (None, *old) for name in parts),
                  "restarts")
         self.assertEqual(up.log().count("was killed by signal 9; it starts again"), 4)
         self.assertEqual(self.run_for_result()[0], 1)  # The URL has stayed the same.
-        self.assertEqual(self.http("jobs/{id}?token={watch_token}".format(**watched))["state"],
+        self.assertEqual(self.call_api("jobs/{id}?token={watch_token}".format(**watched))["state"],
                          "ready")
 
         self.save("app.py", APP % 2)
@@ -40,8 +40,8 @@ class Up(UpCase):
                                  "defaults: {kinds: {work: {priority: 1}}}\n")
         up.signal(signal.SIGHUP)
         wait_for(lambda: self.run_for_result()[0] == 2, "new code")
-        wait_for(lambda: self.http("schedules"), "the new file's schedule")
-        wait_for(lambda: self.http(f"jobs/{self.post_job()}")["priority"] == 1, "its defaults")
+        wait_for(lambda: self.call_api("schedules"), "the new file's schedule")
+        wait_for(lambda: self.call_api(f"jobs/{self.post_job()}")["priority"] == 1, "its defaults")
 
         job = self.post_job(args={"gate": "gate", "submit": True})
         # The broker shows the job as running before the worker has it, and a worker that stops then
@@ -56,7 +56,7 @@ class Up(UpCase):
         self.assertIn("application 2 starts\n", up.out())
 
         up = self.start("up", *ANY_PORT)
-        self.assertEqual(self.http(f"jobs/{job}")["state"], "completed")
+        self.assertEqual(self.call_api(f"jobs/{job}")["state"], "completed")
         self.assertIsNone(self.find_child_pid(up, "^muster-worker"))
 
     def test_sigterm_to_every_process(self):
@@ -77,7 +77,7 @@ class Up(UpCase):
         self.assertEqual(up.wait(), 0)
         self.assertNotIn("starts again", up.log())
         self.start("up", *ANY_PORT)
-        self.assertEqual([one["outcome"] for one in self.http(f"jobs/{job}")["attempts"]],
+        self.assertEqual([one["outcome"] for one in self.call_api(f"jobs/{job}")["attempts"]],
                          ["completed"])
 
     def test_jobs_without_a_worker_are_reported_once(self):
@@ -88,7 +88,7 @@ class Up(UpCase):
         self.post_job("wrok")
         self.post_job(queue="mial")
         self.wait_printed(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
-        self.http(f"workers/{self.http('workers')[0]['name']}/drain", {})
+        self.call_api(f"workers/{self.call_api('workers')[0]['name']}/drain", {})
         self.post_job()  # This is a kind that the worker handles.
         self.post_job("last")
         self.wait_printed(up, "jobs wait: last")
@@ -101,14 +101,14 @@ class Up(UpCase):
         self.save("muster.yaml", "schedules:\n  digest: {every: 1s, kind: work, args: {}}\n")
         up = self.start("up", *ANY_PORT, "--queue-slots", "mail=1", *COMMAND)
         self.run_for_result()
-        worker, = self.http("workers")
+        worker, = self.call_api("workers")
         self.assertEqual((worker["queues"], worker["slots"], worker["queue_slots"]),
                          (["mail", "default"], 5, {"mail": 1}))
         self.assertEqual(up.stop(), 0)
         up = self.start("up", *ANY_PORT, "--queue", "mail", "--queue", "bulk", *COMMAND)
         self.wait_printed(up, 'warn +no worker handles this kind .* kind=work queue=default '
                               'served_in="mail, bulk"')
-        self.assertRegex(self.http(f"jobs/{self.post_job()}")["waits"]["text"],
+        self.assertRegex(self.call_api(f"jobs/{self.post_job()}")["waits"]["text"],
                          "served in mail, bulk$")
 
     def test_each_section_applies_and_nothing_survives_kill_9(self):
@@ -119,7 +119,7 @@ class Up(UpCase):
         job = self.wait_job_state(self.post_job("report.daily", {"password": "secret"}), "running")
         self.assertEqual(job["max_attempts"], 5)
         self.assertNotEqual(job["args"]["password"], "secret")
-        self.assertEqual(self.http("schedules/daily-report")["source"], "muster.yaml")
+        self.assertEqual(self.call_api("schedules/daily-report")["source"], "muster.yaml")
 
         second = self.launch("up", *ANY_PORT)
         self.assertEqual(second.wait(), 1)
@@ -139,7 +139,7 @@ class Up(UpCase):
                             ("", ["a"]), ("broker:\nschedules:\n  # a: {}\n", [])):
             self.save("muster.yaml", text)
             up = self.start("up", *ANY_PORT)
-            self.assertEqual([each["name"] for each in self.http("schedules")], names)
+            self.assertEqual([each["name"] for each in self.call_api("schedules")], names)
             self.assertEqual(up.stop(), 0)
 
     def test_errors_name_the_line(self):
@@ -194,7 +194,8 @@ class Up(UpCase):
             found = set()
             for token in {*tokens, "", *(file.read_text().split() if file.exists() else ())}:
                 with contextlib.suppress(urllib.error.HTTPError):
-                    self.http("queues", **({"Authorization": f"Bearer {token}"} if token else {}))
+                    self.call_api("queues",
+                                  **({"Authorization": f"Bearer {token}"} if token else {}))
                     found.add(token)
             up.signal(signal.SIGTERM)
             self.assertEqual(up.wait(), 0)
@@ -221,8 +222,8 @@ class Up(UpCase):
             up = self.start("up", "--data", "data", "--listen", "0.0.0.0:0", environment=variables)
             own = (self.folder / "data/token").read_text().strip()
             bearer = {"Authorization": f"Bearer {own}"}
-            job = self.http("jobs", {"kind": "work"}, **bearer)["id"]
-            self.assertEqual(self.http(f"jobs/{job}?wait=25s", **bearer)["result"].split(),
+            job = self.call_api("jobs", {"kind": "work"}, **bearer)["id"]
+            self.assertEqual(self.call_api(f"jobs/{job}?wait=25s", **bearer)["result"].split(),
                              [wanted or own, f"{job}.1"])
             self.assertEqual(up.stop(), 0)
 
