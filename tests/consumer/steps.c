@@ -15,7 +15,7 @@ static int accepts_invalid_reports(muster_run_t *run)
 }
 
 /* In msgpack a small number is a byte. */
-static void run_next_step(muster_run_t *run, void *user)
+static void handle_next_checkpointed_step(muster_run_t *run, void *user)
 {
     size_t bytes;
     const unsigned char *last = muster_run_last_checkpoint(run, &bytes);
@@ -40,7 +40,8 @@ int main(int argc, char **argv)
     options.brokers = (const char *const *)&argv[1];
     options.broker_count = (size_t)argc - 1;
     if (muster_worker_new(&options, &worker, why, sizeof why) ||
-        muster_worker_handle(worker, "steps", run_next_step, NULL) || muster_worker_run(worker)) {
+        muster_worker_handle(worker, "steps", handle_next_checkpointed_step, NULL) ||
+        muster_worker_run(worker)) {
         fprintf(stderr, "%s\n", why);
         return 1;
     }

@@ -61,7 +61,7 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
     return remove(path);
 }
 
-static void remove_folder(void)
+static void remove_temp_folder(void)
 {
     (void)nftw(fuzz_temp_folder(), remove_entry, 1, FTW_DEPTH | FTW_PHYS);
 }
@@ -70,11 +70,11 @@ const char *fuzz_temp_folder(void)
 {
     static char pattern[] = "/tmp/muster-fuzz-XXXXXX", *folder;
     if (!folder)
-        CHECK((folder = mkdtemp(pattern)) && atexit(remove_folder) == 0);
+        CHECK((folder = mkdtemp(pattern)) && atexit(remove_temp_folder) == 0);
     return folder;
 }
 
-const char *fuzz_fresh_path(const char *name)
+const char *fuzz_unlinked_temp_path(const char *name)
 {
     static char path[64];
     snprintf(path, sizeof path, "%s/%s", fuzz_temp_folder(), name);

@@ -26,7 +26,7 @@ struct slice fuzz_read_until(struct slice *input, char separator);
 /* A temporary folder, which is removed when the program exits. */
 const char *fuzz_temp_folder(void);
 /* Deletes the file `name` in that folder, if any. Returns its path, valid until the next call. */
-const char *fuzz_fresh_path(const char *name);
+const char *fuzz_unlinked_temp_path(const char *name);
 
 /* Called by libFuzzer, or by replay.c. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

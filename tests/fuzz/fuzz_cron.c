@@ -35,7 +35,7 @@ static void check_suggestion_parses(const struct cron_error *error)
     CHECK(!error->every[0] || duration_parse(error->every, &ms) == 0);
 }
 
-static void check_as_expression(struct slice text)
+static void check_as_cron_expression(struct slice text)
 {
     struct plan plan = {0};
     struct cron_error error;
@@ -63,7 +63,7 @@ static void check_as_interval(struct slice input)
 void fuzz(struct slice input)
 {
     struct crontab_entry entry;
-    check_as_expression(input);
+    check_as_cron_expression(input);
     check_as_interval(input);
     if (crontab_parse_first_entry(input, &entry))
         CHECK(name_valid(slice_str(entry.name)));

@@ -30,7 +30,7 @@ static void read_bytes(struct slice *input, void *object, size_t size)
 static const char *write_with_checksum(const char *name, struct slice content,
                                        struct slice checksum)
 {
-    const char *path = fuzz_fresh_path(name);
+    const char *path = fuzz_unlinked_temp_path(name);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     CHECK(write(fd, content.data, content.len) == (ssize_t)content.len);
     CHECK(write(fd, checksum.data, checksum.len) == (ssize_t)checksum.len);
@@ -58,7 +58,7 @@ static void fuzz_wal(struct slice input)
 {
     static uint8_t record[WAL_BYTES];
     const struct wal_round round = {.file = 7, .number = 2};
-    int fd = open(fuzz_fresh_path(WAL_FILE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int fd = open(fuzz_unlinked_temp_path(WAL_FILE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     CHECK(ftruncate(fd, WAL_BYTES) == 0);
     while (input.len) {
         struct slice line = fuzz_read_line(&input);
@@ -92,7 +92,7 @@ static void fuzz_calendar(struct slice content)
     calendar_init(&again);
     calendar_load(&calendar,
                   write_with_checksum("calendar", content, slice_of(&check, sizeof check)));
-    const char *path = fuzz_fresh_path("calendar");
+    const char *path = fuzz_unlinked_temp_path("calendar");
     calendar_save(&calendar, path);
     calendar_load(&again, path);
     size_t cursor = 0;
@@ -152,7 +152,7 @@ static void fuzz_history(struct slice input)
 {
     struct queue_history_file file;
     uint32_t offset = 0;
-    (void)fuzz_fresh_path("history");
+    (void)fuzz_unlinked_temp_path("history");
     struct queue_history_row *row = write_fuzzed_row(&file, open_history(&file), &input);
     const struct queue_history_row written = *row;
     memset(row, 0, sizeof *row);

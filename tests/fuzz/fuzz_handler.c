@@ -21,14 +21,14 @@ static struct slice next_piece(struct slice *text)
     return piece;
 }
 
-static bool is_value_or_empty(struct slice bytes)
+static bool is_msgpack_or_empty(struct slice bytes)
 {
     struct wire_reader reader = {bytes};
     struct slice value;
     return !bytes.len || (wire_skip(&reader, &value) == 0 && !reader.left.len);
 }
 
-static bool is_one_line(const char *text)
+static bool is_clean_text_line(const char *text)
 {
     return utf8_is_text(slice_str(text)) && !strpbrk(text, "\r\n\x1b");
 }
@@ -47,12 +47,12 @@ static void fuzz_answer_line(struct slice line, bool on_channel)
         CHECK(error == MUSTER_EINVAL && *why);
     } else {
         CHECK(answer.verdict != SERVE_OK || answer.result.len);
-        CHECK(is_value_or_empty(answer.result) && is_value_or_empty(answer.progress) &&
-              is_value_or_empty(answer.checkpoint));
-        CHECK(is_one_line(answer.code) && is_one_line(answer.message));
+        CHECK(is_msgpack_or_empty(answer.result) && is_msgpack_or_empty(answer.progress) &&
+              is_msgpack_or_empty(answer.checkpoint));
+        CHECK(is_clean_text_line(answer.code) && is_clean_text_line(answer.message));
     }
     serve_line_unended(line, why, sizeof why);
-    CHECK(is_one_line(why));
+    CHECK(is_clean_text_line(why));
     buf_fini(&scratch);
 }
 
@@ -100,7 +100,7 @@ static void fuzz_channel(struct slice text)
 
 /* Parses the text as a handler's reports, and returns the resulting log, snooze, progress and
  * checkpoint in one buffer. */
-static struct buf parse_reports(struct slice text, bool in_pieces)
+static struct buf parse_reports_into_summary(struct slice text, bool in_pieces)
 {
     struct report report = {.is_announced = true, .lock = PTHREAD_MUTEX_INITIALIZER};
     struct job job = {.value = HANDLE_RUN, .report = &report};
@@ -120,7 +120,7 @@ static struct buf parse_reports(struct slice text, bool in_pieces)
     const struct progress *progress = &report.progress;
     CHECK(progress->text_len <= PROGRESS_TEXT_BYTES);
     CHECK(utf8_is_text(slice_of(progress->text, progress->text_len)));
-    CHECK(is_value_or_empty(slice_of(report.checkpoint, report.checkpoint_len)));
+    CHECK(is_msgpack_or_empty(slice_of(report.checkpoint, report.checkpoint_len)));
     struct buf all;
     buf_init(&all, MAX_BYTES);
     wire_bin(&all, capture_slice(&log));
@@ -157,21 +157,21 @@ static struct buf extract_result(struct slice text, bool in_pieces)
     char why[WHY_BYTES];
     buf_init(&result, MAX_BYTES);
     CHECK(capture_result(&output, CAPTURE_BYTES, &result, why, sizeof why) == 0);
-    CHECK(result.len <= CAPTURE_BYTES && is_value_or_empty(buf_slice(&result)));
+    CHECK(result.len <= CAPTURE_BYTES && is_msgpack_or_empty(buf_slice(&result)));
     capture_fini(&output);
     return result;
 }
 
 /* Returns the last line of a command's error output, and the reason for its failure, which may
  * stand above a stack trace. */
-static struct buf extract_reason(struct slice text, bool in_pieces)
+static struct buf extract_last_line_and_reason(struct slice text, bool in_pieces)
 {
     struct capture log = capture_text(text, in_pieces, true);
     struct buf lines;
     char last[WHY_BYTES], reason[WHY_BYTES];
     capture_last_line(&log, last, sizeof last);
     capture_reason(&log, reason, sizeof reason);
-    CHECK(is_one_line(last) && is_one_line(reason));
+    CHECK(is_clean_text_line(last) && is_clean_text_line(reason));
     buf_init(&lines, MAX_BYTES);
     CHECK(buf_printf(&lines, "%s\n%s", last, reason) == 0);
     capture_fini(&log);
@@ -195,9 +195,9 @@ void fuzz(struct slice input)
     else if (where == 'c')
         fuzz_channel(input);
     else if (where == 'd')
-        check_same_in_pieces(parse_reports, input);
+        check_same_in_pieces(parse_reports_into_summary, input);
     else if (where == 'o')
         check_same_in_pieces(extract_result, input);
     else if (where == 'e')
-        check_same_in_pieces(extract_reason, input);
+        check_same_in_pieces(extract_last_line_and_reason, input);
 }

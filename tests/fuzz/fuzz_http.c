@@ -32,7 +32,7 @@ static char values[VARIABLES][TOKEN_TEXT_BYTES];
 
 /* ---- files of tokens ---- */
 
-static struct tokens *read_tokens(struct slice text)
+static struct tokens *load_tokens_from_text(struct slice text)
 {
     struct tokens *tokens;
     char why[700] = "";
@@ -45,9 +45,9 @@ static struct tokens *read_tokens(struct slice text)
 
 /* Checks that a watch token signed with any token of the file verifies as such, and never as a
  * session token. */
-static void check_token_file(struct slice text)
+static void check_tokens_sign_and_verify(struct slice text)
 {
-    struct tokens *tokens = read_tokens(text);
+    struct tokens *tokens = load_tokens_from_text(text);
     size_t cursor = 0;
     for (struct token *token; tokens && (token = strmap_next(&tokens->by_name, &cursor));) {
         struct signed_token written = {slice_u64_at(text, 0), slice_u32_at(text, 2)}, read;
@@ -62,7 +62,7 @@ static void check_token_file(struct slice text)
 
 /* ---- the server ---- */
 
-static void make_tokens(void)
+static void set_up_tokens_and_rules(void)
 {
     static const char *const rights[][2] = {[OPERATOR] = {"operate", ""},
                                             [READER] = {"read", ""},
@@ -77,7 +77,7 @@ static void make_tokens(void)
         curve_format(hash, hex);
         CHECK(!buf_printf(&file, "%s %s %s %s\n", names[i] + 1, rights[i][0], hex, rights[i][1]));
     }
-    token_rules.tokens = read_tokens(buf_slice(&file));
+    token_rules.tokens = load_tokens_from_text(buf_slice(&file));
     buf_fini(&file);
     const struct token *all = tokens_find(token_rules.tokens, slice_str(values[OPERATOR]));
     const struct signed_token watch = {.job = 256, .until_unix = UINT32_MAX};
@@ -98,7 +98,7 @@ static void start_web(void)
 {
     static char base_path[] = "/muster";
     char endpoint[128], why[256];
-    snprintf(endpoint, sizeof endpoint, "ipc://%s", fuzz_fresh_path("no-broker"));
+    snprintf(endpoint, sizeof endpoint, "ipc://%s", fuzz_unlinked_temp_path("no-broker"));
     const struct muster_client_options client = {
         .brokers = (const char *[]){endpoint}, .broker_count = 1, .own_loop = true};
     web.options = (struct options){
@@ -110,7 +110,7 @@ static void start_web(void)
         list_init(&web.turns[i].waiting);
     ndjson_init(&web.line, MAX_BYTES);
     web.line.only = true;
-    make_tokens();
+    set_up_tokens_and_rules();
     CHECK(muster_client_new(&client, &web.client, why, sizeof why) == 0);
     CHECK(!zones_new(&web.zones, NULL) && !events_begin(&web) && !samplers_begin(&web));
 }
@@ -148,7 +148,7 @@ static bool contains_valid_token(const char *text)
 
 /* Checks that a server with tokens serves a protected route only if the request contains a valid
  * token. */
-static void check_has_credentials(const struct request *r)
+static void check_protected_route_has_token(const struct request *r)
 {
     CHECK(web.rules.open || r->route->right == RIGHT_ANYONE ||
           contains_valid_token(http_header(r, "Authorization")) ||
@@ -167,7 +167,7 @@ static void route_request(struct exchange *e, char *address, struct slice body)
         routes_on_headers(r);
     if (e->status)
         return;
-    check_has_credentials(r);
+    check_protected_route_has_token(r);
     if (!r->on_body) {
         r->body = body;
         routes_handle(r);
@@ -188,7 +188,7 @@ static void finish_request(struct exchange *e)
     events_tick(&web, UINT64_MAX / 2);
 }
 
-static void run_request(struct slice input)
+static void parse_and_serve_request(struct slice input)
 {
     char *lines[1 + EXCHANGE_HEADERS] = {read_expanded_line(&input)}, *address = lines[0];
     struct exchange e = {.request = {.web = &web, .method = strsep(&address, " "), .name = ""}};
@@ -210,7 +210,7 @@ void fuzz(struct slice input)
         start_web();
     web.rules = what == 'o' ? open_rules : token_rules;
     if (what == 'o' || what == 't')
-        run_request(input);
+        parse_and_serve_request(input);
     else if (what == 'f')
-        check_token_file(input);
+        check_tokens_sign_and_verify(input);
 }

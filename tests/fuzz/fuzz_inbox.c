@@ -18,7 +18,7 @@
 static struct harness broker;
 static unsigned unanswered;
 
-static void count_answered_submit(void *ctx, const struct action *action)
+static void decrement_unanswered_on_reply(void *ctx, const struct action *action)
 {
     (void)ctx;
     unanswered -= action->type == ACT_SUBMIT_ACK || action->type == ACT_BUSY;
@@ -34,7 +34,7 @@ static int ignore_taken_row(struct engine *engine, uint64_t row)
 /* The engine in memory has no inbox of its own. */
 static void start_broker(void)
 {
-    static const struct harness_hooks hooks = {.action = count_answered_submit};
+    static const struct harness_hooks hooks = {.action = decrement_unanswered_on_reply};
     static struct engine_type with_inbox;
     harness_start(&broker, &CORE_OPTIONS_DEFAULT, &hooks, NULL);
     struct engine *engine = store_engine(broker.store);
@@ -65,7 +65,7 @@ static void submit_draft(struct draft *draft)
     blob_unref(frame);
 }
 
-static void add_row(struct draft *draft, const struct inbox_row *row)
+static void add_row_submitting_if_full(struct draft *draft, const struct inbox_row *row)
 {
     char why[WHY_BYTES] = "";
     int error = draft_add_row(draft, row, why, sizeof why);
@@ -113,7 +113,7 @@ void fuzz(struct slice input)
     start_broker();
     for (unsigned i = 0; i < ROWS_MAX && input.len; i++) {
         struct inbox_row row = parse_row(fuzz_read_line(&input));
-        add_row(&draft, &row);
+        add_row_submitting_if_full(&draft, &row);
     }
     if (draft.count)
         submit_draft(&draft);

@@ -94,8 +94,8 @@ static void dump_rows(struct engine *engine, struct buf *out)
 }
 
 /* Appends the bytes, with `removed` of them at `at` replaced by others. */
-static void splice(struct buf *out, struct slice bytes, size_t at, size_t removed,
-                   struct slice inserted)
+static void append_spliced_bytes(struct buf *out, struct slice bytes, size_t at, size_t removed,
+                                 struct slice inserted)
 {
     at = min_u64(at, bytes.len);
     (void)buf_append(out, bytes.data, at);
@@ -108,7 +108,7 @@ enum { EDIT_DELETES = 1, EDIT_KEY = 2 }; /* both: moves the row; EDIT_KEY alone:
 
 /* An edit has a byte each for table, row, flags, offset, and how many bytes to remove and to insert
  * there; then those to insert. */
-static void apply_edit(struct engine *engine, struct slice *input)
+static void apply_fuzzed_row_edit(struct engine *engine, struct slice *input)
 {
     enum table table = fuzz_read_byte(input) % TABLE_COUNT;
     unsigned row = fuzz_read_byte(input) % 32, flags = fuzz_read_byte(input) % 4;
@@ -128,8 +128,9 @@ static void apply_edit(struct engine *engine, struct slice *input)
     struct slice old_key = missing ? slice_of("", 0) : c.key;
     struct slice old = missing ? slice_of("\1\0\0\0\0", FRAME_OVERHEAD) : c.value;
     bool of_key = flags & EDIT_KEY;
-    splice(&key, old_key, at, of_key ? removed : 0, of_key ? inserted : SLICE_EMPTY);
-    splice(&value, old, FRAME_OVERHEAD + at, of_key ? 0 : removed, of_key ? SLICE_EMPTY : inserted);
+    append_spliced_bytes(&key, old_key, at, of_key ? removed : 0, of_key ? inserted : SLICE_EMPTY);
+    append_spliced_bytes(&value, old, FRAME_OVERHEAD + at, of_key ? 0 : removed,
+                         of_key ? SLICE_EMPTY : inserted);
     frame_end(&value, &(struct enc){value.data + value.len}, table, buf_slice(&key));
     if (!missing && flags & EDIT_DELETES)
         CHECK(engine_del(engine, table, old_key) == 0);
@@ -171,7 +172,7 @@ static void check_salvage(struct engine *rows, const struct store_options *optio
     CHECK(store_exercise(engine, options));
 }
 
-static void check_altered_store(struct slice input, bool edits)
+static void alter_and_check_store(struct slice input, bool edits)
 {
     static struct fixture *small;
     static struct buf rows;
@@ -185,7 +186,7 @@ static void check_altered_store(struct slice input, bool edits)
     CHECK(write_set_apply(buf_slice(&rows), verify.engine) == 0);
     bool changed = input.len > 0;
     for (unsigned i = 0; edits && input.len && i < EDITS_MAX; i++)
-        apply_edit(verify.engine, &input);
+        apply_fuzzed_row_edit(verify.engine, &input);
     int error = edits ? 0 : write_set_apply(input, verify.engine);
     CHECK(!error || error == MUSTER_EDAMAGED || error == MUSTER_ENEWER);
     error = verify_records(&verify);
@@ -203,5 +204,5 @@ void fuzz(struct slice input)
     if (what == 'r')
         check_record_round_trip(input);
     else if (what == 'e' || what == 'w')
-        check_altered_store(input, what == 'e');
+        alter_and_check_store(input, what == 'e');
 }

@@ -4,7 +4,7 @@
 
 #define PERIODS 4
 
-static void check_period(const struct zone *zone, int64_t utc, struct zone_period *ret)
+static void get_checked_period(const struct zone *zone, int64_t utc, struct zone_period *ret)
 {
     zone_period_at(zone, utc, ret);
     CHECK(ret->from <= utc && utc < ret->until);
@@ -21,7 +21,7 @@ static void check_occurrences(const struct zone *zone, const char *expression, i
     char text[OCCURRENCE_TEXT_BYTES];
     CHECK(cron_parse(slice_str(expression), &plan.cron, &error) == 0);
     for (int i = 0; i < 2 && plan_next(&plan, after, &next); i++) {
-        check_period(zone, next.utc, &period);
+        get_checked_period(zone, next.utc, &period);
         CHECK(next.utc > after && next.local == next.utc + period.offset);
         CHECK(next.dst == PLAN_DST_GAP || cron_matches(&plan.cron, next.local));
         CHECK(plan_previous(&plan, next.utc + 1, &previous) && previous.utc == next.utc);
@@ -37,7 +37,7 @@ static void check_zone(const struct zone *zone)
     for (int i = 0; i < PERIODS && utc < PLAN_LAST; i++, utc = period.until) {
         check_occurrences(zone, "30 2 * * *", utc - 1);
         check_occurrences(zone, "*/20 * * * *", utc - 1);
-        check_period(zone, utc, &period);
+        get_checked_period(zone, utc, &period);
     }
     zone_period_at(zone, INT64_MIN, &period);
     zone_period_at(zone, INT64_MAX, &period);

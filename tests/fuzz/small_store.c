@@ -7,7 +7,7 @@
 #define STEP (1u << SHARD_BITS) /* between IDs */
 
 /* Scheduled, parked and completed jobs of a client that waits for them. */
-static void add_jobs(struct fixture *fx)
+static void add_jobs_in_various_states(struct fixture *fx)
 {
     static const struct attempt attempt = {.number = 1, .run = 1, .outcome = ATTEMPT_FAILED};
     struct op *op = fx_submit(fx, 1, 5, "");
@@ -37,7 +37,7 @@ static void add_jobs(struct fixture *fx)
 }
 
 /* `keys` has one letter for each job. */
-static struct op *submit_groups(struct fixture *fx, const char *keys)
+static struct op *submit_grouped_jobs(struct fixture *fx, const char *keys)
 {
     static const uint8_t ones[] = {1, 0, 0, 0, 1, 0, 0, 0};
     struct op *op = fx_submit(fx, 1, (uint32_t)strlen(keys), "");
@@ -46,24 +46,25 @@ static struct op *submit_groups(struct fixture *fx, const char *keys)
     return op;
 }
 
-static void add_groups(struct fixture *fx)
+static void add_grouped_and_unique_jobs(struct fixture *fx)
 {
     fx_op(fx, OP_LIMIT)->limit.row =
         (struct limit_row){.scope = LIMIT_OF_EACH_GROUP,
                            .name = slice_str("q"),
                            .limit = {.capped = true, .concurrency = 2}};
-    submit_groups(fx, "oo")->submit.spec->ordered = 1;
-    submit_groups(fx, "tt");
-    struct job_keys *keys = &submit_groups(fx, "u")->submit.job_keys;
+    submit_grouped_jobs(fx, "oo")->submit.spec->ordered = 1;
+    submit_grouped_jobs(fx, "tt");
+    struct job_keys *keys = &submit_grouped_jobs(fx, "u")->submit.job_keys;
     *keys =
         (struct job_keys){.unique_lengths = keys->group_lengths, .unique_keys = keys->group_keys};
-    struct end_row *cancel = fx_end(fx, submit_groups(fx, "s")->submit.first_id, 1, JOB_CANCELLED);
+    struct end_row *cancel =
+        fx_end(fx, submit_grouped_jobs(fx, "s")->submit.first_id, 1, JOB_CANCELLED);
     cancel->flags = JOB_HAS_ROW;
     cancel->by_hand = cancel->ran = true;
     fx_commit(fx);
 }
 
-static void add_batch(struct fixture *fx)
+static void add_job_batch_and_waiter(struct fixture *fx)
 {
     struct op *op = fx_submit(fx, 1, 2, "");
     op->submit.spec->batch = slice_str("b");
@@ -92,7 +93,7 @@ static void add_jobs_with_steps(struct fixture *fx)
     fx_commit(fx);
 }
 
-static void add_schedule(struct fixture *fx)
+static void add_schedule_with_run(struct fixture *fx)
 {
     const struct msg_schedule schedule = {.name = slice_str("daily"),
                                           .cron = slice_str("0 9 * * *"),
@@ -118,10 +119,10 @@ struct fixture *small_store_new(void)
     (void)fixture_memory(&state);
     struct fixture *fx = state;
     fx_lane(fx, 1, "q", "k");
-    add_jobs(fx);
-    add_groups(fx);
-    add_batch(fx);
-    add_schedule(fx);
+    add_jobs_in_various_states(fx);
+    add_grouped_and_unique_jobs(fx);
+    add_job_batch_and_waiter(fx);
+    add_schedule_with_run(fx);
     add_jobs_with_steps(fx);
     fx_verify(fx);
     return fx;

@@ -29,7 +29,7 @@ static struct op *add_op(struct batch *b, enum op_type type)
     return op;
 }
 
-static void add_reads(struct batch *b)
+static void add_various_read_ops(struct batch *b)
 {
     static const int states[] = {LIST_ANY, JOB_PARKED, JOB_COMPLETED, LIST_WITH_FAILURES};
     struct op *op;
@@ -68,7 +68,7 @@ static void add_reads(struct batch *b)
 }
 
 /* Adds a request about a step. With `run` 0, the request is a signal. */
-static void add_step(struct batch *b, enum op_type type, uint64_t id, uint32_t run)
+static void add_step_request_op(struct batch *b, enum op_type type, uint64_t id, uint32_t run)
 {
     struct step_request *request = batch_alloc(b, sizeof *request);
     CHECK(request);
@@ -101,7 +101,7 @@ static void check_job_states(const struct record *jobs, uint32_t count, enum job
 
 /* Commits the batch, and checks that the jobs it has read have the state that the core relies
  * on. */
-static bool commit_and_check(struct store *store, struct batch *batch)
+static bool commit_and_check_job_states(struct store *store, struct batch *batch)
 {
     char why[STORE_WHY_BYTES] = "";
     if (!check_error_and_is_ok(store_commit(store, &batch, 1, why, sizeof why), why))
@@ -130,16 +130,16 @@ static bool exercise_steps(struct store *store, const struct batch *reads)
         op->jobs.ids = &job->id;
         op->jobs.count = 1;
         op->jobs.with_steps = true;
-        add_step(b, OP_STEPS, job->id, job->head.run);
-        add_step(b, OP_STEP, job->id, job->head.run);
-        add_step(b, OP_STEP, job->id, 0);
+        add_step_request_op(b, OP_STEPS, job->id, job->head.run);
+        add_step_request_op(b, OP_STEP, job->id, job->head.run);
+        add_step_request_op(b, OP_STEP, job->id, 0);
     }
-    bool worked = commit_and_check(store, b);
+    bool worked = commit_and_check_job_states(store, b);
     batch_free(b);
     return worked;
 }
 
-static void prepare_results(struct run *r, const struct action *a)
+static void accept_jobs_and_prepare_results(struct run *r, const struct action *a)
 {
     static const uint8_t outcomes[] = {OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_PARKED};
     for (uint32_t i = 0; i < a->jobs.count && r->held < ROWS; i++, r->held++) {
@@ -166,23 +166,23 @@ static void step_until_idle(struct run *r, struct event event)
             if (a.type == ACT_STORE)
                 sealed = a.batch;
             else if (a.type == ACT_JOBS)
-                prepare_results(r, &a);
+                accept_jobs_and_prepare_results(r, &a);
         }
-        r->stopped |= sealed && !commit_and_check(r->store, sealed);
+        r->stopped |= sealed && !commit_and_check_job_states(r->store, sealed);
         if (!sealed && !core_wants_turn(r->core))
             return;
         event = (struct event){.type = sealed ? EV_STORED : EV_TURN, .stored.batch = sealed};
     }
 }
 
-static void send_and_release(struct run *r, struct event event)
+static void step_and_release_event(struct run *r, struct event event)
 {
     step_until_idle(r, event);
     event_release(&event);
 }
 
 /* A new worker takes jobs, and answers in several ways. */
-static void run_worker(struct run *r, uint8_t number)
+static void simulate_worker_round(struct run *r, uint8_t number)
 {
     const uint8_t session[SESSION_ID_BYTES] = {number};
     const struct slice queue = slice_str("q"), kind = slice_str("*");
@@ -197,22 +197,23 @@ static void run_worker(struct run *r, uint8_t number)
                                      .queue_count = 1,
                                      .kind_count = 1};
     r->held = 0;
-    send_and_release(r, event_hello(number, &hello));
+    step_and_release_event(r, event_hello(number, &hello));
     step_until_idle(
         r,
         (struct event){.type = EV_CREDIT, .route = number, .credit = {.hello = 1, .credit = ROWS}});
     if (r->held)
-        send_and_release(r, event_results(number, 1, 1, r->results, r->held));
+        step_and_release_event(r, event_results(number, 1, 1, r->results, r->held));
 }
 
 /* A day passes after each round of work: jobs fall due, and old rows are deleted. */
-static bool run_core(struct store *store, const struct boot *boot, uint64_t start_ms)
+static bool exercise_core_for_two_days(struct store *store, const struct boot *boot,
+                                       uint64_t start_ms)
 {
     static const uint8_t session[SESSION_ID_BYTES] = "client";
     struct run r = {core_new(&CORE_OPTIONS_DEFAULT), store, start_ms, .now_ms = 1};
     step_until_idle(&r, (struct event){.type = EV_BOOT, .boot.boot = boot});
     for (uint8_t round = 1; round <= 2; round++) {
-        run_worker(&r, round);
+        simulate_worker_round(&r, round);
         r.now_ms += DAY_MS;
         step_until_idle(&r, (struct event){.type = EV_TICK});
     }
@@ -240,11 +241,11 @@ bool store_exercise(struct engine *engine, const struct store_options *options)
         return false;
     struct batch *reads = batch_new();
     reads->wall_ms = options->now_ms;
-    add_reads(reads);
+    add_various_read_ops(reads);
     bool worked = check_error_and_is_ok(store_boot(store, &boot, why, sizeof why), why) &&
                   check_error_and_is_ok(boot_schedules_read(&boot, &defs, why, sizeof why), why) &&
-                  commit_and_check(store, reads) && exercise_steps(store, reads) &&
-                  run_core(store, &boot, options->now_ms);
+                  commit_and_check_job_states(store, reads) && exercise_steps(store, reads) &&
+                  exercise_core_for_two_days(store, &boot, options->now_ms);
     batch_free(reads);
     free(defs);
     boot_free(&boot);

@@ -139,7 +139,7 @@ void sweep_wrap_engine(struct engine *engine)
     engine->type = &swept;
 }
 
-uint32_t sweep_engine_take_commits(void)
+uint32_t sweep_engine_take_commit_count(void)
 {
     uint32_t taken = commits;
     commits = 0;
@@ -161,7 +161,8 @@ static int run_on_second_store(const struct store *like, int (*work)(struct stor
     return error;
 }
 
-static void sweep_one_harm(struct store *store, int (*work)(struct store *, void *), void *arg)
+static void sweep_work_with_current_harm(struct store *store, int (*work)(struct store *, void *),
+                                         void *arg)
 {
     struct sweep s = {.new_stacks_only = true};
     for (rehearsal = &s; sweep_next(&s);) {
@@ -181,7 +182,7 @@ void rehearse_with_faults(struct store *store, int (*work)(struct store *, void 
     memset(engine->faults, 0, sizeof engine->faults);
     sweep_wrap_engine(engine);
     for (harm = HARM_ERROR; harm < HARM_COUNT; harm++)
-        sweep_one_harm(store, work, arg);
+        sweep_work_with_current_harm(store, work, arg);
     *engine = before;
 }
 

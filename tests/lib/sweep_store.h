@@ -9,7 +9,7 @@
 /* From now on, each call of the engine asks sweep_should_fail(), and fails with MUSTER_EIO. */
 void sweep_wrap_engine(struct engine *engine);
 /* Returns how many transactions the swept engine has committed since the last call. */
-uint32_t sweep_engine_take_commits(void);
+uint32_t sweep_engine_take_commit_count(void);
 
 /* Sweeps opening a second store on the engine of `store`, and `work` on it; nothing is stored. Ends
  * the program if a call fails and the work does not, or if it tries to commit afterwards. Then

@@ -11,7 +11,7 @@
 
 static const volatile int64_t *ahead;
 
-__attribute__((constructor)) static void map_clock(void)
+__attribute__((constructor)) static void map_clock_offset_file(void)
 {
     const char *name = getenv("WALL_CLOCK");
     int fd = name ? open(name, O_RDONLY | O_CLOEXEC) : -1;

@@ -49,7 +49,7 @@ struct model_time broker_time(void)
     return (struct model_time){process_now_ms(world.broker), process_wall_ms(world.broker)};
 }
 
-void broker_count_expired(const struct batch *b)
+void broker_tally_expired_jobs(const struct batch *b)
 {
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++)
         for (uint32_t i = 0; op->type == OP_END && i < op->end.count; i++)
@@ -101,7 +101,7 @@ static void step_plain_event(struct broker *b, enum event_type type)
 
 /* ---- the serving lease ---- */
 
-static void renew_lease(struct host *h)
+static void try_renew_serving_lease(struct host *h)
 {
     struct serving *serving = &h->broker->serving;
     if (!world.plan.standby)
@@ -117,14 +117,14 @@ static void renew_lease(struct host *h)
 
 /* Stands in for poll() while the fence waits for the serving lease. The other processes run
  * meanwhile. */
-static void wait_in_fence(uint64_t ms)
+static void run_world_while_fenced(uint64_t ms)
 {
     struct process *p = world.running;
     world_run_until(world.now_ms + ms);
     while (process_is_paused(p))
         world_run_until(p->paused_until_ms);
-    system_wait = wait_in_fence;
-    renew_lease(host_of(p));
+    system_wait = run_world_while_fenced;
+    try_renew_serving_lease(host_of(p));
 }
 
 /* Renews the lease a last time first: a real broker would have renewed it until now, even while its
@@ -133,7 +133,7 @@ static struct host *stop_renewing_lease(void)
 {
     struct host *h = host_of(world.broker);
     if (h->renews_lease)
-        renew_lease(h);
+        try_renew_serving_lease(h);
     h->renews_lease = false;
     return h;
 }
@@ -173,7 +173,7 @@ static void handle_frames_of_side(struct broker *b, enum side side)
     }
 }
 
-static void report_suspend(struct host *h)
+static void send_slept_event_if_suspended(struct host *h)
 {
     uint64_t ms = h->process.clocks.slept_ms - h->slept_ms;
     h->slept_ms += ms;
@@ -184,7 +184,7 @@ static void report_suspend(struct host *h)
 static void handle_events(struct host *h)
 {
     struct broker *b = h->broker;
-    report_suspend(h);
+    send_slept_event_if_suspended(h);
     handle_stored_batches(b);
     handle_frames_of_side(b, SIDE_WORKER);
     handle_frames_of_side(b, SIDE_CLIENT);
@@ -214,8 +214,8 @@ static uint64_t run_turn(struct process *p)
     struct host *h = host_of(p);
     struct broker *b = h->broker;
     if (h->renews_lease)
-        renew_lease(h);
-    system_wait = wait_in_fence;
+        try_renew_serving_lease(h);
+    system_wait = run_world_while_fenced;
     broker_read_clocks(b);
     if (b->exit_code == EXIT_NOT_YET && fence_wait_for_lease(b) && b->exit_code == EXIT_NOT_YET)
         handle_events(h);
@@ -295,7 +295,7 @@ static void start_broker(struct process *p)
     buf_init(&b->body, REPLY_MAX);
     (void)pthread_mutex_init(&b->serving.lock, NULL);
     b->serving.until_ms = SERVING_ALWAYS;
-    renew_lease(h);
+    try_renew_serving_lease(h);
     broker_read_clocks(b);
     b->started_ms = b->now_ms;
     boot_core(b);
@@ -340,7 +340,7 @@ void broker_pause(uint64_t ms)
         p->paused_until_ms = world_extend_fault_time(ms);
 }
 
-void broker_cut_off(uint64_t ms)
+void broker_cut_off_from_database(uint64_t ms)
 {
     struct host *h = stop_renewing_lease();
     if (h->cut_until_ms < world.now_ms + ms)

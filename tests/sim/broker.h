@@ -17,13 +17,13 @@ const struct core *broker_core(void);
 struct model_time broker_time(void);
 /* Counts the jobs that expire in this batch for the summary, since no peer may ever see them
  * end. */
-void broker_count_expired(const struct batch *b);
+void broker_tally_expired_jobs(const struct batch *b);
 
 /* Crashes the broker, which restarts a little later. */
 void broker_crash(void);
 void broker_pause(uint64_t ms);
 /* Cuts the broker off from its database for `ms`. */
-void broker_cut_off(uint64_t ms);
+void broker_cut_off_from_database(uint64_t ms);
 /* Returns the time until which the broker is paused or cut off from its database. */
 uint64_t broker_unavailable_until_ms(void);
 /* Returns the slot of the second broker, or NULL if a broker runs there or is about to start. */

@@ -38,7 +38,7 @@ static void count_step_cases(const struct batch *b, const struct op *op, bool cr
     struct job_head job;
     COUNT_CASE(disk_full, op->result == MUSTER_EDISK_RESERVE || op->result == MUSTER_ENOSPACE);
     if (op->result || op->step.duplicate ||
-        !model_read_head(store_engine(disk.store), op->step.request->id, &job))
+        !model_read_job_head(store_engine(disk.store), op->step.request->id, &job))
         return;
     COUNT_CASE(woken_in_crash, op->step.woken && crashes);
     if (op->step.request->run)

@@ -46,7 +46,7 @@ static struct host *host_of(const struct process *p)
     return CONTAINER_OF(p, struct host, process);
 }
 
-static void count_features(uint32_t features)
+static void tally_used_features(uint32_t features)
 {
     for (unsigned i = 0; i < FEATURES; i++)
         world.tally.features[i] += features >> i & 1;
@@ -69,7 +69,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
           ack->error ? ack->text : id);
     ORACLE(on_submit_answer, world.running->number, buf_slice(&s->args), ack->error ? 0 : ack->id);
     bool is_new = !ack->error && !ack->duplicate;
-    count_features(is_new ? s->features & ~merging : ack->id ? s->features & merging : 0);
+    tally_used_features(is_new ? s->features & ~merging : ack->id ? s->features & merging : 0);
     world.tally.jobs += is_new;
     if (is_new)
         submits_on_ack(ack->id, s->batch);
@@ -164,7 +164,7 @@ static void handle_finished_requests(struct host *h, bool gives_up)
         if (reply && r.http_number)
             http_on_answer(r.http_number, error, buf_slice(&reply->body));
         if (!error) {
-            count_features(r.features);
+            tally_used_features(r.features);
             if (r.then)
                 r.then(reply);
         }
@@ -177,7 +177,7 @@ static void handle_finished_requests(struct host *h, bool gives_up)
 
 static uint64_t run_turn(struct process *p)
 {
-    uint64_t deadline_ms = library_turn(&host_of(p)->library);
+    uint64_t deadline_ms = library_run_until_asleep(&host_of(p)->library);
     handle_finished_requests(host_of(p), false);
     return deadline_ms;
 }
@@ -187,7 +187,7 @@ static void start_client(struct process *p)
     struct host *h = host_of(p);
     h->submitted = 0;
     list_init(&h->submissions);
-    library_open(&h->library);
+    library_create_client(&h->library);
 }
 
 /* The library sends GOODBYE as it is destroyed, unless a crash has closed its connection first. */

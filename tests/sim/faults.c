@@ -49,19 +49,19 @@ static bool fill_socket(struct process *p, uint64_t ms)
     return p->connection;
 }
 
-static bool repeat_frames(struct process *p, uint64_t ms)
+static bool start_duplicating_frames(struct process *p, uint64_t ms)
 {
     extend_fault(&p->repeats_until_ms, ms);
     return true;
 }
 
-static bool cut_to_broker(struct process *p, uint64_t ms)
+static bool cut_traffic_to_broker(struct process *p, uint64_t ms)
 {
     extend_fault(&p->cut_up_until_ms, ms);
     return true;
 }
 
-static bool cut_from_broker(struct process *p, uint64_t ms)
+static bool cut_traffic_from_broker(struct process *p, uint64_t ms)
 {
     extend_fault(&p->cut_down_until_ms, ms);
     return true;
@@ -69,7 +69,7 @@ static bool cut_from_broker(struct process *p, uint64_t ms)
 
 static bool cut_both_ways(struct process *p, uint64_t ms)
 {
-    return cut_to_broker(p, ms) && cut_from_broker(p, ms);
+    return cut_traffic_to_broker(p, ms) && cut_traffic_from_broker(p, ms);
 }
 
 /* ---- peers ---- */
@@ -89,7 +89,7 @@ static bool pause_process(struct process *p, uint64_t ms)
 }
 
 /* The machine sleeps, and its monotonic clock stands still. */
-static void suspend_clock(struct process *p, uint64_t ms)
+static void apply_suspend_to_clocks(struct process *p, uint64_t ms)
 {
     p->clocks.monotonic_ms -= (int64_t)ms;
     p->clocks.slept_ms += ms;
@@ -105,15 +105,15 @@ static bool jump_peer_clock(struct process *p, uint64_t ms)
         p->clocks.monotonic_ms += (int64_t)ms;
     } else {
         extend_fault(&p->paused_until_ms, ms);
-        suspend_clock(p, ms);
+        apply_suspend_to_clocks(p, ms);
     }
     process_wake(p, world.now_ms);
     return true;
 }
 
-static bool break_host(struct process *p, uint64_t ms)
+static bool make_job_starts_fail(struct process *p, uint64_t ms)
 {
-    worker_break_host(p, ms);
+    worker_make_starts_fail(p, ms);
     return true;
 }
 
@@ -124,7 +124,7 @@ static bool cut_worker_and_crash_successors(struct process *p, uint64_t ms)
     ms += MAX_LOSSES * (world.plan.lease_ms + world.plan.pace_ms);
     for (unsigned i = 0; i < world.plan.workers; i++)
         extend_fault(&world.workers[i]->fragile_until_ms, ms);
-    return cut_to_broker(p, ms);
+    return cut_traffic_to_broker(p, ms);
 }
 
 /* ---- the broker ---- */
@@ -153,7 +153,7 @@ void shift_wall_clock(int64_t by_ms)
     world.broker->clocks.wall_ms += by_ms;
     world.wall_ms = process_wall_ms(world.broker);
     if (world.oracle)
-        oracle_clock_set(world.oracle);
+        oracle_on_wall_clock_jump(world.oracle);
     if (world.model)
         world.model->clock_set = true;
 }
@@ -165,7 +165,7 @@ static bool jump_broker_clock(struct process *p, uint64_t ms)
         return true;
     }
     broker_pause(ms);
-    suspend_clock(p, ms);
+    apply_suspend_to_clocks(p, ms);
     shift_wall_clock(0); /* tells the judges that the two clocks have moved apart */
     return true;
 }
@@ -179,7 +179,7 @@ static bool slow_down_commits(struct process *p, uint64_t ms)
     return true;
 }
 
-static bool fail_commit(struct process *p, uint64_t ms)
+static bool fail_next_commit(struct process *p, uint64_t ms)
 {
     (void)p;
     (void)ms;
@@ -191,7 +191,7 @@ static bool fail_commit(struct process *p, uint64_t ms)
  * commit. */
 static bool delay_and_fail_commit(struct process *p, uint64_t ms)
 {
-    return slow_down_commits(p, ms) && fail_commit(p, ms);
+    return slow_down_commits(p, ms) && fail_next_commit(p, ms);
 }
 
 /* Either the store sees beforehand that the disk is full, or a write fails in the middle of a
@@ -209,7 +209,7 @@ static bool fill_disk(struct process *p, uint64_t ms)
 static bool cut_off_database(struct process *p, uint64_t ms)
 {
     (void)p;
-    broker_cut_off(ms % OUTAGE_MOST_MS);
+    broker_cut_off_from_database(ms % OUTAGE_MOST_MS);
     return true;
 }
 
@@ -235,7 +235,7 @@ static bool pause_and_fail_over(struct process *p, uint64_t ms)
 static bool cut_off_and_fail_over(struct process *p, uint64_t ms)
 {
     (void)p;
-    return force_takeover(broker_cut_off, ms % OUTAGE_MOST_MS);
+    return force_takeover(broker_cut_off_from_database, ms % OUTAGE_MOST_MS);
 }
 
 /* ---- choosing a fault and its victim ---- */

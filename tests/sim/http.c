@@ -33,7 +33,7 @@ static void pending_free(struct pending *r)
     free(r);
 }
 
-static void forward_to_client(struct pending *r)
+static void forward_and_schedule_retry(struct pending *r)
 {
     struct process *client = world.clients[random_index(world.plan.clients)];
     char why[128];
@@ -55,7 +55,7 @@ static uint64_t run_turn(struct process *p)
     (void)p;
     LIST_FOREACH (it, &http.pending) {
         if (pending_of(it)->due_ms <= world.now_ms)
-            forward_to_client(pending_of(it));
+            forward_and_schedule_retry(pending_of(it));
         next_ms = min_u64(next_ms, pending_of(it)->due_ms);
     }
     return next_ms;

@@ -4,7 +4,7 @@
 #include "tests/sim/system.h"
 #include "tests/sim/world.h"
 
-void library_open(struct library *l)
+void library_create_client(struct library *l)
 {
     static const char *const brokers[] = {MUSTER_DEFAULT_BROKER}; /* network.c takes no address */
     const struct muster_client_options options = {
@@ -16,7 +16,7 @@ void library_open(struct library *l)
     l->inside = system_new_client;
 }
 
-uint64_t library_turn(struct library *l)
+uint64_t library_run_until_asleep(struct library *l)
 {
     route_receive(&l->inside->routes[0]);
     do

@@ -11,8 +11,8 @@ struct library {
     struct client *inside;
 };
 
-void library_open(struct library *l);
+void library_create_client(struct library *l);
 /* Does what the library's I/O thread would do now, and returns when that thread would wake next. */
-uint64_t library_turn(struct library *l);
+uint64_t library_run_until_asleep(struct library *l);
 
 #endif

@@ -127,8 +127,8 @@ static void add_tally(struct tally *sum, const struct tally *more)
 }
 
 /* Prints one section of the summary, and returns whether every count in it is above 0. */
-static bool print_counts(const char *title, const uint64_t *counts, const char *const *texts,
-                         unsigned kinds)
+static bool print_and_check_counts(const char *title, const uint64_t *counts,
+                                   const char *const *texts, unsigned kinds)
 {
     bool all = true;
     printf("%s\n", title);
@@ -139,7 +139,7 @@ static bool print_counts(const char *title, const uint64_t *counts, const char *
     return all;
 }
 
-static bool print_summary(const struct tally *t)
+static bool print_summary_and_check_coverage(const struct tally *t)
 {
     static const char *const faults[] = {
 #define FAULT(name, victim, inject, text) text,
@@ -153,11 +153,11 @@ static bool print_summary(const struct tally *t)
 #define CASE(name, text) text,
 #include "tests/sim/cases.def"
     };
-    bool all = print_counts("faults", t->faults, faults, FAULT_KINDS);
-    all = print_counts("features", t->features, features, FEATURES) && all;
-    all = print_counts("steps", t->cases, cases, FIRST_RARE_CASE) && all;
-    (void)print_counts("steps, rarely", t->cases + FIRST_RARE_CASE, cases + FIRST_RARE_CASE,
-                       CASES - FIRST_RARE_CASE);
+    bool all = print_and_check_counts("faults", t->faults, faults, FAULT_KINDS);
+    all = print_and_check_counts("features", t->features, features, FEATURES) && all;
+    all = print_and_check_counts("steps", t->cases, cases, FIRST_RARE_CASE) && all;
+    (void)print_and_check_counts("steps, rarely", t->cases + FIRST_RARE_CASE,
+                                 cases + FIRST_RARE_CASE, CASES - FIRST_RARE_CASE);
     printf("%" PRIu64 " seed%s, %.1f virtual hours, %" PRIu64 " jobs, %" PRIu64 " runs, %" PRIu64
            " frames, %" PRIu64 " commits: no violation\n",
            t->seeds, t->seeds == 1 ? "" : "s", (double)t->virtual_ms / 3600000, t->jobs, t->runs,
@@ -190,7 +190,7 @@ static _Noreturn void run_share_of_seeds(const struct options *o, struct runner 
 
 /* Waits for all runners. If one fails, kills the others and returns the failed one; otherwise
  * returns NULL. */
-static const struct runner *await_runners(struct runner *runners, uint64_t count)
+static const struct runner *await_runners_killing_on_failure(struct runner *runners, uint64_t count)
 {
     const struct runner *failed = NULL;
     int status;
@@ -227,7 +227,7 @@ static int run_seeds(const struct options *o)
             run_share_of_seeds(o, &runners[i], i);
         runners[i].pid = pid;
     }
-    const struct runner *failed = await_runners(runners, o->jobs);
+    const struct runner *failed = await_runners_killing_on_failure(runners, o->jobs);
     if (failed) {
         fprintf(stderr, "replay it with: ./run simulate --seed %" PRIu64 "%s\n", failed->seed,
                 !o->checks.model    ? " --judge oracle"
@@ -237,7 +237,7 @@ static int run_seeds(const struct options *o)
     }
     for (uint64_t i = 0; i < o->jobs; i++)
         add_tally(&sum, &runners[i].tally);
-    if (print_summary(&sum) || !o->thorough)
+    if (print_summary_and_check_coverage(&sum) || !o->thorough)
         return 0;
     fprintf(stderr, "simulate: what is counted as 0 has not been tested; run more seeds\n");
     return 1;
@@ -255,6 +255,6 @@ int main(int argc, char **argv)
         return run_seeds(&o);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     seed_run(o.first, o.checks);
-    (void)print_summary(&world.tally);
+    (void)print_summary_and_check_coverage(&world.tally);
     return 0;
 }

@@ -46,7 +46,7 @@ static void decode_frame(struct slice bytes, struct msg *ret)
 
 /* Returns when a frame that is sent now arrives. A partition delays the frame and does not lose it,
  * because TCP retransmits. */
-static uint64_t arrival_ms(const struct process *peer, uint64_t cut_until_ms)
+static uint64_t choose_arrival_ms(const struct process *peer, uint64_t cut_until_ms)
 {
     bool slow = world.now_ms < peer->slow_until_ms;
     uint64_t ms = slow ? random_ms(world.plan.pace_ms) : random_below(world.plan.network_ms + 1);
@@ -123,8 +123,8 @@ static void close_broker_end(struct connection *c, uint64_t known_ms)
 void network_reset(struct connection *c)
 {
     drop_frames(&c->peer->inboxes[0], c, world.now_ms + random_below(world.plan.network_ms + 1));
-    c->closed_ms = arrival_ms(c->peer, 0);
-    close_broker_end(c, arrival_ms(c->peer, c->peer->cut_down_until_ms));
+    c->closed_ms = choose_arrival_ms(c->peer, 0);
+    close_broker_end(c, choose_arrival_ms(c->peer, c->peer->cut_down_until_ms));
 }
 
 static void close_peer_end(struct process *peer, bool lingers)
@@ -132,7 +132,7 @@ static void close_peer_end(struct process *peer, bool lingers)
     struct connection *c = peer->connection;
     if (!c)
         return;
-    c->closed_ms = later_of(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
+    c->closed_ms = later_of(c->up_ms, choose_arrival_ms(peer, peer->cut_up_until_ms));
     c->peer = NULL;
     peer->connection = NULL;
     drop_frames(&peer->inboxes[0], NULL, 0);
@@ -153,7 +153,7 @@ void network_disconnect(struct process *p)
         struct connection *c = world.processes[i]->connection;
         if (c && c->broker == p)
             close_broker_end(c, silently ? world_extend_fault_time(KEEPALIVE_MS)
-                                         : arrival_ms(c->peer, c->peer->cut_down_until_ms));
+                                         : choose_arrival_ms(c->peer, c->peer->cut_down_until_ms));
     }
 }
 
@@ -174,7 +174,7 @@ static bool is_worker(const struct process *p)
 }
 
 /* Peers know both addresses, and may reach a broker that has been replaced. */
-static struct process *reachable_broker(const struct process *peer)
+static struct process *choose_reachable_broker(const struct process *peer)
 {
     struct process *broker = world.brokers[random_index(BROKERS)];
     broker = process_is_awake(broker) ? broker : world.broker;
@@ -198,9 +198,9 @@ void conn_open(struct conn *conn, uint64_t now)
                              .side = is_worker(peer) ? SIDE_WORKER : SIDE_CLIENT,
                              .peer = peer,
                              .peer_number = peer->number,
-                             .broker = reachable_broker(peer),
+                             .broker = choose_reachable_broker(peer),
                              .closed_ms = NEVER};
-    c->made_ms = c->broker ? arrival_ms(peer, 0) : NEVER;
+    c->made_ms = c->broker ? choose_arrival_ms(peer, 0) : NEVER;
     c->broken_ms = c->broker ? NEVER : world.now_ms + random_below(CONNECT_MS);
     if (idmap_put(&connections, c->route, c) != 0)
         fail_seed("simulator", "out of memory");
@@ -268,7 +268,7 @@ bool conn_send(struct conn *conn, struct slice frame)
     (void)conn;
     if (!c || !c->broker)
         return c != NULL;
-    c->up_ms = later_of(c->up_ms, arrival_ms(peer, peer->cut_up_until_ms));
+    c->up_ms = later_of(c->up_ms, choose_arrival_ms(peer, peer->cut_up_until_ms));
     enqueue_frame(c, c->broker, frame, c->up_ms);
     if (world.now_ms < peer->repeats_until_ms && may_be_repeated(frame))
         enqueue_frame(c, c->broker, frame, c->up_ms);
@@ -323,7 +323,7 @@ bool INSTEAD_OF(router_send)(struct router *r, uint64_t route, struct slice fram
         oracle_frame_out(world.oracle, route, &m);
     }
     if (taken && c->peer && c->broker) {
-        c->down_ms = later_of(c->down_ms, arrival_ms(c->peer, c->peer->cut_down_until_ms));
+        c->down_ms = later_of(c->down_ms, choose_arrival_ms(c->peer, c->peer->cut_down_until_ms));
         enqueue_frame(c, c->peer, frame, c->down_ms);
     }
     return taken;

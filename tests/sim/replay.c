@@ -19,7 +19,7 @@ static struct rng rng_for_step(uint64_t id, unsigned index)
     return (struct rng){world.seed * 7919 + id * 31 + index};
 }
 
-static unsigned step_count(uint64_t id)
+static unsigned count_steps_of_job(uint64_t id)
 {
     struct rng dice = rng_for_step(id, JOB_STEPS_MOST);
     bool has_steps = USES(steps) && rng_below(&dice, 100) < 40;
@@ -59,7 +59,7 @@ static void end_replay(struct replay *r, enum outcome outcome, uint64_t delay_ms
     process_wake(r->worker, world.now_ms + random_round_trip_ms());
 }
 
-static void end_after_refusal(struct replay *r, int error)
+static void end_replay_after_refusal(struct replay *r, int error)
 {
     if (error != MUSTER_ESTATE && error != MUSTER_EINVAL)
         fail_seed("simulator", "a handler's request is refused with %s", err_code(error));
@@ -93,7 +93,7 @@ static bool on_step_answer(void *replay, int error, struct slice row)
 {
     struct replay *r = replay;
     if (error) {
-        end_after_refusal(r, error);
+        end_replay_after_refusal(r, error);
     } else if (!is_open(row)) {
         count_closed_step_cases(row);
         r->closed[r->at] = true;
@@ -124,7 +124,7 @@ static void choose_step_outcome(const struct replay *r, struct msg_step *m, char
     m->value = slice_str(text);
 }
 
-static void write_step(struct replay *r)
+static void send_step_request(struct replay *r)
 {
     struct coded_step step = replay_step_definition(r->id, r->at);
     struct msg m = {.type = MSG_STEP, .step = {.id = r->id, .run = r->run, .name = step.name}};
@@ -143,7 +143,7 @@ static void write_step(struct replay *r)
 /* Now and then it leaves out a step, as new code might. */
 static void continue_replay(struct replay *r)
 {
-    unsigned count = step_count(r->id);
+    unsigned count = count_steps_of_job(r->id);
     while (r->at < count && (r->closed[r->at] || roll_mishap(4)))
         r->at++;
     if (r->at == count)
@@ -152,7 +152,7 @@ static void continue_replay(struct replay *r)
         end_replay(r, chance(60) ? OUTCOME_SNOOZED : OUTCOME_FAILED,
                    random_ms(3 * world.plan.pace_ms));
     else
-        write_step(r);
+        send_step_request(r);
 }
 
 static bool on_steps_answer(void *replay, int error, struct slice body)
@@ -160,7 +160,7 @@ static bool on_steps_answer(void *replay, int error, struct slice body)
     struct replay *r = replay;
     struct field_list rows = field_entries_of(body);
     if (error) {
-        end_after_refusal(r, error);
+        end_replay_after_refusal(r, error);
         return true;
     }
     for (struct slice row; field_list_next(&rows, &row);) {
@@ -183,7 +183,7 @@ static void request_steps(struct replay *r, uint64_t delay_ms)
 
 struct replay *replay_begin(struct process *worker, uint64_t id, uint32_t run)
 {
-    if (!step_count(id))
+    if (!count_steps_of_job(id))
         return NULL;
     struct replay *r = calloc_or_fail(sizeof *r);
     *r = (struct replay){.worker = worker, .id = id, .run = run};

@@ -28,11 +28,11 @@ static uint64_t run_turn(struct process *p)
 {
     struct host *h = CONTAINER_OF(p, struct host, process);
     system_wait = record_wanted_wait;
-    uint64_t deadline_ms = library_turn(&h->library);
+    uint64_t deadline_ms = library_run_until_asleep(&h->library);
     session_turn(&h->session, NEVER);
     session_turn(&h->session, NEVER);
     if (!h->library.inside->asleep)
-        deadline_ms = library_turn(&h->library);
+        deadline_ms = library_run_until_asleep(&h->library);
     if (h->session.failed)
         fail_seed("simulator", "%s gives up: %s", p->name, err_text(h->session.failed));
     return min_u64(deadline_ms, process_now_ms(p) + wanted_ms);
@@ -41,7 +41,7 @@ static uint64_t run_turn(struct process *p)
 static void start_scheduler(struct process *p)
 {
     struct host *h = CONTAINER_OF(p, struct host, process);
-    library_open(&h->library);
+    library_create_client(&h->library);
     if (zones_new(&h->zones, NULL) != 0 ||
         session_init(&h->session, h->library.handle, -1, h->zones) != 0)
         fail_seed("simulator", "out of memory");

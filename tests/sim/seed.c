@@ -33,7 +33,7 @@
 
 /* Chooses a random subset of faults or features. A few at a time reach states that would never
  * arise with all of them enabled. */
-static uint32_t random_bits(unsigned count)
+static uint32_t random_subset_mask(unsigned count)
 {
     unsigned percent = 15 + random_index(70);
     uint32_t bits = 0;
@@ -59,7 +59,7 @@ static void choose_timing(struct seed_plan *p)
     p->restart_grace_ms = p->lease_ms * (1 + random_below(6)) / 2;
 }
 
-static void choose_sizes(struct seed_plan *p)
+static void choose_cluster_and_buffer_sizes(struct seed_plan *p)
 {
     p->workers = 1 + random_index(WORKERS);
     p->clients = 1 + random_index(CLIENTS);
@@ -83,8 +83,8 @@ static void choose_plan(struct seed_plan *p)
 {
     const uint32_t of_standby =
         FAULT_BIT(outage) | FAULT_BIT(takeover_paused) | FAULT_BIT(takeover_cut_off);
-    p->faults = random_bits(FAULT_KINDS) | FAULT_BIT(reset);
-    p->features = random_bits(FEATURES);
+    p->faults = random_subset_mask(FAULT_KINDS) | FAULT_BIT(reset);
+    p->features = random_subset_mask(FEATURES);
     p->fault_percent = 3 + random_index(30);
     p->happenings = 25 + random_index(chance(8) ? 300 : 50);
     p->standby = chance(30);
@@ -94,7 +94,7 @@ static void choose_plan(struct seed_plan *p)
     if (chance(60)) /* mostly no clock jumps: they turn off the checks of times */
         p->faults &= ~FAULT_BIT(broker_clock);
     choose_timing(p);
-    choose_sizes(p);
+    choose_cluster_and_buffer_sizes(p);
 }
 
 /* ---- the storm ---- */
@@ -231,7 +231,7 @@ static bool stop_schedulers_if_done(uint64_t through_ms)
 
 /* Has a client remove whatever holds jobs back, until the cluster is idle and empty in two rounds
  * in a row. Returns false if that takes too long. */
-static bool run_until_idle(void)
+static bool unblock_and_run_until_idle(void)
 {
     struct process *client = world.clients[0];
     uint64_t through_ms = world.wall_ms, round_ms = 1000 + world.plan.pace_ms;
@@ -262,7 +262,7 @@ static void run_until_faults_end(void)
 
 /* Waits for the faults to end. If the wall clock has jumped, sets it past the latest time it has
  * shown, so that all jobs come due, and restarts the broker, which resets holds and rates. */
-static void end_faults(uint64_t latest_wall_ms)
+static void await_calm_and_fix_clock(uint64_t latest_wall_ms)
 {
     run_until_faults_end();
     TRACE(world.broker, "--- the faults are over ---");
@@ -274,7 +274,7 @@ static void end_faults(uint64_t latest_wall_ms)
     run_until_faults_end();
 }
 
-static void run_until_committed(uint64_t ms)
+static void run_then_await_commits(uint64_t ms)
 {
     world_run_until(world.now_ms + ms);
     for (unsigned i = 0; i < ALL_TIMES_MS && disk.count > 0; i++)
@@ -283,8 +283,8 @@ static void run_until_committed(uint64_t ms)
 
 static void check_final_state(bool is_idle)
 {
-    run_until_committed(ALL_TIMES_MS);
-    ORACLE(finish, disk.store);
+    run_then_await_commits(ALL_TIMES_MS);
+    ORACLE(check_final_state, disk.store);
     check_broker_memory();
     if (!is_idle)
         fail_seed("simulator", "the cluster does not come to rest");
@@ -302,7 +302,7 @@ static void check_batches_expire(void)
     world.broker->clocks.monotonic_ms += (int64_t)(25 * HOUR_MS);
     shift_wall_clock((int64_t)(25 * HOUR_MS));
     process_wake(world.broker, world.now_ms);
-    run_until_committed(ALL_TIMES_MS);
+    run_then_await_commits(ALL_TIMES_MS);
     if (world.model)
         model_batches_check_gone(store_engine(disk.store));
 }
@@ -367,8 +367,8 @@ void seed_run(uint64_t seed, struct checks checks)
     submits_init();
     requests_init();
     schedules_work_init();
-    end_faults(run_fault_phase());
-    check_final_state(run_until_idle());
+    await_calm_and_fix_clock(run_fault_phase());
+    check_final_state(unblock_and_run_until_idle());
     check_batches_expire();
     world.tally.seeds = 1;
     world.tally.virtual_ms = world.now_ms;

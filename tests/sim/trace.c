@@ -18,7 +18,7 @@
 #define LINE_BYTES (1u << 20)
 #define NAMES_KEPT 16
 
-static void begin_line(const struct process *who)
+static void print_line_prefix(const struct process *who)
 {
     printf("%10.3f %-10s ", (double)world.now_ms / 1000, who->name);
 }
@@ -26,14 +26,15 @@ static void begin_line(const struct process *who)
 void trace_line(const struct process *who, const char *format, ...)
 {
     va_list args;
-    begin_line(who);
+    print_line_prefix(who);
     va_start(args, format);
     vprintf(format, args);
     va_end(args);
     putchar('\n');
 }
 
-static void print_set(const char *title, uint32_t bits, const char *const *names, unsigned count)
+static void print_names_of_bits(const char *title, uint32_t bits, const char *const *names,
+                                unsigned count)
 {
     printf("%s:", title);
     for (unsigned i = 0; i < count; i++)
@@ -59,8 +60,8 @@ void trace_plan(void)
            " ms, restart-grace %" PRIu64 " ms%s\n",
            world.seed, p->pace_ms, p->lease_ms, p->restart_grace_ms,
            p->standby ? ", with a standby" : "");
-    print_set("faults", p->faults, faults, FAULT_KINDS);
-    print_set("features", p->features, features, FEATURES);
+    print_names_of_bits("faults", p->faults, faults, FAULT_KINDS);
+    print_names_of_bits("features", p->features, features, FEATURES);
 }
 
 /* ---- names ---- */
@@ -88,13 +89,13 @@ const char *trace_outcome_name(uint8_t outcome)
     return names[outcome];
 }
 
-static const char *name_job(void *ctx, uint64_t id)
+static const char *job_name_for_trace(void *ctx, uint64_t id)
 {
     (void)ctx;
     return trace_job_name(id);
 }
 
-static const char *name_route(void *ctx, route_t route)
+static const char *format_route_name(void *ctx, route_t route)
 {
     const char *peer = "gone";
     char *name = next_name_buffer();
@@ -106,7 +107,7 @@ static const char *name_route(void *ctx, route_t route)
     return name;
 }
 
-static const char *name_session(void *ctx, const uint8_t *id)
+static const char *format_session_name(void *ctx, const uint8_t *id)
 {
     char *name = next_name_buffer();
     (void)ctx;
@@ -116,7 +117,8 @@ static const char *name_session(void *ctx, const uint8_t *id)
 
 /* ---- frames ---- */
 
-static void print_number(const struct wire_desc *message, const char *field, uint64_t value)
+static void print_field_number_or_name(const struct wire_desc *message, const char *field,
+                                       uint64_t value)
 {
     if (strstr(field, "ids") || strcmp(field, "id") == 0 || strcmp(field, "first_id") == 0)
         printf("%s", trace_job_name(value));
@@ -134,10 +136,10 @@ static void print_column(const struct wire_desc *message, const struct wire_fiel
     size_t width = wire_column_width(f->kind);
     for (size_t i = 0; i < s.len / width; i++) {
         fputs(i ? "," : "", stdout);
-        print_number(message, f->name,
-                     width == 8   ? slice_u64_at(s, i)
-                     : width == 4 ? slice_u32_at(s, i)
-                                  : s.data[i]);
+        print_field_number_or_name(message, f->name,
+                                   width == 8   ? slice_u64_at(s, i)
+                                   : width == 4 ? slice_u32_at(s, i)
+                                                : s.data[i]);
     }
 }
 
@@ -162,13 +164,13 @@ static void print_field(const struct wire_desc *message, const struct wire_field
         return;
     printf(" %s=", f->name);
     if (f->kind == FIELD_NUM)
-        print_number(message, f->name, *(const uint64_t *)at);
+        print_field_number_or_name(message, f->name, *(const uint64_t *)at);
     else if (f->kind == FIELD_STR)
         printf("%.*s", SLICE_FMT(*bytes));
     else if (f->kind == FIELD_STRS)
         print_legible_bytes(((const struct strs *)at)->raw);
     else if (strcmp(f->name, "session") == 0)
-        printf("%s", name_session(NULL, bytes->data));
+        printf("%s", format_session_name(NULL, bytes->data));
     else if (f->kind == FIELD_BIN)
         print_legible_bytes(*bytes);
     else
@@ -185,10 +187,10 @@ void trace_frame(const struct process *who, const char *verb, const struct conne
         return;
     const struct wire_desc *message = &wire_descs[m.type];
     const char *fields = (const char *)&m.hello;
-    begin_line(who);
+    print_line_prefix(who);
     printf("%s %s", verb, message->name);
     if (who != c->peer)
-        printf(" [%s]", name_route(NULL, c->route));
+        printf(" [%s]", format_route_name(NULL, c->route));
     if (m.request)
         printf(" request=%" PRIu64, m.request);
     for (size_t i = 0; who != c->peer && i < message->field_count; i++)
@@ -202,14 +204,15 @@ void trace_frame(const struct process *who, const char *verb, const struct conne
 static void print_batch_or_ignored(const struct process *who, const struct batch *b,
                                    const struct ignored *ignored)
 {
-    const struct namer namer = {NULL, broker_core(), name_job, name_route, name_session};
+    const struct namer namer = {NULL, broker_core(), job_name_for_trace, format_route_name,
+                                format_session_name};
     struct buf line;
     buf_init(&line, LINE_BYTES);
     if (b)
         say_batch(&line, &namer, b);
     else
         say_ignored(&line, &namer, ignored);
-    begin_line(who);
+    print_line_prefix(who);
     for (size_t i = 0; i < line.len; i++)
         if (line.data[i] >= ' ' && line.data[i] < 0x7f) /* values have msgpack's header */
             putchar(line.data[i]);
@@ -237,7 +240,7 @@ void INSTEAD_OF(log_write)(enum log_level level, const char *message,
     (void)level;
     if (!world.checks.traces)
         return;
-    begin_line(world.running);
+    print_line_prefix(world.running);
     printf("logs: %s", message);
     for (const struct log_field *f = fields; f->key; f++) {
         if (f->is_number)

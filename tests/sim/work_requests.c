@@ -28,7 +28,7 @@ static struct slice random_name(const char *const *names)
     return slice_str(names[random_index(world.plan.names)]);
 }
 
-static struct slice random_ids(uint8_t column[8 * IDS_MOST])
+static struct slice random_job_id_column(uint8_t column[8 * IDS_MOST])
 {
     unsigned count = 1 + random_index(IDS_MOST);
     struct slice batch;
@@ -49,11 +49,11 @@ void send_random_question(struct process *client)
     struct msg m = {.type = types[random_index(COUNT_OF(types))]};
     uint8_t ids[8 * IDS_MOST];
     if (m.type == MSG_GET)
-        m.get.ids = random_ids(ids);
+        m.get.ids = random_job_id_column(ids);
     if (m.type == MSG_WAIT)
-        m.wait = (struct msg_wait){.ids = random_ids(ids), .hold_ms = WAIT_MS};
+        m.wait = (struct msg_wait){.ids = random_job_id_column(ids), .hold_ms = WAIT_MS};
     if (m.type == MSG_LOG)
-        m.log = (struct msg_log){.id = slice_u64_at(random_ids(ids), 0),
+        m.log = (struct msg_log){.id = slice_u64_at(random_job_id_column(ids), 0),
                                  .hold_ms = random_below(WAIT_MS)};
     if (m.type == MSG_GROUPS)
         m.groups.queue = random_name(queue_names);
@@ -67,7 +67,7 @@ void send_random_question(struct process *client)
 
 /* ---- orders ---- */
 
-static void keep_cursor(const muster_reply_t *reply)
+static void remember_cancel_cursor(const muster_reply_t *reply)
 {
     known.cursor_bytes = reply->more ? reply->cursor_bytes : 0;
     memcpy(known.cursor, reply->cursor, known.cursor_bytes);
@@ -100,7 +100,7 @@ void send_random_order(struct process *client)
     if (m.type == MSG_CANCEL && by_filter)
         choose_cancel_filter(&m.cancel);
     else if (m.type == MSG_CANCEL)
-        m.cancel.ids = random_ids(ids);
+        m.cancel.ids = random_job_id_column(ids);
     else if (by_filter)
         m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions) - 1)],
                                        .all = 1,
@@ -108,35 +108,35 @@ void send_random_order(struct process *client)
                                        .batch = submits_random_batch()};
     else
         m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions))],
-                                       .ids = random_ids(ids)};
+                                       .ids = random_job_id_column(ids)};
     if (m.type == MSG_PARKED && USES(steps) && chance(25))
         m.parked.action = chance(50) ? PARKED_FROM_START : PARKED_RETRY_FROM_START;
     client_send_request(client, &m, FEATURE_BIT(orders),
-                        m.type == MSG_CANCEL && by_filter ? keep_cursor : NULL);
+                        m.type == MSG_CANCEL && by_filter ? remember_cancel_cursor : NULL);
 }
 
 /* ---- pauses ---- */
 
-static void pause_queue(struct process *client, unsigned queue, bool paused)
+static void set_queue_paused(struct process *client, unsigned queue, bool paused)
 {
     struct msg m = {.type = MSG_PAUSE, .pause = {.queue = slice_str(queue_names[queue])}};
     m.pause.paused = paused;
     client_send_request(client, &m, paused ? FEATURE_BIT(drains) : 0, NULL);
 }
 
-static void drain_worker(struct process *client, unsigned worker, bool drained)
+static void set_worker_drained(struct process *client, unsigned worker, bool drained)
 {
     struct msg m = {.type = MSG_DRAIN, .drain = {.worker = slice_str(world.workers[worker]->name)}};
     m.drain.drained = drained;
     client_send_request(client, &m, drained ? FEATURE_BIT(drains) : 0, NULL);
 }
 
-void send_random_pause(struct process *client)
+void send_random_pause_or_drain(struct process *client)
 {
     if (chance(50))
-        pause_queue(client, random_index(world.plan.names), chance(40));
+        set_queue_paused(client, random_index(world.plan.names), chance(40));
     else
-        drain_worker(client, random_index(world.plan.workers), chance(40));
+        set_worker_drained(client, random_index(world.plan.workers), chance(40));
 }
 
 /* ---- limits ---- */
@@ -220,7 +220,7 @@ static bool parked_jobs_can_block(void)
     return USES(ordered) || USES(unique) || USES(batches);
 }
 
-static void count_jobs_left(const muster_reply_t *reply)
+static void record_whether_jobs_remain(const muster_reply_t *reply)
 {
     struct field_list queues = field_list_of(reply);
     uint64_t left = 0;
@@ -236,15 +236,15 @@ void requests_unblock_jobs(struct process *client)
 {
     struct msg parked = {.type = MSG_PARKED, .parked = {.all = 1}};
     for (unsigned i = 0; USES(drains) && i < world.plan.names; i++)
-        pause_queue(client, i, false);
+        set_queue_paused(client, i, false);
     for (unsigned i = 0; USES(drains) && i < world.plan.workers; i++)
-        drain_worker(client, i, false);
+        set_worker_drained(client, i, false);
     unset_zero_limits(client);
     parked.parked.action = chance(50) ? PARKED_RETRY : PARKED_DELETE;
     if (parked_jobs_can_block())
         client_send_request(client, &parked, 0, NULL);
     known.no_jobs_left = false;
-    client_send_request(client, &(struct msg){.type = MSG_QUEUES}, 0, count_jobs_left);
+    client_send_request(client, &(struct msg){.type = MSG_QUEUES}, 0, record_whether_jobs_remain);
 }
 
 bool requests_no_jobs_left(void)

@@ -75,7 +75,7 @@ static void send_schedule_action(struct process *client, enum schedule_action ac
 }
 
 /* Sends a backfill, a trigger, or runs that a scheduler in another time zone would consider due. */
-static void send_fire(struct process *client, enum fire_mode mode)
+static void send_random_fire(struct process *client, enum fire_mode mode)
 {
     uint8_t revisions[8 * FIRES_MOST], previous[8 * FIRES_MOST], nominals[8 * FIRES_MOST];
     uint8_t asks[FIRES_MOST];
@@ -101,7 +101,7 @@ static void send_fire(struct process *client, enum fire_mode mode)
     client_send_request(client, &m, 0, NULL);
 }
 
-static void ask_ledger(struct process *client)
+static void request_random_ledger(struct process *client)
 {
     struct msg m = {.type = MSG_LEDGER};
     m.ledger = (struct msg_ledger){.name = slice_str(names[random_index(SCHEDULES)]),
@@ -111,7 +111,7 @@ static void ask_ledger(struct process *client)
 
 /* Announces the hash of a schedule file. There are only four hashes, so that earlier versions of
  * the file come back. */
-static void send_schedule_file(struct process *client)
+static void announce_random_file_hash(struct process *client)
 {
     struct msg m = {.type = MSG_SCHEDULE_FILE, .schedule_file = {.source = slice_str("file")}};
     m.schedule_file.hash = random_below(4);
@@ -127,11 +127,11 @@ void send_random_schedule_request(struct process *client)
     else if (dice < 40)
         send_schedule_action(client, SCHEDULE_PAUSE + random_index(3), random_index(SCHEDULES));
     else if (dice < 80)
-        send_fire(client, random_index(FIRE_MODE_COUNT));
+        send_random_fire(client, random_index(FIRE_MODE_COUNT));
     else if (dice < 95)
-        ask_ledger(client);
+        request_random_ledger(client);
     else
-        send_schedule_file(client);
+        announce_random_file_hash(client);
     client_send_request(client, &(struct msg){.type = MSG_SCHEDULES}, 0, on_schedules_reply);
 }
 
@@ -139,5 +139,5 @@ void schedules_resume_all(struct process *client)
 {
     for (unsigned i = 0; i < SCHEDULES; i++)
         send_schedule_action(client, SCHEDULE_RESUME, i);
-    ask_ledger(client);
+    request_random_ledger(client);
 }

@@ -15,7 +15,7 @@ static bool on_signal_answer(void *sender, int error, struct slice body)
 }
 
 /* Afterwards somebody may look at the job, which shows the oracle whether it is still asleep. */
-static void send_signal(uint64_t id, struct coded_step step, uint64_t delay_ms)
+static void send_signal_with_random_value(uint64_t id, struct coded_step step, uint64_t delay_ms)
 {
     static const char *const values[] = {"\x91\xa3yes", "\x91\xa3yes", "\x91\xa3yes", "\x91\xa2no"};
     struct msg m = {.type = MSG_SIGNAL, .signal = {.id = id, .name = step.name}};
@@ -38,7 +38,8 @@ void signals_schedule_for_step(uint64_t id, struct coded_step step)
         return;
     do {
         uint64_t latest_ms = must_come ? 5 * world.plan.pace_ms : 2 * step.timeout_ms;
-        send_signal(id, step, chance(50) ? 3 * random_round_trip_ms() : random_ms(latest_ms));
+        send_signal_with_random_value(
+            id, step, chance(50) ? 3 * random_round_trip_ms() : random_ms(latest_ms));
     } while (chance(20));
 }
 
@@ -51,5 +52,5 @@ void send_random_signal(struct process *client)
     struct coded_step step = replay_step_definition(id, random_index(JOB_STEPS_MOST));
     (void)client;
     if (id && (step.type == STEP_WAIT || step.type == STEP_CALL || chance(20)))
-        send_signal(id, step, 0);
+        send_signal_with_random_value(id, step, 0);
 }

@@ -49,7 +49,7 @@ uint64_t submits_random_job_id(void)
     return known.ids[random_below(min_u64(known.id_count, IDS_KEPT))];
 }
 
-static void parse_option(struct draft *d, enum job_option option)
+static void apply_option_text(struct draft *d, enum job_option option)
 {
     char why[JOB_OPTION_WHY_SIZE];
     if (job_option_set(&d->job.options, option, d->texts[option], why) != 0)
@@ -58,13 +58,13 @@ static void parse_option(struct draft *d, enum job_option option)
 
 #define SET(d, option, ...)                                                                        \
     (snprintf((d)->texts[JOB_OPTION_##option], TEXT_BYTES, __VA_ARGS__),                           \
-     parse_option(d, JOB_OPTION_##option))
+     apply_option_text(d, JOB_OPTION_##option))
 #define SET_MS(d, option, ms) ((d)->job.options.values[JOB_OPTION_##option].number = 1 + (ms))
 #define HAS(d, option)        ((d)->job.options.values[JOB_OPTION_##option].number != 0)
 
 /* ---- times and attempts ---- */
 
-static void choose_times(struct draft *d)
+static void choose_timing_and_retry_options(struct draft *d)
 {
     uint64_t pace_ms = world.plan.pace_ms;
     if (USES(delays) && !HAS(d, debounce) && chance(30)) {
@@ -89,7 +89,7 @@ static void choose_times(struct draft *d)
 
 /* ---- groups and unique keys ---- */
 
-static void choose_unique(struct draft *d)
+static void choose_unique_options(struct draft *d)
 {
     unsigned unique = random_index(NAMES);
     d->features |= FEATURE_BIT(unique);
@@ -133,7 +133,7 @@ static int pick_recent_batch(void)
            (int)random_below(min_u64(RECENT_BATCHES, 1 + (uint64_t)known.newest_batch));
 }
 
-static int pick_new_batch(void)
+static int allocate_batch_number(void)
 {
     known.newest_batch += known.newest_batch + 1 < JOB_BATCHES;
     return known.newest_batch;
@@ -149,7 +149,7 @@ static int pick_batch_with_members(void)
 }
 
 /* Returns the batch of a job that is running now, as if that job's handler were submitting. */
-static int pick_running_batch(void)
+static int pick_batch_of_running_job(void)
 {
     struct slice name;
     (void)workers_random_running_job(&name);
@@ -186,16 +186,16 @@ static void add_awaited_batch(struct draft *d, int batch)
     if (batch == d->batch || strstr(names, name))
         return;
     snprintf(names + used, TEXT_BYTES - used, "%s%s", used ? "," : "", name);
-    parse_option(d, JOB_OPTION_after);
+    apply_option_text(d, JOB_OPTION_after);
     SET(d, run_if, "%s", conditions[random_index(COUNT_OF(conditions))]);
     SET(d, expect, "%u", chance(80) ? 1 : random_index(5));
 }
 
 /* Makes the draft part of an import: some slices of a file, or the job that waits for them all. The
  * slices are usually the next ones, but may be repeated or come too early. */
-static void choose_import(struct draft *d)
+static void make_draft_part_of_import(struct draft *d)
 {
-    int batch = known.imported_batch && chance(80) ? known.imported_batch : pick_new_batch();
+    int batch = known.imported_batch && chance(80) ? known.imported_batch : allocate_batch_number();
     uint64_t slices = 2 + (uint64_t)batch % 4, had = known.members[batch];
     uint64_t position = chance(70) && had <= slices ? had : random_below(slices + 1);
     known.imported_batch = batch;
@@ -210,22 +210,22 @@ static void choose_import(struct draft *d)
     SET(d, expect, "%" PRIu64, slices);
 }
 
-static void choose_batches(struct draft *d)
+static void choose_batch_options(struct draft *d)
 {
     unsigned dice = random_index(90);
     d->count = chance(70) ? 1 + d->count % 2 : d->count;
     if (dice < 15) {
-        choose_import(d);
+        make_draft_part_of_import(d);
     } else if (dice < 35) {
-        join_batch(d, chance(60) ? pick_new_batch() : pick_recent_batch());
+        join_batch(d, chance(60) ? allocate_batch_number() : pick_recent_batch());
     } else if (dice < 45) { /* a running member adds jobs to its batch */
-        join_batch(d, pick_running_batch());
+        join_batch(d, pick_batch_of_running_job());
     } else if (dice < 55) { /* the added jobs wait for another batch */
-        join_batch(d, pick_running_batch());
+        join_batch(d, pick_batch_of_running_job());
         add_awaited_batch(d, pick_batch_with_members());
     } else { /* a callback, or a node of a graph */
         if (chance(50))
-            join_batch(d, chance(70) ? pick_new_batch() : pick_recent_batch());
+            join_batch(d, chance(70) ? allocate_batch_number() : pick_recent_batch());
         for (unsigned n = chance(60) ? 1 : 1 + random_index(AFTER_MOST); n > 0; n--)
             add_awaited_batch(d, pick_batch_with_members());
     }
@@ -254,13 +254,13 @@ static void choose_options(struct draft *d)
     if (USES(notify) && chance(50))
         d->features |= FEATURE_BIT(notify);
     if (USES(unique) && chance(50)) {
-        choose_unique(d);
+        choose_unique_options(d);
     } else {
         choose_ordered_options(d);
         if (USES(batches) && chance(90))
-            choose_batches(d);
+            choose_batch_options(d);
     }
-    choose_times(d);
+    choose_timing_and_retry_options(d);
     if (USES(failures) && chance(50))
         SET(d, on_failure, "%s", kind_names[random_index(world.plan.names)]);
     if (USES(failures) && chance(30))

@@ -56,23 +56,23 @@ static struct oracle_run run_for_oracle(const struct host *h, const struct job *
 
 /* Puts a msgpack header before the string of under 32 bytes at `room + 1`, and returns the whole
  * value. */
-static struct slice add_msgpack_header(uint8_t *room, int length)
+static struct slice prepend_msgpack_string_header(uint8_t *room, int length)
 {
     room[0] = (uint8_t)(0xa0 | length);
     return slice_of(room, 1 + (size_t)length);
 }
 
-static void set_completed(struct job *job)
+static void set_completed_with_result(struct job *job)
 {
     enum { RESULT_BYTES = 32 };
     job->result = calloc_or_fail(RESULT_BYTES);
     int length = snprintf((char *)job->result + 1, RESULT_BYTES - 1, "%" PRIx64 ".%" PRIu32,
                           job->id, job->run);
-    job->result_len = (uint32_t)add_msgpack_header(job->result, length).len;
+    job->result_len = (uint32_t)prepend_msgpack_string_header(job->result, length).len;
     job->outcome = OUTCOME_COMPLETED;
 }
 
-static void set_failed_outcome(struct job *job, enum outcome outcome, const char *code)
+static void set_unsuccessful_outcome(struct job *job, enum outcome outcome, const char *code)
 {
     struct job_note *note = job_note(job);
     job->outcome = (uint8_t)outcome;
@@ -91,17 +91,17 @@ static void choose_outcome(const struct host *h, struct job *job)
     if (!job->decided)
         return;
     if (world.now_ms < h->broken_until_ms)
-        set_failed_outcome(job, OUTCOME_FAILED, "not_executable");
+        set_unsuccessful_outcome(job, OUTCOME_FAILED, "not_executable");
     else if (!world.calm && USES(holds) && chance(10))
-        set_failed_outcome(job, OUTCOME_SNOOZED, "later");
+        set_unsuccessful_outcome(job, OUTCOME_SNOOZED, "later");
     else if (!world.calm && USES(retries) && chance(30))
-        set_failed_outcome(job, mishaps[random_index(COUNT_OF(mishaps))], "mishap");
+        set_unsuccessful_outcome(job, mishaps[random_index(COUNT_OF(mishaps))], "mishap");
     else
-        set_completed(job);
+        set_completed_with_result(job);
 }
 
 /* If the handler has ended before its last step, gives the job that outcome and returns true. */
-static bool use_outcome_of_steps(const struct replay *r, struct job *job)
+static bool adopt_early_replay_outcome(const struct replay *r, struct job *job)
 {
     if (!r || !r->ended || r->outcome == OUTCOME_COMPLETED)
         return false;
@@ -111,18 +111,18 @@ static bool use_outcome_of_steps(const struct replay *r, struct job *job)
     return true;
 }
 
-static void write_checkpoint(struct job *job)
+static void store_checkpoint_and_progress(struct job *job)
 {
     uint8_t room[16];
     uint32_t number = job->report ? job->report->checkpoint_number + 1 : 1;
     int length = snprintf((char *)room + 1, sizeof room - 1, "%" PRIu32,
                           model_checkpoint_value(job->run, number));
-    if (report_store_checkpoint(job, add_msgpack_header(room, length)) != 0 ||
+    if (report_store_checkpoint(job, prepend_msgpack_string_header(room, length)) != 0 ||
         report_store_progress(job, &(struct progress){.done = number}) != 0)
         fail_seed("simulator", "out of memory");
 }
 
-static void count_run(const struct host *h, const struct job *job)
+static void tally_run_and_features(const struct host *h, const struct job *job)
 {
     uint64_t *seen = world.tally.features, nominal_ms;
     world.tally.runs++;
@@ -145,7 +145,7 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
         slot->checkpoint_ms = now_ms + random_below(ms);
     job->started_us = job->alive_us = now_ms * 1000;
     job->place = &h->place;
-    count_run(h, job);
+    tally_run_and_features(h, job);
     TRACE(&h->process, "begins %s run %" PRIu32, trace_job_name(job->id), job->run);
     ORACLE(handler_began, run_for_oracle(h, job), job->args);
 }
@@ -153,7 +153,7 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
 static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
 {
     struct job *job = slot->job;
-    if (!use_outcome_of_steps(slot->replay, job))
+    if (!adopt_early_replay_outcome(slot->replay, job))
         choose_outcome(h, job);
     replay_release(slot->replay);
     *slot = (struct slot){0};
@@ -198,7 +198,7 @@ static void advance_run(struct host *h, struct slot *s, uint64_t now_ms)
     if (now_ms * 1000 >= job_deadline_us(s->job) && job_expire(s->job, now_ms * 1000))
         hasten_handler_end(&h->pool, s->job);
     if (now_ms >= s->checkpoint_ms) {
-        write_checkpoint(s->job);
+        store_checkpoint_and_progress(s->job);
         s->checkpoint_ms = chance(60) ? now_ms + 1 + random_ms(world.plan.job_ms) : NEVER;
     }
     if (now_ms >= s->end_ms || (s->replay && s->replay->ended))
@@ -299,7 +299,8 @@ static void choose_slots(struct host *h, struct worker_identity *who)
 
 /* Chooses the worker's queues and kinds. The first worker serves all of them, so that every job can
  * run. */
-static void choose_identity(struct host *h, struct worker_identity *who, struct known_worker *known)
+static void choose_queues_kinds_and_slots(struct host *h, struct worker_identity *who,
+                                          struct known_worker *known)
 {
     unsigned own_queue = random_index(world.plan.names), own_kind = random_index(world.plan.names);
     *who = (struct worker_identity){
@@ -329,7 +330,7 @@ static void start_worker(struct process *p)
     h->worker = (struct worker){.brokers = {endpoints, 1}, .pool = &h->pool, .user = p};
     h->worker.on_log = world.checks.traces ? trace_log_line : NULL;
     p->clocks.monotonic_ms = 1 + (int64_t)random_below(1u << 30);
-    choose_identity(h, &h->worker.who, &world.known_workers[h - hosts]);
+    choose_queues_kinds_and_slots(h, &h->worker.who, &world.known_workers[h - hosts]);
     link_init(&h->link, &h->worker, NULL, 0, rng_u64(&world.rng));
     if (chance(30))
         h->link.core.part_jobs = 1 + random_index(2);
@@ -400,12 +401,12 @@ void worker_resize_randomly(struct process *p)
     process_wake(p, world.now_ms);
 }
 
-void worker_break_host(struct process *p, uint64_t ms)
+void worker_make_starts_fail(struct process *p, uint64_t ms)
 {
     host_of(p)->broken_until_ms = world_extend_fault_time(ms);
 }
 
-static void visit_bundles(const struct list *bundles, model_visit_fn *visit, void *ctx)
+static void visit_held_runs_in_bundles(const struct list *bundles, model_visit_fn *visit, void *ctx)
 {
     LIST_FOREACH (it, bundles) {
         const struct job_bundle *b = CONTAINER_OF(it, const struct job_bundle, link);
@@ -418,8 +419,8 @@ static void visit_bundles(const struct list *bundles, model_visit_fn *visit, voi
 void worker_each_run(unsigned worker, model_visit_fn *visit, void *ctx)
 {
     const struct host *h = &hosts[worker];
-    visit_bundles(&h->link.core.old, visit, ctx);
-    visit_bundles(&h->link.core.fresh, visit, ctx);
+    visit_held_runs_in_bundles(&h->link.core.old, visit, ctx);
+    visit_held_runs_in_bundles(&h->link.core.fresh, visit, ctx);
     LIST_FOREACH (it, &h->process.inboxes[0]) {
         const struct frame *f = CONTAINER_OF(it, const struct frame, link);
         char why[128];

@@ -89,7 +89,7 @@ void process_wake(struct process *p, uint64_t at_ms)
 
 /* Sets the process's next turn. If its deadline has passed, it gets 1 ms, since a real process
  * would spin while its clock went on. */
-static void sleep_until(struct process *p, uint64_t deadline_ms)
+static void schedule_next_turn(struct process *p, uint64_t deadline_ms)
 {
     uint64_t now_ms = process_now_ms(p);
     p->overdue = deadline_ms > now_ms ? 0 : p->overdue + 1;
@@ -113,11 +113,11 @@ static void run_turn(struct process *p)
     uint64_t deadline_ms = p->program->turn(p);
     p->in_turn = false;
     if (p->number)
-        sleep_until(p, deadline_ms);
+        schedule_next_turn(p, deadline_ms);
     process_switch_to(before);
 }
 
-static struct process *next_to_wake(uint64_t until_ms)
+static struct process *find_next_process_to_wake(uint64_t until_ms)
 {
     struct process *next = NULL;
     for (unsigned i = 0; i < world.process_count; i++) {
@@ -137,7 +137,7 @@ static void advance_time(uint64_t to_ms)
 
 void world_run_until(uint64_t until_ms)
 {
-    for (struct process *p; (p = next_to_wake(until_ms));) {
+    for (struct process *p; (p = find_next_process_to_wake(until_ms));) {
         advance_time(p->wake_ms);
         if (process_is_paused(p))
             p->wake_ms = p->paused_until_ms;

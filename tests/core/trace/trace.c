@@ -17,7 +17,7 @@ static bool accept_any_output(struct trace *t, struct slice output, struct slice
     return true;
 }
 
-static bool compare_output(struct trace *t, struct slice output, struct slice expected)
+static bool report_if_output_differs(struct trace *t, struct slice output, struct slice expected)
 {
     if (!slice_eq(output, expected)) {
         fprintf(stderr, "%s:%u: expected\n%.*sbut it said\n%.*s", t->file, t->line,
@@ -100,7 +100,7 @@ static int check_or_rewrite_script(struct trace *t, FILE *file, bool writes)
     struct core_options options = CORE_OPTIONS_DEFAULT;
     trace_boot(t, &options);
     buf_reset(&t->out);
-    trace_run_script(t, file, writes ? accept_any_output : compare_output);
+    trace_run_script(t, file, writes ? accept_any_output : report_if_output_differs);
     harness_stop(&t->h);
     return writes ? rewrite_script_file(t->file) : t->wrong != 0;
 }

@@ -103,13 +103,13 @@ void command_parse(struct trace *t, struct command *c, const char *line);
 /* The value of key=value, or NULL. */
 const char *command_option(const struct command *c, const char *key);
 bool command_has_word(const struct command *c, const char *word);
-uint64_t command_number(const struct trace *t, const struct command *c, const char *key,
-                        uint64_t otherwise);
-uint64_t command_duration(const struct trace *t, const struct command *c, const char *key,
-                          uint64_t otherwise);
+uint64_t command_number_option(const struct trace *t, const struct command *c, const char *key,
+                               uint64_t otherwise);
+uint64_t command_duration_option(const struct trace *t, const struct command *c, const char *key,
+                                 uint64_t otherwise);
 /* The n-th word that is no option, from 0; ends the program when there are fewer. */
-const char *command_word(const struct trace *t, const struct command *c, uint32_t n);
-uint32_t command_word_count(const struct command *c);
+const char *command_argument(const struct trace *t, const struct command *c, uint32_t n);
+uint32_t command_argument_count(const struct command *c);
 uint64_t trace_parse_number(const struct trace *t, const char *text);
 uint64_t trace_parse_duration(const struct trace *t, const char *text);
 /* Splits "a,b,c" in place, and returns the number of items. */
@@ -120,7 +120,7 @@ struct peer *trace_find_or_add_peer(struct trace *t, const char *name);
 struct peer *trace_peer_on_route(struct trace *t, route_t route);
 struct named_job *trace_find_or_add_job(struct trace *t, const char *name);
 /* Parses "A" or "A.2". Returns the job's ID, and gives the run, by default the last one seen. */
-uint64_t trace_parse_run(struct trace *t, const char *text, uint32_t *ret_run);
+uint64_t trace_parse_id_and_run(struct trace *t, const char *text, uint32_t *ret_run);
 /* A script's job names get their IDs when a batch is sealed. They lose them if the submit is
  * refused, or lost in a crash. */
 void trace_assign_ids(struct trace *t, const struct batch *b);

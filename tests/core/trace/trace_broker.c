@@ -13,8 +13,8 @@
 
 /* ---- the core's output ---- */
 
-static void print_output_line(struct trace *t, const struct action *a, const struct batch *b,
-                              const struct ignored *i)
+static void print_action_batch_or_ignored(struct trace *t, const struct action *a,
+                                          const struct batch *b, const struct ignored *i)
 {
     struct buf line;
     struct namer n = trace_namer(t);
@@ -37,7 +37,7 @@ static bool peer_accepts_frame(void *ctx, const struct action *a)
     return p && !p->full;
 }
 
-static void record_runs(struct trace *t, const struct action *a)
+static void record_run_numbers(struct trace *t, const struct action *a)
 {
     for (uint32_t i = 0; i < a->jobs.count; i++)
         for (uint32_t n = 0; n < t->job_count; n++)
@@ -45,29 +45,29 @@ static void record_runs(struct trace *t, const struct action *a)
                 t->jobs[n].run = a->jobs.jobs[i]->head.run;
 }
 
-static void on_action(void *ctx, const struct action *a)
+static void record_and_print_action(void *ctx, const struct action *a)
 {
     struct trace *t = ctx;
     if (a->type == ACT_JOBS)
-        record_runs(t, a);
+        record_run_numbers(t, a);
     if ((a->type == ACT_RESULTS_ACK || a->type == ACT_STOP_JOBS) && !peer_accepts_frame(t, a))
         core_worker_missed(t->h.core, a);
-    print_output_line(t, a, NULL, NULL);
+    print_action_batch_or_ignored(t, a, NULL, NULL);
     trace_on_schedule_reply(t, a);
 }
 
 static void print_ignored(void *ctx, const struct ignored *i)
 {
     struct sweep *armed = sweep_arm(NULL); /* no injected failures in the test's own code */
-    print_output_line(ctx, NULL, NULL, i);
+    print_action_batch_or_ignored(ctx, NULL, NULL, i);
     sweep_arm(armed);
 }
 
-static void on_sealed(void *ctx, struct batch *b)
+static void record_and_print_batch(void *ctx, struct batch *b)
 {
     struct trace *t = ctx;
     trace_assign_ids(t, b);
-    print_output_line(t, NULL, b, NULL);
+    print_action_batch_or_ignored(t, NULL, b, NULL);
 }
 
 static uint8_t *refusal_flag_of(struct op *op)
@@ -89,7 +89,7 @@ static void mark_refused_ops(void *ctx, struct batch *b)
     }
 }
 
-static void apply_refusals(void *ctx, struct batch *b)
+static void apply_refusals_and_confirm_ids(void *ctx, struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++) {
         struct op *op = &b->ops[i];
@@ -112,20 +112,20 @@ static void check_core_invariants(void *ctx, const struct event *e)
         trace_fail(t, "after event %d the core's inside does not agree: %s", (int)e->type, why);
 }
 
-static void set_store_options(void *ctx, struct store_options *options)
+static void override_parked_bytes(void *ctx, struct store_options *options)
 {
     const struct trace *t = ctx;
     if (t->parked_bytes)
         options->parked_bytes = t->parked_bytes;
 }
 
-const struct harness_hooks trace_hooks = {.store = set_store_options,
+const struct harness_hooks trace_hooks = {.store = override_parked_bytes,
                                           .jobs = peer_accepts_frame,
-                                          .action = on_action,
+                                          .action = record_and_print_action,
                                           .ignored = print_ignored,
-                                          .sealed = on_sealed,
+                                          .sealed = record_and_print_batch,
                                           .committing = mark_refused_ops,
-                                          .committed = apply_refusals,
+                                          .committed = apply_refusals_and_confirm_ids,
                                           .stepped = check_core_invariants,
                                           .failed = trace_on_broker_failure};
 
@@ -141,13 +141,13 @@ void trace_boot(struct trace *t, const struct core_options *options)
 static void cmd_restart_with_options(struct trace *t, const struct command *c)
 {
     struct core_options o = CORE_OPTIONS_DEFAULT;
-    o.heartbeat_ms = command_duration(t, c, "heartbeat", o.heartbeat_ms);
-    o.lease_ms = command_duration(t, c, "lease", o.lease_ms);
-    o.restart_grace_ms = command_duration(t, c, "grace", o.restart_grace_ms);
-    o.window_bytes = command_number(t, c, "window", o.window_bytes);
-    o.out_max = (uint32_t)command_number(t, c, "out", o.out_max);
-    o.uncommitted_max = command_number(t, c, "uncommitted", o.uncommitted_max);
-    t->parked_bytes = command_number(t, c, "parked", 0);
+    o.heartbeat_ms = command_duration_option(t, c, "heartbeat", o.heartbeat_ms);
+    o.lease_ms = command_duration_option(t, c, "lease", o.lease_ms);
+    o.restart_grace_ms = command_duration_option(t, c, "grace", o.restart_grace_ms);
+    o.window_bytes = command_number_option(t, c, "window", o.window_bytes);
+    o.out_max = (uint32_t)command_number_option(t, c, "out", o.out_max);
+    o.uncommitted_max = command_number_option(t, c, "uncommitted", o.uncommitted_max);
+    t->parked_bytes = command_number_option(t, c, "parked", 0);
     harness_stop(&t->h);
     buf_reset(&t->out);
     t->job_count = t->peer_count = t->through_count = 0;
@@ -165,13 +165,14 @@ static void cmd_commit_and_deliver(struct trace *t, const struct command *c)
 
 static void cmd_commit(struct trace *t, const struct command *c)
 {
-    uint32_t most =
-        command_word_count(c) ? (uint32_t)trace_parse_number(t, command_word(t, c, 0)) : UINT32_MAX;
+    uint32_t most = command_argument_count(c)
+                        ? (uint32_t)trace_parse_number(t, command_argument(t, c, 0))
+                        : UINT32_MAX;
     harness_turn(&t->h);
     harness_commit(&t->h, most);
 }
 
-static void cmd_deliver(struct trace *t, const struct command *c)
+static void cmd_deliver_committed_batch(struct trace *t, const struct command *c)
 {
     (void)c;
     if (!harness_deliver(&t->h))
@@ -186,7 +187,7 @@ static void cmd_settle(struct trace *t, const struct command *c)
 
 static void cmd_auto_settle(struct trace *t, const struct command *c)
 {
-    t->settles = strcmp(command_word(t, c, 0), "on") == 0;
+    t->settles = strcmp(command_argument(t, c, 0), "on") == 0;
 }
 
 static void send_heartbeats(struct trace *t, char *text)
@@ -202,9 +203,9 @@ static void send_heartbeats(struct trace *t, char *text)
 }
 
 /* advance 10s [beat=w1,c1]: the named peers send a heartbeat each second. */
-static void cmd_advance(struct trace *t, const struct command *c)
+static void cmd_advance_time_with_heartbeats(struct trace *t, const struct command *c)
 {
-    uint64_t ms = trace_parse_duration(t, command_word(t, c, 0));
+    uint64_t ms = trace_parse_duration(t, command_argument(t, c, 0));
     const char *who = command_option(c, "beat");
     while (ms > 0) {
         uint64_t slice = ms < 1000 ? ms : 1000;
@@ -219,12 +220,12 @@ static void cmd_advance(struct trace *t, const struct command *c)
 /* Lets time pass without any turn of the broker. */
 static void cmd_skip_time(struct trace *t, const struct command *c)
 {
-    t->h.now_ms += trace_parse_duration(t, command_word(t, c, 0));
+    t->h.now_ms += trace_parse_duration(t, command_argument(t, c, 0));
 }
 
 static void cmd_shift_wall_clock(struct trace *t, const struct command *c)
 {
-    const char *by = command_word(t, c, 0);
+    const char *by = command_argument(t, c, 0);
     int64_t ms = (int64_t)trace_parse_duration(t, by + 1);
     t->h.wall_offset += by[0] == '-' ? -ms : ms;
 }
@@ -251,13 +252,14 @@ static void cmd_simulate_restore(struct trace *t, const struct command *c)
 
 static void cmd_set_peer_full(struct trace *t, const struct command *c)
 {
-    trace_find_or_add_peer(t, command_word(t, c, 0))->full = c->words[0][0] == 'f';
+    trace_find_or_add_peer(t, command_argument(t, c, 0))->full = c->words[0][0] == 'f';
 }
 
 static void cmd_refuse_writes(struct trace *t, const struct command *c)
 {
     t->refusing = command_has_word(c, "always");
-    t->refuse = t->refusing ? UINT32_MAX : (uint32_t)trace_parse_number(t, command_word(t, c, 0));
+    t->refuse =
+        t->refusing ? UINT32_MAX : (uint32_t)trace_parse_number(t, command_argument(t, c, 0));
 }
 
 static void cmd_watch_topics(struct trace *t, const struct command *c)
@@ -311,10 +313,10 @@ bool trace_run_broker_command(struct trace *t, const struct command *c)
         {"options", cmd_restart_with_options},
         {"store", cmd_commit_and_deliver},
         {"commit", cmd_commit},
-        {"deliver", cmd_deliver},
+        {"deliver", cmd_deliver_committed_batch},
         {"settle", cmd_settle},
         {"auto", cmd_auto_settle},
-        {"advance", cmd_advance},
+        {"advance", cmd_advance_time_with_heartbeats},
         {"stall", cmd_skip_time},
         {"wall", cmd_shift_wall_clock},
         {"crash", cmd_crash},

@@ -16,7 +16,7 @@ static struct sweep *sweep;           /* NULL: nothing is to fail */
 static uint32_t commits;              /* the number of commits in this round */
 static uint64_t digests[COMMITS_MAX]; /* the store's hash after each commit, in the first round */
 
-static uint64_t digest_of(struct engine *e)
+static uint64_t hash_all_rows(struct engine *e)
 {
     uint64_t digest = 0;
     if (engine_begin(e) != 0)
@@ -39,9 +39,9 @@ static uint64_t digest_of(struct engine *e)
 static void record_store_digest(struct store *s)
 {
     uint32_t before = commits;
-    commits += sweep_engine_take_commits();
+    commits += sweep_engine_take_commit_count();
     if (sweep && sweep->round == 1 && commits != before)
-        digests[commits % COMMITS_MAX] = digest_of(s->engine);
+        digests[commits % COMMITS_MAX] = hash_all_rows(s->engine);
 }
 
 /* ---- calls fail only within the broker: the linker sends the harness through here ---- */
@@ -78,7 +78,7 @@ WRAP(int, store_open_mem, (struct store * *ret, const struct store_options *opti
     int error = __real_store_open_mem(ret, options);
     if (!error) {
         sweep_wrap_engine((*ret)->engine);
-        digests[++commits % COMMITS_MAX] = digest_of((*ret)->engine);
+        digests[++commits % COMMITS_MAX] = hash_all_rows((*ret)->engine);
     }
     return error;
 }
@@ -117,7 +117,8 @@ void trace_on_broker_failure(void *ctx, int error, const char *why)
 }
 
 /* A broker that has stopped may give less output than expected, but never different output. */
-static bool check_output(struct trace *t, struct slice output, struct slice expected)
+static bool check_output_despite_failure(struct trace *t, struct slice output,
+                                         struct slice expected)
 {
     bool begins =
         output.len <= expected.len && slice_eq(output, slice_of(expected.data, output.len));
@@ -147,9 +148,9 @@ static void run_sweep_round(struct trace *t, FILE *file, struct sweep *s)
     trace_boot(t, &options);
     buf_reset(&t->out);
     if (!t->h.down)
-        trace_run_script(t, file, check_output);
+        trace_run_script(t, file, check_output_despite_failure);
     struct engine *engine = t->h.store->engine;
-    if (!t->wrong && digest_of(engine) != digests[commits % COMMITS_MAX])
+    if (!t->wrong && hash_all_rows(engine) != digests[commits % COMMITS_MAX])
         report_mismatch(t, "the store has other rows than without that");
     sweep = NULL;
     harness_crash(&t->h);

@@ -50,7 +50,7 @@ struct named_job *trace_find_or_add_job(struct trace *t, const char *name)
     return j;
 }
 
-uint64_t trace_parse_run(struct trace *t, const char *text, uint32_t *ret_run)
+uint64_t trace_parse_id_and_run(struct trace *t, const char *text, uint32_t *ret_run)
 {
     const char *dot = strchr(text, '.');
     const struct named_job *j = find_job(t, text, dot ? (size_t)(dot - text) : strlen(text));
@@ -65,7 +65,7 @@ uint64_t trace_parse_run(struct trace *t, const char *text, uint32_t *ret_run)
 }
 
 /* A schedule's run is called after it and its nominal time: S@60. */
-static struct named_job *job_for_schedule_run(struct trace *t, const struct op *op)
+static struct named_job *find_or_add_schedule_run(struct trace *t, const struct op *op)
 {
     struct buf name;
     buf_init(&name, NAME_BYTES);
@@ -86,7 +86,7 @@ void trace_assign_ids(struct trace *t, const struct batch *b)
         const uint8_t *args = op->submit.args.data;
         for (uint32_t n = 0; op->type == OP_SUBMIT && n < op->submit.count; n++) {
             size_t len = slice_u32_at(op->submit.arg_lengths, n);
-            struct named_job *j = op->submit.verdict ? job_for_schedule_run(t, op)
+            struct named_job *j = op->submit.verdict ? find_or_add_schedule_run(t, op)
                                                      : find_job(t, (const char *)args, len);
             bool anew = j && op->submit.verdict && !j->stored;
             if (j && (!j->id || anew))
@@ -101,7 +101,7 @@ void trace_confirm_ids(struct trace *t, const struct batch *b)
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         if (op->type == OP_SUBMIT && op->submit.verdict && op->result == 0)
-            job_for_schedule_run(t, op)->id = op->submit.first_id;
+            find_or_add_schedule_run(t, op)->id = op->submit.first_id;
         for (uint32_t n = 0; op->type == OP_SUBMIT && n < t->job_count; n++) {
             struct named_job *j = &t->jobs[n];
             uint64_t first = op->submit.first_id;

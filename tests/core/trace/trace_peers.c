@@ -16,7 +16,7 @@ static void send_event(struct trace *t, struct event *e)
 
 static struct peer *connect_command_peer(struct trace *t, const struct command *c)
 {
-    struct peer *p = trace_find_or_add_peer(t, command_word(t, c, 0));
+    struct peer *p = trace_find_or_add_peer(t, command_argument(t, c, 0));
     const char *on = command_option(c, "on"); /* another peer's connection */
     if (on) {
         p->route = trace_find_or_add_peer(t, on)->route;
@@ -27,7 +27,7 @@ static struct peer *connect_command_peer(struct trace *t, const struct command *
     return p;
 }
 
-static uint32_t split_slices(char *text, struct slice *to, uint32_t max)
+static uint32_t split_list_into_slices(char *text, struct slice *to, uint32_t max)
 {
     char *items[ITEMS_MAX];
     uint32_t count = trace_split_list(text, items, max < ITEMS_MAX ? max : ITEMS_MAX);
@@ -48,19 +48,19 @@ static void copy_text(const struct trace *t, char *to, size_t size, const char *
 /* ---- keys ---- */
 
 /* key c1 N [queues=a,b*]: the peer has key number N from now on. */
-static void cmd_set_key(struct trace *t, const struct command *c)
+static void cmd_set_peer_key(struct trace *t, const struct command *c)
 {
-    struct peer *p = trace_find_or_add_peer(t, command_word(t, c, 0));
+    struct peer *p = trace_find_or_add_peer(t, command_argument(t, c, 0));
     copy_text(t, p->patterns, sizeof p->patterns, command_option(c, "queues"));
-    p->access =
-        (struct access){.owner = trace_parse_number(t, command_word(t, c, 1)),
-                        .patterns = p->pattern_slices,
-                        .count = split_slices(p->patterns, p->pattern_slices, PEER_PATTERNS)};
+    p->access = (struct access){
+        .owner = trace_parse_number(t, command_argument(t, c, 1)),
+        .patterns = p->pattern_slices,
+        .count = split_list_into_slices(p->patterns, p->pattern_slices, PEER_PATTERNS)};
 }
 
-static void cmd_revoke(struct trace *t, const struct command *c)
+static void cmd_revoke_key(struct trace *t, const struct command *c)
 {
-    uint64_t owner = trace_parse_number(t, command_word(t, c, 0));
+    uint64_t owner = trace_parse_number(t, command_argument(t, c, 0));
     struct event e = {.type = EV_REVOKE, .revoke = {.owners = &owner, .count = 1}};
     harness_step(&t->h, &e);
 }
@@ -77,7 +77,7 @@ static uint32_t parse_held_jobs(struct trace *t, char *text, struct held_text *t
         char *time = strchr(items[i], ':');
         if (time)
             *time++ = '\0';
-        to[i].id = trace_parse_run(t, items[i], &to[i].run);
+        to[i].id = trace_parse_id_and_run(t, items[i], &to[i].run);
         to[i].ms = time ? (uint32_t)trace_parse_duration(t, time) : UINT32_MAX;
     }
     return count;
@@ -109,14 +109,15 @@ static void cmd_worker_hello(struct trace *t, const struct command *c)
     copy_text(t, text, sizeof text, list);
     memcpy(queue_text, p->queues, sizeof queue_text);
     memcpy(kind_text, p->kinds, sizeof kind_text);
-    p->slots = (uint32_t)command_number(t, c, "slots", p->slots);
+    p->slots = (uint32_t)command_number_option(t, c, "slots", p->slots);
     uint64_t number =
-        command_number(t, c, "number", part && part[0] != '0' ? p->hello : p->hello + 1);
+        command_number_option(t, c, "number", part && part[0] != '0' ? p->hello : p->hello + 1);
     if (number > p->hello)
         p->hello = number;
     struct hello_text h = {.session = p->session,
                            .number = number,
-                           .results_next = command_number(t, c, "results_next", p->number + 1),
+                           .results_next =
+                               command_number_option(t, c, "results_next", p->number + 1),
                            .part = part ? (uint32_t)(part[0] - '0') : 0,
                            .parts = part ? (uint32_t)(part[2] - '0') : 1,
                            .slots = p->slots,
@@ -128,8 +129,8 @@ static void cmd_worker_hello(struct trace *t, const struct command *c)
                            .weights = parse_numbers(t, p->weights, weights),
                            .queue_slots = parse_numbers(t, p->queue_slots, queue_slots),
                            .held = held};
-    h.queue_count = split_slices(queue_text, queues, ITEMS_MAX);
-    h.kind_count = split_slices(kind_text, kinds, ITEMS_MAX);
+    h.queue_count = split_list_into_slices(queue_text, queues, ITEMS_MAX);
+    h.kind_count = split_list_into_slices(kind_text, kinds, ITEMS_MAX);
     h.held_count = parse_held_jobs(t, text, held);
     struct event e = event_hello(p->route, &h);
     e.worker_hello.shows_logs = !command_has_word(c, "old");
@@ -140,8 +141,8 @@ static void cmd_credit(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_CREDIT, .route = p->route};
-    e.credit.hello = command_number(t, c, "hello", p->hello);
-    e.credit.credit = (uint32_t)trace_parse_number(t, command_word(t, c, 1));
+    e.credit.hello = command_number_option(t, c, "hello", p->hello);
+    e.credit.credit = (uint32_t)trace_parse_number(t, command_argument(t, c, 1));
     send_event(t, &e);
 }
 
@@ -169,7 +170,7 @@ static struct result_text parse_result(struct trace *t, char *text)
     char *delay = strchr(outcome, ':');
     if (delay)
         *delay++ = '\0';
-    r.id = trace_parse_run(t, text, &r.run);
+    r.id = trace_parse_id_and_run(t, text, &r.run);
     r.has_delay = delay != NULL;
     r.delay_ms = delay ? trace_parse_duration(t, delay) : 0;
     for (size_t i = 0; i < sizeof outcomes / sizeof outcomes[0]; i++)
@@ -187,8 +188,8 @@ static void cmd_results(struct trace *t, const struct command *c)
     struct result_text texts[TRACE_WORDS];
     uint32_t count = 0;
     struct peer *p = connect_command_peer(t, c);
-    uint64_t number = command_number(t, c, "number", p->number + 1);
-    uint64_t output = command_number(t, c, "hello", p->hello);
+    uint64_t number = command_number_option(t, c, "number", p->number + 1);
+    uint64_t output = command_number_option(t, c, "hello", p->hello);
     for (uint32_t i = 2; i < c->count; i++) {
         const char *word = c->words[i];
         if (strchr(word, '=') && strncmp(word, "number=", 7) != 0 &&
@@ -197,7 +198,7 @@ static void cmd_results(struct trace *t, const struct command *c)
     }
     for (uint32_t i = 0; i < count; i++) {
         texts[i].log = command_option(c, "log");
-        texts[i].log_bytes = command_number(t, c, "logged", 0);
+        texts[i].log_bytes = command_number_option(t, c, "logged", 0);
     }
     if (number > p->number)
         p->number = number;
@@ -211,8 +212,9 @@ static void cmd_progress_or_checkpoint(struct trace *t, const struct command *c)
     struct peer *p = connect_command_peer(t, c);
     bool progress = c->words[0][0] == 'p';
     char *word = c->words[3], *total = strchr(word, '/');
-    struct report_text r = {.number = (uint32_t)command_number(t, c, "number", p->checkpoints + 1)};
-    r.id = trace_parse_run(t, c->words[2], &r.run);
+    struct report_text r = {
+        .number = (uint32_t)command_number_option(t, c, "number", p->checkpoints + 1)};
+    r.id = trace_parse_id_and_run(t, c->words[2], &r.run);
     r.text = progress ? c->count > 4 ? c->words[4] : "" : word;
     if (progress) {
         *total++ = '\0';
@@ -230,17 +232,17 @@ static void cmd_send_log_part(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_LOG_PART, .route = p->route};
-    e.request = trace_parse_number(t, command_word(t, c, 1));
-    e.log_part.offset = command_number(t, c, "from", 0);
-    if (command_word_count(c) > 2)
-        e.log_part.bytes = slice_str(command_word(t, c, 2));
+    e.request = trace_parse_number(t, command_argument(t, c, 1));
+    e.log_part.offset = command_number_option(t, c, "from", 0);
+    if (command_argument_count(c) > 2)
+        e.log_part.bytes = slice_str(command_argument(t, c, 2));
     send_event(t, &e);
 }
 
 static void cmd_heartbeat(struct trace *t, const struct command *c)
 {
-    for (uint32_t i = 0; i < command_word_count(c); i++) {
-        const struct peer *p = trace_find_or_add_peer(t, command_word(t, c, i));
+    for (uint32_t i = 0; i < command_argument_count(c); i++) {
+        const struct peer *p = trace_find_or_add_peer(t, command_argument(t, c, i));
         struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_HEARTBEAT : EV_CLIENT_HEARTBEAT,
                           .route = p->route};
         send_event(t, &e);
@@ -261,22 +263,23 @@ static void cmd_client_hello(struct trace *t, const struct command *c)
 {
     struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_CLIENT_HELLO, .route = p->route};
-    p->hello = command_number(t, c, "number", p->hello + 1);
+    p->hello = command_number_option(t, c, "number", p->hello + 1);
     e.client_hello.session = p->session;
     e.client_hello.number = p->hello;
-    e.client_hello.submit_confirmed = command_number(t, c, "submit_confirmed", 0);
-    e.client_hello.done_confirmed = command_number(t, c, "done_confirmed", 0);
+    e.client_hello.submit_confirmed = command_number_option(t, c, "submit_confirmed", 0);
+    e.client_hello.done_confirmed = command_number_option(t, c, "done_confirmed", 0);
     send_event(t, &e);
 }
 
 static uint64_t parse_at_option(const struct trace *t, const struct command *c)
 {
-    uint64_t in = command_duration(t, c, "at", 0);
+    uint64_t in = command_duration_option(t, c, "at", 0);
     return in ? harness_wall_ms(&t->h) + in : 0;
 }
 
 /* Parses the job names of a submit, such as "A,B,C". "A*300" stands for A0 to A299. */
-static uint32_t parse_jobs(struct trace *t, char *text, char *keys, struct job_text *to)
+static uint32_t parse_and_register_jobs(struct trace *t, char *text, char *keys,
+                                        struct job_text *to)
 {
     static char names[BATCH_JOBS_MAX][NAME_BYTES];
     char *items[BATCH_JOBS_MAX], *key_items[BATCH_JOBS_MAX];
@@ -310,7 +313,7 @@ static void parse_batch_options(const struct trace *t, const struct command *c,
                      : command_has_word(c, "if_failed") ? RUN_IF_FAILED
                                                         : RUN_IF_COMPLETED;
     s->spec.keep_result = command_has_word(c, "keep_result");
-    s->terms.expect = command_number(t, c, "expect", 1);
+    s->terms.expect = command_number_option(t, c, "expect", 1);
     s->in_order = s->spec.after.len > 0;
 }
 
@@ -319,23 +322,25 @@ static void cmd_submit(struct trace *t, const struct command *c)
     static struct job_text jobs[BATCH_JOBS_MAX];
     char text[4096] = "", keys[4096] = "";
     struct peer *p = connect_command_peer(t, c);
-    struct submit_text s = {.number = command_number(t, c, "number", p->number + 1),
-                            .confirmed = command_number(t, c, "confirmed", 0),
+    struct submit_text s = {.number = command_number_option(t, c, "number", p->number + 1),
+                            .confirmed = command_number_option(t, c, "confirmed", 0),
                             .queue = command_option(c, "queue"),
                             .kind = command_option(c, "kind"),
-                            .priority = (uint8_t)command_number(t, c, "priority", 5),
-                            .delay_ms = command_duration(t, c, "delay", 0),
+                            .priority = (uint8_t)command_number_option(t, c, "priority", 5),
+                            .delay_ms = command_duration_option(t, c, "delay", 0),
                             .at_ms = parse_at_option(t, c),
-                            .expires_in_ms = command_duration(t, c, "expires", 0),
+                            .expires_in_ms = command_duration_option(t, c, "expires", 0),
                             .notify = command_has_word(c, "notify"),
                             .spec = job_spec_default,
                             .jobs = jobs};
     const char *backoff = command_option(c, "backoff");
     s.queue = s.queue ? s.queue : "q";
     s.kind = s.kind ? s.kind : "a";
-    s.spec.max_attempts = (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
-    s.spec.run_timeout_ms = (uint32_t)command_duration(t, c, "timeout", RUN_TIMEOUT_DEFAULT_MS);
-    s.spec.total_timeout_ms = command_duration(t, c, "total", 0);
+    s.spec.max_attempts =
+        (uint32_t)command_number_option(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
+    s.spec.run_timeout_ms =
+        (uint32_t)command_duration_option(t, c, "timeout", RUN_TIMEOUT_DEFAULT_MS);
+    s.spec.total_timeout_ms = command_duration_option(t, c, "total", 0);
     s.spec.on_failure = slice_str(command_option(c, "on_failure"));
     s.spec.discard_failed = command_has_word(c, "discard_failed");
     if (backoff && backoff_parse(backoff, &s.spec.backoff) != 0)
@@ -343,18 +348,18 @@ static void cmd_submit(struct trace *t, const struct command *c)
     parse_batch_options(t, c, &s);
     if (s.number > p->number)
         p->number = s.number;
-    copy_text(t, text, sizeof text, command_word(t, c, 1));
+    copy_text(t, text, sizeof text, command_argument(t, c, 1));
     copy_text(t, keys, sizeof keys, command_option(c, "keys"));
-    s.count = parse_jobs(t, text, keys, jobs);
+    s.count = parse_and_register_jobs(t, text, keys, jobs);
     struct event e = event_submit(p->route, &s);
     send_event(t, &e);
 }
 
-static uint32_t parse_ids(struct trace *t, const struct command *c, uint64_t *ids)
+static uint32_t resolve_job_names(struct trace *t, const struct command *c, uint64_t *ids)
 {
     uint32_t count = 0, run;
-    for (uint32_t i = 1; i < command_word_count(c); i++)
-        ids[count++] = trace_parse_run(t, command_word(t, c, i), &run);
+    for (uint32_t i = 1; i < command_argument_count(c); i++)
+        ids[count++] = trace_parse_id_and_run(t, command_argument(t, c, i), &run);
     return count;
 }
 
@@ -381,9 +386,9 @@ static void cmd_get_wait_or_cancel(struct trace *t, const struct command *c)
     const struct peer *p = connect_command_peer(t, c);
     char first = c->words[0][0];
     enum event_type type = first == 'g' ? EV_GET : first == 'w' ? EV_WAIT : EV_CANCEL;
-    uint32_t count = parse_ids(t, c, ids);
+    uint32_t count = resolve_job_names(t, c, ids);
     struct event e = event_ids(type, p->route, ids, count);
-    e.ids.hold_ms = (uint32_t)command_duration(t, c, "hold", 0);
+    e.ids.hold_ms = (uint32_t)command_duration_option(t, c, "hold", 0);
     send_event(t, &e);
 }
 
@@ -392,12 +397,12 @@ static void cmd_request_log(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
     const struct peer *p = connect_command_peer(t, c);
-    (void)parse_ids(t, c, ids);
+    (void)resolve_job_names(t, c, ids);
     struct event e = {.type = EV_LOG, .route = p->route};
     e.log.id = ids[0];
-    e.log.attempt = (uint32_t)command_number(t, c, "attempt", 0);
-    e.log.offset = command_number(t, c, "from", 0);
-    e.log.hold_ms = (uint32_t)command_duration(t, c, "hold", 0);
+    e.log.attempt = (uint32_t)command_number_option(t, c, "attempt", 0);
+    e.log.offset = command_number_option(t, c, "from", 0);
+    e.log.hold_ms = (uint32_t)command_duration_option(t, c, "hold", 0);
     send_event(t, &e);
 }
 
@@ -412,7 +417,7 @@ static void cmd_parked_order(struct trace *t, const struct command *c)
                                 : first == 'f' ? PARKED_FROM_START
                                                : PARKED_RETRY;
     bool all = command_has_word(c, "all");
-    uint32_t count = all ? 0 : parse_ids(t, c, ids);
+    uint32_t count = all ? 0 : resolve_job_names(t, c, ids);
     struct event e = event_parked(p->route, action, ids, count);
     e.parked.all = all;
     e.parked.queue = slice_str(command_option(c, "queue"));
@@ -423,7 +428,7 @@ static void cmd_pause_or_resume(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_PAUSE, .route = p->route};
-    e.pause.queue = slice_str(command_word(t, c, 1));
+    e.pause.queue = slice_str(command_argument(t, c, 1));
     e.pause.paused = c->words[0][0] == 'p';
     send_event(t, &e);
 }
@@ -439,11 +444,11 @@ static void cmd_set_or_list_defaults(struct trace *t, const struct command *c)
     set->asked = job_request_empty();
     set->of_kind = kind != NULL;
     set->name = slice_str(kind ? kind : queue);
-    set->asked.priority = command_number(t, c, "priority", PRIORITY_DEFAULT);
-    set->asked.delay_ms = command_duration(t, c, "delay", 0);
-    set->asked.expires_in_ms = command_duration(t, c, "expires", 0);
+    set->asked.priority = command_number_option(t, c, "priority", PRIORITY_DEFAULT);
+    set->asked.delay_ms = command_duration_option(t, c, "delay", 0);
+    set->asked.expires_in_ms = command_duration_option(t, c, "expires", 0);
     set->asked.spec.max_attempts =
-        (uint32_t)command_number(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
+        (uint32_t)command_number_option(t, c, "max_attempts", MAX_ATTEMPTS_DEFAULT);
     set->asked.said = job_request_non_default_bits(&set->asked);
     e.defaults.unset = command_has_word(c, "unset") ? UINT32_MAX : 0;
     send_event(t, &e);
@@ -453,12 +458,12 @@ static void cmd_set_drained(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_DRAIN, .route = p->route};
-    e.drain.who = slice_str(command_word(t, c, 1));
+    e.drain.who = slice_str(command_argument(t, c, 1));
     e.drain.drained = c->words[0][0] == 'd';
     send_event(t, &e);
 }
 
-static void cmd_list(struct trace *t, const struct command *c)
+static void cmd_list_jobs(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     const char *state = command_option(c, "state");
@@ -469,11 +474,11 @@ static void cmd_list(struct trace *t, const struct command *c)
         e.list.state = (int)parsed;
     e.list.queue = slice_str(command_option(c, "queue"));
     e.list.kind = slice_str(command_option(c, "kind"));
-    e.list.limit = (uint32_t)command_number(t, c, "limit", 100);
+    e.list.limit = (uint32_t)command_number_option(t, c, "limit", 100);
     send_event(t, &e);
 }
 
-static void cmd_question(struct trace *t, const struct command *c)
+static void cmd_send_status_question(struct trace *t, const struct command *c)
 {
     static const struct {
         const char *name;
@@ -493,7 +498,7 @@ static void cmd_question(struct trace *t, const struct command *c)
 static void cmd_get_batch_results(struct trace *t, const struct command *c)
 {
     struct op read = {.type = OP_BATCH_RESULTS};
-    read.batch_results.name = slice_str(command_word(t, c, 1));
+    read.batch_results.name = slice_str(command_argument(t, c, 1));
     read.batch_results.limit = 100;
     harness_ask(&t->h, connect_command_peer(t, c)->route, 0, &read);
 }
@@ -502,7 +507,7 @@ static void cmd_done_ack(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_DONE_ACK, .route = p->route};
-    e.done_ack.number = trace_parse_number(t, command_word(t, c, 1));
+    e.done_ack.number = trace_parse_number(t, command_argument(t, c, 1));
     send_event(t, &e);
 }
 
@@ -512,8 +517,8 @@ bool trace_run_peer_command(struct trace *t, const struct command *c)
         const char *name;
         void (*run)(struct trace *, const struct command *);
     } table[] = {
-        {"key", cmd_set_key},
-        {"revoke", cmd_revoke},
+        {"key", cmd_set_peer_key},
+        {"revoke", cmd_revoke_key},
         {"hello", cmd_worker_hello},
         {"credit", cmd_credit},
         {"results", cmd_results},
@@ -532,16 +537,16 @@ bool trace_run_peer_command(struct trace *t, const struct command *c)
         {"now", cmd_parked_order},
         {"hurry", cmd_parked_order},
         {"from_start", cmd_parked_order},
-        {"list", cmd_list},
+        {"list", cmd_list_jobs},
         {"pause", cmd_pause_or_resume},
         {"resume", cmd_pause_or_resume},
         {"defaults", cmd_set_or_list_defaults},
         {"drain", cmd_set_drained},
         {"undrain", cmd_set_drained},
-        {"queues", cmd_question},
-        {"workers", cmd_question},
-        {"stats", cmd_question},
-        {"snapshot", cmd_question},
+        {"queues", cmd_send_status_question},
+        {"workers", cmd_send_status_question},
+        {"stats", cmd_send_status_question},
+        {"snapshot", cmd_send_status_question},
         {"kept", cmd_get_batch_results},
         {"done_ack", cmd_done_ack},
         {"log", cmd_request_log},

@@ -13,7 +13,7 @@
 
 static struct peer *connect_command_peer(struct trace *t, const struct command *c)
 {
-    struct peer *p = trace_find_or_add_peer(t, command_word(t, c, 0));
+    struct peer *p = trace_find_or_add_peer(t, command_argument(t, c, 0));
     if (!p->route)
         p->route = ++t->last_route;
     return p;
@@ -82,20 +82,20 @@ static void parse_schedule_options(const struct trace *t, const struct command *
     copy_text(t, to->cron, sizeof to->cron, command_option(c, "cron"));
     copy_text(t, to->queue, sizeof to->queue, command_option(c, "queue"));
     copy_text(t, to->kind, sizeof to->kind, command_option(c, "kind"));
-    to->delay_ms = command_duration(t, c, "delay", 0);
-    to->expires_in_ms = command_duration(t, c, "expires", 0);
-    to->window_ms = command_duration(t, c, "window", to->window_ms);
-    to->jitter_ms = command_duration(t, c, "jitter", 0);
-    to->priority = (uint8_t)command_number(t, c, "priority", 5);
+    to->delay_ms = command_duration_option(t, c, "delay", 0);
+    to->expires_in_ms = command_duration_option(t, c, "expires", 0);
+    to->window_ms = command_duration_option(t, c, "window", to->window_ms);
+    to->jitter_ms = command_duration_option(t, c, "jitter", 0);
+    to->priority = (uint8_t)command_number_option(t, c, "priority", 5);
     to->overlap = parse_overlap_option(t, c, OVERLAP_SKIP);
     to->catch_up = (uint8_t)parsed;
     to->paused = command_has_word(c, "paused");
-    to->salt = (uint32_t)command_number(t, c, "salt", 0);
+    to->salt = (uint32_t)command_number_option(t, c, "salt", 0);
 }
 
 /* Expands "S*300" to the names S0 to S299. A word without a star is one name. */
-static uint32_t expand_names(const struct trace *t, const char *word, char names[][NAME_BYTES],
-                             uint32_t most)
+static uint32_t expand_numbered_names(const struct trace *t, const char *word,
+                                      char names[][NAME_BYTES], uint32_t most)
 {
     const char *star = strchr(word, '*');
     uint64_t copies = star ? trace_parse_number(t, star + 1) : 1;
@@ -116,8 +116,8 @@ static void cmd_put_schedules(struct trace *t, const struct command *c)
     struct schedule_def defs[PUT_MOST];
     const struct peer *p = connect_command_peer(t, c);
     const char *source = command_option(c, "source");
-    uint64_t size = command_number(t, c, "size", sizeof(struct schedule_text));
-    uint32_t count = expand_names(t, command_word(t, c, 1), names, PUT_MOST);
+    uint64_t size = command_number_option(t, c, "size", sizeof(struct schedule_text));
+    uint32_t count = expand_numbered_names(t, command_argument(t, c, 1), names, PUT_MOST);
     uint8_t *bytes = size < sizeof(struct schedule_text) ? NULL : calloc(count, size);
     if (!bytes)
         trace_fail(t, "no definition has %llu bytes", (unsigned long long)size);
@@ -143,8 +143,8 @@ static void cmd_pause_resume_or_delete(struct trace *t, const struct command *c)
         [SCHEDULE_PAUSE] = "pause", [SCHEDULE_RESUME] = "resume", [SCHEDULE_DELETE] = "delete"};
     struct slice names[PUT_MOST];
     const struct peer *p = connect_command_peer(t, c);
-    const char *action = command_word(t, c, 1), *source = command_option(c, "source");
-    uint32_t count = expand_names(t, command_word(t, c, 2), texts, PUT_MOST);
+    const char *action = command_argument(t, c, 1), *source = command_option(c, "source");
+    uint32_t count = expand_numbered_names(t, command_argument(t, c, 2), texts, PUT_MOST);
     struct event e = {.type = EV_SCHEDULE_ACT, .route = p->route};
     for (int i = SCHEDULE_PAUSE; i <= SCHEDULE_DELETE; i++)
         if (strcmp(action, actions[i]) == 0)
@@ -169,9 +169,9 @@ static void cmd_list_or_poll(struct trace *t, const struct command *c)
     struct event e = {.type = EV_SCHEDULES, .route = p->route};
     e.schedules.name = slice_str(command_option(c, "name"));
     e.schedules.epoch = goes_on ? p->epoch : t->h.core->epoch;
-    e.schedules.after = command_number(t, c, "after", goes_on ? p->revision : 0);
-    e.schedules.limit = (uint32_t)command_number(t, c, "limit", 1000);
-    e.schedules.hold_ms = (uint32_t)command_duration(t, c, "hold", 0);
+    e.schedules.after = command_number_option(t, c, "after", goes_on ? p->revision : 0);
+    e.schedules.limit = (uint32_t)command_number_option(t, c, "limit", 1000);
+    e.schedules.hold_ms = (uint32_t)command_duration_option(t, c, "hold", 0);
     harness_step(&t->h, &e);
 }
 
@@ -179,10 +179,10 @@ static void cmd_read_ledger(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     struct op read = {.type = OP_LEDGER};
-    read.ledger.name = slice_str(command_word(t, c, 1));
+    read.ledger.name = slice_str(command_argument(t, c, 1));
     read.ledger.before_ms = parse_time_option(t, c, "before", UINT64_MAX);
     read.ledger.from_ms = parse_time_option(t, c, "from", 0);
-    read.ledger.limit = (uint32_t)command_number(t, c, "limit", 100);
+    read.ledger.limit = (uint32_t)command_number_option(t, c, "limit", 100);
     harness_ask(&t->h, p->route, 0, &read);
 }
 
@@ -190,9 +190,9 @@ static void cmd_notice(struct trace *t, const struct command *c)
 {
     const struct peer *p = connect_command_peer(t, c);
     struct event e = {.type = EV_NOTICE, .route = p->route};
-    e.notice.source = slice_str(command_word(t, c, 1));
-    e.notice.code = slice_str(command_word(t, c, 2));
-    e.notice.text = slice_str(command_word(t, c, 3));
+    e.notice.source = slice_str(command_argument(t, c, 1));
+    e.notice.code = slice_str(command_argument(t, c, 2));
+    e.notice.text = slice_str(command_argument(t, c, 3));
     harness_step(&t->h, &e);
 }
 
@@ -204,7 +204,7 @@ static void cmd_announce_file(struct trace *t, const struct command *c)
     const struct access *access = p->access.owner ? &p->access : NULL;
     struct event e = {.type = EV_SCHEDULE_FILE, .route = p->route, .access = access};
     e.schedule_file.source = slice_str(source ? source : "file");
-    e.schedule_file.hash = strtoull(command_word(t, c, 1), NULL, 16);
+    e.schedule_file.hash = strtoull(command_argument(t, c, 1), NULL, 16);
     e.schedule_file.changed = command_has_word(c, "changed");
     harness_step(&t->h, &e);
 }
@@ -319,14 +319,14 @@ static void cmd_fire(struct trace *t, const struct command *c)
     for (uint32_t i = 2; i < c->count; i++)
         if (!strchr(c->words[i], '='))
             parse_fire_item(t, p, c->words[i], f, &items);
-    uint64_t revision = command_number(t, c, "revision", 0);
+    uint64_t revision = command_number_option(t, c, "revision", 0);
     for (uint32_t i = 0; revision && i < items.count; i++)
         items.revisions[i] = revision;
     size_t wide = items.count * sizeof(uint64_t);
     struct event e = {.type = EV_FIRE, .route = p->route, .request = f->request};
     char first = c->words[0][0];
     e.fire.mode = first == 't' ? FIRE_TRIGGER : first == 'b' ? FIRE_BACKFILL : FIRE_DUE;
-    e.fire.epoch = command_number(t, c, "epoch", t->h.core->epoch);
+    e.fire.epoch = command_number_option(t, c, "epoch", t->h.core->epoch);
     e.fire.count = items.count;
     e.fire.overlap = parse_overlap_option(t, c, OVERLAP_ALLOW);
     e.fire.revisions = slice_of(items.revisions, wide);
@@ -338,7 +338,7 @@ static void cmd_fire(struct trace *t, const struct command *c)
     harness_step(&t->h, &e);
 }
 
-static void on_fire_reply(struct trace *t, const struct action *a)
+static void remember_fired_through_times(struct trace *t, const struct action *a)
 {
     const struct fired *f = &t->fires[a->request % TRACE_FIRES];
     if (f->request != a->request || f->count != a->fire.count)
@@ -354,7 +354,7 @@ void trace_on_schedule_reply(struct trace *t, const struct action *a)
     if (!p)
         return;
     if (a->type == ACT_REPLY_FIRE)
-        on_fire_reply(t, a);
+        remember_fired_through_times(t, a);
     if (a->type != ACT_REPLY_SCHEDULES)
         return;
     p->epoch = a->schedules.epoch;

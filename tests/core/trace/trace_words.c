@@ -71,21 +71,21 @@ uint64_t trace_parse_duration(const struct trace *t, const char *text)
     return ms;
 }
 
-uint64_t command_number(const struct trace *t, const struct command *c, const char *key,
-                        uint64_t otherwise)
+uint64_t command_number_option(const struct trace *t, const struct command *c, const char *key,
+                               uint64_t otherwise)
 {
     const char *value = command_option(c, key);
     return value ? trace_parse_number(t, value) : otherwise;
 }
 
-uint64_t command_duration(const struct trace *t, const struct command *c, const char *key,
-                          uint64_t otherwise)
+uint64_t command_duration_option(const struct trace *t, const struct command *c, const char *key,
+                                 uint64_t otherwise)
 {
     const char *value = command_option(c, key);
     return value ? trace_parse_duration(t, value) : otherwise;
 }
 
-const char *command_word(const struct trace *t, const struct command *c, uint32_t n)
+const char *command_argument(const struct trace *t, const struct command *c, uint32_t n)
 {
     for (uint32_t i = 1; i < c->count; i++)
         if (!strchr(c->words[i], '=') && n-- == 0)
@@ -93,7 +93,7 @@ const char *command_word(const struct trace *t, const struct command *c, uint32_
     trace_fail(t, "expected more words after %s; see tests/core/README.md", c->words[0]);
 }
 
-uint32_t command_word_count(const struct command *c)
+uint32_t command_argument_count(const struct command *c)
 {
     uint32_t count = 0;
     for (uint32_t i = 1; i < c->count; i++)

@@ -122,7 +122,7 @@ void model_on_crash(struct model *m)
 /* ---- committed batches ---- */
 
 /* Args and checkpoints are texts in msgpack. */
-static struct slice msgpack_text(struct slice value)
+static struct slice decode_msgpack_string(struct slice value)
 {
     struct wire_token token;
     bool text = wire_read(&(struct wire_reader){value}, &token) == 0 && token.kind == WIRE_STR;
@@ -138,7 +138,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
         model_fail("out of memory");
     if (model_find_job(m, id))
         model_fail("id %llu is issued twice", ull(id));
-    snprintf(j->args, sizeof j->args, "%.*s", SLICE_FMT(msgpack_text(args)));
+    snprintf(j->args, sizeof j->args, "%.*s", SLICE_FMT(decode_msgpack_string(args)));
     j->args[strcspn(j->args, " ")] = '\0';
     j->args_hash = hash_bytes(args);
     j->id = j->seq = id;
@@ -155,14 +155,14 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     return j;
 }
 
-static void commit_schedule_run(struct model *m, const struct op *op)
+static void on_schedule_run_committed(struct model *m, const struct op *op)
 {
-    model_commit_run(m, op);
+    model_on_run_verdict_committed(m, op);
     if (op->result == 0)
         model_link_job_to_schedule(m, op, add_job(m, op, 0, op->submit.args));
 }
 
-static void commit_submit(struct model *m, const struct op *op)
+static void on_submit_committed(struct model *m, const struct op *op)
 {
     struct known_submit *s = find_or_add_submit(m, op->submit.session, op->submit.number);
     const uint8_t *args = op->submit.args.data;
@@ -192,7 +192,7 @@ static void commit_submit(struct model *m, const struct op *op)
 
 /* A job that its host cannot start is given back at no cost, up to three times in a row. After
  * that, it counts as a failure. */
-static void check_host_faults(struct known_job *j, const struct op *op)
+static void track_give_backs_and_failures(struct known_job *j, const struct op *op)
 {
     const struct job_head *h = &op->update.head;
     const struct attempt *a = op->update.attempt;
@@ -220,7 +220,7 @@ static void check_host_faults(struct known_job *j, const struct op *op)
     j->failures = h->failures;
 }
 
-static void commit_update(struct model *m, const struct op *op)
+static void on_update_committed(struct model *m, const struct op *op)
 {
     const struct job_head *h = &op->update.head;
     struct known_job *j = model_find_job(m, h->id);
@@ -233,11 +233,11 @@ static void commit_update(struct model *m, const struct op *op)
     if (h->run == j->run && j->flags & JOB_SPENT && !(h->flags & JOB_SPENT) &&
         j->granted_run != h->run)
         model_fail("job %s: run %u is taken back by a session that never had it", j->args, h->run);
-    check_host_faults(j, op);
+    track_give_backs_and_failures(j, op);
     if (op->update.attempt && op->update.attempt->outcome == ATTEMPT_TIMEOUT)
         j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
-        model_update_run_schedule(m, j, h->state == JOB_PARKED);
+        model_update_overlap_membership(m, j, h->state == JOB_PARKED);
     model_failures_on_update(m, j, h);
     model_flow_on_update(m, j, op);
     model_steps_on_update(j, op);
@@ -247,7 +247,7 @@ static void commit_update(struct model *m, const struct op *op)
     j->flags = h->flags;
 }
 
-static void mark_job_advanced(const struct model *m, const struct checkpoint *c)
+static void record_committed_checkpoint(const struct model *m, const struct checkpoint *c)
 {
     struct known_job *j = model_find_job(m, c->id);
     if (!j)
@@ -259,7 +259,7 @@ static void mark_job_advanced(const struct model *m, const struct checkpoint *c)
         j->committed_checkpoint = value;
 }
 
-static void commit_end(struct model *m, const struct end_row *row)
+static void on_end_committed(struct model *m, const struct end_row *row)
 {
     struct known_job *j = model_find_job(m, row->id);
     if (!j || j->ended)
@@ -286,31 +286,31 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
         const struct op *op = &b->ops[i];
         model_batches_before_op(m, op);
         if (op->type == OP_SUBMIT && op->submit.verdict)
-            commit_schedule_run(m, op);
+            on_schedule_run_committed(m, op);
         else if (op->type == OP_SUBMIT && op->submit.failed.id)
             model_failures_on_handler(m, op, add_job(m, op, 0, SLICE_EMPTY));
         else if (op->type == OP_SUBMIT)
-            commit_submit(m, op);
+            on_submit_committed(m, op);
         else if (op->type == OP_SCHEDULE && op->schedule.schedule)
-            model_commit_schedule(m, op);
+            model_on_schedule_committed(m, op);
         else if (op->type == OP_SCHEDULE_STATE)
-            model_commit_schedule_state(m, op);
+            model_on_schedule_state_committed(m, op);
         else if (op->type == OP_VERDICT)
-            model_commit_verdict(m, op);
+            model_on_verdict_committed(m, op);
         else if (op->type == OP_UPDATE)
-            commit_update(m, op);
+            on_update_committed(m, op);
         else if (op->type == OP_STEP)
             model_steps_on_write(m, op);
         else if (op->type == OP_LANE)
-            model_commit_lane(m, op);
+            model_on_lane_committed(m, op);
         else if (op->type == OP_UNBLOCK)
             model_flow_on_unblock(m, op);
         else if (op->type == OP_BATCH_CANCEL)
             model_batches_on_cancel(m, op->batch_cancel.name);
         for (uint32_t r = 0; op->type == OP_CHECKPOINT && r < op->checkpoint.count; r++)
-            mark_job_advanced(m, &op->checkpoint.rows[r]);
+            record_committed_checkpoint(m, &op->checkpoint.rows[r]);
         for (uint32_t r = 0; op->type == OP_END && r < op->end.count; r++)
-            commit_end(m, &op->end.rows[r]);
+            on_end_committed(m, &op->end.rows[r]);
         if (op->type == OP_MARK && op->mark.lane < MODEL_LANES) {
             uint64_t *mark = &m->marks[op->mark.lane][op->mark.priority];
             if (op->mark.seq < *mark)
@@ -376,9 +376,9 @@ void model_on_job_sent(struct model *m, const struct core *core, const struct jo
     if (hash_bytes(g.args) != j->args_hash)
         model_fail("job %s is handed out with the args of another: %.*s", j->args,
                    SLICE_FMT(g.args));
-    if (parse_checkpoint(msgpack_text(g.checkpoint)) < j->checkpoint)
+    if (parse_checkpoint(decode_msgpack_string(g.checkpoint)) < j->checkpoint)
         model_fail("job %s is handed out with checkpoint %.*s, and %u was acknowledged", j->args,
-                   SLICE_FMT(msgpack_text(g.checkpoint)), j->checkpoint);
+                   SLICE_FMT(decode_msgpack_string(g.checkpoint)), j->checkpoint);
     j->granted_run = g.run;
     j->granted_to = key;
 }

@@ -197,7 +197,7 @@ void model_on_abandon(struct model *m, const struct action *a);
 void model_on_jobs_offered(struct model *m, const struct action *a);
 void model_on_jobs_started(struct model *m, const struct action *a);
 /* Checks that no job waits that could go on. Call it when no batch is on its way to the store. */
-void model_check_idle(struct model *m);
+void model_check_no_job_stuck(struct model *m);
 
 /* ---- model.c ---- */
 

@@ -31,7 +31,7 @@ static uint64_t parse_batch_set(struct slice names)
 
 /* ---- the rules ---- */
 
-static bool cannot_complete(const struct known_batch *b)
+static bool is_batch_lost_or_cancelled(const struct known_batch *b)
 {
     return b->lost || b->cancelled;
 }
@@ -48,7 +48,7 @@ static bool is_completed(const struct known_batch *b)
 
 static bool has_ended(const struct known_batch *b)
 {
-    return is_completed(b) || (is_sealed_and_idle(b) && cannot_complete(b));
+    return is_completed(b) || (is_sealed_and_idle(b) && is_batch_lost_or_cancelled(b));
 }
 
 enum fate { WAITS, GOES, IS_CANCELLED };
@@ -60,7 +60,7 @@ static enum fate waiter_fate(const struct model *m, const struct known_job *j)
         const struct known_batch *b = &m->batches[lowest_bit(rest)];
         completed &= is_completed(b);
         still &= is_sealed_and_idle(b);
-        spoilt |= cannot_complete(b);
+        spoilt |= is_batch_lost_or_cancelled(b);
         parked |= b->alive.parked > 0;
     }
     if (j->run_if == RUN_IF_ENDED)
@@ -91,7 +91,7 @@ static void recount_live_members(struct model *m)
 
 /* Returns `set` and all batches that its members wait for, directly or indirectly. With `now`, only
  * current waits count; otherwise, past ones do, too. */
-static uint64_t awaited_closure(const struct model *m, uint64_t set, bool now)
+static uint64_t add_transitively_awaited_batches(const struct model *m, uint64_t set, bool now)
 {
     for (uint64_t before = 0; before != set;) {
         before = set;
@@ -110,7 +110,7 @@ static bool waits_for_older_batch(const struct model *m, int own, uint64_t after
     for (uint64_t rest = m->batches[own].sealed ? after : 0; rest; rest &= rest - 1) {
         uint64_t all = is_completed(&m->batches[lowest_bit(rest)])
                            ? 0
-                           : awaited_closure(m, 1ull << lowest_bit(rest), false);
+                           : add_transitively_awaited_batches(m, 1ull << lowest_bit(rest), false);
         for (; all; all &= all - 1)
             older |= m->batches[lowest_bit(all)].age &&
                      m->batches[lowest_bit(all)].age <= m->batches[own].age;
@@ -119,7 +119,7 @@ static bool waits_for_older_batch(const struct model *m, int own, uint64_t after
 }
 
 /* Returns the batch that records which file an imported job came from. */
-static int source_batch(const struct job_spec *spec)
+static int import_batch_number(const struct job_spec *spec)
 {
     return lowest_bit(parse_batch_set(spec->batch.len ? spec->batch : spec->after));
 }
@@ -135,7 +135,7 @@ static unsigned required_refusals(const struct model *m, const struct op *op)
             must |= 1u << SUBMIT_TOO_FEW_MEMBERS;
     if (own != NO_NAME && (m->batches[own].cancelled || is_sealed_and_idle(&m->batches[own])))
         must |= 1u << SUBMIT_BATCH_ENDED;
-    if (own != NO_NAME && set_has(awaited_closure(m, after, true), own))
+    if (own != NO_NAME && set_has(add_transitively_awaited_batches(m, after, true), own))
         must |= 1u << SUBMIT_BATCH_CYCLE;
     return must;
 }
@@ -148,7 +148,7 @@ static unsigned allowed_outcomes(const struct model *m, const struct op *op, uin
     int own = parse_batch_number(spec->batch);
     unsigned must = required_refusals(m, op), may = 0;
     if (source) {
-        const struct known_batch *b = &m->batches[source_batch(spec)];
+        const struct known_batch *b = &m->batches[import_batch_number(spec)];
         uint64_t position = op->submit.terms.position + at;
         if ((b->age && b->source != source) || position > b->position)
             must |= 1u << SUBMIT_BATCH_CONFLICT;
@@ -167,7 +167,7 @@ static struct known_batch *get_or_begin_batch(struct model *m, int n)
     return &m->batches[n];
 }
 
-static void count_job_in_batches(struct model *m, const struct op *op)
+static void record_new_member_or_waiter(struct model *m, const struct op *op)
 {
     const struct job_spec *spec = op->submit.spec;
     uint64_t after = parse_batch_set(spec->after);
@@ -179,8 +179,8 @@ static void count_job_in_batches(struct model *m, const struct op *op)
     for (uint64_t rest = after; rest; rest &= rest - 1)
         get_or_begin_batch(m, lowest_bit(rest))->sealed = true;
     if (op->submit.terms.source) {
-        m->batches[source_batch(spec)].source = op->submit.terms.source;
-        m->batches[source_batch(spec)].position++;
+        m->batches[import_batch_number(spec)].source = op->submit.terms.source;
+        m->batches[import_batch_number(spec)].position++;
     }
 }
 
@@ -200,7 +200,7 @@ void model_batches_on_submit(struct model *m, const struct op *op, uint32_t at, 
                    at, ull(op->submit.number), SLICE_FMT(spec->batch), SLICE_FMT(spec->after),
                    outcome, ull(id), allowed);
     if (outcome == SUBMIT_NEW)
-        count_job_in_batches(m, op);
+        record_new_member_or_waiter(m, op);
     /* An import that is submitted a second time seals its batch, too. */
     bool accepted =
         outcome == SUBMIT_NEW || (outcome == SUBMIT_DUPLICATE && !required_refusals(m, op));
@@ -319,7 +319,7 @@ void model_batches_check_idle(const struct model *m)
 static void sync_waiter_from_store(struct model *m, struct engine *e, struct known_job *j)
 {
     struct job_head head;
-    if (!model_read_head(e, j->id, &head))
+    if (!model_read_job_head(e, j->id, &head))
         model_fail("waiter %s has no row", j->args);
     if (head.state != j->state)
         model_fail("waiter %s is %s, and the core was not told", j->args,
@@ -328,7 +328,8 @@ static void sync_waiter_from_store(struct model *m, struct engine *e, struct kno
     j->blocked = head.flags & JOB_BLOCKED && !j->awaits;
 }
 
-static void compare_batch_row(int n, const struct known_batch *b, const struct job_batch *row)
+static void check_batch_row_matches_model(int n, const struct known_batch *b,
+                                          const struct job_batch *row)
 {
     const struct {
         const char *name;
@@ -370,7 +371,7 @@ static uint64_t count_and_decode_rows(struct engine *e, enum table table, struct
     return count;
 }
 
-void model_batches_recount(struct model *m, struct engine *e)
+void model_batches_sync_and_check(struct model *m, struct engine *e)
 {
     struct job_batch rows[JOB_BATCHES] = {0};
     uint64_t results = 0;
@@ -386,7 +387,7 @@ void model_batches_recount(struct model *m, struct engine *e)
     (void)count_and_decode_rows(e, TABLE_BATCH, rows);
     for (int n = 0; n < JOB_BATCHES; n++) {
         if (m->batches[n].age || rows[n].number)
-            compare_batch_row(n, &m->batches[n], &rows[n]);
+            check_batch_row_matches_model(n, &m->batches[n], &rows[n]);
         results += m->batches[n].results;
     }
     if (count_and_decode_rows(e, TABLE_RESULT, NULL) != results)

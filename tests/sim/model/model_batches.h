@@ -29,7 +29,7 @@ void model_batches_on_cancel(struct model *m, struct slice pattern);
 void model_batches_on_crash(struct model *m);
 
 /* After a transaction: reads what has become of the waiters, and compares the counts. */
-void model_batches_recount(struct model *m, struct engine *e);
+void model_batches_sync_and_check(struct model *m, struct engine *e);
 /* Checks that no waiter is left that could be released or cancelled. Call it when the store and the
  * core are idle. */
 void model_batches_check_idle(const struct model *m);

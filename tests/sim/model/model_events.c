@@ -51,7 +51,7 @@ void model_free_requests(struct model *m)
 
 /* ---- events ---- */
 
-static void on_results(struct model *m, const struct event *e, uint64_t peer)
+static void record_results_and_holds(struct model *m, const struct event *e, uint64_t peer)
 {
     for (uint32_t i = 0; i < e->results.jobs.count; i++) {
         struct unanswered *u = add_unanswered(m, e, peer);
@@ -106,7 +106,7 @@ static void mark_jobs_hurried(struct model *m, struct slice ids)
             model_find_job(m, slice_u64_at(ids, i))->hurried = true;
 }
 
-static void on_fire(struct model *m, const struct event *e, uint64_t peer)
+static void record_unanswered_fires(struct model *m, const struct event *e, uint64_t peer)
 {
     for (uint32_t i = 0; i < e->fire.count; i++) {
         struct unanswered *u = add_unanswered(m, e, peer);
@@ -135,7 +135,7 @@ static void on_request(struct model *m, const struct event *e, uint64_t peer)
     else if (e->type == EV_PARKED && e->parked.action == PARKED_RUN_DELAYED)
         mark_jobs_hurried(m, e->parked.ids);
     else if (e->type == EV_FIRE)
-        on_fire(m, e, peer);
+        record_unanswered_fires(m, e, peer);
     else if (e->type == EV_ASK && e->ask.read && e->ask.read->type == OP_LEDGER)
         on_ledger_request(m, e, peer);
 }
@@ -151,7 +151,7 @@ void model_before_event(struct model *m, const struct core *core, const struct e
     if (e->type == EV_CLIENT_HELLO)
         memcpy(m->sessions[peer], e->client_hello.session, SESSION_ID_BYTES);
     else if (e->type == EV_RESULTS)
-        on_results(m, e, peer);
+        record_results_and_holds(m, e, peer);
     else if (e->route && client_on(core, e->route))
         on_request(m, e, peer);
 }
@@ -181,7 +181,7 @@ static void check_fire_verdict(const struct model *m, const struct unanswered *u
                                                    .verdict = a->fire.verdicts[u->at]});
 }
 
-static void on_reply(struct model *m, const struct action *a)
+static void check_fire_or_ledger_reply(struct model *m, const struct action *a)
 {
     LIST_FOREACH_SAFE (it, &m->unanswered) {
         struct unanswered *u = CONTAINER_OF(it, struct unanswered, link);
@@ -199,7 +199,7 @@ static void on_reply(struct model *m, const struct action *a)
     }
 }
 
-static void check_schedules_reply(const struct model *m, const struct action *a)
+static void check_reported_through_times(const struct model *m, const struct action *a)
 {
     for (uint32_t i = 0; i < a->schedules.count; i++) {
         const struct schedule_view *v = &a->schedules.views[i];
@@ -240,11 +240,11 @@ void model_before_action(struct model *m, const struct action *a, uint64_t peer)
             model_on_job_shown(m, &a->reply.views[i]);
         break;
     case ACT_REPLY_SCHEDULES:
-        check_schedules_reply(m, a);
+        check_reported_through_times(m, a);
         break;
     case ACT_REPLY_FIRE:
     case ACT_ANSWER:
-        on_reply(m, a);
+        check_fire_or_ledger_reply(m, a);
         break;
     case ACT_PUBLISH:
         model_on_feed_event(m, a);
@@ -276,7 +276,7 @@ void model_after_event(struct model *m, const struct event *e, bool recounts)
     if (!core_check_idle(m->core))
         return;
     model_schedules_compare_with_core(m, m->core);
-    model_check_idle(m);
+    model_check_no_job_stuck(m);
 }
 
 /* ---- the store ---- */
@@ -295,8 +295,8 @@ void model_on_transaction(struct model *m, struct batch *const *batches, uint32_
     }
     if (!writes)
         return;
-    model_batches_recount(m, e);
-    model_flow_recount(m, e);
+    model_batches_sync_and_check(m, e);
+    model_flow_check_group_counts(m, e);
     model_steps_check_store(m, e);
 }
 

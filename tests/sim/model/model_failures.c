@@ -34,7 +34,7 @@ void model_failures_on_handler(struct model *m, const struct op *op, struct know
     m->early_handlers++;
 }
 
-static void check_final_failure(struct model *m, struct known_job *j, bool discarded)
+static void check_and_settle_final_failure(struct model *m, struct known_job *j, bool discarded)
 {
     if (j->handler != NO_NAME && !j->handled)
         model_fail("job %s fails for good without its handler", j->args);
@@ -47,7 +47,7 @@ static void check_final_failure(struct model *m, struct known_job *j, bool disca
 void model_failures_on_update(struct model *m, struct known_job *j, const struct job_head *head)
 {
     if (head->state == JOB_PARKED && j->state != JOB_PARKED)
-        check_final_failure(m, j, false);
+        check_and_settle_final_failure(m, j, false);
 }
 
 void model_failures_on_end(struct model *m, struct known_job *j, const struct end_row *row)
@@ -55,7 +55,7 @@ void model_failures_on_end(struct model *m, struct known_job *j, const struct en
     bool unwanted = slice_is(row->code, "discarded") || slice_is(row->code, "batch_failed") ||
                     slice_is(row->code, "not_needed");
     if (row->state == JOB_CANCELLED && !row->by_hand && !unwanted)
-        check_final_failure(m, j, true);
+        check_and_settle_final_failure(m, j, true);
 }
 
 void model_failures_check_commit(const struct model *m)

@@ -18,7 +18,7 @@ static unsigned long long ull(uint64_t value)
     return value;
 }
 
-static int find_name(struct slice name, const char *const *names, int count)
+static int find_name_index(struct slice name, const char *const *names, int count)
 {
     for (int i = 0; i < count; i++)
         if (slice_is(name, names[i]))
@@ -26,12 +26,12 @@ static int find_name(struct slice name, const char *const *names, int count)
     return NO_NAME;
 }
 
-void model_commit_lane(struct model *m, const struct op *op)
+void model_on_lane_committed(struct model *m, const struct op *op)
 {
     if (op->lane.drop)
         return;
-    m->lanes[op->lane.lane].queue = find_name(op->lane.queue, queue_names, NAMES);
-    m->lanes[op->lane.lane].kind = find_name(op->lane.kind, kind_names, NAMES);
+    m->lanes[op->lane.lane].queue = find_name_index(op->lane.queue, queue_names, NAMES);
+    m->lanes[op->lane.lane].kind = find_name_index(op->lane.kind, kind_names, NAMES);
 }
 
 /* ---- order ---- */
@@ -58,7 +58,8 @@ static bool holds_unique_key(const struct model *m, const struct known_job *j)
     return j && !j->ended && j->state != JOB_PARKED && !has_expired(m, j);
 }
 
-static void check_debounce(const struct model *m, const struct known_job *j, const char *what)
+static void check_debounce_is_over(const struct model *m, const struct known_job *j,
+                                   const char *what)
 {
     if (!m->clock_set && !j->hurried && m->batch_wall_ms < j->not_before_ms)
         model_fail("job %s %s %llu ms before its debounce is over", j->args, what,
@@ -66,13 +67,14 @@ static void check_debounce(const struct model *m, const struct known_job *j, con
 }
 
 /* The store has put the job into this state. */
-static void set_job_state(struct model *m, struct known_job *j, uint8_t state, uint32_t flags)
+static void check_and_record_job_state(struct model *m, struct known_job *j, uint8_t state,
+                                       uint32_t flags)
 {
     bool admitted = state == JOB_READY && j->state != JOB_READY;
     if (admitted && j->ordered)
         check_group_order_kept(m, j);
     if (j->state != JOB_READY && !j->blocked && (admitted || flags & JOB_BLOCKED))
-        check_debounce(m, j, "is due");
+        check_debounce_is_over(m, j, "is due");
     if (admitted)
         j->owns = j->ordered;
     if (state == JOB_PARKED)
@@ -94,18 +96,18 @@ static void set_job_state(struct model *m, struct known_job *j, uint8_t state, u
 
 /* ---- submits ---- */
 
-static int key_index_at(struct slice lengths, struct slice keys, uint32_t at)
+static int name_index_of_job_key(struct slice lengths, struct slice keys, uint32_t at)
 {
     struct slice key = column_shift(&lengths, &keys);
     for (uint32_t i = 0; i < at; i++)
         key = column_shift(&lengths, &keys);
-    return find_name(key, group_names, GROUP_NAMES);
+    return find_name_index(key, group_names, GROUP_NAMES);
 }
 
-static int unique_index_at(const struct op *op, uint32_t at)
+static int name_index_of_unique_key(const struct op *op, uint32_t at)
 {
-    int name =
-        key_index_at(op->submit.job_keys.unique_lengths, op->submit.job_keys.unique_keys, at);
+    int name = name_index_of_job_key(op->submit.job_keys.unique_lengths,
+                                     op->submit.job_keys.unique_keys, at);
     return name == NO_NAME ? NO_NAME : name - NAMES;
 }
 
@@ -131,8 +133,9 @@ void model_flow_add_job(struct model *m, struct known_job *j, const struct op *o
     list_push_back(&m->alive, &j->link);
     j->queue = m->lanes[j->lane].queue;
     j->kind = m->lanes[j->lane].kind;
-    j->group = key_index_at(op->submit.job_keys.group_lengths, op->submit.job_keys.group_keys, at);
-    j->unique = unique_index_at(op, at);
+    j->group = name_index_of_job_key(op->submit.job_keys.group_lengths,
+                                     op->submit.job_keys.group_keys, at);
+    j->unique = name_index_of_unique_key(op, at);
     j->ordered = spec->ordered;
     j->skip_parked = spec->skip_parked;
     j->created_ms = op->submit.created_ms;
@@ -141,14 +144,14 @@ void model_flow_add_job(struct model *m, struct known_job *j, const struct op *o
     if (j->unique != NO_NAME)
         acquire_unique_key(m, j);
     j->state = JOB_SCHEDULED;
-    set_job_state(m, j, flags & (JOB_BLOCKED | JOB_AWAITS) ? JOB_SCHEDULED : op->submit.state,
-                  flags);
+    check_and_record_job_state(
+        m, j, flags & (JOB_BLOCKED | JOB_AWAITS) ? JOB_SCHEDULED : op->submit.state, flags);
 }
 
 void model_flow_on_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
                          struct slice args)
 {
-    int unique = unique_index_at(op, at);
+    int unique = name_index_of_unique_key(op, at);
     if (unique == NO_NAME)
         return; /* a duplicate by its idempotency key */
     if (!j || j->unique != unique || j->lane != op->submit.lane)
@@ -170,7 +173,7 @@ void model_flow_on_merge(struct model *m, struct known_job *j, const struct op *
 
 /* ---- changes ---- */
 
-static void apply_hold(struct model *m, const struct known_job *j)
+static void apply_snooze_hold_to_scope(struct model *m, const struct known_job *j)
 {
     struct known_scope *scope = &m->limits.kinds[j->kind];
     if (j->hold.scope == HOLD_QUEUE)
@@ -196,7 +199,7 @@ void model_flow_on_update(struct model *m, struct known_job *j, const struct op 
     if (!a || !slice_is(a->code, "total_timeout")) /* a total_timeout parks even a blocked job */
         check_blocked_job_unchanged(j, h);
     if (a && a->outcome == ATTEMPT_SNOOZED && j->hold.run == a->run)
-        apply_hold(m, j);
+        apply_snooze_hold_to_scope(m, j);
     if (j->state == JOB_READY) { /* the update may record a start */
         known_scope_charge_rate(&m->limits.queues[j->queue], m->now_ms);
         known_scope_charge_rate(&m->limits.kinds[j->kind], m->now_ms);
@@ -204,7 +207,7 @@ void model_flow_on_update(struct model *m, struct known_job *j, const struct op 
             known_scope_charge_rate(model_group_scope(m, j), m->now_ms);
     }
     if (op->update.starts && h->state == JOB_READY) {
-        check_debounce(m, j, "starts");
+        check_debounce_is_over(m, j, "starts");
         j->start_stored = true;
     }
     j->changed_ms = m->batch_opened_ms;
@@ -214,7 +217,7 @@ void model_flow_on_update(struct model *m, struct known_job *j, const struct op 
     if (op->update.never_expires)
         j->expires_ms = 0;
     j->seq = h->seq;
-    set_job_state(m, j, h->state, h->flags);
+    check_and_record_job_state(m, j, h->state, h->flags);
 }
 
 void model_flow_on_unblock(struct model *m, const struct op *op)
@@ -227,7 +230,7 @@ void model_flow_on_unblock(struct model *m, const struct op *op)
         check_blocked_job_unchanged(j, h);
         j->seq = h->seq;
         j->flags = h->flags;
-        set_job_state(m, j, h->state, h->flags);
+        check_and_record_job_state(m, j, h->state, h->flags);
     }
 }
 
@@ -257,7 +260,7 @@ void model_flow_on_commit(struct model *m, const struct batch *b)
 
 /* ---- the store's rows ---- */
 
-bool model_read_head(struct engine *e, uint64_t id, struct job_head *ret)
+bool model_read_job_head(struct engine *e, uint64_t id, struct job_head *ret)
 {
     struct key k;
     struct slice value;
@@ -279,14 +282,15 @@ struct counts {
 static struct counts *counts_of_group(struct counts all[NAMES][GROUP_NAMES], struct slice key)
 {
     struct slice queue, name;
-    int q = key_group_split(key, &queue, &name) ? find_name(queue, queue_names, NAMES) : NO_NAME;
-    int g = q == NO_NAME ? NO_NAME : find_name(name, group_names, GROUP_NAMES);
+    int q =
+        key_group_split(key, &queue, &name) ? find_name_index(queue, queue_names, NAMES) : NO_NAME;
+    int g = q == NO_NAME ? NO_NAME : find_name_index(name, group_names, GROUP_NAMES);
     if (g == NO_NAME)
         model_fail("the store has a group that nobody named");
     return &all[q][g];
 }
 
-static void count_stopping(struct counts *c, const struct known_job *j)
+static void tally_stopping_job(struct counts *c, const struct known_job *j)
 {
     if (!j || !j->ended)
         model_fail("a job is stopping, and has not ended");
@@ -312,8 +316,8 @@ static uint32_t tally_group_rows(const struct model *m, struct engine *e, enum t
             counts_of_group(all, c.key)->stored = group.state;
         if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)) &&
             stopping.group.len)
-            count_stopping(counts_of_group(all, stopping.group),
-                           model_find_job(m, key_u64_at(c.key, 0)));
+            tally_stopping_job(counts_of_group(all, stopping.group),
+                               model_find_job(m, key_u64_at(c.key, 0)));
         if (!good)
             model_fail("a row of table %s is damaged", table_name(table));
     }
@@ -321,7 +325,7 @@ static uint32_t tally_group_rows(const struct model *m, struct engine *e, enum t
     return rows;
 }
 
-void model_flow_recount(struct model *m, struct engine *e)
+void model_flow_check_group_counts(struct model *m, struct engine *e)
 {
     struct counts all[NAMES][GROUP_NAMES] = {0};
     (void)tally_group_rows(m, e, TABLE_GROUP, all);

@@ -12,7 +12,7 @@ enum { UNIQUE_STARTED, UNIQUE_DEBOUNCED, UNIQUE_ENDED };
 #define DEBOUNCE_MS     700
 #define DEBOUNCE_MAX_MS 2000
 
-void model_commit_lane(struct model *m, const struct op *op);
+void model_on_lane_committed(struct model *m, const struct op *op);
 /* Job `at` of an OP_SUBMIT is new, or was merged into `j`. */
 void model_flow_add_job(struct model *m, struct known_job *j, const struct op *op, uint32_t at);
 void model_flow_on_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
@@ -25,9 +25,9 @@ void model_flow_on_unblock(struct model *m, const struct op *op);
 void model_flow_on_commit(struct model *m, const struct batch *b);
 
 /* Reads the job's head from the store. Returns false if TABLE_JOB has no row for the ID. */
-bool model_read_head(struct engine *e, uint64_t id, struct job_head *ret);
+bool model_read_job_head(struct engine *e, uint64_t id, struct job_head *ret);
 /* After a commit, the store's counts for each group must equal a recount. */
-void model_flow_recount(struct model *m, struct engine *e);
+void model_flow_check_group_counts(struct model *m, struct engine *e);
 /* Does what `musterd --verify` does. */
 void model_verify_store(struct engine *e);
 /* Checks that the tables of groups are empty, except for groups with limits of their own. Call it

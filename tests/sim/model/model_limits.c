@@ -55,7 +55,7 @@ static void for_each_scope(struct known_limits *l, void (*visit)(struct known_sc
 
 /* ---- changes ---- */
 
-static uint32_t cap_of(const struct limit *limit)
+static uint32_t concurrency_cap_of(const struct limit *limit)
 {
     return limit->capped ? limit->concurrency : UNCAPPED;
 }
@@ -73,7 +73,7 @@ static void update_effective_limit(struct known_scope *s, const struct limit *us
         s->start_count = 0;
     }
     s->limit = to;
-    s->allowed_ms[cap_of(&to)] = NOT_YET;
+    s->allowed_ms[concurrency_cap_of(&to)] = NOT_YET;
 }
 
 static void update_effective_limits(struct known_limits *l)
@@ -124,10 +124,10 @@ void known_limits_commit(struct known_limits *l, uint64_t batch, uint64_t now_ms
     memmove(l->changes, l->changes + done, l->change_count * sizeof l->changes[0]);
 }
 
-static void settle_scope(struct known_scope *s, uint64_t now_ms)
+static void timestamp_pending_scope_changes(struct known_scope *s, uint64_t now_ms)
 {
     for (uint32_t cap = 0; cap <= UNCAPPED; cap++)
-        if (s->allowed_ms[cap] == NOT_YET && cap != cap_of(&s->limit))
+        if (s->allowed_ms[cap] == NOT_YET && cap != concurrency_cap_of(&s->limit))
             s->allowed_ms[cap] = now_ms;
     if (s->rate_since_ms == NOT_YET) { /* starts under the old rate may still count */
         s->rate_since_ms = now_ms;
@@ -141,7 +141,7 @@ void known_limits_settle(struct known_limits *l, uint64_t now_ms)
 {
     known_limits_commit(l, UINT64_MAX, now_ms); /* changes without effect are never committed */
     if (l->unsettled)
-        for_each_scope(l, settle_scope, now_ms);
+        for_each_scope(l, timestamp_pending_scope_changes, now_ms);
     l->unsettled = false;
 }
 

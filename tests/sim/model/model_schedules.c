@@ -55,7 +55,7 @@ static struct known_schedule *add_schedule(struct model *m, uint32_t number)
     return s;
 }
 
-void model_commit_schedule(struct model *m, const struct op *op)
+void model_on_schedule_committed(struct model *m, const struct op *op)
 {
     struct msg_schedule def;
     uint32_t number = op->schedule.schedule;
@@ -77,7 +77,7 @@ void model_commit_schedule(struct model *m, const struct op *op)
     s->overlap = (uint8_t)def.overlap;
 }
 
-void model_commit_schedule_state(struct model *m, const struct op *op)
+void model_on_schedule_state_committed(struct model *m, const struct op *op)
 {
     struct known_schedule *s = find_live_schedule(m, op->schedule_state.schedule);
     if (!s || op->result != 0)
@@ -142,7 +142,7 @@ static void record_ledger_row(struct known_schedule *s, const struct verdict_op 
         model_fail("schedule %s: two runs wait", s->name);
 }
 
-static void count_verdict(struct model *m, const struct verdict_op *v, int result)
+static void tally_verdict(struct model *m, const struct verdict_op *v, int result)
 {
     uint8_t as = result == 0               ? v->row.verdict
                  : result == MUSTER_EINUSE ? (uint8_t)VERDICT_KNOWN
@@ -153,7 +153,7 @@ static void count_verdict(struct model *m, const struct verdict_op *v, int resul
     m->started += result == 0 && v->over & 1u << VERDICT_WAITING;
 }
 
-static void commit_verdict(struct model *m, const struct verdict_op *v, int result)
+static void check_and_record_verdict(struct model *m, const struct verdict_op *v, int result)
 {
     struct known_schedule *s = find_live_schedule(m, v->schedule);
     if (result == 0 && !s)
@@ -163,20 +163,20 @@ static void commit_verdict(struct model *m, const struct verdict_op *v, int resu
                    ull(v->row.nominal_ms), ull(v->previous_ms), ull(s->through_ms));
     if (result == 0)
         record_ledger_row(s, v);
-    count_verdict(m, v, result);
+    tally_verdict(m, v, result);
     if (s && v->chained && (result == 0 || result == MUSTER_EINUSE))
         s->through_ms = v->row.nominal_ms;
 }
 
-void model_commit_verdict(struct model *m, const struct op *op)
+void model_on_verdict_committed(struct model *m, const struct op *op)
 {
     const struct verdict_op *v = op->verdict.verdict;
     if (v->row.verdict == VERDICT_FIRED)
         model_fail("schedule %u: %llu is fired without a job", v->schedule, ull(v->row.nominal_ms));
-    commit_verdict(m, v, op->result);
+    check_and_record_verdict(m, v, op->result);
 }
 
-void model_commit_run(struct model *m, const struct op *op)
+void model_on_run_verdict_committed(struct model *m, const struct op *op)
 {
     const struct verdict_op *v = op->submit.verdict;
     const struct known_schedule *s = find_live_schedule(m, v->schedule);
@@ -185,7 +185,7 @@ void model_commit_run(struct model *m, const struct op *op)
         model_fail("schedule %u: a job is no run of it", v->schedule);
     if (op->result == 0 && s)
         check_no_overlap(m, s, v);
-    commit_verdict(m, v, op->result);
+    check_and_record_verdict(m, v, op->result);
 }
 
 void model_link_job_to_schedule(struct model *m, const struct op *op, struct known_job *j)
@@ -199,7 +199,7 @@ void model_link_job_to_schedule(struct model *m, const struct op *op, struct kno
 }
 
 /* A parked run that is retried counts for whichever schedule has the name now. */
-void model_update_run_schedule(const struct model *m, struct known_job *j, bool parked)
+void model_update_overlap_membership(const struct model *m, struct known_job *j, bool parked)
 {
     size_t at = 0;
     size_t name = strcspn(j->args, "@");
@@ -318,7 +318,7 @@ void model_check_schedule_event(const struct model *m, const struct action *a)
 
 /* ---- checks while the store is idle ---- */
 
-static void compare_runs(const struct model *m, const struct schedule *s)
+static void check_live_runs_match_model(const struct model *m, const struct schedule *s)
 {
     uint32_t known = 0;
     for (uint32_t i = 0; i < s->run_count; i++) {
@@ -334,7 +334,7 @@ static void compare_runs(const struct model *m, const struct schedule *s)
                    SLICE_FMT(s->name), known, count_live_runs(m, s->number));
 }
 
-static void compare_schedule(const struct model *m, const struct schedule *s)
+static void check_schedule_matches_model(const struct model *m, const struct schedule *s)
 {
     const struct known_schedule *k = find_live_schedule(m, s->number);
     if (!k)
@@ -353,7 +353,7 @@ static void compare_schedule(const struct model *m, const struct schedule *s)
     if (s->last.judged_ms && !r)
         model_fail("schedule %s: the last row, of %llu, is not stored", k->name,
                    ull(s->last.nominal_ms));
-    compare_runs(m, s);
+    check_live_runs_match_model(m, s);
 }
 
 void model_schedules_compare_with_core(const struct model *m, const struct core *core)
@@ -361,7 +361,7 @@ void model_schedules_compare_with_core(const struct model *m, const struct core 
     size_t at = 0;
     uint32_t count = 0;
     for (const struct schedule *s; (s = idmap_next(&core->schedules.by_number, &at, NULL));)
-        compare_schedule(m, s);
+        check_schedule_matches_model(m, s);
     at = 0;
     for (const struct known_schedule *s; (s = idmap_next(&m->schedules, &at, NULL));)
         count += !s->dropped;

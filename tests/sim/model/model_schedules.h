@@ -27,15 +27,15 @@ void model_schedules_fini(struct model *m);
 struct known_schedule *model_find_schedule(const struct model *m, uint32_t number);
 
 /* Call these for operations in the order of their commits. For an OP_SUBMIT, call
- * model_commit_run() before its job is added to the model, and model_link_job_to_schedule()
- * after. */
-void model_commit_schedule(struct model *m, const struct op *op);
-void model_commit_schedule_state(struct model *m, const struct op *op);
-void model_commit_verdict(struct model *m, const struct op *op);
-void model_commit_run(struct model *m, const struct op *op);
+ * model_on_run_verdict_committed() before its job is added to the model, and
+ * model_link_job_to_schedule() after. */
+void model_on_schedule_committed(struct model *m, const struct op *op);
+void model_on_schedule_state_committed(struct model *m, const struct op *op);
+void model_on_verdict_committed(struct model *m, const struct op *op);
+void model_on_run_verdict_committed(struct model *m, const struct op *op);
 void model_link_job_to_schedule(struct model *m, const struct op *op, struct known_job *j);
 /* Notes that a job was parked, or that it is no longer parked. */
-void model_update_run_schedule(const struct model *m, struct known_job *j, bool parked);
+void model_update_overlap_membership(const struct model *m, struct known_job *j, bool parked);
 
 /* The reply to a FIRE for one of its nominal times. */
 struct fire_reply {

@@ -24,8 +24,8 @@ static void visit_if_latest_run(uint64_t id, uint32_t run, void *ctx)
         v->visit(j, v->ctx);
 }
 
-static void for_each_run(const struct model *m, unsigned worker,
-                         void (*visit)(struct known_job *j, void *ctx), void *ctx)
+static void for_each_run_at_worker(const struct model *m, unsigned worker,
+                                   void (*visit)(struct known_job *j, void *ctx), void *ctx)
 {
     if (m->workers[worker].runs)
         m->each_run(worker, visit_if_latest_run, &(struct visitor){m, visit, ctx});
@@ -51,9 +51,9 @@ void model_update_leases(struct model *m)
         const struct known_worker *k = &m->workers[i];
         const struct session *s = session_find(m->core, k->session);
         if (!s || (s->state == SESSION_LAPSED && !s->awaited))
-            for_each_run(m, i, mark_lease_over, NULL);
+            for_each_run_at_worker(m, i, mark_lease_over, NULL);
         else if (s->welcomed)
-            for_each_run(m, i, restore_lease_if_adopted, m);
+            for_each_run_at_worker(m, i, restore_lease_if_adopted, m);
     }
 }
 
@@ -74,7 +74,7 @@ struct beside {
     uint32_t in_queue, of_kind, in_group;
 };
 
-static void count_concurrent_run(struct known_job *other, void *ctx)
+static void count_and_check_concurrent_run(struct known_job *other, void *ctx)
 {
     struct beside *b = ctx;
     bool overdue =
@@ -92,12 +92,12 @@ static void count_concurrent_run(struct known_job *other, void *ctx)
         model_fail("job %s starts beside %s, for whose end it waits", b->job->args, other->args);
 }
 
-static void check_start(struct model *m, const struct job *job)
+static void check_start_within_limits(struct model *m, const struct job *job)
 {
     struct known_job *j = model_find_job(m, job->head.id);
     struct beside b = {.job = j, .model = m};
     for (unsigned i = 0; i < MODEL_WORKERS; i++)
-        for_each_run(m, i, count_concurrent_run, &b);
+        for_each_run_at_worker(m, i, count_and_check_concurrent_run, &b);
     /* If JOBS has waited for a commit, it was handed out while that batch was open. */
     const struct batch *waited = m->core->stored;
     uint64_t decided_ms = waited && job->batch == waited->number ? j->changed_ms : m->now_ms;
@@ -129,7 +129,7 @@ void model_on_jobs_started(struct model *m, const struct action *a)
         j->total_timeout = a->jobs.jobs[i]->spec->total_timeout_ms > 0;
     }
     for (uint32_t i = 0; i < a->jobs.count; i++)
-        check_start(m, a->jobs.jobs[i]);
+        check_start_within_limits(m, a->jobs.jobs[i]);
 }
 
 void model_on_jobs_offered(struct model *m, const struct action *a)
@@ -151,7 +151,7 @@ struct openings {
     bool unsuspected[NAMES][NAMES]; /* one of the free slots is at a worker without suspects */
 };
 
-static void find_free_slots(const struct model *m, struct openings *o)
+static void mark_lanes_with_free_slots(const struct model *m, struct openings *o)
 {
     for (unsigned i = 0; i < MODEL_WORKERS; i++) {
         const struct known_worker *k = &m->workers[i];
@@ -169,8 +169,8 @@ static void find_free_slots(const struct model *m, struct openings *o)
     }
 }
 
-static bool scope_must_allow_start(const struct model *m, const struct known_scope *s,
-                                   uint64_t used)
+static bool scope_certainly_allows_start(const struct model *m, const struct known_scope *s,
+                                         uint64_t used)
 {
     const struct core *core = m->core;
     bool limited = limit_is_set(&s->limit) || s->held_ms;
@@ -192,10 +192,11 @@ static void close_limited_lanes(const struct model *m, struct openings *o)
     }
     for (int q = 0; q < NAMES; q++) {
         const struct queue *queue = strmap_get(&m->core->queues, slice_str(queue_names[q]));
-        bool open =
-            queue && !queue->paused && scope_must_allow_start(m, &m->limits.queues[q], in_queue[q]);
+        bool open = queue && !queue->paused &&
+                    scope_certainly_allows_start(m, &m->limits.queues[q], in_queue[q]);
         for (int k = 0; k < NAMES; k++)
-            o->lanes[q][k] &= open && scope_must_allow_start(m, &m->limits.kinds[k], of_kind[k]);
+            o->lanes[q][k] &=
+                open && scope_certainly_allows_start(m, &m->limits.kinds[k], of_kind[k]);
     }
 }
 
@@ -219,14 +220,14 @@ static void check_line_not_stuck(const struct model *m, const struct line *line)
     uint64_t running = stored->active - line->unstarted;
     if (owned || (line->ordered && (line->no_slot || stored->active > 0)) ||
         (line->unstarted && limit_is_set(&group->limit) && !settled) ||
-        !scope_must_allow_start(m, group, running))
+        !scope_certainly_allows_start(m, group, running))
         return;
     model_fail("a slot is free, and job %s of %s is blocked, with %llu running", j->args,
                group->name, (unsigned long long)running);
 }
 
-static void check_waiting_job(const struct model *m, const struct known_job *j,
-                              const struct openings *o, struct line *line)
+static void check_and_tally_waiting_job(const struct model *m, const struct known_job *j,
+                                        const struct openings *o, struct line *line)
 {
     const struct job *job = job_find(m->core, j->id);
     bool open = o->lanes[j->queue][j->kind];
@@ -264,7 +265,7 @@ static void check_not_overdue(const struct model *m, struct known_job *j)
                    expired ? "expiry" : "total_timeout");
 }
 
-void model_check_idle(struct model *m)
+void model_check_no_job_stuck(struct model *m)
 {
     const struct core *core = m->core;
     struct openings o = {0};
@@ -277,13 +278,14 @@ void model_check_idle(struct model *m)
     LIST_FOREACH (it, &m->alive) {
         check_not_overdue(m, CONTAINER_OF(it, struct known_job, link));
     }
-    find_free_slots(m, &o);
+    mark_lanes_with_free_slots(m, &o);
     if (!o.any || core->out >= core->options.out_max)
         return;
     close_limited_lanes(m, &o);
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
-        check_waiting_job(m, j, &o, j->group == NO_NAME ? &no_group : &lines[j->queue][j->group]);
+        check_and_tally_waiting_job(m, j, &o,
+                                    j->group == NO_NAME ? &no_group : &lines[j->queue][j->group]);
     }
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
         if (lines[i / GROUP_NAMES][i % GROUP_NAMES].blocked)

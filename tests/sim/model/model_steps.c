@@ -8,7 +8,7 @@
 
 /* A write that advances the job resets its failures. The broker does that only so often, so the
  * check is limited to jobs with few attempts. */
-static void on_write_by_run(struct known_job *j, const struct step_request *request)
+static void check_step_write_by_run(struct known_job *j, const struct step_request *request)
 {
     bool advances = request->type != STEP_RUN || request->state != STEP_OPEN;
     if (request->run != j->run)
@@ -30,7 +30,7 @@ void model_steps_on_write(struct model *m, const struct op *op)
     m->step_writes++;
     m->verify_due |= j->state == JOB_PARKED || m->step_writes % VERIFY_EVERY == 0;
     if (request->run)
-        on_write_by_run(j, request);
+        check_step_write_by_run(j, request);
     if (request->run && step_is_awaitable(op->step.list.steps))
         j->wait = (struct known_wait){.run = request->run, .step = index};
     else if (j->wait.run && j->wait.step == index && !j->wait.closed)
@@ -47,7 +47,7 @@ void model_steps_on_update(struct known_job *j, const struct op *op)
     }
 }
 
-static bool is_woken(const struct known_job *j)
+static bool is_woken_by_signal(const struct known_job *j)
 {
     return j->wait.snoozes && j->wait.closed == CLOSED_BY_SIGNAL;
 }
@@ -60,7 +60,7 @@ static void check_stored_step_flags(const struct model *m, const struct known_jo
         model_fail("job %s is stored %s JOB_STEPS", j->args, j->has_steps ? "without" : "with");
     if (asleep != ((h->flags & JOB_ASLEEP) != 0))
         model_fail("job %s is stored %s JOB_ASLEEP", j->args, asleep ? "without" : "with");
-    if (is_woken(j) && (h->delay_ms || (h->due_ms > m->wall_ms && !m->clock_set)))
+    if (is_woken_by_signal(j) && (h->delay_ms || (h->due_ms > m->wall_ms && !m->clock_set)))
         model_fail("job %s has got its signal, and is not stored as due", j->args);
 }
 
@@ -71,7 +71,7 @@ void model_steps_check_store(struct model *m, struct engine *e)
         return;
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
-        bool has_row = model_read_head(e, j->id, &head);
+        bool has_row = model_read_job_head(e, j->id, &head);
         check_stored_step_flags(m, j, has_row ? &head : &(struct job_head){0});
     }
     if (m->verify_due)
@@ -83,7 +83,7 @@ void model_steps_check_idle(const struct model *m)
 {
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
-        if (is_woken(j) && !m->clock_set)
+        if (is_woken_by_signal(j) && !m->clock_set)
             model_fail("job %s has got its signal, and the core lets it sleep", j->args);
     }
 }

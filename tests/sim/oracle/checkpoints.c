@@ -42,7 +42,7 @@ void check_start_checkpoint(const struct oracle *o, const struct start *start)
             rank = c->rank;
     if (start->checkpoint.len && !rank)
         fail_promise(o, PROMISE_CHECKPOINT, j->id, "gets a checkpoint that it has never written");
-    if (rank < j->acked_checkpoint && !may_have_order(j, FROM_START))
+    if (rank < j->acked_checkpoint && !may_have_received_order(j, FROM_START))
         fail_promise(o, PROMISE_CHECKPOINT, j->id,
                      "gets number %u of run %u, and number %u of run %u was acknowledged",
                      (uint32_t)rank, (uint32_t)(rank >> 32), (uint32_t)j->acked_checkpoint,

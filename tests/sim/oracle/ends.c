@@ -12,15 +12,15 @@ static bool is_end_explained(const struct oracle *o, const struct seen_job *j, u
     if (!m || o->defaults_set)
         return true;
     if (state == JOB_CANCELLED)
-        return may_have_order(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) || m->after.len ||
-               (m->discard_failed && may_be_parked(j));
+        return may_have_received_order(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) ||
+               m->after.len || (m->discard_failed && may_be_parked(j));
     if (state == JOB_EXPIRED)
         return m->expires_in_ms && !j->never_expires;
     return j->run || m->total_timeout_ms; /* it may have been parked before its newest run */
 }
 
-static void check_end(const struct oracle *o, const struct seen_job *j, uint8_t state,
-                      struct slice result)
+static void check_end_is_justified(const struct oracle *o, const struct seen_job *j, uint8_t state,
+                                   struct slice result)
 {
     if (state == JOB_COMPLETED &&
         !(has_reported(j, OUTCOME_COMPLETED) && slice_eq(result, j->run->result)))
@@ -47,7 +47,7 @@ void on_done(struct oracle *o, const struct msg_done *m)
                          j->done_number, number);
         if (j->origin && !j->origin->options->notify)
             fail_promise(o, PROMISE_TOLD, j->id, "has its end told, for which nobody has asked");
-        check_end(o, j, m->states.data[i], result);
+        check_end_is_justified(o, j, m->states.data[i], result);
         j->done_number = number;
         j->done_state = m->states.data[i];
     }
@@ -61,7 +61,7 @@ void oracle_on_end_reported(struct oracle *o, uint64_t process, uint64_t id, uin
         fail_promise(o, PROMISE_TOLD, id, "is told to be %s in process %" PRIu64 ", %s",
                      job_state_name(state), process,
                      j->told ? "for the second time" : "which the broker has not said");
-    check_end(o, j, state, result);
+    check_end_is_justified(o, j, state, result);
     j->told = true;
 }
 
@@ -82,11 +82,11 @@ static bool claim_unacked_origin(struct oracle *o, const struct job_view *v)
     return false;
 }
 
-static void check_stored_job(struct oracle *o, const struct job_view *v)
+static void check_final_stored_job(struct oracle *o, const struct job_view *v)
 {
     struct seen_job *j = find_or_add_job(o, v->id);
     uint8_t state = v->head.state;
-    bool own = note_failure_handler(o, v->spec.meta) || v->spec.nominal_ms;
+    bool own = mark_failed_job_handled(o, v->spec.meta) || v->spec.nominal_ms;
     j->needs_handler = state == JOB_PARKED && v->spec.on_failure.len;
     if (!j->origin && !own && !claim_unacked_origin(o, v))
         fail_promise(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
@@ -98,14 +98,14 @@ static void check_stored_job(struct oracle *o, const struct job_view *v)
     if (state == JOB_READY || state == JOB_SCHEDULED)
         fail_promise(o, PROMISE_LIVENESS, j->id, "is still %s, in run %u",
                      v->head.flags & JOB_BLOCKED ? "blocked" : job_state_name(state), v->head.run);
-    check_end(o, j, state, v->result);
+    check_end_is_justified(o, j, state, v->result);
     if (has_reported(j, OUTCOME_COMPLETED) && j->run->counted && state != JOB_COMPLETED &&
-        !may_have_order(j, CANCEL))
+        !may_have_received_order(j, CANCEL))
         fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is %s, and its completion was acknowledged",
                      job_state_name(state));
 }
 
-static void check_stored_jobs(struct oracle *o, struct store *store)
+static void check_all_final_stored_jobs(struct oracle *o, struct store *store)
 {
     char why[VERIFY_TEXT_BYTES];
     struct batch *b = batch_new();
@@ -120,7 +120,7 @@ static void check_stored_jobs(struct oracle *o, struct store *store)
         if (store_commit(store, &b, 1, why, sizeof why) != 0)
             fail_promise(o, PROMISE_STORE, 0, "it cannot be read: %s", why);
         for (uint32_t i = 0; i < op->list.count; i++)
-            check_stored_job(o, &op->list.views[i]);
+            check_final_stored_job(o, &op->list.views[i]);
         after = op->list.last;
         more = op->list.more;
     }
@@ -135,7 +135,7 @@ static void verify_store(const struct oracle *o, struct store *store)
     engine_abort(v.engine);
 }
 
-static void check_submit_call(const struct oracle *o, const struct call *c)
+static void check_submitter_was_informed(const struct oracle *o, const struct call *c)
 {
     const struct origin *from = strmap_get(&o->by_args, c->args);
     const struct seen_job *j = from ? idmap_get(&o->jobs, from->id) : NULL;
@@ -152,26 +152,27 @@ static void check_submit_call(const struct oracle *o, const struct call *c)
         fail_promise(o, PROMISE_TOLD, j->id, "has ended, and its program was not told");
 }
 
-static bool may_be_gone(const struct oracle *o, const struct seen_job *j)
+static bool may_be_missing_from_store(const struct oracle *o, const struct seen_job *j)
 {
     bool ended = has_reported(j, OUTCOME_COMPLETED) || is_end_explained(o, j, JOB_CANCELLED) ||
                  is_end_explained(o, j, JOB_EXPIRED);
-    return (ended && o->options.forgets) || (may_have_order(j, DELETE) && may_be_parked(j));
+    return (ended && o->options.forgets) ||
+           (may_have_received_order(j, DELETE) && may_be_parked(j));
 }
 
-void oracle_finish(struct oracle *o, struct store *store)
+void oracle_check_final_state(struct oracle *o, struct store *store)
 {
     size_t at = 0;
-    check_stored_jobs(o, store);
+    check_all_final_stored_jobs(o, store);
     for (const struct seen_job *j; (j = idmap_next(&o->jobs, &at, NULL));) {
-        if (!j->in_store && !may_be_gone(o, j))
+        if (!j->in_store && !may_be_missing_from_store(o, j))
             fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
         if (j->needs_handler && !j->handled && !o->options.forgets)
             fail_promise(o, PROMISE_HANDLERS, j->id, "is parked, and has none");
     }
     at = 0;
     for (const struct call *c; (c = strmap_next(&o->calls, &at));)
-        check_submit_call(o, c);
+        check_submitter_was_informed(o, c);
     verify_store(o, store);
     o->at_rest = true;
 }

@@ -2,7 +2,7 @@
 #include "proto/base/text/text.h"
 #include "tests/sim/oracle/inner.h"
 
-struct seen_job *note_failure_handler(struct oracle *o, struct slice meta)
+struct seen_job *mark_failed_job_handled(struct oracle *o, struct slice meta)
 {
     static const char begin[] = "{\"id\":\"";
     char text[JOB_ID_TEXT_BYTES] = "";

@@ -152,7 +152,7 @@ static inline uint64_t id_at(struct slice ids, uint64_t first_id, uint32_t at)
     return ids.len ? slice_u64_at(ids, at) : first_id + (uint64_t)ID_STEP * at;
 }
 
-static inline uint32_t u32_or(struct slice column, uint32_t at, uint32_t absent)
+static inline uint32_t u32_at_or_default(struct slice column, uint32_t at, uint32_t absent)
 {
     return column.len ? slice_u32_at(column, at) : absent;
 }
@@ -172,8 +172,8 @@ void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit
 void on_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m);
 void on_cancel(struct oracle *o, const struct msg_cancel *m);
 void on_parked_order(struct oracle *o, const struct msg_parked *m);
-bool may_have_order(const struct seen_job *j, unsigned orders);
-void check_origin(struct oracle *o, const struct start *start);
+bool may_have_received_order(const struct seen_job *j, unsigned orders);
+void check_and_bind_origin(struct oracle *o, const struct start *start);
 
 /* ---- leases.c ---- */
 
@@ -224,7 +224,7 @@ void check_nominal_time(struct oracle *o, const struct start *start);
 
 /* If `meta` is that of a failure handler, marks the failed job that it names as handled, and
  * returns that job. Otherwise returns NULL. */
-struct seen_job *note_failure_handler(struct oracle *o, struct slice meta);
+struct seen_job *mark_failed_job_handled(struct oracle *o, struct slice meta);
 void check_failure_handler(const struct oracle *o, const struct start *start,
                            const struct seen_job *failed);
 

@@ -76,7 +76,7 @@ void oracle_broker_restarted(struct oracle *o)
 static uint32_t index_of_run(struct slice ids, struct slice runs, const struct seen_job *j)
 {
     for (uint32_t i = 0; i < ids.len / sizeof(uint64_t); i++)
-        if (slice_u64_at(ids, i) == j->id && u32_or(runs, i, 1) == j->run->number)
+        if (slice_u64_at(ids, i) == j->id && u32_at_or_default(runs, i, 1) == j->run->number)
             return i;
     return NOT_LISTED;
 }
@@ -90,7 +90,7 @@ static void shorten_run_timeout(const struct oracle *o, struct seen_run *r, uint
 }
 
 /* If a worker's HELLO does not list a run, the broker gives that job to other workers. */
-static void release_unlisted_runs(struct oracle *o, const struct seen_session *s)
+static void end_leases_of_unlisted_runs(struct oracle *o, const struct seen_session *s)
 {
     LIST_FOREACH_SAFE (it, &o->out) {
         struct seen_job *j = CONTAINER_OF(it, struct seen_job, link);
@@ -124,7 +124,7 @@ void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
     record_slots(o, s, m);
     assert_allocated(o, idmap_put(&o->connections, connection, s) == 0);
     lease_renew(o, s);
-    release_unlisted_runs(o, s);
+    end_leases_of_unlisted_runs(o, s);
 }
 
 void on_abandon(struct oracle *o, const struct msg_abandon *m)
@@ -134,7 +134,7 @@ void on_abandon(struct oracle *o, const struct msg_abandon *m)
         if (index_of_run(m->ids, m->runs, j) == NOT_LISTED)
             continue;
         j->run->abandoned = true;
-        if (is_running(o, j) && !may_have_order(j, CANCEL))
+        if (is_running(o, j) && !may_have_received_order(j, CANCEL))
             fail_promise(o, PROMISE_LEASE, j->id, "is taken from its worker in run %u",
                          j->run->number);
         mark_lease_lost(j);

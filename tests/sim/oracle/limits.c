@@ -33,8 +33,8 @@ static struct scope *find_or_add_scope(struct oracle *o, struct slice name, stru
 
 /* Returns the key by which the request's reply will be found, or 0 if the request is a repeat and
  * two replies would have that key. */
-static uint64_t register_request(struct oracle *o, uint64_t connection, const struct msg *m,
-                                 struct scope *s)
+static uint64_t register_limit_request(struct oracle *o, uint64_t connection, const struct msg *m,
+                                       struct scope *s)
 {
     uint64_t request = connection << 32 | m->request;
     bool repeated = idmap_get(&o->requests, request);
@@ -48,7 +48,7 @@ void on_limit_set(struct oracle *o, uint64_t connection, const struct msg *m)
     struct slice group = l->group_key.len ? l->group_key : l->each_group ? OF_EACH_GROUP : OF_QUEUE;
     struct scope *s = l->kind.len ? find_or_add_scope(o, l->kind, OF_KIND)
                                   : find_or_add_scope(o, l->queue, group);
-    uint64_t request = register_request(o, connection, m, s), named = l->has | l->unset;
+    uint64_t request = register_limit_request(o, connection, m, s), named = l->has | l->unset;
     bool capped = l->has & MSG_BIT(limit_set, concurrency);
     if (named & MSG_BIT(limit_set, concurrency))
         s->parts[CONCURRENCY] = (struct setting){capped ? l->concurrency + 1 : 0, UNSURE, request};
@@ -66,7 +66,7 @@ void on_pause(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     struct scope *s = find_or_add_scope(o, m->pause.queue, OF_QUEUE);
     s->parts[PAUSE] =
-        (struct setting){m->pause.paused, UNSURE, register_request(o, connection, m, s)};
+        (struct setting){m->pause.paused, UNSURE, register_limit_request(o, connection, m, s)};
 }
 
 void on_limit_reply(struct oracle *o, uint64_t connection, const struct msg *m)
@@ -95,8 +95,8 @@ static void check_concurrency(const struct oracle *o, const struct seen_job *j, 
 }
 
 /* In any time t there are at most burst + rate * t starts. */
-static void check_rate(const struct oracle *o, const struct seen_job *j, const char *scope,
-                       struct scope *s)
+static void charge_and_check_rate(const struct oracle *o, const struct seen_job *j,
+                                  const char *scope, struct scope *s)
 {
     uint64_t count = value_in_force(&s->parts[RATE], now_ms(o)), now = now_ms(o) * count;
     if (!count)
@@ -109,8 +109,8 @@ static void check_rate(const struct oracle *o, const struct seen_job *j, const c
                      s->period_ms);
 }
 
-static void check_scope(const struct oracle *o, const struct seen_job *j, const char *scope,
-                        struct scope *s, uint64_t running)
+static void check_start_in_scope(const struct oracle *o, const struct seen_job *j,
+                                 const char *scope, struct scope *s, uint64_t running)
 {
     check_concurrency(o, j, scope, value_in_force(&s->parts[CONCURRENCY], now_ms(o)), running);
     if (value_in_force(&s->parts[PAUSE], now_ms(o)))
@@ -119,7 +119,7 @@ static void check_scope(const struct oracle *o, const struct seen_job *j, const 
         return;
     if (now_ms(o) < value_in_force(&s->parts[HOLD], now_ms(o)))
         fail_promise(o, PROMISE_LIMITS, j->id, "starts while its %s is held", scope);
-    check_rate(o, j, scope, s);
+    charge_and_check_rate(o, j, scope, s);
 }
 
 /* A job that was ready before the limit changed may still start. */
@@ -146,8 +146,8 @@ void check_limits(struct oracle *o, const struct start *start)
         in_group += slice_eq(other->queue, j->queue) && slice_eq(other->group, j->group);
     }
     check_concurrency(o, j, "worker", start->worker->credit + 1, at_worker);
-    check_scope(o, j, "queue", find_or_add_scope(o, j->queue, OF_QUEUE), in_queue);
-    check_scope(o, j, "kind", find_or_add_scope(o, j->kind, OF_KIND), of_kind);
+    check_start_in_scope(o, j, "queue", find_or_add_scope(o, j->queue, OF_QUEUE), in_queue);
+    check_start_in_scope(o, j, "kind", find_or_add_scope(o, j->kind, OF_KIND), of_kind);
     if (j->group.len && j->origin)
         check_group_concurrency(o, j, in_group);
 }

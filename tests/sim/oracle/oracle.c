@@ -217,7 +217,7 @@ void oracle_process_ended(struct oracle *o, uint64_t process)
     assert_allocated(o, idmap_put(&o->ended, process, o) == 0);
 }
 
-void oracle_clock_set(struct oracle *o)
+void oracle_on_wall_clock_jump(struct oracle *o)
 {
     o->clock_set = true;
 }

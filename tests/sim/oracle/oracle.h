@@ -61,15 +61,16 @@ void oracle_process_ended(struct oracle *o, uint64_t process);
 /* The broker has started again, or a standby has taken over. */
 void oracle_broker_restarted(struct oracle *o);
 /* The broker's wall clock has jumped. */
-void oracle_clock_set(struct oracle *o);
+void oracle_on_wall_clock_jump(struct oracle *o);
 
 /* ---- bounds, and the end ---- */
 
-/* Call it now and then, and after oracle_finish(), with the bytes of the broker's jobs in memory.
+/* Call it now and then, and after oracle_check_final_state(), with the bytes of the broker's jobs
+ * in memory.
  */
 void oracle_check_memory(struct oracle *o, size_t bytes);
 /* Call it when the cluster is at rest after the faults, or when its time for that is up, with no
  * commit under way: every job must have ended or be parked. It reads and verifies the store. */
-void oracle_finish(struct oracle *o, struct store *store);
+void oracle_check_final_state(struct oracle *o, struct store *store);
 
 #endif

@@ -17,22 +17,23 @@ static uint64_t least_backoff_ms(const struct msg_submit *m, uint32_t failures)
 
 /* A run that its host could not start is not counted as failed, since the broker may give the job
  * back at no cost. */
-static bool has_failed(const struct seen_run *r)
+static bool counts_as_failed_attempt(const struct seen_run *r)
 {
     bool by_host =
         slice_is(r->detail.code, "not_executable") || slice_is(r->detail.code, "cannot_start");
     return r->outcome == OUTCOME_TIMEOUT || (r->outcome == OUTCOME_FAILED && !by_host);
 }
 
-static uint64_t least_wait_ms(const struct start *start)
+static uint64_t least_retry_delay_ms(const struct start *start)
 {
     const struct seen_run *last = start->job->run;
     const struct msg_submit *m = start->job->origin->options;
-    if (!has_failed(last) && last->outcome != OUTCOME_SNOOZED)
+    if (!counts_as_failed_attempt(last) && last->outcome != OUTCOME_SNOOZED)
         return 0;
     if (last->detail.has & MSG_BIT(detail, delay_ms))
         return last->detail.delay_ms;
-    return has_failed(last) ? least_backoff_ms(m, start->attempt - 1) : m->backoff_base_ms;
+    return counts_as_failed_attempt(last) ? least_backoff_ms(m, start->attempt - 1)
+                                          : m->backoff_base_ms;
 }
 
 bool may_be_parked(const struct seen_job *j)
@@ -46,25 +47,26 @@ bool may_be_parked(const struct seen_job *j)
     return r && (!r->counted || r->outcome == OUTCOME_PARKED || r->attempt >= m->max_attempts);
 }
 
-void check_retry(const struct oracle *o, const struct start *start)
+void check_retry_is_allowed(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     const struct seen_run *last = j->run;
     if (last->outcome == OUTCOME_COMPLETED || last->outcome == OUTCOME_DISCARDED)
         fail_promise(o, PROMISE_ENDS_ONCE, j->id, "starts again after run %u has ended it",
                      last->number);
-    if (start->attempt == 1 && may_have_order(j, RETRY) && may_be_parked(j))
+    if (start->attempt == 1 && may_have_received_order(j, RETRY) && may_be_parked(j))
         return;
     if (last->outcome == OUTCOME_PARKED)
         fail_promise(o, PROMISE_ATTEMPTS, j->id, "starts again after its handler has parked it");
-    if (has_failed(last) && !j->checkpoint && !last->advanced && start->attempt <= last->attempt)
+    if (counts_as_failed_attempt(last) && !j->checkpoint && !last->advanced &&
+        start->attempt <= last->attempt)
         fail_promise(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
                      start->attempt, last->attempt);
     uint64_t waited_ms = now_ms(o) - last->reported_ms;
-    bool timed = !o->clock_set && !may_have_order(j, HURRY) && !may_be_woken(o, j);
-    if (timed && waited_ms < least_wait_ms(start))
+    bool timed = !o->clock_set && !may_have_received_order(j, HURRY) && !may_be_woken(o, j);
+    if (timed && waited_ms < least_retry_delay_ms(start))
         fail_promise(o, PROMISE_NOT_EARLY, j->id, "is retried after %" PRIu64 " ms, not %" PRIu64,
-                     waited_ms, least_wait_ms(start));
+                     waited_ms, least_retry_delay_ms(start));
 }
 
 void check_attempts_and_delay(const struct oracle *o, const struct start *start)
@@ -74,7 +76,7 @@ void check_attempts_and_delay(const struct oracle *o, const struct start *start)
     if (m && m->max_attempts && start->attempt > m->max_attempts)
         fail_promise(o, PROMISE_ATTEMPTS, j->id, "has attempt %u of %" PRIu64, start->attempt,
                      m->max_attempts);
-    if (!m || o->clock_set || may_have_order(j, HURRY))
+    if (!m || o->clock_set || may_have_received_order(j, HURRY))
         return;
     if (now_ms(o) < j->origin->arrived_ms + m->delay_ms + m->debounce_ms ||
         *o->options.wall_ms < m->at_ms)

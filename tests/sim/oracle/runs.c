@@ -26,7 +26,7 @@ static void check_run_may_follow(const struct oracle *o, const struct start *sta
         check_retry(o, start);
 }
 
-static void begin_run(struct oracle *o, const struct start *start)
+static void record_granted_run(struct oracle *o, const struct start *start)
 {
     struct seen_job *j = start->job;
     struct seen_run *r = alloc_in_arena(o, sizeof *r);
@@ -52,17 +52,17 @@ static void begin_run(struct oracle *o, const struct start *start)
 
 static void check_and_record_start(struct oracle *o, const struct start *start)
 {
-    const struct seen_job *failed = note_failure_handler(o, start->meta);
+    const struct seen_job *failed = mark_failed_job_handled(o, start->meta);
     if (failed)
         check_failure_handler(o, start, failed);
     else if (start->schedule.len)
         check_nominal_time(o, start);
     else
-        check_origin(o, start);
+        check_and_bind_origin(o, start);
     check_run_may_follow(o, start);
     check_attempts_and_delay(o, start);
     check_start_checkpoint(o, start);
-    begin_run(o, start);
+    record_granted_run(o, start);
     check_limits(o, start);
     check_slots(o, start);
     check_group_order(o, start->job);
@@ -86,16 +86,17 @@ void on_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m)
             .job = find_or_add_job(o, id_at(m->ids, m->first_id, i)),
             .worker = s,
             .hello = m->hello,
-            .run = u32_or(m->runs, i, 1),
-            .attempt = u32_or(m->attempts, i, 1),
-            .timeout_ms = u32_or(m->run_timeouts_ms, i, (uint32_t)job_spec_default.run_timeout_ms),
-            .queue = name_at(&m->queues, u32_or(m->lanes, i, 0) + 1),
-            .kind = name_at(&m->kinds, u32_or(m->lanes, i, 0) + 1),
+            .run = u32_at_or_default(m->runs, i, 1),
+            .attempt = u32_at_or_default(m->attempts, i, 1),
+            .timeout_ms =
+                u32_at_or_default(m->run_timeouts_ms, i, (uint32_t)job_spec_default.run_timeout_ms),
+            .queue = name_at(&m->queues, u32_at_or_default(m->lanes, i, 0) + 1),
+            .kind = name_at(&m->kinds, u32_at_or_default(m->lanes, i, 0) + 1),
             .group = column_shift(&rest.group_lengths, &rest.group_keys),
             .args = column_shift(&rest.arg_lengths, &rest.args),
             .meta = column_shift(&rest.meta_lengths, &rest.metas),
             .checkpoint = column_shift(&rest.checkpoint_lengths, &rest.checkpoints),
-            .schedule = name_at(&m->schedules, u32_or(m->schedule_of, i, 0)),
+            .schedule = name_at(&m->schedules, u32_at_or_default(m->schedule_of, i, 0)),
             .nominal_ms = m->nominals_ms.len ? slice_u64_at(m->nominals_ms, i) : 0};
         check_and_record_start(o, &start);
     }
@@ -103,7 +104,8 @@ void on_jobs(struct oracle *o, struct seen_session *s, const struct msg_jobs *m)
 
 /* ---- handlers ---- */
 
-static struct seen_run *granted_run(const struct oracle *o, uint64_t id, uint32_t number)
+static struct seen_run *find_granted_run_or_fail(const struct oracle *o, uint64_t id,
+                                                 uint32_t number)
 {
     const struct seen_job *j = idmap_get(&o->jobs, id);
     for (struct seen_run *r = j ? j->run : NULL; r; r = r->older)
@@ -114,7 +116,7 @@ static struct seen_run *granted_run(const struct oracle *o, uint64_t id, uint32_
 
 void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice args)
 {
-    struct seen_run *r = granted_run(o, run.id, run.run);
+    struct seen_run *r = find_granted_run_or_fail(o, run.id, run.run);
     if (r->began || r->reported)
         fail_promise(o, PROMISE_TOKEN, run.id, "begins run %u, which has %s", run.run,
                      r->began ? "begun before" : "been given back");
@@ -127,7 +129,7 @@ void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice 
 void oracle_handler_ended(struct oracle *o, struct oracle_run run, uint8_t outcome,
                           struct slice result)
 {
-    struct seen_run *r = granted_run(o, run.id, run.run);
+    struct seen_run *r = find_granted_run_or_fail(o, run.id, run.run);
     r->returned = true;
     r->outcome = outcome;
     r->result = copy_to_arena(o, result);
@@ -147,7 +149,7 @@ void on_results(struct oracle *o, const struct seen_session *s, const struct msg
     struct msg_results rest = *m;
     for (uint32_t i = 0; i < m->count; i++) {
         uint64_t id = id_at(m->ids, m->first_id, i);
-        struct seen_run *r = granted_run(o, id, u32_or(m->runs, i, 1));
+        struct seen_run *r = find_granted_run_or_fail(o, id, u32_at_or_default(m->runs, i, 1));
         uint8_t outcome = m->outcomes.len ? m->outcomes.data[i] : (uint8_t)OUTCOME_COMPLETED;
         struct slice result = column_shift(&rest.result_lengths, &rest.results);
         struct slice detail = column_shift(&rest.detail_lengths, &rest.details);

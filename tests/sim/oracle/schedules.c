@@ -17,7 +17,7 @@ void on_schedule_act(struct oracle *o, const struct msg_schedule_act *m)
 }
 
 /* An epoch and a revision stand for one definition. */
-static uint64_t version_of(uint64_t epoch, uint64_t revision)
+static uint64_t pack_epoch_and_revision(uint64_t epoch, uint64_t revision)
 {
     return epoch << 32 | revision;
 }
@@ -30,7 +30,7 @@ void on_schedules_reply(struct oracle *o, struct slice body)
         fail_promise(o, PROMISE_SCHEDULES, 0, "the answer to SCHEDULES cannot be read");
     while (schedules_answer_next(&answer, &told) > 0) {
         struct msg_schedule *s = alloc_in_arena(o, sizeof *s);
-        uint64_t version = version_of(answer.epoch, told.revision);
+        uint64_t version = pack_epoch_and_revision(answer.epoch, told.revision);
         if (wire_decode_schedule(copy_to_arena(o, told.definition), s, NULL, 0) == 0 && s->every_s)
             assert_allocated(o, idmap_put(&o->intervals, version, s) == 0);
     }
@@ -42,14 +42,14 @@ void on_fire(struct oracle *o, const struct seen_session *scheduler, const struc
 {
     o->fired += m->count;
     for (uint32_t i = 0; scheduler->poll && m->mode == FIRE_DUE && i < m->count; i++) {
-        const struct msg_schedule *s =
-            idmap_get(&o->intervals, version_of(m->epoch, slice_u64_at(m->revisions, i)));
+        const struct msg_schedule *s = idmap_get(
+            &o->intervals, pack_epoch_and_revision(m->epoch, slice_u64_at(m->revisions, i)));
         if (!s || s->start_ms)
             continue;
         uint64_t previous_ms = slice_u64_at(m->previous_ms, i), every_ms = s->every_s * 1000;
         uint64_t nominal_ms = slice_u64_at(m->nominals_ms, i);
         uint64_t times = nominal_ms / every_ms - previous_ms / every_ms;
-        uint32_t count = u32_or(m->counts, i, 0);
+        uint32_t count = u32_at_or_default(m->counts, i, 0);
         if (nominal_ms % every_ms != (count ? NOMINAL_SPAN_MS : 0) || times != (count ? count : 1))
             fail_promise(o, PROMISE_SCHEDULES, 0,
                          "a scheduler goes from %" PRIu64 " to %" PRIu64 " for %.*s", previous_ms,

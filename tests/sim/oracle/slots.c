@@ -28,7 +28,8 @@ void record_slots(struct oracle *o, struct seen_session *s, const struct msg_hel
     }
 }
 
-static const struct seen_slots *slots_of(const struct seen_session *s, struct slice queue)
+static const struct seen_slots *slots_serving_queue(const struct seen_session *s,
+                                                    struct slice queue)
 {
     const struct seen_slots *slots = s->slots;
     while (slots->next && !slice_eq(slots->queue, queue))
@@ -41,11 +42,12 @@ void check_slots(const struct oracle *o, const struct start *start)
     const struct seen_session *s = start->worker;
     if (!s->slots || start->hello != s->hello) /* the worker drops JOBS for an earlier HELLO */
         return;
-    const struct seen_slots *slots = slots_of(s, start->queue);
+    const struct seen_slots *slots = slots_serving_queue(s, start->queue);
     uint64_t running = 0;
     LIST_FOREACH (it, &o->out) {
         const struct seen_job *j = CONTAINER_OF(it, const struct seen_job, link);
-        running += j->run->holder == s && is_running(o, j) && slots_of(s, j->queue) == slots;
+        running +=
+            j->run->holder == s && is_running(o, j) && slots_serving_queue(s, j->queue) == slots;
     }
     if (running > slots->count)
         fail_promise(o, PROMISE_SLOTS, start->job->id, "makes %" PRIu64 " in %" PRIu64 " %s",

@@ -104,7 +104,7 @@ static bool row_matches_offer(struct slice row, const struct offer *offer)
 
 /* ---- requests ---- */
 
-static struct seen_run *run_numbered(const struct seen_job *j, uint32_t number)
+static struct seen_run *find_run_by_number(const struct seen_job *j, uint32_t number)
 {
     struct seen_run *r = j->run;
     while (r->number != number)
@@ -113,7 +113,7 @@ static struct seen_run *run_numbered(const struct seen_job *j, uint32_t number)
 }
 
 /* Whether a later run was handed out before that time. */
-static bool has_later_run(const struct seen_job *j, uint32_t run, uint64_t before_ms)
+static bool has_later_run_granted_before(const struct seen_job *j, uint32_t run, uint64_t before_ms)
 {
     for (const struct seen_run *r = j->run; r->number > run; r = r->older)
         if (r->granted_ms < before_ms)
@@ -124,7 +124,7 @@ static bool has_later_run(const struct seen_job *j, uint32_t run, uint64_t befor
 static void record_step_write(struct oracle *o, struct seen_request *q, const struct msg_step *m)
 {
     struct seen_step *s = q->step = find_or_add_step(o, q->job, m->name);
-    struct seen_run *r = run_numbered(q->job, q->run);
+    struct seen_run *r = find_run_by_number(q->job, q->run);
     struct slice bytes = m->state == STEP_DONE ? m->value : m->code;
     if (m->state != STEP_OPEN)
         q->offer =
@@ -190,7 +190,7 @@ static void check_offers_match_row(const struct oracle *o, const struct seen_ste
     for (const struct offer *offer = s->offers; offer; offer = offer->next) {
         bool returned = closed && row_matches_offer(s->row, offer);
         explained |= returned && offer->chances;
-        if (may_have_order(s->job, FROM_START))
+        if (may_have_received_order(s->job, FROM_START))
             continue;
         if (offer->accepted && closed && !returned)
             fail_step_promise(o, PROMISE_SIGNAL, s, "does not return a signal that was accepted");
@@ -208,13 +208,13 @@ static void check_deadline_passed(const struct oracle *o, const struct seen_step
         fail_step_promise(o, PROMISE_SIGNAL, s, "times out before its deadline");
 }
 
-static bool same_field(struct slice a, struct slice b, const char *key)
+static bool is_field_equal(struct slice a, struct slice b, const char *key)
 {
     return slice_eq(field_value(a, key), field_value(b, key));
 }
 
-static void check_row_change(const struct oracle *o, const struct seen_request *q,
-                             const struct seen_step *s, struct slice row)
+static void check_step_row_may_change(const struct oracle *o, const struct seen_request *q,
+                                      const struct seen_step *s, struct slice row)
 {
     bool was_closed = s->closed_at && s->closed_at < q->arrived_at;
     if (was_closed && !is_closed(row))
@@ -224,15 +224,15 @@ static void check_row_change(const struct oracle *o, const struct seen_request *
     if (is_closed(s->row) && is_closed(row) && !slice_eq(s->row, row))
         fail_step_promise(o, PROMISE_STEP_STAYS, s, "is closed in two different ways");
     if (s->row.len && row.len && !o->clock_set &&
-        !(same_field(s->row, row, "origin") && same_field(s->row, row, "until")))
+        !(is_field_equal(s->row, row, "origin") && is_field_equal(s->row, row, "until")))
         fail_step_promise(o, PROMISE_STEP_STAYS, s, "has another origin or deadline than before");
 }
 
 static void check_and_record_row(struct oracle *o, const struct seen_request *q,
                                  struct seen_step *s, struct slice row)
 {
-    if (!may_have_order(q->job, FROM_START))
-        check_row_change(o, q, s, row);
+    if (!may_have_received_order(q->job, FROM_START))
+        check_step_row_may_change(o, q, s, row);
     if (!row.len)
         return;
     if (!slice_eq(s->row, row))
@@ -246,7 +246,7 @@ static void check_and_record_row(struct oracle *o, const struct seen_request *q,
 }
 
 /* Empty if the array has none of this name. */
-static struct slice row_named(struct slice array, struct slice name)
+static struct slice find_step_row_by_name(struct slice array, struct slice name)
 {
     struct field_list rows = field_entries_of(array);
     for (struct slice row; field_list_next(&rows, &row);)
@@ -259,7 +259,7 @@ static void check_and_record_rows(struct oracle *o, const struct seen_request *q
 {
     uint32_t known = 0;
     for (struct seen_step *s = q->job->steps; s; s = s->next) {
-        struct slice row = row_named(body, s->name);
+        struct slice row = find_step_row_by_name(body, s->name);
         known += row.len > 0;
         check_and_record_row(o, q, s, row);
     }
@@ -272,23 +272,24 @@ static void on_run_request_accepted(struct oracle *o, const struct seen_request 
                                     struct slice body)
 {
     struct seen_job *j = q->job;
-    struct seen_run *r = run_numbered(j, q->run);
+    struct seen_run *r = find_run_by_number(j, q->run);
     if (q->type == MSG_STEPS) {
         check_and_record_rows(o, q, body);
         return;
     }
-    if (q->outdated || has_later_run(j, q->run, now_ms(o)))
+    if (q->outdated || has_later_run_granted_before(j, q->run, now_ms(o)))
         fail_step_promise(o, PROMISE_FENCING, q->step, "is written by a run that is over");
     j->never_expires = true;
     r->wait_is_open |= r->wait == q->step && !is_closed(body);
     check_and_record_row(o, q, q->step, body);
 }
 
-static void check_run_refusal(const struct oracle *o, const struct seen_request *q, int error)
+static void check_step_refusal_is_justified(const struct oracle *o, const struct seen_request *q,
+                                            int error)
 {
     const struct seen_job *j = q->job;
     if (error == MUSTER_ESTATE && j->run->number == q->run && is_running(o, j) &&
-        !may_have_order(j, CANCEL))
+        !may_have_received_order(j, CANCEL))
         fail_promise(o, PROMISE_LEASE, j->id, "refuses the steps of run %u", q->run);
     if (error == MUSTER_EINVAL && !(q->step && q->step->signalled))
         fail_promise(o, PROMISE_STEP_STAYS, j->id, "has a step of a type that nobody gave it");
@@ -298,7 +299,7 @@ static void on_signal_accepted(struct oracle *o, const struct seen_request *q, b
 {
     struct seen_step *s = q->step;
     uint64_t until_ms = field_time_ms(s->row, "until");
-    bool judged = is_new && !may_have_order(q->job, FROM_START);
+    bool judged = is_new && !may_have_received_order(q->job, FROM_START);
     if (judged && s->signal_accepted)
         fail_step_promise(o, PROMISE_SIGNAL, s, "accepts a second signal as new");
     if (judged && until_ms && until_ms < q->arrived_wall_ms && !o->clock_set)
@@ -327,14 +328,15 @@ void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
         q->offer->chances--;
     bool by_run = !q->offer || !q->offer->by_signal;
     if (by_run && error)
-        check_run_refusal(o, q, error);
+        check_step_refusal_is_justified(o, q, error);
     else if (by_run)
         on_run_request_accepted(o, q, m->reply.body);
     else if (error)
         on_signal_refused(o, q, error);
     else
         on_signal_accepted(o, q, !field_bool(m->reply.body, "duplicate", false));
-    if (q->offer && q->offer->accepted && q->offer->denied && !may_have_order(q->job, FROM_START))
+    if (q->offer && q->offer->accepted && q->offer->denied &&
+        !may_have_received_order(q->job, FROM_START))
         fail_step_promise(o, PROMISE_SIGNAL, q->step,
                           "has both accepted and refused the same signal");
     if (q->offer)
@@ -365,7 +367,8 @@ void check_shown_jobs_awake(const struct oracle *o, struct slice body)
     for (struct slice shown; field_list_next(&jobs, &shown);) {
         const struct seen_job *j = idmap_get(&o->jobs, field_id(shown));
         const struct seen_step *s = j ? awaited_step(j) : NULL;
-        struct slice row = s ? row_named(field_value(shown, "steps"), s->name) : SLICE_EMPTY;
+        struct slice row =
+            s ? find_step_row_by_name(field_value(shown, "steps"), s->name) : SLICE_EMPTY;
         if (is_closed(row) && !is_closed_by_time(row) && field_job_state(shown) == JOB_SCHEDULED &&
             field_time_ms(shown, "run_at") > *o->options.wall_ms && !o->clock_set)
             fail_step_promise(o, PROMISE_WAKES, s, "is closed, and the job is shown as asleep");

@@ -65,13 +65,13 @@ void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit
     }
 }
 
-static void check_idempotency_key(struct oracle *o, const struct origin *from,
-                                  const struct seen_job *j)
+static void check_and_claim_idempotency_key(struct oracle *o, const struct origin *from,
+                                            const struct seen_job *j)
 {
     const struct seen_job **holder = find_or_add_entry(o, &o->by_key, from->options->queue,
                                                        from->key, sizeof(struct seen_job *));
     const struct seen_job *first = *holder && (*holder)->id > j->id ? j : *holder;
-    if (first && !may_have_order(first, CANCEL | DELETE) &&
+    if (first && !may_have_received_order(first, CANCEL | DELETE) &&
         !first->origin->options->temporary_keys && !o->clock_set &&
         now_ms(o) < first->origin->arrived_ms + KEY_KEPT_MS)
         fail_promise(o, PROMISE_ORIGIN, j->id, "is the second with the idempotency key %.*s",
@@ -95,7 +95,7 @@ static void bind_origin(struct oracle *o, struct origin *from, struct seen_job *
     j->kind = from->options->kind;
     j->group = from->group;
     if (from->key.len)
-        check_idempotency_key(o, from, j);
+        check_and_claim_idempotency_key(o, from, j);
 }
 
 void on_submit_ack(struct oracle *o, const struct seen_session *s, const struct msg_submit_ack *m)
@@ -116,7 +116,7 @@ void on_submit_ack(struct oracle *o, const struct seen_session *s, const struct 
     }
 }
 
-void check_origin(struct oracle *o, const struct start *start)
+void check_and_bind_origin(struct oracle *o, const struct start *start)
 {
     struct seen_job *j = start->job;
     struct origin *from = strmap_get(&o->by_args, start->args);
@@ -143,7 +143,7 @@ static void record_order_by_ids(struct oracle *o, struct slice ids, unsigned ord
     }
 }
 
-static bool filter_matches(struct slice filter, struct slice name)
+static bool filter_is_empty_or_equal(struct slice filter, struct slice name)
 {
     return !filter.len || slice_eq(filter, name);
 }
@@ -153,9 +153,9 @@ static void record_order_by_filter(struct oracle *o, const struct msg_cancel *fi
 {
     LIST_FOREACH (it, &o->origins) {
         struct origin *from = CONTAINER_OF(it, struct origin, link);
-        if (filter_matches(filter->queue, from->options->queue) &&
-            filter_matches(filter->kind, from->options->kind) &&
-            filter_matches(filter->group_key, from->group) &&
+        if (filter_is_empty_or_equal(filter->queue, from->options->queue) &&
+            filter_is_empty_or_equal(filter->kind, from->options->kind) &&
+            filter_is_empty_or_equal(filter->group_key, from->group) &&
             (!filter->batch.len || from->options->batch.len))
             from->orders |= orders;
     }
@@ -184,7 +184,7 @@ void on_parked_order(struct oracle *o, const struct msg_parked *m)
 }
 
 /* A job without an origin may have got any order, since schedules cancel their own runs. */
-bool may_have_order(const struct seen_job *j, unsigned orders)
+bool may_have_received_order(const struct seen_job *j, unsigned orders)
 {
     return !j->origin || (j->orders | j->origin->orders) & orders;
 }

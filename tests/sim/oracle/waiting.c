@@ -5,7 +5,7 @@ static bool may_have_ended(const struct oracle *o, const struct seen_job *j)
 {
     const struct msg_submit *m = j->origin->options;
     return has_reported(j, OUTCOME_COMPLETED) || has_reported(j, OUTCOME_DISCARDED) ||
-           may_have_order(j, CANCEL | DELETE) || m->expires_in_ms || m->after.len ||
+           may_have_received_order(j, CANCEL | DELETE) || m->expires_in_ms || m->after.len ||
            o->defaults_set || (m->discard_failed && may_be_parked(j));
 }
 
@@ -16,7 +16,7 @@ static bool may_have_parked(const struct oracle *o, const struct seen_job *j)
 
 /* ---- order ---- */
 
-static bool in_one_group(const struct seen_job *a, const struct seen_job *b)
+static bool are_distinct_in_same_group(const struct seen_job *a, const struct seen_job *b)
 {
     return a != b && slice_eq(a->group, b->group) && slice_eq(a->queue, b->queue);
 }
@@ -27,7 +27,7 @@ static bool is_ordered(const struct seen_job *j)
 }
 
 /* A job joins its group only once it is due. */
-static bool must_block_group(const struct oracle *o, const struct seen_job *j)
+static bool must_block_later_ordered_jobs(const struct oracle *o, const struct seen_job *j)
 {
     const struct msg_submit *m = j->origin->options;
     return !m->delay_ms && !m->at_ms && !m->debounce_ms && !may_have_ended(o, j) &&
@@ -41,20 +41,21 @@ void check_group_order(const struct oracle *o, const struct seen_job *j)
         return;
     LIST_FOREACH (it, &o->out) {
         const struct seen_job *other = CONTAINER_OF(it, const struct seen_job, link);
-        if ((is_ordered(j) || is_ordered(other)) && in_one_group(j, other) && is_running(o, other))
+        if ((is_ordered(j) || is_ordered(other)) && are_distinct_in_same_group(j, other) &&
+            is_running(o, other))
             fail_promise(o, PROMISE_ORDER, j->id, "starts beside another of the group %.*s",
                          SLICE_FMT(j->group));
     }
     for (const struct seen_job *other; is_ordered(j) && (other = idmap_next(&o->jobs, &at, NULL));)
-        if (other->id < j->id && is_ordered(other) && must_block_group(o, other) &&
-            in_one_group(j, other))
+        if (other->id < j->id && is_ordered(other) && must_block_later_ordered_jobs(o, other) &&
+            are_distinct_in_same_group(j, other))
             fail_promise(o, PROMISE_ORDER, j->id, "overtakes an earlier one of the group %.*s",
                          SLICE_FMT(j->group));
 }
 
 /* ---- batches ---- */
 
-static bool is_member(const struct seen_job *j, struct slice names)
+static bool is_member_of_named_batches(const struct seen_job *j, struct slice names)
 {
     while (j->origin && j->origin->options->batch.len && names.len)
         if (slice_eq(job_batch_names_shift(&names), j->origin->options->batch))
@@ -79,7 +80,7 @@ void check_awaited_batches(const struct oracle *o, const struct seen_job *j)
     size_t at = 0;
     struct slice after = j->origin ? j->origin->options->after : SLICE_EMPTY;
     for (const struct seen_job *other; after.len && (other = idmap_next(&o->jobs, &at, NULL));)
-        if (is_member(other, after) && must_block_waiter(o, other, j->origin))
+        if (is_member_of_named_batches(other, after) && must_block_waiter(o, other, j->origin))
             fail_promise(o, PROMISE_BATCHES, j->id, "starts before a member of %.*s is done",
                          SLICE_FMT(other->origin->options->batch));
 }

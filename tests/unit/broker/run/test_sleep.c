@@ -31,7 +31,7 @@ static void step_and_settle(struct event *e)
     harness_settle(&h);
 }
 
-static void submit_delayed(void)
+static void connect_client_and_submit_delayed(void)
 {
     static const struct job_text jobs[JOBS] = {{.args = "1"}, {.args = "2"}, {.args = "3"}};
     struct event hello = {.type = EV_CLIENT_HELLO, .route = CLIENT};
@@ -76,7 +76,7 @@ static int set_up(void **unused)
     (void)unused;
     given = 0;
     harness_start(&h, &CORE_OPTIONS_DEFAULT, &hooks, NULL);
-    submit_delayed();
+    connect_client_and_submit_delayed();
     connect_worker();
     return 0;
 }

@@ -21,7 +21,7 @@
 #define MOST 200
 
 /* Returns the exit status of a broker that is stopped as soon as it serves. */
-static int run_with_descriptor_limit(const struct config *config, rlim_t descriptors)
+static int run_broker_with_descriptor_limit(const struct config *config, rlim_t descriptors)
 {
     pid_t pid = fork();
     assert_true(pid >= 0);
@@ -54,7 +54,7 @@ static void too_few_descriptors_fail_the_start_without_a_crash(void **state)
     struct config config;
     assert_int_equal(options_read(&config, 9, argv), OPTIONS_RUN);
     rlim_t descriptors = 8;
-    while (run_with_descriptor_limit(&config, descriptors) != 0)
+    while (run_broker_with_descriptor_limit(&config, descriptors) != 0)
         assert_true(++descriptors < MOST);
     config_fini(&config);
     snprintf(command, sizeof command, "rm -r %s", dir);

@@ -21,7 +21,7 @@ static uint64_t used_bytes(struct fixture *fx)
 }
 
 /* Commits, and checks that the file has not grown by more than room_needed() predicted. */
-static void commit_within_room(struct fixture *fx)
+static void commit_and_check_growth(struct fixture *fx)
 {
     uint64_t before = used_bytes(fx), need = room_needed(fx->store, &fx->b, 1);
     fx_commit(fx);
@@ -48,25 +48,25 @@ static void add_random_keys(struct fixture *fx, struct op *op, unsigned len, uns
     op->submit.keys = slice_of(keys, (size_t)count * len);
 }
 
-static void submit_keyed(struct fixture *fx, uint32_t count, unsigned len)
+static void commit_two_keyed_submits(struct fixture *fx, uint32_t count, unsigned len)
 {
     for (unsigned salt = 1; salt <= 2; salt++) {
         struct op *op = fx_submit(fx, 1, count, "a");
         add_random_keys(fx, op, len, salt);
         for (uint32_t i = 0; i < count; i++)
             ids[i] = op->submit.first_id + i * 256;
-        commit_within_room(fx);
+        commit_and_check_growth(fx);
     }
 }
 
 static void submit_short_keys(struct fixture *fx)
 {
-    submit_keyed(fx, JOBS_MOST, 24);
+    commit_two_keyed_submits(fx, JOBS_MOST, 24);
 }
 
 static void submit_long_keys(struct fixture *fx)
 {
-    submit_keyed(fx, 5000, KEY_MAX_BYTES);
+    commit_two_keyed_submits(fx, 5000, KEY_MAX_BYTES);
 }
 
 static void submit_delayed_jobs(struct fixture *fx)
@@ -74,7 +74,7 @@ static void submit_delayed_jobs(struct fixture *fx)
     struct op *op = fx_submit(fx, 1, JOBS_MOST, "a");
     op->submit.state = JOB_SCHEDULED;
     op->submit.due_ms = fx->wall_ms + 1000;
-    commit_within_room(fx);
+    commit_and_check_growth(fx);
 }
 
 static void submit_large_args(struct fixture *fx)
@@ -83,7 +83,7 @@ static void submit_large_args(struct fixture *fx)
     memset(text, 'x', sizeof(text) - 1);
     struct op *op = fx_submit(fx, 1, 1000, text);
     add_random_keys(fx, op, 24, 1);
-    commit_within_room(fx);
+    commit_and_check_growth(fx);
 }
 
 static void submit_to_many_lanes(struct fixture *fx)
@@ -97,12 +97,12 @@ static void submit_to_many_lanes(struct fixture *fx)
         op->lane.kind = batch_copy(fx->b, slice_str(kind));
         add_random_keys(fx, fx_submit(fx, lane, 1, "a"), 24, lane);
     }
-    commit_within_room(fx);
+    commit_and_check_growth(fx);
 }
 
 static void submit_and_retry_many(struct fixture *fx)
 {
-    submit_keyed(fx, 5000, 24);
+    commit_two_keyed_submits(fx, 5000, 24);
     for (uint32_t i = 0; i < 5000; i++) {
         struct job_head head = {.id = ids[i],
                                 .seq = ids[i],
@@ -119,18 +119,18 @@ static void submit_and_retry_many(struct fixture *fx)
         *a = (struct attempt){.number = 1, .run = 1, .message = slice_str("it failed")};
         fx_update(fx, &head)->update.attempt = a;
     }
-    commit_within_room(fx);
+    commit_and_check_growth(fx);
 }
 
 static void submit_and_cancel_many(struct fixture *fx)
 {
-    submit_keyed(fx, JOBS_MOST, 24);
+    commit_two_keyed_submits(fx, JOBS_MOST, 24);
     for (uint32_t i = 0; i < JOBS_MOST; i++) {
         struct end_row *r = fx_end(fx, ids[i], 1, JOB_CANCELLED);
         r->flags = JOB_KEYED | JOB_HAS_ROW;
         r->by_hand = true;
     }
-    commit_within_room(fx);
+    commit_and_check_growth(fx);
 }
 
 /* The history keeps the jobs' args, and has to write them again together with the log. */
@@ -155,7 +155,7 @@ static void add_logs_to_cancelled_jobs(struct fixture *fx)
         op->stopped.run = 1;
         op->stopped.log = slice_str("stopping");
     }
-    commit_within_room(fx);
+    commit_and_check_growth(fx);
 }
 
 static void write_many_steps(struct fixture *fx)
@@ -171,7 +171,7 @@ static void write_many_steps(struct fixture *fx)
                                                .name = slice_str(name),
                                                .message = slice_of(message, sizeof message)});
         }
-        commit_within_room(fx);
+        commit_and_check_growth(fx);
     }
 }
 
@@ -179,7 +179,7 @@ static void make_small_commits(struct fixture *fx)
 {
     for (unsigned i = 1; i <= 200; i++) {
         add_random_keys(fx, fx_submit(fx, 1, 1, "a"), 24, i);
-        commit_within_room(fx);
+        commit_and_check_growth(fx);
     }
 }
 

@@ -48,7 +48,7 @@ static void append_remark(void *user, const char *text)
     buf_printf(user, "%s\n", text);
 }
 
-static const char *text_of(struct buf *b)
+static const char *nul_terminate_buffer(struct buf *b)
 {
     *buf_reserve(b, 1) = '\0';
     return (const char *)b->data;
@@ -109,7 +109,7 @@ static void put_line_end(const struct form *f)
 
 /* Makes a random value, and returns how many line ends it contains. A row's first value is never
  * empty. */
-static unsigned random_value(char text[64], bool first)
+static unsigned make_random_field_text(char text[64], bool first)
 {
     static const char *const parts[] = {"a",
                                         "007",
@@ -138,7 +138,7 @@ static unsigned random_value(char text[64], bool first)
     return ends;
 }
 
-static void put_field(const struct form *f, const char *text, unsigned column)
+static void put_csv_field(const struct form *f, const char *text, unsigned column)
 {
     bool quoted = f->quote_all || strpbrk(text, "\"\r\n") || strchr(text, f->delimiter);
     if (column)
@@ -151,7 +151,7 @@ static void put_field(const struct form *f, const char *text, unsigned column)
         buf_append(&file, &f->delimiter, 1);
 }
 
-static void put_row(const struct form *f)
+static void put_random_row(const struct form *f)
 {
     char name[16], text[64];
     struct buf value;
@@ -159,12 +159,12 @@ static void put_row(const struct form *f)
     buf_printf(&wanted, "%" PRIu64 " ", line);
     wire_map(&value, f->columns);
     for (unsigned i = 0; i < f->columns; i++) {
-        unsigned ends = random_value(text, i == 0);
+        unsigned ends = make_random_field_text(text, i == 0);
         (void)snprintf(name, sizeof name, "c%u", i);
         wire_cstr(&value, name);
         wire_cstr(&value, text);
         if (f->format == CSV) {
-            put_field(f, text, i);
+            put_csv_field(f, text, i);
             line += ends;
         }
     }
@@ -175,7 +175,7 @@ static void put_row(const struct form *f)
     buf_fini(&value);
 }
 
-static void put_header(const struct form *f, bool titled)
+static void put_csv_header(const struct form *f, bool titled)
 {
     char name[16];
     if (one_in(5)) {
@@ -189,7 +189,7 @@ static void put_header(const struct form *f, bool titled)
     }
     for (unsigned i = 0; i < f->columns; i++) {
         (void)snprintf(name, sizeof name, "c%u", i);
-        put_field(f, name, i);
+        put_csv_field(f, name, i);
     }
 }
 
@@ -209,14 +209,14 @@ static void make_random_file(uint64_t rows)
     line = 1;
     bool titled = rows > 20 && one_in(2);
     if (f.format == CSV)
-        put_header(&f, titled);
+        put_csv_header(&f, titled);
     buf_append(&file, "[", f.format == ARRAY);
     for (uint64_t i = 0; i < rows; i++) {
         buf_append(&file, ",", f.format == ARRAY && i);
         do
             put_line_end(&f);
         while ((i || !titled) && one_in(8)); /* only the title is set apart */
-        put_row(&f);
+        put_random_row(&f);
     }
     buf_append(&file, "]", f.format == ARRAY);
     if (one_in(2))
@@ -248,9 +248,10 @@ static void test_any_form_gives_the_same_rows(void **state)
         if (one_in(2))
             encode_with_bom(PICK(encodings));
         read_and_record_rows(buf_slice(&file), (struct rows_options){0});
-        if (strstr(text_of(&got), "a quote joins lines") && strchr("\t|", reader.dialect.delimiter))
+        if (strstr(nul_terminate_buffer(&got), "a quote joins lines") &&
+            strchr("\t|", reader.dialect.delimiter))
             read_and_record_rows(buf_slice(&file), (struct rows_options){.quoting = QUOTING_ON});
-        if (strcmp(text_of(&got), text_of(&wanted)) != 0)
+        if (strcmp(nul_terminate_buffer(&got), nul_terminate_buffer(&wanted)) != 0)
             fail_msg("seed %" PRIu64 ":\n%.300s\ninstead of\n%.300s", seed, got.data, wanted.data);
     }
 }
@@ -290,7 +291,7 @@ static void test_a_row_may_be_split_between_reads_at_any_byte(void **state)
                    "%" PRIu64 " {\"a\":\"x\\\"\\r\\ny\",\"b\":\"\"}\n"
                    "%" PRIu64 " {\"a\":\"\xc3\xb6\",\"b\":\"z\"}\n",
                    first, first + 2);
-        assert_string_equal(text_of(&got), text_of(&wanted));
+        assert_string_equal(nul_terminate_buffer(&got), nul_terminate_buffer(&wanted));
     }
 }
 
@@ -451,9 +452,11 @@ static void test_sample_files_give_the_expected_rows_and_remarks(void **state)
     size_t wrong = 0;
     for (size_t i = 0; i < COUNT(cases); i++) {
         read_and_record_rows(slice_str(cases[i].file), cases[i].options);
-        if (strstr(text_of(&got), cases[i].got) && strstr(text_of(&said), cases[i].said))
+        if (strstr(nul_terminate_buffer(&got), cases[i].got) &&
+            strstr(nul_terminate_buffer(&said), cases[i].said))
             continue;
-        print_error("%s\ngives\n%s%s", cases[i].file, text_of(&got), text_of(&said));
+        print_error("%s\ngives\n%s%s", cases[i].file, nul_terminate_buffer(&got),
+                    nul_terminate_buffer(&said));
         wrong++;
     }
     assert_int_equal(wrong, 0);
@@ -463,7 +466,7 @@ static void test_an_address_in_quotes_needs_no_remark(void **state)
 {
     (void)state;
     read_and_record_rows(slice_str("a,b\nAda,\"1 Main St\nLondon, UK\""), (struct rows_options){0});
-    assert_string_equal(text_of(&said), "2 columns, separated by commas: a, b\n");
+    assert_string_equal(nul_terminate_buffer(&said), "2 columns, separated by commas: a, b\n");
 }
 
 static void test_late_values_in_unnamed_columns_are_reported(void **state)
@@ -475,12 +478,13 @@ static void test_late_values_in_unnamed_columns_are_reported(void **state)
         buf_printf(&file, "1,2,,\n");
     buf_printf(&file, "1,2,3,\n1,2,,4\n1,2,3,,\n1,2,,\n");
     read_and_record_rows(buf_slice(&file), (struct rows_options){0});
-    assert_string_equal(strstr(text_of(&got), "202"),
+    assert_string_equal(strstr(nul_terminate_buffer(&got), "202"),
                         "202 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"3\"}\n"
                         "203 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"\",\"column_4\":\"4\"}\n"
                         "204? 5 fields instead of 4\n"
                         "205 {\"a\":\"1\",\"b\":\"2\"}\n");
-    assert_non_null(strstr(text_of(&said), "line 202 has a value in unnamed column 3"));
+    assert_non_null(
+        strstr(nul_terminate_buffer(&said), "line 202 has a value in unnamed column 3"));
 }
 
 static void test_a_large_array_inside_an_object_is_pointed_out(void **state)
@@ -492,7 +496,7 @@ static void test_a_large_array_inside_an_object_is_pointed_out(void **state)
         buf_printf(&file, ", {}");
     buf_printf(&file, "]}");
     read_and_record_rows(buf_slice(&file), (struct rows_options){0});
-    assert_non_null(strstr(text_of(&got), "the array under \"data\""));
+    assert_non_null(strstr(nul_terminate_buffer(&got), "the array under \"data\""));
 }
 
 /* read_and_record_rows() itself checks that the reader's memory stays bounded. */
@@ -509,7 +513,7 @@ static void test_an_endless_row_is_an_error(void **state)
         buf_printf(&file, "%s", rows[i][0]);
         memset(buf_reserve(&file, bytes), 'x', bytes);
         read_and_record_rows(slice_of(file.data, bytes), (struct rows_options){0});
-        assert_non_null(strstr(text_of(&got), rows[i][1]));
+        assert_non_null(strstr(nul_terminate_buffer(&got), rows[i][1]));
     }
 }
 

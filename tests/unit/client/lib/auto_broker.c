@@ -106,7 +106,7 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
 }
 
 /* Writes a job as a map with only its ID, or nil if this broker never accepted that job. */
-static void put_job(const struct auto_broker *b, struct buf *body, uint64_t id)
+static void encode_job_id_or_nil(const struct auto_broker *b, struct buf *body, uint64_t id)
 {
     char text[JOB_ID_TEXT_BYTES];
     if ((id & 0xff) != b->shard || id > b->next_id) {
@@ -127,7 +127,7 @@ static void on_get(struct auto_broker *b, const struct msg *m)
     buf_init(&body, 1 << 20);
     wire_array(&body, count);
     for (uint32_t i = 0; i < count; i++)
-        put_job(b, &body, slice_u64_at(m->get.ids, i));
+        encode_job_id_or_nil(b, &body, slice_u64_at(m->get.ids, i));
     r.reply.body = buf_slice(&body);
     send_answer(b, &r);
     buf_fini(&body);
@@ -146,7 +146,7 @@ static void on_list(struct auto_broker *b, const struct msg *m)
     buf_init(&body, 1 << 20);
     wire_array(&body, (uint32_t)count);
     for (uint64_t i = 0; i < count; i++)
-        put_job(b, &body, first + i * 256);
+        encode_job_id_or_nil(b, &body, first + i * 256);
     r.reply.body = buf_slice(&body);
     r.reply.more = count < left;
     r.reply.after = first + count * 256 - 256;

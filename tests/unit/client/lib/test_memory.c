@@ -31,14 +31,14 @@ static bool is_ok_or_fail_test(int error)
     return !error;
 }
 
-static void on_ack(void *user, const struct muster_ack *ack)
+static void count_ack(void *user, const struct muster_ack *ack)
 {
     (void)user;
     answered++;
     acknowledged += !ack->error;
 }
 
-static void on_end(void *user, const struct muster_end *end)
+static void ignore_job_end(void *user, const struct muster_end *end)
 {
     (void)user;
     (void)end;
@@ -48,11 +48,11 @@ static void submit_jobs(muster_client_t *client)
 {
     static const char *const keys[] = {NULL, "one", "two", "three"};
     struct muster_job job = MUSTER_JOB("k");
-    job.on_ack = on_ack;
+    job.on_ack = count_ack;
     job.nonblocking = true;
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         job.idempotency_key = keys[i];
-        job.on_end = keys[i] ? NULL : on_end;
+        job.on_end = keys[i] ? NULL : ignore_job_end;
         int error = muster_submit(client, &job);
         accepted += !error;
         if (error != MUSTER_EFULL) /* its broker has not answered yet */
@@ -74,7 +74,7 @@ static void submit_with_named_options(muster_client_t *client)
 }
 
 /* Each answer must be either complete or an error. */
-static void ask_questions(muster_client_t *client)
+static void try_get_list_and_pause(muster_client_t *client)
 {
     static const uint64_t unknown[BROKERS] = {1u << 20, (1u << 20) + 1};
     muster_reply_t *reply = NULL;
@@ -91,7 +91,7 @@ static void ask_questions(muster_client_t *client)
     muster_reply_destroy(&reply);
 }
 
-static void run_client(void (*work)(muster_client_t *))
+static void run_work_with_new_client(void (*work)(muster_client_t *))
 {
     const char *endpoints[BROKERS] = {brokers[0].endpoint, brokers[1].endpoint};
     struct muster_client_options options = {
@@ -114,7 +114,7 @@ static void test_the_client_survives_each_failed_allocation(void **state)
             sweep.spared[i] = brokers[i].thread;
         }
         sweep_arm(&sweep);
-        run_client(*work);
+        run_work_with_new_client(*work);
         sweep_arm(NULL);
         for (int i = 0; i < BROKERS; i++)
             auto_broker_stop(&brokers[i]);
@@ -127,7 +127,7 @@ static void test_the_client_survives_each_failed_allocation(void **state)
 int main(void)
 {
     static void (*works[])(muster_client_t *) = {submit_jobs, submit_with_named_options,
-                                                 ask_questions};
+                                                 try_get_list_and_pause};
     const struct CMUnitTest tests[] = {
         {"submitting", test_the_client_survives_each_failed_allocation, NULL, NULL, &works[0]},
         {"options by name", test_the_client_survives_each_failed_allocation, NULL, NULL, &works[1]},

@@ -32,7 +32,7 @@ static const char *const ordinary[] = {
 
 /* Returns whether the direct converter accepted the text. If so, its output must equal the tree
  * converter's; if not, its buffer must be unchanged. */
-static bool check_both_converters(struct slice text, size_t max)
+static bool convert_and_compare_with_tree(struct slice text, size_t max)
 {
     char why[256];
     struct buf direct, tree;
@@ -56,10 +56,10 @@ static void test_ordinary_text_is_converted_directly(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof ordinary / sizeof ordinary[0]; i++) {
         struct slice text = slice_str(ordinary[i]);
-        assert_true(check_both_converters(text, ROOM));
+        assert_true(convert_and_compare_with_tree(text, ROOM));
         for (size_t less = 1; less < text.len; less++) {
-            (void)check_both_converters(slice_of(text.data, less), ROOM);
-            (void)check_both_converters(text, less);
+            (void)convert_and_compare_with_tree(slice_of(text.data, less), ROOM);
+            (void)convert_and_compare_with_tree(text, less);
         }
     }
 }
@@ -77,8 +77,8 @@ static void test_arrays_and_objects_get_the_right_header_at_each_size(void **sta
             (void)buf_printf(&object, "%c\"%zu\":1", n ? ',' : '{', n);
         }
         assert_int_equal(buf_append(&array, "]", 1) | buf_append(&object, "}", 1), 0);
-        assert_true(check_both_converters(buf_slice(&array), ROOM));
-        assert_int_equal(check_both_converters(buf_slice(&object), ROOM), counts[i] < 256);
+        assert_true(convert_and_compare_with_tree(buf_slice(&array), ROOM));
+        assert_int_equal(convert_and_compare_with_tree(buf_slice(&object), ROOM), counts[i] < 256);
         buf_fini(&array);
         buf_fini(&object);
     }
@@ -101,7 +101,7 @@ static void test_both_converters_agree_on_mutated_text(void **state)
             memset(text + at, bytes[rng_below(&rng, sizeof bytes)], added);
             len = len + added - removed;
         }
-        converted += check_both_converters(slice_of(text, len), ROOM);
+        converted += convert_and_compare_with_tree(slice_of(text, len), ROOM);
     }
     assert_in_range(converted, ROUNDS / 20, ROUNDS / 2);
 }
@@ -131,7 +131,7 @@ static void test_numbers_are_read_and_printed_as_libc_does(void **state)
 
         double real = (double)integer / (double)(UINT64_C(1) << rng_below(&rng, 40));
         (void)snprintf(text, sizeof text, "%.*f", 1 + (int)rng_below(&rng, 10), real);
-        assert_true(check_both_converters(slice_str(text), ROOM));
+        assert_true(convert_and_compare_with_tree(slice_str(text), ROOM));
         real = strtod(text, NULL);
         for (int digits = 15; digits == 15 || strtod(text, NULL) != real; digits++)
             (void)snprintf(text, sizeof text, "%.*g", digits, real);

@@ -24,14 +24,14 @@ static pid_t worker;
 static bool kill_fails, poll_fails;
 
 /* The supervisor is the worker's child, a reaper the supervisor's. */
-static bool in_reaper(void)
+static bool is_reaper_process(void)
 {
     return getpid() != worker && getppid() != worker;
 }
 
 int __wrap_kill(pid_t pid, int sig)
 {
-    if (!kill_fails || !in_reaper())
+    if (!kill_fails || !is_reaper_process())
         return __real_kill(pid, sig);
     errno = EPERM;
     return -1;
@@ -39,7 +39,7 @@ int __wrap_kill(pid_t pid, int sig)
 
 int __wrap_poll(struct pollfd *fds, nfds_t count, int timeout)
 {
-    if (!poll_fails || timeout >= 0 || !in_reaper())
+    if (!poll_fails || timeout >= 0 || !is_reaper_process())
         return __real_poll(fds, count, timeout);
     errno = ENOMEM;
     return -1;

@@ -12,7 +12,7 @@ static void make_six_jobs_ready(void)
         report_last_job(OUTCOME_RELEASED, 0, 0);
 }
 
-static void lower_and_raise_concurrency(const char *group)
+static void check_lowering_and_raising_concurrency(const char *group)
 {
     make_six_jobs_ready();
     set_group_limit(group, concurrency_limit(2));
@@ -26,13 +26,13 @@ static void lower_and_raise_concurrency(const char *group)
 static void test_a_groups_own_concurrency_applies_to_ready_jobs(void **state)
 {
     (void)state;
-    lower_and_raise_concurrency("g");
+    check_lowering_and_raising_concurrency("g");
 }
 
 static void test_the_concurrency_of_each_group_applies_to_ready_jobs(void **state)
 {
     (void)state;
-    lower_and_raise_concurrency(NULL);
+    check_lowering_and_raising_concurrency(NULL);
 }
 
 static void test_a_concurrency_applies_to_ready_jobs_after_a_restart(void **state)

@@ -21,7 +21,7 @@ static struct queue_view queue;
 static struct limit_view last_limit;
 static uint32_t limit_count, commits;
 
-static void record_reply(const struct action *a)
+static void record_queue_or_limit_reply(const struct action *a)
 {
     if (a->type == ACT_REPLY_QUEUES)
         queue = a->reply.queues[0];
@@ -41,7 +41,7 @@ static int set_up(void **state)
     options.lease_ms = options.heartbeat_ms = 100 * (uint64_t)HOLD_MAX_MS; /* no lease ends */
     scope = *(enum limit_scope *)*state;
     crowd_start(&crowd, &options);
-    crowd.on_action = record_reply;
+    crowd.on_action = record_queue_or_limit_reply;
     crowd.on_committed = count_store_ops;
     return 0;
 }
@@ -103,7 +103,7 @@ static uint64_t snooze_with_hold(uint64_t ms, enum hold_scope what, uint32_t run
     return text.id;
 }
 
-static enum hold_scope hold_scope_to_test(void)
+static enum hold_scope hold_scope_for_tested_limit(void)
 {
     return scope == LIMIT_OF_KIND ? HOLD_GROUP : HOLD_QUEUE; /* these jobs have no group */
 }
@@ -283,8 +283,8 @@ static void test_a_hold_outlasts_a_restart_and_costs_nothing(void **state)
     (void)state;
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 2, 2);
-    uint64_t id = snooze_with_hold(30000, hold_scope_to_test(), 0);
-    snooze_with_hold(20000, hold_scope_to_test(), 0); /* the later one wins */
+    uint64_t id = snooze_with_hold(30000, hold_scope_for_tested_limit(), 0);
+    snooze_with_hold(20000, hold_scope_for_tested_limit(), 0); /* the later one wins */
     send_question(EV_QUEUES);
     assert_int_equal(queue.holds, 2);
     crash_and_restart();
@@ -310,7 +310,7 @@ static void test_a_hold_lasts_at_most_a_day_and_can_be_lifted(void **state)
     (void)state;
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 1, 1);
-    snooze_with_hold(3 * (uint64_t)HOLD_MAX_MS, hold_scope_to_test(), 0);
+    snooze_with_hold(3 * (uint64_t)HOLD_MAX_MS, hold_scope_for_tested_limit(), 0);
     send_question(EV_LIMITS);
     assert_int_equal(last_limit.row.hold.until_ms, harness_wall_ms(&crowd.h) + HOLD_MAX_MS);
     change_limit(LIMIT_HOLD, (struct limit){0}, 0);
@@ -329,7 +329,7 @@ static void test_holds_by_hand_are_limited_in_number_and_those_of_handlers_are_n
     }
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 1, 1);
-    snooze_with_hold(1000, hold_scope_to_test(), 0);
+    snooze_with_hold(1000, hold_scope_for_tested_limit(), 0);
     send_question(EV_LIMITS);
     assert_int_equal(limit_count, LIMITS_MAX + 1);
     assert_int_equal(crowd.given, 1);
@@ -340,7 +340,7 @@ static void test_a_stale_result_sets_no_hold(void **state)
     (void)state;
     crowd_submit(&crowd, "a", 9, 8, 0);
     crowd_hello(&crowd, 1, 1);
-    snooze_with_hold(1000, hold_scope_to_test(), 1);
+    snooze_with_hold(1000, hold_scope_for_tested_limit(), 1);
     send_question(EV_LIMITS);
     assert_int_equal(limit_count, 0);
 }

@@ -11,7 +11,7 @@ static struct {
     uint64_t expired, parked, searches, most_at_once;
 } seen;
 
-static void count_ends(const struct batch *b)
+static void tally_expiries_parks_and_searches(const struct batch *b)
 {
     uint64_t before = seen.expired;
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++) {
@@ -28,7 +28,7 @@ static int set_up_with_counters(void **state)
 {
     memset(&seen, 0, sizeof seen);
     set_up(state);
-    crowd.on_committed = count_ends;
+    crowd.on_committed = tally_expiries_parks_and_searches;
     return 0;
 }
 

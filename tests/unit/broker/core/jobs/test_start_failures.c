@@ -15,7 +15,7 @@
 
 static struct crowd crowd;
 
-static void start_with_worker(uint32_t slots)
+static void start_core_with_worker(uint32_t slots)
 {
     struct core_options options = CORE_OPTIONS_DEFAULT;
     options.heartbeat_ms = 600000; /* the worker sends no heartbeats */
@@ -54,7 +54,7 @@ static void pauses_after_start_failures_double_up_to_a_minute(void **unused)
 {
     static const uint32_t seconds[] = {1, 2, 4, 8, 16, 32, 60, 60};
     (void)unused;
-    start_with_worker(3);
+    start_core_with_worker(3);
     crowd_submit(&crowd, "a", 100, 10, 0);
     report_all_held(OUTCOME_FAILED, "not_executable");
     for (size_t i = 0; i < sizeof seconds / sizeof seconds[0]; i++) {
@@ -75,7 +75,7 @@ static void pauses_after_start_failures_double_up_to_a_minute(void **unused)
 static void successes_between_start_failures_prevent_a_pause(void **unused)
 {
     (void)unused;
-    start_with_worker(1);
+    start_core_with_worker(1);
     for (int i = 0; i < 20; i++) {
         crowd_submit(&crowd, "a", 1, 10, 0);
         for (int run = 0; run < 4; run++) /* there is no other worker to wait for */
@@ -91,7 +91,7 @@ static void successes_between_start_failures_prevent_a_pause(void **unused)
 static void many_failing_kinds_do_not_block_another(void **unused)
 {
     (void)unused;
-    start_with_worker(KINDS * 4);
+    start_core_with_worker(KINDS * 4);
     for (int i = 0; i < KINDS; i++) {
         char kind[16];
         snprintf(kind, sizeof kind, "k%d", i);

@@ -18,7 +18,7 @@ static struct harness h;
 static struct translator translator = {.max_payload = 1000};
 static struct broker broker; /* broker.body has the last answer */
 
-static void build_answer(void *ctx, const struct action *action)
+static void encode_if_answer_action(void *ctx, const struct action *action)
 {
     struct action a = *action;
     (void)ctx;
@@ -27,7 +27,7 @@ static void build_answer(void *ctx, const struct action *action)
         a.answer.by(&broker, &a);
 }
 
-static const struct harness_hooks hooks = {.action = build_answer};
+static const struct harness_hooks hooks = {.action = encode_if_answer_action};
 
 static void send_client_message(const struct msg *msg)
 {

@@ -16,20 +16,20 @@ static struct {
 
 static char lines[4096];
 
-static void add_line(void *user, const char *line)
+static void record_report_line(void *user, const char *line)
 {
     (void)user;
     size_t len = strlen(lines);
     snprintf(lines + len, sizeof lines - len, "%s\n", line);
 }
 
-static void add_note(void *user, enum note note, const char *line)
+static void record_salvage_note(void *user, enum note note, const char *line)
 {
     (void)note;
-    add_line(user, line);
+    record_report_line(user, line);
 }
 
-static void expect_line(const char *words)
+static void expect_reported_text(const char *words)
 {
     if (!strstr(lines, words))
         fail_msg("\"%s\" is not among: %s", words, lines);
@@ -70,10 +70,10 @@ static int tear_down(void **state)
 
 static void expect_verify_problem(struct fixture *fx, const char *words)
 {
-    struct verify v = {.engine = fx->engine, .on_problem = add_line};
+    struct verify v = {.engine = fx->engine, .on_problem = record_report_line};
     lines[0] = '\0';
     assert_int_equal(verify_records(&v), 0);
-    expect_line(words);
+    expect_reported_text(words);
 }
 
 /* Replaces the store by what is salvaged of it, in a transaction again. */
@@ -81,7 +81,7 @@ static void salvage_store_with(struct fixture *fx, struct remains *remains)
 {
     struct engine *engine;
     struct store *to;
-    const struct salvage settings = {.now_ms = fx->wall_ms, .on_note = add_note};
+    const struct salvage settings = {.now_ms = fx->wall_ms, .on_note = record_salvage_note};
     lines[0] = '\0';
     remains->rows = fx->engine;
     assert_int_equal(engine_mem(&engine, 0), 0);
@@ -138,13 +138,14 @@ static void put_done_step(struct fixture *fx, uint64_t id, const char *name, uin
     assert_int_equal(step_put(fx->store, id, &step), 0);
 }
 
-static void put_totals(struct fixture *fx, uint64_t id, uint64_t value_bytes, const char *awaited)
+static void put_step_totals(struct fixture *fx, uint64_t id, uint64_t value_bytes,
+                            const char *awaited)
 {
     const struct step_totals totals = {3, value_bytes, slice_str(awaited)};
     assert_int_equal(step_totals_put(fx->store, id, &totals), 0);
 }
 
-static void toggle_flag(struct fixture *fx, uint64_t id, uint32_t flag)
+static void toggle_stored_job_flag(struct fixture *fx, uint64_t id, uint32_t flag)
 {
     struct record job = read_job(fx, id);
     job.head.flags ^= flag;
@@ -169,9 +170,9 @@ static void a_lost_step_parks_its_job_and_the_others_keep_their_numbers(void **s
     expect_verify_problem(fx, "its steps do not match their totals");
     delete_step(fx, ids.parked, "c");
     salvage_store(fx);
-    expect_line("parked: job");
-    expect_line("still parked: job");
-    expect_line("steps or signals may be lost");
+    expect_reported_text("parked: job");
+    expect_reported_text("still parked: job");
+    expect_reported_text("steps or signals may be lost");
     expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "(lost step 1) b c ");
     expect_state_and_steps(fx, ids.parked, JOB_PARKED, "a b (lost step 3) ");
     expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
@@ -182,7 +183,7 @@ static void missing_totals_are_reported_and_park_the_job(void **state)
     struct fixture *fx = *state;
     delete_step(fx, ids.running, "");
     expect_verify_problem(fx, "its steps do not match their totals");
-    expect_line("the totals of its job do not count it");
+    expect_reported_text("the totals of its job do not count it");
     for (const char *const *name = (const char *[]){"", "a", "b", "c", NULL}; *name; name++)
         delete_step(fx, ids.asleep, *name);
     salvage_store(fx);
@@ -198,7 +199,7 @@ static void an_unreadable_step_is_reported_as_a_loss(void **state)
     assert_int_equal(row_put_empty(fx->store, TABLE_STEP, key), 0);
     expect_verify_problem(fx, "the record is damaged");
     salvage_store(fx);
-    expect_line("may be lost: steps and signals");
+    expect_reported_text("may be lost: steps and signals");
     expect_state_and_steps(fx, ids.running, JOB_PARKED, "a (lost step 2) c ");
 }
 
@@ -217,11 +218,11 @@ static void uncounted_steps_are_reported_and_park_the_job(void **state)
 static void wrong_totals_are_derived_again(void **state)
 {
     struct fixture *fx = *state;
-    put_totals(fx, ids.running, 3, "c");
+    put_step_totals(fx, ids.running, 3, "c");
     expect_verify_problem(fx, "its steps do not match their totals");
-    put_totals(fx, ids.running, 2, "unknown");
+    put_step_totals(fx, ids.running, 2, "unknown");
     expect_verify_problem(fx, "its steps do not match their totals");
-    put_totals(fx, ids.running, 3, "unknown");
+    put_step_totals(fx, ids.running, 3, "unknown");
     salvage_store(fx);
     expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
 }
@@ -233,7 +234,7 @@ static void a_job_must_not_sleep_without_an_open_step(void **state)
     expect_verify_problem(fx, "it is asleep, but");
     salvage_store(fx);
     expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a b c ");
-    toggle_flag(fx, ids.running, JOB_ASLEEP);
+    toggle_stored_job_flag(fx, ids.running, JOB_ASLEEP);
     expect_verify_problem(fx, "it is asleep, but");
 }
 
@@ -241,7 +242,7 @@ static void a_job_whose_row_is_older_than_its_steps_keeps_them(void **state)
 {
     struct fixture *fx = *state;
     struct key k;
-    toggle_flag(fx, ids.parked, JOB_STEPS);
+    toggle_stored_job_flag(fx, ids.parked, JOB_STEPS);
     expect_verify_problem(fx, "no such job has steps");
     struct record job = read_job(fx, ids.running);
     assert_int_equal(job_hold(fx->store, &job), 0);
@@ -262,7 +263,7 @@ static void the_steps_of_a_lost_job_are_dropped(void **state)
     assert_int_equal(row_del(fx->store, TABLE_JOB, key_u64(&k, ids.asleep)), 0);
     expect_verify_problem(fx, "no such job has steps");
     salvage_store(fx);
-    expect_line("lost: job");
+    expect_reported_text("lost: job");
 }
 
 static void parked_bytes_that_omit_steps_are_reported(void **state)
@@ -275,7 +276,7 @@ static void parked_bytes_that_omit_steps_are_reported(void **state)
                               .value = slice_of(value, sizeof value),
                               .value_bytes = sizeof value};
     assert_int_equal(step_put(fx->store, ids.parked, &step), 0);
-    put_totals(fx, ids.parked, 2 + sizeof value, "c");
+    put_step_totals(fx, ids.parked, 2 + sizeof value, "c");
     expect_verify_problem(fx, "its bytes do not cover the job's steps");
     salvage_store(fx);
 }
@@ -298,7 +299,7 @@ static void lost_commits_park_all_jobs_with_steps_that_have_run(void **state)
     expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a b c ");
     expect_state_and_steps(fx, ids.running, JOB_PARKED, "a b c ");
     expect_state_and_steps(fx, delayed, JOB_SCHEDULED, "a ");
-    expect_line("still scheduled: job");
+    expect_reported_text("still scheduled: job");
     struct record job;
     assert_int_equal(job_get(fx->store, plain, &job), MUSTER_ENOTFOUND); /* it is in its lane */
 }
@@ -318,7 +319,7 @@ static void steps_in_the_history_must_decode(void **state)
     assert_int_equal(row_put(fx->store, &e, TABLE_HISTORY, key_slice(&k), PUT_SET), 0);
     expect_verify_problem(fx, "table history");
     salvage_store(fx);
-    expect_line("may be lost: finished jobs");
+    expect_reported_text("may be lost: finished jobs");
 }
 
 #define DAMAGE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)

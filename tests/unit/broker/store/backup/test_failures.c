@@ -87,7 +87,7 @@ static int back_up_to(struct fixture *fx, const char *directory)
     return backup_run(&b, why, sizeof why);
 }
 
-static int back_up(struct fixture *fx)
+static int back_up_to_target(struct fixture *fx)
 {
     return back_up_to(fx, target);
 }
@@ -133,7 +133,7 @@ static void check_jobs_kept(struct fixture *fx, int error)
     assert_true(has_all_jobs(target));
 }
 
-static void check_next_start(struct fixture *fx, int error)
+static void check_store_opens_and_remove(struct fixture *fx, int error)
 {
     (void)error;
     if (open_and_close_store(fx) != 0)
@@ -185,7 +185,7 @@ static int tear_down(void **state)
 
 static void a_backup_is_whole_or_removed(void **state)
 {
-    fail_each_call(*state, back_up, check_and_remove_copy);
+    fail_each_call(*state, back_up_to_target, check_and_remove_copy);
 }
 
 static void a_restore_is_whole_or_removed(void **state)
@@ -204,7 +204,7 @@ static void compacting_and_starting_lose_no_job(void **state)
  * make the broker overlook it. */
 static void a_partial_backup_is_not_opened_whichever_call_fails(void **state)
 {
-    assert_int_equal(back_up(*state), 0);
+    assert_int_equal(back_up_to_target(*state), 0);
     file_remove(target, BACKUP_FILE);
     reason = EIO;
     for (struct sweep s = {0}; sweep_next(&s);) {
@@ -217,7 +217,7 @@ static void a_partial_backup_is_not_opened_whichever_call_fails(void **state)
 
 static void a_failed_first_start_can_be_repeated(void **state)
 {
-    fail_each_call(*state, open_and_close_store, check_next_start);
+    fail_each_call(*state, open_and_close_store, check_store_opens_and_remove);
 }
 
 #if MUSTER_STORE_PG
@@ -232,14 +232,14 @@ SWEEP_WRAP(int, PQsendQueryParams,
 static struct db db; /* the test's own connection */
 static uint32_t shard = 1000;
 
-static int move_to_pg(struct fixture *fx)
+static int import_shard_into_pg(struct fixture *fx)
 {
     (void)fx;
     struct pg_move m = {.address = db.address, .data = target, .shard = ++shard};
     return pg_import_shard(&m, why, sizeof why);
 }
 
-static void check_move_to_pg(struct fixture *fx, int error)
+static void check_import_whole_or_absent(struct fixture *fx, int error)
 {
     (void)fx;
     uint64_t rows[2];
@@ -252,7 +252,7 @@ static void check_move_to_pg(struct fixture *fx, int error)
     assert_int_equal(rows[1], !error);
 }
 
-static int move_from_pg(struct fixture *fx)
+static int export_shard_from_pg(struct fixture *fx)
 {
     (void)fx;
     struct inspection found = {0};
@@ -260,9 +260,9 @@ static int move_from_pg(struct fixture *fx)
     return pg_export_shard(&m, why, sizeof why);
 }
 
-static void check_move_from_pg(struct fixture *fx, int error)
+static void check_export_whole_after_retry(struct fixture *fx, int error)
 {
-    if (error && file_find(target, DATA_FILE, why, sizeof why) && move_from_pg(fx) != 0)
+    if (error && file_find(target, DATA_FILE, why, sizeof why) && export_shard_from_pg(fx) != 0)
         fail_msg("the next move: %s", why);
     check_and_remove_copy(fx, 0);
 }
@@ -281,14 +281,14 @@ static void a_failed_move_to_or_from_pg_can_be_repeated(void **state)
 {
     assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
     assert_int_equal(restore_backup(*state), 0);
-    fail_each_call_alone(*state, move_to_pg, check_move_to_pg);
-    assert_int_equal(move_to_pg(*state), 0);
+    fail_each_call_alone(*state, import_shard_into_pg, check_import_whole_or_absent);
+    assert_int_equal(import_shard_into_pg(*state), 0);
     remove_tree(target);
-    fail_each_call_alone(*state, move_from_pg, check_move_from_pg);
+    fail_each_call_alone(*state, export_shard_from_pg, check_export_whole_after_retry);
     db_close(&db);
 }
 
-static int follow_shard(struct fixture *fx, uint32_t number)
+static int catch_up_local_copy(struct fixture *fx, uint32_t number)
 {
     struct local_copy copy;
     struct store_options options = fx->options;
@@ -301,15 +301,15 @@ static int follow_shard(struct fixture *fx, uint32_t number)
     return error;
 }
 
-static int follow_empty_shard(struct fixture *fx)
+static int catch_up_with_empty_shard(struct fixture *fx)
 {
-    return follow_shard(fx, shard + 1);
+    return catch_up_local_copy(fx, shard + 1);
 }
 
-static int follow_after_reboot(struct fixture *fx)
+static int invalidate_copy_and_catch_up(struct fixture *fx)
 {
     local_copy_invalidate(target);
-    return follow_empty_shard(fx);
+    return catch_up_with_empty_shard(fx);
 }
 
 static void check_copy_set_aside(struct fixture *fx, int error)
@@ -324,18 +324,18 @@ static void check_copy_set_aside(struct fixture *fx, int error)
     snprintf(copy, sizeof copy, "%s/postgresql", target);
     assert_true(has_all_jobs(aside) || (error && has_all_jobs(copy)));
     remove_tree(target);
-    assert_int_equal(follow_shard(fx, shard), 0);
+    assert_int_equal(catch_up_local_copy(fx, shard), 0);
 }
 
 static void a_copy_that_is_ahead_is_never_lost(void **state)
 {
     assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
     assert_int_equal(restore_backup(*state), 0);
-    assert_int_equal(move_to_pg(*state), 0);
+    assert_int_equal(import_shard_into_pg(*state), 0);
     remove_tree(target);
-    assert_int_equal(follow_shard(*state, shard), 0);
-    fail_each_call_alone(*state, follow_empty_shard, check_copy_set_aside);
-    fail_each_call_alone(*state, follow_after_reboot, check_copy_set_aside);
+    assert_int_equal(catch_up_local_copy(*state, shard), 0);
+    fail_each_call_alone(*state, catch_up_with_empty_shard, check_copy_set_aside);
+    fail_each_call_alone(*state, invalidate_copy_and_catch_up, check_copy_set_aside);
     db_close(&db);
 }
 

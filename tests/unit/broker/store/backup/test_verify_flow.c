@@ -13,8 +13,8 @@ static struct {
 static char problems[4096];
 
 /* Submits `count` jobs with this one-letter key as their group, or as their unique key. */
-static uint64_t submit_with_key(struct fixture *fx, const char *key, uint32_t count, bool ordered,
-                                bool unique)
+static uint64_t submit_grouped_or_unique(struct fixture *fx, const char *key, uint32_t count,
+                                         bool ordered, bool unique)
 {
     static const uint8_t ones[] = {1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0};
     struct op *op = fx_submit(fx, 1, count, "job");
@@ -27,7 +27,7 @@ static uint64_t submit_with_key(struct fixture *fx, const char *key, uint32_t co
 }
 
 /* Group o is owned, t waits for a worker, a is on the agenda, s has a run that is stopping. */
-static void fill_store(struct fixture *fx)
+static void fill_store_with_groups(struct fixture *fx)
 {
     static const struct limit_row each_group = {.scope = LIMIT_OF_EACH_GROUP,
                                                 .name = {(const uint8_t *)"q", 1},
@@ -36,12 +36,13 @@ static void fill_store(struct fixture *fx)
     fx_op(fx, OP_LIMIT)->limit.row = each_group;
     fx_commit(fx);
     fx_op(fx, OP_UNBLOCK)->unblock.most = 1; /* ends the sweep after the limit */
-    ids.ordered = submit_with_key(fx, "o", 3, true, false);
-    ids.shared = submit_with_key(fx, "t", 3, false, false);
-    ids.unique = submit_with_key(fx, "u", 1, false, true);
-    fx_end(fx, submit_with_key(fx, "a", 2, false, false), 1, JOB_COMPLETED)->flags = JOB_HAS_ROW;
+    ids.ordered = submit_grouped_or_unique(fx, "o", 3, true, false);
+    ids.shared = submit_grouped_or_unique(fx, "t", 3, false, false);
+    ids.unique = submit_grouped_or_unique(fx, "u", 1, false, true);
+    fx_end(fx, submit_grouped_or_unique(fx, "a", 2, false, false), 1, JOB_COMPLETED)->flags =
+        JOB_HAS_ROW;
     struct end_row *cancel =
-        fx_end(fx, submit_with_key(fx, "s", 1, false, false), 1, JOB_CANCELLED);
+        fx_end(fx, submit_grouped_or_unique(fx, "s", 1, false, false), 1, JOB_CANCELLED);
     cancel->flags = JOB_HAS_ROW;
     cancel->by_hand = cancel->ran = true;
     fx_commit(fx);
@@ -94,7 +95,7 @@ static void missing_or_unreadable_rows_are_reported(void **state)
     };
     struct fixture *fx = *state;
     struct key k;
-    fill_store(fx);
+    fill_store_with_groups(fx);
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
         enum table table = tables[t].table;
         assert_int_equal(fx_rows(fx, table), tables[t].rows);
@@ -160,7 +161,7 @@ static void move_active_count(struct fixture *fx, struct group_record *to, const
 static void inconsistent_groups_are_reported(void **state)
 {
     struct fixture *fx = *state;
-    fill_store(fx);
+    fill_store_with_groups(fx);
     GROUP_WITH("o", g.state.active++, "miscounts");
     GROUP_WITH("o", move_active_count(fx, &g, "s"), "miscounts");
     GROUP_WITH("o", g.state.blocked--, "miscounts");
@@ -190,7 +191,7 @@ static void inconsistent_jobs_are_reported(void **state)
 {
     struct fixture *fx = *state;
     struct key k;
-    fill_store(fx);
+    fill_store_with_groups(fx);
     uint64_t blocked = ids.shared + 256;
     JOB_WITH(ids.shared, r.head.flags |= JOB_BLOCKED, "the record is damaged");
     JOB_WITH(ids.shared, r.spec.group_key = SLICE_EMPTY, "the record is damaged");

@@ -123,7 +123,7 @@ static void test_a_parked_owner_that_is_deleted_by_age_frees_its_group(void **st
 }
 
 /* Commits, and checks that the file has not grown by more than room_needed() predicted. */
-static void commit_within_room(struct fixture *fx)
+static void commit_and_check_growth(struct fixture *fx)
 {
     struct room before = {0}, after = {0};
     assert_int_equal(engine_room(fx->engine, 0, &before), 0);
@@ -139,12 +139,12 @@ static void test_a_new_limit_reaches_many_groups_in_slices(void **state)
     fx_lane(fx, 1, "default", "k");
     limit_each_group(fx, (struct limit){.capped = true});
     submit_to_groups(fx, MANY, MANY, KEY_MAX_BYTES);
-    commit_within_room(fx);
+    commit_and_check_growth(fx);
     limit_each_group(fx, (struct limit){0});
     uint32_t ready = 0;
     for (bool more = true; more;) {
         struct op *op = add_unblock_op(fx, 2000, 0);
-        commit_within_room(fx);
+        commit_and_check_growth(fx);
         ready += op->unblock.count;
         more = op->unblock.more;
     }
@@ -197,7 +197,7 @@ static void overwrite_group_row(struct fixture *fx, struct group_record r)
     assert_int_equal(engine_commit(fx->engine), 0);
 }
 
-static void assert_group_is_damage(struct fixture *fx, struct group_record r)
+static void assert_group_row_causes_damage(struct fixture *fx, struct group_record r)
 {
     overwrite_group_row(fx, r);
     submit_to_groups(fx, 1, 1, 5);
@@ -233,7 +233,8 @@ static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
     }
 }
 
-static void assert_miscount(struct fixture *fx, uint64_t *count, const char *report)
+static void zero_counter_and_expect_miscount(struct fixture *fx, uint64_t *count,
+                                             const char *report)
 {
     *count = 0;
     assert_int_equal(fx_try_commit(fx), 0);
@@ -255,13 +256,13 @@ static void test_a_wrong_count_of_a_queue_is_reported(void **state)
     }
     fx_commit(fx);
     complete_job(fx, id);
-    assert_miscount(fx, &q->counters.failing, "failing jobs of queue default");
+    zero_counter_and_expect_miscount(fx, &q->counters.failing, "failing jobs of queue default");
     complete_job(fx, id + 256);
-    assert_miscount(fx, &lane->rows, "jobs in a lane of queue default");
+    zero_counter_and_expect_miscount(fx, &lane->rows, "jobs in a lane of queue default");
     complete_job(fx, id + 2 * 256);
-    assert_miscount(fx, &q->counters.parked, "parked jobs of queue default");
+    zero_counter_and_expect_miscount(fx, &q->counters.parked, "parked jobs of queue default");
     fx_end(fx, id + 3 * 256, 1, JOB_COMPLETED);
-    assert_miscount(fx, &q->counters.ready, "ready jobs of queue default");
+    zero_counter_and_expect_miscount(fx, &q->counters.ready, "ready jobs of queue default");
 }
 
 static void test_an_impossible_group_record_is_damage(void **state)
@@ -277,7 +278,7 @@ static void test_an_impossible_group_record_is_damage(void **state)
     fx_lane(fx, 1, "default", "k");
     fx_commit(fx);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
-        assert_group_is_damage(fx, wrong[i]);
+        assert_group_row_causes_damage(fx, wrong[i]);
 }
 
 static void test_a_job_in_line_for_another_lane_is_damage(void **state)

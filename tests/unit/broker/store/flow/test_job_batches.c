@@ -453,8 +453,8 @@ static void test_batches_are_listed_by_name_state_and_right(void **state)
     }
 }
 
-static struct op *read_one_result(struct fixture *fx, const char *name, uint64_t after,
-                                  const struct access *access)
+static struct op *read_one_batch_result(struct fixture *fx, const char *name, uint64_t after,
+                                        const struct access *access)
 {
     struct op *op = fx_op(fx, OP_BATCH_RESULTS);
     op->access = access;
@@ -469,14 +469,14 @@ static void test_results_are_read_in_pages(void **state)
 {
     struct fixture *fx = *state;
     uint64_t first = add_three_batches(fx);
-    const struct op *op = read_one_result(fx, "a1", 0, NULL);
+    const struct op *op = read_one_batch_result(fx, "a1", 0, NULL);
     assert_int_equal(op->batch_results.rows[0].id, first);
     assert_true(slice_is(op->batch_results.rows[0].result, "\x07"));
-    op = read_one_result(fx, "a1", op->batch_results.last, NULL);
+    op = read_one_batch_result(fx, "a1", op->batch_results.last, NULL);
     assert_int_equal(op->batch_results.rows[0].id, first + ID_STEP);
     assert_int_equal(op->batch_results.last, 0);
-    assert_int_equal(read_one_result(fx, "a1", 0, &elsewhere)->result, MUSTER_EDENIED);
-    assert_int_equal(read_one_result(fx, "none", 0, NULL)->result, MUSTER_ENOTFOUND);
+    assert_int_equal(read_one_batch_result(fx, "a1", 0, &elsewhere)->result, MUSTER_EDENIED);
+    assert_int_equal(read_one_batch_result(fx, "none", 0, NULL)->result, MUSTER_ENOTFOUND);
 }
 
 static void test_a_waiter_shows_the_batch_that_it_waits_for(void **state)
@@ -490,7 +490,7 @@ static void test_a_waiter_shows_the_batch_that_it_waits_for(void **state)
     blob_unref(shown.memory);
 }
 
-static void put_batch(struct fixture *fx, const char *name, struct job_batch b)
+static void overwrite_batch_row(struct fixture *fx, const char *name, struct job_batch b)
 {
     struct enc e;
     b.queue = slice_str("q");
@@ -524,7 +524,7 @@ static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
         b.pending = cases[i].pending;
         b.parked = cases[i].parked;
         b.waiters = cases[i].waiters;
-        put_batch(fx, "b", b);
+        overwrite_batch_row(fx, "b", b);
         fx_end(fx, first + cases[i].ends * 256, 1, JOB_CANCELLED)->flags =
             cases[i].ends ? JOB_HAS_ROW : 0;
         assert_int_equal(fx_try_commit(fx), 0);

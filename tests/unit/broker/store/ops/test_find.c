@@ -156,8 +156,8 @@ static void each_call_of_a_search_examines_a_bounded_part(void **state)
     }
 }
 
-static void fail_once(struct fixture *fx, uint64_t id, uint8_t state, uint32_t failures,
-                      uint64_t at_ms)
+static void add_failed_attempt(struct fixture *fx, uint64_t id, uint8_t state, uint32_t failures,
+                               uint64_t at_ms)
 {
     struct job_head head = fx_failed_head(fx, id, state);
     head.failures = failures;
@@ -177,9 +177,9 @@ static void failing_jobs_are_found_by_failures_and_time(void **state)
     for (int i = 0; i < 4; i++)
         ids[i] = submit_job(fx, 1, ARGS("\xa1", "a"));
     expect_found(fx, &(struct job_search){.failing = 1}, NULL, 0);
-    fail_once(fx, ids[0], JOB_SCHEDULED, 1, 1000);
-    fail_once(fx, ids[1], JOB_READY, 3, 2000);
-    fail_once(fx, ids[2], JOB_PARKED, 3, 2000);
+    add_failed_attempt(fx, ids[0], JOB_SCHEDULED, 1, 1000);
+    add_failed_attempt(fx, ids[1], JOB_READY, 3, 2000);
+    add_failed_attempt(fx, ids[2], JOB_PARKED, 3, 2000);
     expect_found(fx, &(struct job_search){.failing = 1}, ids, 2);
     expect_found(fx, &(struct job_search){.failing = 3}, ids + 1, 1);
     expect_found(fx, &(struct job_search){.failing = 1, .since_ms = 2000}, ids + 1, 1);
@@ -195,7 +195,8 @@ static void failing_jobs_are_found_by_failures_and_time(void **state)
 static const struct engine_type *uncounted;
 static uint32_t jobs_read;
 
-static int counted_get(struct engine *e, enum table table, struct slice key, struct slice *ret)
+static int get_counting_job_reads(struct engine *e, enum table table, struct slice key,
+                                  struct slice *ret)
 {
     jobs_read += table == TABLE_JOB;
     return uncounted->get(e, table, key, ret);
@@ -207,7 +208,7 @@ static void expect_search_reads_few_jobs(struct fixture *fx, int state, struct j
                                          uint32_t count)
 {
     struct engine_type counting = *(uncounted = fx->engine->type);
-    counting.get = counted_get;
+    counting.get = get_counting_job_reads;
     struct op *op = fx_op(fx, OP_LIST);
     op->list.state = state;
     op->list.before = UINT64_MAX;
@@ -244,10 +245,10 @@ static void failing_jobs_are_found_cheaply_among_scheduled_ones(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    fail_once(fx, submit_job(fx, 1, ""), JOB_SCHEDULED, 1, fx->wall_ms);
+    add_failed_attempt(fx, submit_job(fx, 1, ""), JOB_SCHEDULED, 1, fx->wall_ms);
     (void)submit_and_park(fx, 1);
     (void)submit_scheduled(fx, 1, MANY);
-    fail_once(fx, submit_job(fx, 1, ""), JOB_READY, 2, fx->wall_ms);
+    add_failed_attempt(fx, submit_job(fx, 1, ""), JOB_READY, 2, fx->wall_ms);
     fx_commit(fx);
     expect_search_reads_few_jobs(fx, LIST_ANY, (struct job_search){.failing = 1}, 2);
     expect_search_reads_few_jobs(fx, LIST_ANY,
@@ -313,7 +314,7 @@ static void fill_store_randomly(struct fixture *fx, struct rng *rng)
             if (ended[n])
                 (void)fx_end(fx, id, n < SEEDED_JOBS / 2 ? 1 : 2, state);
             else /* without failures, it is as after a retry by hand */
-                fail_once(fx, id, state, (uint32_t)rng_below(rng, 3), fx->wall_ms);
+                add_failed_attempt(fx, id, state, (uint32_t)rng_below(rng, 3), fx->wall_ms);
         }
         fx_commit(fx);
     }

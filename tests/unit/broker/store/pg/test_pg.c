@@ -29,7 +29,7 @@ static int tear_down(void **state)
     return fixture_down(state);
 }
 
-static uint64_t query_number(const char *format, uint32_t shard)
+static uint64_t query_number_for_shard(const char *format, uint32_t shard)
 {
     char sql[256];
     uint64_t number;
@@ -90,12 +90,13 @@ static void work_until_snapshot(struct fixture *fx)
     fx->pg.snapshot_bytes = 1;
     fx_reopen(fx);
     fx_lane(fx, 1, "default", "mail");
-    for (int i = 0; i < 100 && query_number("SELECT min(number) FROM muster.log WHERE shard = ",
-                                            fx->pg.shard) == 1;
+    for (int i = 0;
+         i < 100 && query_number_for_shard("SELECT min(number) FROM muster.log WHERE shard = ",
+                                           fx->pg.shard) == 1;
          i++)
         submit_and_complete_rounds(fx, 60);
-    assert_true(query_number("SELECT min(number) FROM muster.log WHERE shard = ", fx->pg.shard) >
-                1);
+    assert_true(query_number_for_shard("SELECT min(number) FROM muster.log WHERE shard = ",
+                                       fx->pg.shard) > 1);
 }
 
 static void a_snapshot_rebuilds_an_identical_local_copy(void **state)
@@ -143,7 +144,8 @@ static void a_copy_of_lost_commits_is_made_anew(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     uint32_t sum = checksum_of_rows(fx);
-    uint64_t last = query_number("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
+    uint64_t last =
+        query_number_for_shard("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
     submit_and_complete_rounds(fx, 3);
     engine_destroy(store_detach(&fx->store));
     assert_int_equal(db_run(&db, "DELETE FROM muster.log WHERE shard = %u AND number > %llu",
@@ -196,8 +198,8 @@ static void a_snapshot_has_no_damaged_record(void **state)
     }
     assert_int_equal(error, MUSTER_EDAMAGED);
     assert_non_null(strstr(fx->why, "the local copy is damaged"));
-    assert_int_equal(query_number("SELECT count(*) FROM muster.snap WHERE shard = ", fx->pg.shard),
-                     0);
+    assert_int_equal(
+        query_number_for_shard("SELECT count(*) FROM muster.snap WHERE shard = ", fx->pg.shard), 0);
     fx_reopen(fx);
     fx_verify(fx);
 }
@@ -206,14 +208,16 @@ static void a_replaced_broker_writes_nothing(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    uint64_t last = query_number("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
-    (void)query_number("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
-                       fx->pg.shard);
+    uint64_t last =
+        query_number_for_shard("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard);
+    (void)query_number_for_shard(
+        "SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ", fx->pg.shard);
     (void)fx_submit(fx, 1, 5, "late ");
     assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
     assert_non_null(strstr(fx->why, "another broker serves shard"));
     assert_int_equal(
-        query_number("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard), last);
+        query_number_for_shard("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard),
+        last);
     for (int i = 0; i < 100 && !fx->serving.over; i++)
         poll(NULL, 0, 50);
     assert_true(fx->serving.over);
@@ -258,7 +262,7 @@ static void each_commit_happens_once_despite_cut_connections(void **state)
 }
 
 /* Puts two rows into the inbox, and adds a submit of their jobs to the open batch. */
-static void submit_from_inbox(struct fixture *fx)
+static void insert_inbox_rows_and_submit(struct fixture *fx)
 {
     static uint8_t ids[16];
     assert_int_equal(db_run(&db,
@@ -266,7 +270,8 @@ static void submit_from_inbox(struct fixture *fx)
                             " SELECT %u, 'mail', '{}', 'key', '{}' FROM generate_series(1, 2)",
                             fx->pg.shard),
                      0);
-    uint64_t last = query_number("SELECT max(id) FROM muster.inbox WHERE shard = ", fx->pg.shard);
+    uint64_t last =
+        query_number_for_shard("SELECT max(id) FROM muster.inbox WHERE shard = ", fx->pg.shard);
     for (int i = 0; i < 16; i++)
         ids[i] = (uint8_t)((last - (uint64_t)(i / 8)) >> 8 * (i % 8));
     fx_submit(fx, 1, 2, "some args ")->submit.rows = slice_of(ids, sizeof ids);
@@ -277,29 +282,29 @@ static void rows_leave_the_inbox_with_their_jobs(void **state)
     static const char left[] = "SELECT count(*) FROM muster.inbox WHERE shard = ";
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
-    submit_from_inbox(fx);
-    assert_int_equal(query_number(left, fx->pg.shard), 2);
+    insert_inbox_rows_and_submit(fx);
+    assert_int_equal(query_number_for_shard(left, fx->pg.shard), 2);
     fx_commit(fx);
-    assert_int_equal(query_number(left, fx->pg.shard), 0);
+    assert_int_equal(query_number_for_shard(left, fx->pg.shard), 0);
     assert_int_equal(fx_rows(fx, TABLE_READY), 2);
 
     /* What a person has locked holds up no commit. */
-    submit_from_inbox(fx);
+    insert_inbox_rows_and_submit(fx);
     assert_int_equal(db_run(&db, "BEGIN; SELECT * FROM muster.inbox FOR UPDATE"), 0);
     fx_commit(fx);
     assert_int_equal(db_run(&db, "COMMIT"), 0);
-    assert_int_equal(query_number(left, fx->pg.shard), 2);
-    assert_int_equal(
-        query_number("SELECT count(*) FROM muster.inbox_stored JOIN muster.inbox USING (id, "
-                     "tx) WHERE shard = ",
-                     fx->pg.shard),
-        2);
+    assert_int_equal(query_number_for_shard(left, fx->pg.shard), 2);
+    assert_int_equal(query_number_for_shard(
+                         "SELECT count(*) FROM muster.inbox_stored JOIN muster.inbox USING (id, "
+                         "tx) WHERE shard = ",
+                         fx->pg.shard),
+                     2);
 
-    submit_from_inbox(fx);
-    (void)query_number("SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ",
-                       fx->pg.shard);
+    insert_inbox_rows_and_submit(fx);
+    (void)query_number_for_shard(
+        "SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ", fx->pg.shard);
     assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
-    assert_int_equal(query_number(left, fx->pg.shard), 4);
+    assert_int_equal(query_number_for_shard(left, fx->pg.shard), 4);
     assert_int_equal(db_run(&db, "DELETE FROM muster.inbox"), 0);
 }
 

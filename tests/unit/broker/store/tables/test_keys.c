@@ -192,7 +192,7 @@ static uint64_t submit_with_temporary_key(struct fixture *fx, const char *key)
 }
 
 /* Old keys are swept only in a commit that writes. */
-static void trigger_sweep(struct fixture *fx)
+static void trigger_key_sweep(struct fixture *fx)
 {
     fx_submit(fx, 1, 1, "plain");
     fx_commit(fx);
@@ -213,13 +213,13 @@ static void a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job(void **stat
     fx_reopen(fx);
     fx_verify(fx);
     fx->wall_ms += 10 * MINUTE_MS;
-    trigger_sweep(fx);
+    trigger_key_sweep(fx);
     assert_int_equal(submit_and_get_outcome(fx, "ended"), SUBMIT_DUPLICATE);
     fx->wall_ms += 1;
     assert_int_equal(submit_and_get_outcome(fx, "ended"), SUBMIT_NEW);
     assert_int_equal(submit_and_get_outcome(fx, "chosen"), SUBMIT_DUPLICATE);
     fx->wall_ms += 2 * DAY_MS;
-    trigger_sweep(fx);
+    trigger_key_sweep(fx);
     assert_int_equal(submit_and_get_outcome(fx, "slow"), SUBMIT_DUPLICATE);
     end_job(fx, slow, JOB_COMPLETED, false);
     assert_int_equal(submit_and_get_outcome(fx, "slow"), SUBMIT_NEW);
@@ -236,7 +236,7 @@ static void a_temporary_key_is_freed_like_any_other(void **state)
     fx->wall_ms += 60 * MINUTE_MS;
     end_job(fx, running, JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
-    trigger_sweep(fx);
+    trigger_key_sweep(fx);
     assert_int_equal(submit_and_get_outcome(fx, "running"), SUBMIT_DUPLICATE);
     fx_op(fx, OP_STOPPED)->stopped.id = running;
     assert_int_equal(submit_and_get_outcome(fx, "running"), SUBMIT_NEW);
@@ -250,7 +250,7 @@ static void the_key_of_a_run_that_never_stops_expires_in_a_day(void **state)
     end_job(fx, submit_with_temporary_key(fx, "k"), JOB_CANCELLED, true)->ran = true;
     fx_commit(fx);
     fx->wall_ms += DAY_MS + 1;
-    trigger_sweep(fx);
+    trigger_key_sweep(fx);
     assert_int_equal(fx_rows(fx, TABLE_KEY), 0);
 }
 
@@ -318,7 +318,7 @@ static void equal_values_have_one_hash(void **state)
 }
 
 /* Returns the hash of the map {i % keys: i} for 40 numbers i, beginning at `first`. */
-static uint64_t hash_of_map(unsigned keys, unsigned first)
+static uint64_t hash_of_rotated_map(unsigned keys, unsigned first)
 {
     uint8_t map[3 + 2 * 40] = {0xde, 0, 40};
     for (unsigned i = 0; i < 40; i++) {
@@ -332,8 +332,8 @@ static uint64_t hash_of_map(unsigned keys, unsigned first)
 static void the_hash_of_a_large_map_ignores_order_unless_a_key_repeats(void **state)
 {
     (void)state;
-    assert_int_equal(hash_of_map(40, 0), hash_of_map(40, 7));
-    assert_int_not_equal(hash_of_map(30, 0), hash_of_map(30, 7));
+    assert_int_equal(hash_of_rotated_map(40, 0), hash_of_rotated_map(40, 7));
+    assert_int_not_equal(hash_of_rotated_map(30, 0), hash_of_rotated_map(30, 7));
 }
 
 static void invalid_msgpack_is_hashed_as_bytes(void **state)

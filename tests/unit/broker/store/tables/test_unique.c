@@ -53,7 +53,8 @@ static struct job_head check_args_and_get_head(struct fixture *fx, uint64_t id, 
 
 /* Makes the job ready, as the core does when it is due, and returns the head that the store has
  * kept. */
-static struct job_head make_ready(struct fixture *fx, struct job_head head, const char *args)
+static struct job_head commit_ready_and_read_head(struct fixture *fx, struct job_head head,
+                                                  const char *args)
 {
     head.state = JOB_READY;
     head.seq = fx_draw(fx, 1);
@@ -115,16 +116,16 @@ static void debounce_postpones_up_to_the_first_maximum(void **state)
     assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "longer", 9000)), id);
     fx_reopen(fx);
     fx->wall_ms = head.due_ms;
-    head = make_ready(fx, head, "longer0");
+    head = commit_ready_and_read_head(fx, head, "longer0");
     assert_int_equal(head.state, JOB_SCHEDULED);
     assert_int_equal(head.due_ms, began_ms + 1600);
     fx->wall_ms += 500;
     assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "c", 9000)), id);
     fx->wall_ms = head.due_ms;
-    head = make_ready(fx, head, "c0");
+    head = commit_ready_and_read_head(fx, head, "c0");
     assert_int_equal(head.due_ms, began_ms + 2000);
     fx->wall_ms = head.due_ms;
-    assert_int_equal(make_ready(fx, head, "c0").state, JOB_READY);
+    assert_int_equal(commit_ready_and_read_head(fx, head, "c0").state, JOB_READY);
     assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "d", 9000)),
                      id); /* it is due: only the args change */
     assert_int_equal(check_args_and_get_head(fx, id, "d0").state, JOB_READY);
@@ -140,7 +141,7 @@ static void a_debounced_job_gets_ready_after_the_clock_is_set_back(void **state)
     fx->wall_ms += 600;
     assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "b", 9000)), id);
     head.due_ms = fx->wall_ms -= 3600000; /* the clock was corrected */
-    assert_int_equal(make_ready(fx, head, "b0").state, JOB_READY);
+    assert_int_equal(commit_ready_and_read_head(fx, head, "b0").state, JOB_READY);
 }
 
 static void nothing_is_merged_within_the_disk_reserve(void **state)

@@ -21,7 +21,7 @@ int __wrap_fdatasync(int fd);
 ssize_t __real_pwrite(int fd, const void *data, size_t bytes, off_t at);
 ssize_t __wrap_pwrite(int fd, const void *data, size_t bytes, off_t at);
 
-static bool consume_error(int *error)
+static bool move_injected_error_to_errno(int *error)
 {
     errno = *error;
     *error = 0;
@@ -32,15 +32,15 @@ int __wrap_fdatasync(int fd)
 {
     (void)fd;
     syncs++;
-    return consume_error(&sync_error) ? -1 : 0;
+    return move_injected_error_to_errno(&sync_error) ? -1 : 0;
 }
 
 ssize_t __wrap_pwrite(int fd, const void *data, size_t bytes, off_t at)
 {
-    return consume_error(&write_error) ? -1 : __real_pwrite(fd, data, bytes, at);
+    return move_injected_error_to_errno(&write_error) ? -1 : __real_pwrite(fd, data, bytes, at);
 }
 
-static void begin_log(struct fixture *fx)
+static void enable_write_ahead_log(struct fixture *fx)
 {
     assert_true(store_log_begin(fx->store, fx->why, sizeof fx->why));
     fx->engine = fx->store->engine;
@@ -50,7 +50,7 @@ static void begin_log(struct fixture *fx)
 static int set_up(void **state)
 {
     fixture_lmdb(state);
-    begin_log(*state);
+    enable_write_ahead_log(*state);
     fx_lane(*state, 1, "queue", "kind");
     syncs = 0;
     return 0;
@@ -66,7 +66,7 @@ static void crash_and_reopen(struct fixture *fx)
 {
     store_close(&fx->store);
     assert_int_equal(open_store(fx), 0);
-    begin_log(fx);
+    enable_write_ahead_log(fx);
 }
 
 static void commit_submits(struct fixture *fx, int commits, uint32_t jobs)
@@ -78,7 +78,7 @@ static void commit_submits(struct fixture *fx, int commits, uint32_t jobs)
     }
 }
 
-static void crash_and_expect_ready(struct fixture *fx, uint64_t ready)
+static void crash_and_expect_ready_count(struct fixture *fx, uint64_t ready)
 {
     crash_and_reopen(fx);
     assert_int_equal(fx_counters(fx, "queue").ready, ready);
@@ -98,7 +98,7 @@ static void only_small_commits_are_logged(void **state)
     syncs = 0;
     commit_submits(fx, 40, 300); /* more changes than a write-back may have */
     assert_int_equal(syncs, 40 - 1);
-    crash_and_expect_ready(fx, 10 + 3000 + 1100 + 40 * 300);
+    crash_and_expect_ready_count(fx, 10 + 3000 + 1100 + 40 * 300);
 }
 
 static void a_failed_sync_is_final(void **state)
@@ -110,7 +110,7 @@ static void a_failed_sync_is_final(void **state)
     assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
     assert_non_null(strstr(fx->why, WAL_FILE));
     assert_int_equal(store_log_flush(fx->store, fx->why, sizeof fx->why), MUSTER_EIO);
-    crash_and_expect_ready(fx, 3); /* the last one was not acknowledged, but written */
+    crash_and_expect_ready_count(fx, 3); /* the last one was not acknowledged, but written */
 }
 
 static void a_refused_write_is_not_final(void **state)
@@ -122,7 +122,7 @@ static void a_refused_write_is_not_final(void **state)
     write_error = ENOSPC; /* copy-on-write */
     commit_submits(fx, 2, 1);
     assert_int_equal(syncs, 2);
-    crash_and_expect_ready(fx, 3);
+    crash_and_expect_ready_count(fx, 3);
 }
 
 /* While the log is unused, the data file alone has every commit. */
@@ -217,8 +217,8 @@ struct write {
 };
 
 /* Earlier rounds have records of `old_bytes` zeros. */
-static struct write write_last_record(struct fixture *fx, uint64_t round, size_t old_bytes,
-                                      size_t bytes)
+static struct write build_log_capturing_last_write(struct fixture *fx, uint64_t round,
+                                                   size_t old_bytes, size_t bytes)
 {
     static uint8_t zeros[WAL_CHANGES_MAX], changes[WAL_CHANGES_MAX];
     struct write w = {.fx = fx};
@@ -256,7 +256,7 @@ static enum verdict read_patched_log(const struct write *w, size_t at, const uin
     return error ? DAMAGED : torn ? TORN : CLEAN;
 }
 
-static void write_free(struct write *w)
+static void free_log_snapshots(struct write *w)
 {
     free(w->before);
     free(w->after);
@@ -267,7 +267,8 @@ static void a_torn_write_is_never_damage(void **state)
     const size_t old_bytes[] = {10, 3 * SECTOR, WAL_CHANGES_MAX};
     uint8_t left[4 * SECTOR];
     for (size_t i = 0; i < 4; i++) {
-        struct write w = write_last_record(*state, i ? 2 : 1, i ? old_bytes[i - 1] : 0, 3 * SECTOR);
+        struct write w =
+            build_log_capturing_last_write(*state, i ? 2 : 1, i ? old_bytes[i - 1] : 0, 3 * SECTOR);
         for (unsigned written = 0; written < 15; written++) { /* a bit for each sector */
             for (size_t at = 0; at < sizeof left; at++)
                 left[at] = (written >> at / SECTOR & 1 ? w.after : w.before)[LAST + at];
@@ -278,7 +279,7 @@ static void a_torn_write_is_never_damage(void **state)
             if (!written && i < 3)
                 assert_int_equal(verdict, CLEAN);
         }
-        write_free(&w);
+        free_log_snapshots(&w);
     }
 }
 
@@ -291,14 +292,14 @@ static enum verdict read_with_flipped_bit(const struct write *w, size_t at)
 static void a_flipped_bit_is_never_ignored(void **state)
 {
     for (uint64_t round = 1; round <= 2; round++) {
-        struct write w = write_last_record(*state, round, 10, 50);
+        struct write w = build_log_capturing_last_write(*state, round, 10, 50);
         for (size_t at = 0; at <= WAL_HEAD_BYTES; at++)
             if (at != 5) /* a length of two sectors */
                 assert_int_equal(read_with_flipped_bit(&w, at), DAMAGED);
-        write_free(&w);
-        w = write_last_record(*state, round, 10, 3 * SECTOR);
+        free_log_snapshots(&w);
+        w = build_log_capturing_last_write(*state, round, 10, 3 * SECTOR);
         assert_int_equal(read_with_flipped_bit(&w, 2 * SECTOR), round == 1 ? DAMAGED : TORN);
-        write_free(&w);
+        free_log_snapshots(&w);
     }
 }
 
@@ -306,11 +307,11 @@ static void zeroed_sectors_are_reported_as_torn_or_damaged(void **state)
 {
     uint8_t *zeros = calloc(1, WAL_BYTES);
     for (uint64_t round = 1; round <= 2; round++) {
-        struct write w = write_last_record(*state, round, 10, 50);
+        struct write w = build_log_capturing_last_write(*state, round, 10, 50);
         assert_int_equal(read_patched_log(&w, LAST, zeros, SECTOR), round == 1 ? DAMAGED : TORN);
         assert_int_equal(read_patched_log(&w, LAST, zeros, 128u << 10), DAMAGED);
         assert_int_equal(read_patched_log(&w, LAST, zeros, WAL_BYTES - LAST), DAMAGED);
-        write_free(&w);
+        free_log_snapshots(&w);
     }
     free(zeros);
 }
@@ -319,7 +320,7 @@ static void zeroed_sectors_are_reported_as_torn_or_damaged(void **state)
 
 #define KEYS 200
 
-static void change_both_randomly(struct engine *e, struct engine *model, unsigned *seed)
+static void apply_random_change_to_both(struct engine *e, struct engine *model, unsigned *seed)
 {
     static uint8_t bytes[40000];
     uint8_t number = (uint8_t)(rand_r(seed) % KEYS);
@@ -353,7 +354,7 @@ static void run_random_transaction(struct engine *e, struct engine *model, unsig
     assert_int_equal(engine_begin(e) | engine_begin(model), 0);
     assert_same_rows(e, model);
     for (int n = rand_r(seed) % 4 * (rand_r(seed) % 12); n > 0; n--)
-        change_both_randomly(e, model, seed);
+        apply_random_change_to_both(e, model, seed);
     if (rand_r(seed) % 8 == 0) /* in case it is a write-back */
         engine_fault(e->copy, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
     write_error = rand_r(seed) % 20 ? 0 : ENOSPC;

@@ -49,7 +49,7 @@ static bool one_in_chance(struct world *x, uint64_t one_in)
     return rng_below(&x->rng, one_in) == 0;
 }
 
-static bool draw_fault(struct world *x, uint64_t one_in)
+static bool should_inject_fault(struct world *x, uint64_t one_in)
 {
     return x->faults && !x->calm && one_in_chance(x, one_in);
 }
@@ -110,7 +110,7 @@ static void scan_broker(struct world *x, size_t broker)
         if (x->events[i].broker != broker ||
             !watch_scan_covers_time(&x->watch, broker, x->events[i].at_ms))
             continue;
-        if (draw_fault(x, 40))
+        if (should_inject_fault(x, 40))
             return;
         const struct message_group g = make_group(name, i);
         watch_add_event(&x->watch, broker, &g, x->events[i].at_ms);
@@ -136,14 +136,14 @@ static void check_and_record_message(struct world *x, const struct message *m)
 
 static void finish_delivery(struct world *x)
 {
-    bool arrives = !draw_fault(x, 4), over = x->sending->over;
+    bool arrives = !should_inject_fault(x, 4), over = x->sending->over;
     if (arrives)
         check_and_record_message(x, x->sending);
-    if (draw_fault(x, 10)) {
+    if (should_inject_fault(x, 10)) {
         restart_watch(x);
         return;
     }
-    bool success = arrives && !draw_fault(x, 10);
+    bool success = arrives && !should_inject_fault(x, 10);
     if (success) {
         assert_true(x->now_ms >= x->delivered_ms[over] + EVERY_MS);
         x->delivered_ms[over] = x->now_ms;
@@ -156,7 +156,7 @@ static void finish_delivery(struct world *x)
 
 /* Perhaps adds an event or flips a condition. This runs both before and after a scan, in the same
  * millisecond. */
-static void make_random_change(struct world *x)
+static void maybe_change_event_or_condition(struct world *x)
 {
     if (x->calm || !one_in_chance(x, 16))
         return;
@@ -171,13 +171,13 @@ static void make_random_change(struct world *x)
 static void simulate_step(struct world *x)
 {
     x->now_ms += 1 + rng_below(&x->rng, 1000);
-    if (draw_fault(x, 100))
+    if (should_inject_fault(x, 100))
         restart_watch(x);
     bool news = x->event_count && x->events[x->event_count - 1].deliveries == 0;
     bool at_once = !x->faults && news && !x->sending && x->now_ms >= x->delivered_ms[0] + EVERY_MS;
-    make_random_change(x);
+    maybe_change_event_or_condition(x);
     for (size_t broker = 0; broker < BROKERS; broker++)
-        if (!draw_fault(x, 5))
+        if (!should_inject_fault(x, 5))
             scan_broker(x, broker);
     const struct message *m = watch_next_message(&x->watch, x->now_ms);
     assert_true(m || !at_once);
@@ -189,7 +189,7 @@ static void simulate_step(struct world *x)
         finish_delivery(x);
     if (x->watch.unsaved)
         save_watch(x);
-    make_random_change(x);
+    maybe_change_event_or_condition(x);
 }
 
 static void simulate_seed(enum trigger on, uint64_t seed)

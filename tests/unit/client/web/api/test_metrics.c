@@ -42,8 +42,8 @@ static void put_uint_field(struct buf *out, const char *key, uint64_t value)
     wire_uint(out, value);
 }
 
-static void put_worker(struct buf *out, const char *name, uint64_t slots, uint64_t running,
-                       const char *retry_at)
+static void put_failing_worker(struct buf *out, const char *name, uint64_t slots, uint64_t running,
+                               const char *retry_at)
 {
     wire_map(out, 5);
     wire_cstr(out, "name");
@@ -144,9 +144,9 @@ static void test_workers_with_the_same_name_are_summed(void **state)
     struct fixture *f = *state;
     struct buf *workers = &f->bodies[METRICS_WORKERS];
     wire_array(workers, 3);
-    put_worker(workers, "w", 4, 6, "2026-01-01T00:00:00.000Z"); /* 2 of 6 are prefetched */
-    put_worker(workers, "other", 1, 0, NULL);
-    put_worker(workers, "w", 2, 1, NULL);
+    put_failing_worker(workers, "w", 4, 6, "2026-01-01T00:00:00.000Z"); /* 2 of 6 are prefetched */
+    put_failing_worker(workers, "other", 1, 0, NULL);
+    put_failing_worker(workers, "w", 2, 1, NULL);
     struct metrics_broker b = make_broker(f, "b");
     const char *page = render_metrics(f, &b, 1);
     assert_line(page, "muster_worker_slots{broker=\"b\",worker=\"w\"} 6");

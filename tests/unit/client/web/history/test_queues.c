@@ -206,7 +206,7 @@ static void write_sample_history(struct fixture *f, struct queue_history_file *f
     queue_history_file_fini(file);
 }
 
-static size_t count_known_points(struct queue_history *h, const char *queue)
+static size_t count_points_with_sample_value(struct queue_history *h, const char *queue)
 {
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 600, UINT32_MAX);
     size_t count = 0;
@@ -222,8 +222,8 @@ static void test_the_file_restores_the_history_and_is_locked(void **state)
     struct queue_history_file file, other;
     write_sample_history(f, &file);
     reload_history(f, &file);
-    assert_int_equal(count_known_points(&f->history, "mail"), 30);
-    assert_int_equal(count_known_points(&f->history, "web"), 30);
+    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 30);
+    assert_int_equal(count_points_with_sample_value(&f->history, "web"), 30);
     struct queue_history_view days =
         queue_history_view_of(&f->history, coarse, BEGIN + 600, UINT32_MAX);
     assert_float_equal(value_at(&f->history, &days, "mail", BEGIN, QUEUE_HISTORY_completed), 1, 0);
@@ -236,7 +236,7 @@ static void test_the_file_restores_the_history_and_is_locked(void **state)
     queue_history_file_fini(&file);
     assert_true(queue_history_file_open(&other, &second));
     assert_int_equal(queue_history_rebuild_index(&second), 0);
-    assert_int_equal(count_known_points(&second, "mail"), 30);
+    assert_int_equal(count_points_with_sample_value(&second, "mail"), 30);
     queue_history_file_fini(&other);
     queue_history_fini(&second);
 }
@@ -258,11 +258,11 @@ static void test_a_foreign_file_is_moved_aside(void **state)
     write_sample_history(f, &file);
     assert_int_equal(access(f->aside, F_OK), 0);
     reload_history(f, &file);
-    assert_int_equal(count_known_points(&f->history, "mail"), 30);
+    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 30);
     queue_history_file_fini(&file);
     write_into_file(f, "9", 16); /* the version */
     reload_history(f, &file);
-    assert_int_equal(count_known_points(&f->history, "mail"), 0);
+    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 0);
     queue_history_file_fini(&file);
 }
 
@@ -288,8 +288,8 @@ static void test_damage_loses_only_its_row(void **state)
     write_sample_history(f, &file);
     write_into_file(f, "damaged", find_row_offset(f, (BEGIN + 20) / 10) + 20);
     reload_history(f, &file);
-    assert_int_equal(count_known_points(&f->history, "mail"), 29);
-    assert_int_equal(count_known_points(&f->history, "web"), 30);
+    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 29);
+    assert_int_equal(count_points_with_sample_value(&f->history, "web"), 30);
     queue_history_file_fini(&file);
 }
 
@@ -303,7 +303,7 @@ static void test_a_truncated_file_is_read_without_a_crash(void **state)
         write_into_file(f, "\xff\xff\xff\xff\xff", size);
         assert_int_equal(truncate(f->file, size + 3), 0);
         reload_history(f, &file);
-        assert_true(count_known_points(&f->history, "mail") <= 30);
+        assert_true(count_points_with_sample_value(&f->history, "mail") <= 30);
         queue_history_file_fini(&file);
     }
 }

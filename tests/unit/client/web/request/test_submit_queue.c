@@ -31,7 +31,7 @@ static bool fake_retry(struct queued_submit *r)
 }
 
 /* The brokers are away: nobody listens in this new folder. */
-static void set_up_queue(struct web *w, size_t brokers, struct job jobs[COUNT])
+static void make_web_with_queued_submits(struct web *w, size_t brokers, struct job jobs[COUNT])
 {
     char folder[] = "/tmp/test_room.XXXXXX", endpoints[2][64];
     const char *const texts[] = {endpoints[0], endpoints[1]};
@@ -58,7 +58,7 @@ static void test_with_several_brokers_submits_pass_a_stuck_one(void **state)
     struct web w;
     struct job jobs[COUNT];
     (void)state;
-    set_up_queue(&w, 2, jobs);
+    make_web_with_queued_submits(&w, 2, jobs);
     submit_queue_retry(&w);
     submit_queue_retry(&w);
     assert_int_equal(jobs[0].tries, 2);
@@ -73,7 +73,7 @@ static void test_with_one_broker_submits_wait_behind_a_stuck_one(void **state)
     struct web w;
     struct job jobs[COUNT];
     (void)state;
-    set_up_queue(&w, 1, jobs);
+    make_web_with_queued_submits(&w, 1, jobs);
     submit_queue_retry(&w);
     assert_int_equal(jobs[1].tries, 0);
     jobs[0].fits = true;

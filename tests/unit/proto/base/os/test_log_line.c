@@ -13,7 +13,7 @@
 #define TIMEOUT_S 20
 
 /* Logs with this descriptor as standard error. */
-static void log_to(int fd, const char *text)
+static void log_warning_to_fd(int fd, const char *text)
 {
     int before = dup(STDERR_FILENO);
     assert_true(before >= 0 && dup2(fd, STDERR_FILENO) >= 0);
@@ -28,7 +28,7 @@ static void test_logging_to_a_full_pipe_does_not_block(void **state)
     int fds[2];
     assert_true(open_full_pipe(fds));
     alarm(TIMEOUT_S); /* ends the test if it waits */
-    log_to(fds[1], "lost");
+    log_warning_to_fd(fds[1], "lost");
     alarm(0);
     assert_int_equal(close(fds[0]) | close(fds[1]), 0);
 }
@@ -39,8 +39,8 @@ static void test_control_characters_are_masked(void **state)
     char line[200] = "";
     int fds[2];
     assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
-    log_to(fds[1], "a\x1b[31m \xC2\x9B"
-                   "31m\n\xC3\xA9");
+    log_warning_to_fd(fds[1], "a\x1b[31m \xC2\x9B"
+                              "31m\n\xC3\xA9");
     assert_true(read(fds[0], line, sizeof line - 1) > 0);
     assert_non_null(strstr(line, " warn  a?[31m ?31m?\xC3\xA9\n"));
     assert_int_equal(close(fds[0]) | close(fds[1]), 0);

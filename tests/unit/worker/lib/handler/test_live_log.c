@@ -18,7 +18,7 @@
 static struct job job;
 static atomic_uint news;
 
-static void count_news(void *ctx)
+static void count_notification(void *ctx)
 {
     (void)ctx;
     atomic_fetch_add(&news, 1);
@@ -43,7 +43,7 @@ static void parts_are_read_by_their_offsets(void **state)
 
     (void)state;
     atomic_store(&news, 0);
-    live_log_init(&l, count_news, NULL);
+    live_log_init(&l, count_notification, NULL);
     assert_int_equal(capture_init(&log, 6, true), 0);
     expect_read(&l, 0, 0, ""); /* it has not begun */
     live_log_attach(&l, &job, &log);
@@ -71,7 +71,7 @@ static void a_waiting_reader_is_woken_even_after_another_has_read(void **state)
 
     (void)state;
     atomic_store(&news, 0);
-    live_log_init(&l, count_news, NULL);
+    live_log_init(&l, count_notification, NULL);
     assert_int_equal(capture_init(&log, 6, true), 0);
     live_log_attach(&l, &job, &log);
     capture_add(&log, "abc", 3);
@@ -107,7 +107,7 @@ static void a_concurrent_reader_gets_the_bytes_of_its_offset(void **state)
     char line[LINE_BYTES + 1];
 
     (void)state;
-    live_log_init(&l, count_news, NULL);
+    live_log_init(&l, count_notification, NULL);
     assert_int_equal(capture_init(&log, 4096, true), 0);
     live_log_attach(&l, &job, &log);
     buf_init(&out, 4096);
