@@ -33,7 +33,8 @@ static void describe_pending_work(struct buf *text, const struct worker_wait *wa
 }
 
 /* After Ctrl-C, explains why the program is still running. */
-static void log_waiting(const struct worker_wait *wait, const char *signal, const char *until)
+static void log_drain_wait_status(const struct worker_wait *wait, const char *signal,
+                                  const char *until)
 {
     char most[DURATION_TEXT_BYTES];
     struct buf text;
@@ -78,7 +79,7 @@ void drain_status_report(const struct worker_wait *wait, const char *signal)
         return;
     if (wait->left_ms && (wait->left_ms < LAST_MS || (logged_ms && now < logged_ms + LOG_MS)))
         return;
-    log_waiting(wait, signal, until);
+    log_drain_wait_status(wait, signal, until);
     logged_ms = now;
 }
 

@@ -20,7 +20,7 @@
 
 /* ---- rules ---- */
 
-int rules_load_and_report(const char *path, struct rules *ret, bool to_log)
+int rules_load_and_print_faults(const char *path, struct rules *ret, bool to_log)
 {
     struct yaml_faults faults;
     char line[PATH_MAX + 1000];

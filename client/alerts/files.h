@@ -8,7 +8,7 @@
 
 /* Like rules_read(), but prints the mistakes to standard error. With `to_log`, they are formatted
  * as log lines. */
-int rules_load_and_report(const char *path, struct rules *ret, bool to_log) MUSTER_MUSTCHECK;
+int rules_load_and_print_faults(const char *path, struct rules *ret, bool to_log) MUSTER_MUSTCHECK;
 
 /* Locks the data directory, and restores the watches from the state in it. Returns 0, or MUSTER_EIO
  * with the reason in `why`. */

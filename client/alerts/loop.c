@@ -81,7 +81,7 @@ static void on_stats_reply(void *user, int error, muster_reply_t *reply)
     b->silent_ms = 0;
     for (size_t i = 0; i < a->rules->count; i++)
         watch_on_broker_time(&a->runners[i]->watch, b->index, broker_ms,
-                             scan_event_counter(a->rules->list[i].on, stats));
+                             scan_sum_trigger_counters(a->rules->list[i].on, stats));
 }
 
 static void poll_broker_stats(struct broker *b, uint64_t now_ms)
@@ -122,7 +122,7 @@ static void on_scan_failed(struct runner *r, int error, const char *text)
 
 /* Sends the scan's next request, and returns true. If there is none, or after an error, ends the
  * scan and returns false. */
-static bool continue_scan(struct runner *r, int error, const char *text)
+static bool send_request_or_end_scan(struct runner *r, int error, const char *text)
 {
     struct scan *scan = &r->scan;
     if (!error && scan->on_reply)
@@ -154,7 +154,7 @@ static void scan_remaining_brokers(struct runner *r, size_t broker)
         if (!known || !watch_begin_scan(scan->watch, scan->broker, now_ms))
             continue;
         scan_begin(scan, &broker_status, now_ms);
-        if (continue_scan(r, 0, ""))
+        if (send_request_or_end_scan(r, 0, ""))
             return;
     }
     uint64_t rest_ms = (now_ms - r->began_ms) * REST_FACTOR;
@@ -172,7 +172,7 @@ static void on_scan_answer(void *user, int error, muster_reply_t *reply)
     r->open_question.question = NULL;
     if (!error)
         error = r->scan.on_reply(&r->scan, &reply);
-    bool goes_on = continue_scan(r, error, reply ? reply->text : "");
+    bool goes_on = send_request_or_end_scan(r, error, reply ? reply->text : "");
     muster_reply_destroy(&reply);
     if (!goes_on)
         scan_remaining_brokers(r, r->scan.broker + 1);
@@ -221,7 +221,7 @@ static void runner_tick(struct runner *r, uint64_t now_ms)
 
 /* ---- rules ---- */
 
-static void log_missing_certificates(const struct rules *rules)
+static void log_if_certificates_missing(const struct rules *rules)
 {
     const char *why = sender_check_certificates(rules);
     if (why)
@@ -308,12 +308,12 @@ static bool swap_rules(struct alerts *a, struct rules *other)
 static void reload_rules(struct alerts *a)
 {
     struct rules rules;
-    if (rules_load_and_report(a->options->file, &rules, true) || !swap_rules(a, &rules)) {
+    if (rules_load_and_print_faults(a->options->file, &rules, true) || !swap_rules(a, &rules)) {
         log_line("error", "%s was not reloaded; the old rules stay in force", a->options->file);
     } else {
         state_save(a);
         metrics_save(a, alerts_now(a));
-        log_missing_certificates(a->rules);
+        log_if_certificates_missing(a->rules);
         log_line("info", "%s was reloaded, rules=%zu", a->options->file, a->rules->count);
     }
     rules_fini(&rules);
@@ -332,7 +332,7 @@ static bool handle_signal(struct alerts *a, int signal_fd)
     return info.ssi_signo == SIGHUP;
 }
 
-static bool is_sending(const struct alerts *a)
+static bool is_any_delivery_running(const struct alerts *a)
 {
     for (size_t i = 0; i < a->rules->count; i++)
         if (a->runners[i]->watch.sending)
@@ -344,9 +344,9 @@ static bool is_sending(const struct alerts *a)
 static void await_deliveries(struct alerts *a, struct pollfd *fds, nfds_t count)
 {
     uint64_t until_ms = clock_ms() + DRAIN_MS;
-    if (is_sending(a))
+    if (is_any_delivery_running(a))
         log_line("info", "stopping: deliveries have %d s to finish", DRAIN_MS / 1000);
-    while (is_sending(a) && clock_ms() < until_ms) {
+    while (is_any_delivery_running(a) && clock_ms() < until_ms) {
         (void)poll(fds, count, TICK_MS);
         if (fds[0].revents && !handle_signal(a, fds[0].fd))
             return;
@@ -431,7 +431,7 @@ int alerts_run(const struct options *o, struct rules *rules, muster_client_t *cl
     a->lock_fd = -1;
     int error = alerts_init(a, why, why_size);
     if (!error) {
-        log_missing_certificates(rules);
+        log_if_certificates_missing(rules);
         printf("muster alerts: ready rules=%zu\n", rules->count);
         (void)fflush(stdout);
         notify_state("READY=1");

@@ -44,7 +44,7 @@ static void print_rule(const struct rule *rule)
     printf("%s\n", rule->args ? ", with args" : "");
 }
 
-static int print_and_check_rules(const struct rules *rules)
+static int print_rules_check_certificates(const struct rules *rules)
 {
     const char *why = sender_check_certificates(rules);
     for (size_t i = 0; i < rules->count; i++)
@@ -126,7 +126,7 @@ static int test_rule(const struct options *o, const struct rules *rules, muster_
 
 /* ---- starting ---- */
 
-static int connect_and_run(const struct options *o, struct rules *rules)
+static int connect_then_test_or_run(const struct options *o, struct rules *rules)
 {
     const struct muster_client_options options = {
         .brokers = (const char *const *)o->brokers.list,
@@ -164,11 +164,11 @@ int main(int argc, char **argv)
     notify_open();
     (void)signal(SIGPIPE, SIG_IGN);
     options_read(argc, argv, &options);
-    int error = rules_load_and_report(options.file, &rules, false);
+    int error = rules_load_and_print_faults(options.file, &rules, false);
     if (!error && options.task == TASK_CHECK)
-        error = print_and_check_rules(&rules);
+        error = print_rules_check_certificates(&rules);
     if (!error && options.task != TASK_CHECK)
-        error = connect_and_run(&options, &rules);
+        error = connect_then_test_or_run(&options, &rules);
     rules_fini(&rules);
     options_fini(&options);
     if (error == MUSTER_EINVAL)

@@ -267,7 +267,7 @@ void cli_tell_alike(const struct cli *cli)
 {
     const char *alike[2];
     uint32_t shard;
-    if (brokers_find_same_shard(cli->client, alike, &shard))
+    if (brokers_find_duplicate_shard(cli->client, alike, &shard))
         cli_remark(cli,
                    "the brokers at %s and %s have the same shard, %" PRIu32
                    ", so their jobs cannot be told apart; give each broker its own shard, or write "

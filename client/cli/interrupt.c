@@ -51,7 +51,7 @@ static void on_stop_signal(int number)
 }
 
 /* For SIGINT and SIGTERM, installs the handler `to` if the current one is `from`. */
-static void replace_handlers(void (*from)(int), void (*to)(int))
+static void replace_stop_signal_handlers(void (*from)(int), void (*to)(int))
 {
     struct sigaction action = {.sa_handler = to, .sa_flags = (int)SA_RESETHAND | SA_RESTART}, now;
     for (size_t i = 0; i < sizeof stop_signals / sizeof stop_signals[0]; i++)
@@ -62,7 +62,7 @@ static void replace_handlers(void (*from)(int), void (*to)(int))
 void interrupt_catch(int stream)
 {
     input_fd = stream;
-    replace_handlers(SIG_DFL, on_stop_signal);
+    replace_stop_signal_handlers(SIG_DFL, on_stop_signal);
 }
 
 bool interrupt_caught(void)
@@ -72,7 +72,7 @@ bool interrupt_caught(void)
 
 void interrupt_restore_defaults(void)
 {
-    replace_handlers(on_stop_signal, SIG_DFL);
+    replace_stop_signal_handlers(on_stop_signal, SIG_DFL);
 }
 
 void interrupt_exit_if_caught(void)

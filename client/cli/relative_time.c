@@ -59,7 +59,7 @@ static int set_tz_to_zone_file(const char *directory, const char *name)
 /* libc silently uses UTC if it does not find the zone that TZ names, which would select the wrong
  * jobs. So the zone is looked up here, and TZ becomes the path of its file. Rules such as CET-1CEST
  * need no file. */
-static int resolve_tz_variable(char why[TIME_WHY_SIZE])
+static int rewrite_tz_as_zone_path(char why[TIME_WHY_SIZE])
 {
     const char *name = getenv("TZ");
     const struct zone *zone;
@@ -92,7 +92,7 @@ int relative_time_parse(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms
         return 0;
     }
     /* An error here matters only if the text is a local time. */
-    int zone_error = resolve_tz_variable(why);
+    int zone_error = rewrite_tz_as_zone_path(why);
     (void)localtime_r(&now, &at);
     at.tm_hour = at.tm_min = at.tm_sec = 0;
     bool clock = parse_with_format(text, "%H:%M", &at) || parse_with_format(text, "%H:%M:%S", &at);

@@ -27,8 +27,8 @@ struct rewrite {
     char every[DURATION_TEXT_BYTES], timezone[CRON_ZONE_SIZE];
 };
 
-__attribute__((format(printf, 3, 4))) static void set_first_reason(struct rewrite *a, size_t at,
-                                                                   const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void set_reason_if_unset(struct rewrite *a, size_t at,
+                                                                      const char *format, ...)
 {
     va_list args;
     if (*a->why)
@@ -85,16 +85,16 @@ static size_t split_fields(const struct rewrite *a, size_t begins_at[FIELDS_MAX]
 /* ---- typing and copying ---- */
 
 /* Removes a newline at the end, which comes from a block scalar in YAML or from a file. */
-static void remove_newline(struct rewrite *a)
+static void remove_trailing_newline(struct rewrite *a)
 {
     size_t end = strcspn(a->text, "\r\n");
     bool last = end + strspn(a->text + end, "\r\n\t ") == a->len;
     if (!strchr(a->text + end, '\n'))
         return;
     a->certain = true;
-    set_first_reason(a, end,
-                     last ? "the expression ends with a newline, as | makes one in YAML"
-                          : "a second line begins here; each expression needs its own schedule");
+    set_reason_if_unset(a, end,
+                        last ? "the expression ends with a newline, as | makes one in YAML"
+                             : "a second line begins here; each expression needs its own schedule");
     end = last ? end : 0; /* Of several lines, none is the obvious one to suggest. */
     replace_range(a, end, a->len - end, "");
 }
@@ -105,7 +105,7 @@ static void replace_lookalike_characters(struct rewrite *a)
     while (lookalike_find(slice_of(a->text, a->len), 0, &found)) {
         char what[LOOKALIKE_TEXT_SIZE];
         lookalike_describe(&found, what);
-        set_first_reason(a, found.at, "%s", what);
+        set_reason_if_unset(a, found.at, "%s", what);
         a->example = a->example || !a->certain;
         a->certain = true;
         replace_range(a, found.at, found.len, found.instead);
@@ -114,15 +114,15 @@ static void replace_lookalike_characters(struct rewrite *a)
 }
 
 /* Removes quotes around the whole expression. Those in "at: '4:30'" stay. */
-static void remove_quotes(struct rewrite *a)
+static void remove_surrounding_quotes(struct rewrite *a)
 {
     bool first = a->len && strchr("\"'`", a->text[0]);
     bool last = a->len > 1 && strchr("\"'`", a->text[a->len - 1]) &&
                 (first || !memchr(a->text, a->text[a->len - 1], a->len - 1));
     if (!first && !last)
         return;
-    set_first_reason(a, first ? 0 : a->len - 1,
-                     "remove the quotes; they are part of the expression here");
+    set_reason_if_unset(a, first ? 0 : a->len - 1,
+                        "remove the quotes; they are part of the expression here");
     if (last)
         replace_range(a, a->len - 1, 1, "");
     if (first)
@@ -134,7 +134,7 @@ static void remove_quotes(struct rewrite *a)
 
 static void save_time_zone(struct rewrite *a, size_t at, size_t len)
 {
-    set_first_reason(a, at, "set the time zone separately");
+    set_reason_if_unset(a, at, "set the time zone separately");
     (void)snprintf(a->timezone, sizeof a->timezone, "%.*s", (int)len, a->text + at);
 }
 
@@ -178,7 +178,7 @@ static void unwrap_eventbridge_call(struct rewrite *a)
          rate = starts_with_any_case(a->text, "rate(");
     if ((!cron && !rate) || a->text[a->len - 1] != ')')
         return;
-    set_first_reason(a, 0, "%.4s(...) is EventBridge's syntax", a->text);
+    set_reason_if_unset(a, 0, "%.4s(...) is EventBridge's syntax", a->text);
     a->quartz = a->years = cron;
     replace_range(a, a->len - 1, 1, "");
     replace_range(a, 0, 5, "");
@@ -190,9 +190,9 @@ static void translate_english(struct rewrite *a)
     struct cron_english words;
     if (!cron_from_english(slice_of(a->text, a->len), &words))
         return;
-    set_first_reason(a, 0,
-                     *words.every ? "this is an interval, not a cron expression"
-                                  : "this is not a cron expression");
+    set_reason_if_unset(a, 0,
+                        *words.every ? "this is an interval, not a cron expression"
+                                     : "this is not a cron expression");
     memcpy(a->every, words.every, sizeof a->every);
     a->len = (size_t)snprintf(a->text, sizeof a->text, "%s", words.cron);
 }
@@ -209,8 +209,8 @@ static void remove_year_field(struct rewrite *a)
     const char *year = a->text + at[count - 1];
     if ((count != FIELDS_MAX && !amazon) || year[strspn(year, "0123456789*-,/")])
         return;
-    set_first_reason(a, at[count - 1], "years are not supported%s",
-                     *year == '*' ? "" : "; use start and end instead");
+    set_reason_if_unset(a, at[count - 1], "years are not supported%s",
+                        *year == '*' ? "" : "; use start and end instead");
     a->quartz = true;
     replace_range(a, at[count - 1], a->len - at[count - 1], "");
     trim_blanks(a);
@@ -225,8 +225,8 @@ static void replace_jenkins_hashes(struct rewrite *a)
         return;
     for (size_t i = 0; i < count; i++)
         if (a->text[at[i]] == 'H')
-            set_first_reason(a, at[i],
-                             "H is a value that Jenkins chooses; here jitter spreads the runs");
+            set_reason_if_unset(a, at[i],
+                                "H is a value that Jenkins chooses; here jitter spreads the runs");
     for (size_t i = count; i-- > 0;) {
         char *field = a->text + at[i], *close = memchr(field, ')', len[i]);
         if (*field != 'H')
@@ -253,7 +253,7 @@ static void remove_crontab_command(struct rewrite *a)
     bool day = len[5] >= 3 && cron_field_word(CRON_WEEKDAY, slice_of(word, 3)) >= 0;
     if (!strchr("#/.~", *word) && (!letter || len[5] < 2 || day))
         return;
-    set_first_reason(a, at[5], "an expression only says when; set what runs with kind");
+    set_reason_if_unset(a, at[5], "an expression only says when; set what runs with kind");
     replace_range(a, at[5], a->len - at[5], "");
     trim_blanks(a);
 }
@@ -289,9 +289,9 @@ static void copy_hint_to_error(const struct rewrite *a, struct cron_error *error
 void cron_add_hint(struct slice text, struct cron_error *error)
 {
     static void (*const steps[])(struct rewrite * a) = {
-        extract_leading_zone,   remove_newline,        replace_lookalike_characters,
-        remove_quotes,          extract_trailing_zone, unwrap_eventbridge_call,
-        translate_english,      remove_year_field,     remove_crontab_command,
+        extract_leading_zone,      remove_trailing_newline, replace_lookalike_characters,
+        remove_surrounding_quotes, extract_trailing_zone,   unwrap_eventbridge_call,
+        translate_english,         remove_year_field,       remove_crontab_command,
         replace_jenkins_hashes,
     };
     struct rewrite a = {.len = text.len};

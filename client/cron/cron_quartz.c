@@ -78,7 +78,7 @@ static size_t find_previous_field(struct slice text, size_t *end)
 
 /* Whether the field gives its weekdays only as numbers from 1 to 7. With a 0, it cannot come from
  * Quartz. */
-static bool is_quartz_numbers(struct slice field)
+static bool is_quartz_weekday_numbers(struct slice field)
 {
     for (size_t i = 0; i < field.len; i++)
         if (!memchr("1234567,-/#lL", field.data[i], 13))
@@ -90,7 +90,7 @@ bool cron_format_quartz_weekdays(struct slice text, const struct cron *cron,
                                  char ret[CRON_QUARTZ_SIZE])
 {
     size_t end = text.len, at = find_previous_field(text, &end);
-    if (!is_quartz_numbers(slice_of(text.data + at, end - at)))
+    if (!is_quartz_weekday_numbers(slice_of(text.data + at, end - at)))
         return false;
     format_weekdays(cron, 1, ret);
     return true;

@@ -12,7 +12,7 @@
 #define DIGITS  "0123456789"
 
 /* Returns how many leading bytes are in `bytes` or, with `negated`, are not in it. */
-static size_t count_leading(struct slice s, const char *bytes, bool negated)
+static size_t count_leading_bytes_in_set(struct slice s, const char *bytes, bool negated)
 {
     size_t at = 0;
     while (at < s.len && (memchr(bytes, s.data[at], strlen(bytes)) != NULL) != negated)
@@ -27,18 +27,18 @@ static struct slice drop_front(struct slice s, size_t bytes)
 
 static struct slice next_word(struct slice *left)
 {
-    struct slice word = slice_of(left->data, count_leading(*left, BLANKS, true));
+    struct slice word = slice_of(left->data, count_leading_bytes_in_set(*left, BLANKS, true));
     *left = drop_front(*left, word.len);
-    *left = drop_front(*left, count_leading(*left, BLANKS, false));
+    *left = drop_front(*left, count_leading_bytes_in_set(*left, BLANKS, false));
     return word;
 }
 
 /* Whether a line of a crontab is no entry: it is empty, a comment, or NAME=VALUE. */
 static bool is_ignored_line(struct slice line)
 {
-    struct slice left = drop_front(line, count_leading(line, LETTERS DIGITS, false));
+    struct slice left = drop_front(line, count_leading_bytes_in_set(line, LETTERS DIGITS, false));
     bool named = left.len < line.len;
-    left = drop_front(left, count_leading(left, BLANKS, false));
+    left = drop_front(left, count_leading_bytes_in_set(left, BLANKS, false));
     return !line.len || *line.data == '#' || (named && left.len && *left.data == '=');
 }
 
@@ -49,9 +49,9 @@ static void derive_name_from_command(struct slice command, char ret[CRONTAB_NAME
     struct slice word = next_word(&command);
     if (command.len && *command.data == '/' && !memchr(word.data, '/', word.len))
         word = next_word(&command);
-    for (size_t slash; (slash = count_leading(word, "/", true)) < word.len;)
+    for (size_t slash; (slash = count_leading_bytes_in_set(word, "/", true)) < word.len;)
         word = drop_front(word, slash + 1);
-    word.len = count_leading(word, LETTERS DIGITS "-", false);
+    word.len = count_leading_bytes_in_set(word, LETTERS DIGITS "-", false);
     bool good = word.len < CRONTAB_NAME_SIZE && name_valid(word);
     (void)snprintf(ret, CRONTAB_NAME_SIZE, "%.*s", SLICE_FMT(good ? word : slice_str("work")));
 }
@@ -77,9 +77,9 @@ bool crontab_parse_first_entry(struct slice file, struct crontab_entry *ret)
 {
     *ret = (struct crontab_entry){0};
     while (file.len) {
-        struct slice line = slice_of(file.data, count_leading(file, "\n", true));
+        struct slice line = slice_of(file.data, count_leading_bytes_in_set(file, "\n", true));
         file = drop_front(file, line.len < file.len ? line.len + 1 : line.len);
-        line = drop_front(line, count_leading(line, BLANKS, false));
+        line = drop_front(line, count_leading_bytes_in_set(line, BLANKS, false));
         ret->line++;
         if (!is_ignored_line(line))
             return parse_entry(line, ret);

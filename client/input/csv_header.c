@@ -45,7 +45,7 @@ struct sample {
 
 /* Whether a cell looks like data rather than a column's name: a number, a date, a mail or web
  * address, or anything with many digits, such as a UUID. */
-static bool looks_like_data(struct slice text)
+static bool cell_looks_like_data(struct slice text)
 {
     size_t digits = 0, signs = 0;
     for (size_t i = 0; i < text.len; i++) {
@@ -75,12 +75,12 @@ static struct shape measure_record_shape(const struct csv_record *c, uint64_t li
             first_colon = colon;
         s.filled++;
         s.label = first_colon && !colon;
-        s.data = s.data || looks_like_data(cell);
+        s.data = s.data || cell_looks_like_data(cell);
     }
     return s;
 }
 
-static void find_common_width(struct sample *s)
+static void find_most_common_field_count(struct sample *s)
 {
     for (size_t i = 0; i < s->count; i++) {
         size_t width = s->records[i].count, width_count = 0, used = 0;
@@ -123,13 +123,13 @@ static void sample_records(struct rows *r, char delimiter, struct sample *s)
             s->split++;
         slice_skip(&left, c->bytes);
     }
-    find_common_width(s);
+    find_most_common_field_count(s);
 }
 
 /* ---- the delimiter ---- */
 
 /* Consumes a first line such as "sep=;", with which Excel names the delimiter. */
-static void read_sep_line(struct rows *r)
+static void consume_excel_sep_line(struct rows *r)
 {
     size_t bytes;
     struct slice line = csv_first_line(decoder_unread_text(&r->in), &bytes);
@@ -231,7 +231,7 @@ static bool may_be_title(const struct sample *s, const struct shape *at)
 /* A title is narrower than the table, and has one cell or an empty row below it. Such a line could
  * also be a row, or the header of a single column. So it is skipped only if the header below is
  * clearly one, or is set apart by an empty row. */
-static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
+static int skip_title_rows(struct rows *r, const struct sample *s, bool guessed)
 {
     const struct shape *first = s->records, *at = first;
     bool apart = false;
@@ -265,7 +265,7 @@ static int skip_titles(struct rows *r, const struct sample *s, bool guessed)
 }
 
 /* The header shows how the file is written: with quotes, or with a space after each delimiter. */
-static void detect_dialect(struct rows *r)
+static void detect_quoting_and_padding(struct rows *r)
 {
     struct slice text = r->record.text;
     if (*text.data == '"' && text.data[text.len - 1] == '"' && !r->options.quoting)
@@ -336,7 +336,7 @@ static int read_column_names(struct rows *r, struct column_names *column_names,
         return decoder_fail(&r->in, MUSTER_EPROTO, "line %" PRIu64 ": %s", header.line, why);
     }
     if (!error)
-        detect_dialect(r);
+        detect_quoting_and_padding(r);
     for (size_t i = 0; !error && i < c->count; i++) {
         struct slice name = SLICE_EMPTY;
         bool spare = i >= c->used && i >= s->used;
@@ -344,12 +344,12 @@ static int read_column_names(struct rows *r, struct column_names *column_names,
             name = blanks_trim(csv_unescape_field(&c->fields[i], &r->scratch));
         else if (spare)
             break;
-        if (r->options.skip && looks_like_data(name) && !warned) {
+        if (r->options.skip && cell_looks_like_data(name) && !warned) {
             rows_remark(r, "line %" PRIu64 " is the header now; if it is a row, add --columns",
                         header.line);
             warned = true;
         }
-        if (!r->options.skips && looks_like_data(name))
+        if (!r->options.skips && cell_looks_like_data(name))
             return decoder_fail(&r->in, MUSTER_EPROTO,
                                 "line %" PRIu64 ": \"%.*s\" looks like data, not like the name of "
                                 "a column; give the names with --columns, or add --skip %" PRIu64
@@ -366,7 +366,7 @@ int rows_read_header(struct rows *r)
     struct column_names column_names = {0};
     struct slice name;
     const char *list = r->options.columns;
-    read_sep_line(r);
+    consume_excel_sep_line(r);
     bool guessed = !r->options.delimiter;
     int error = guessed ? find_delimiter(r) : 0;
     if (error)
@@ -374,7 +374,7 @@ int rows_read_header(struct rows *r)
     sample_records(r, r->options.delimiter, &s);
     idmap_init(&column_names.by_hash);
     if (!list && !r->options.skips)
-        error = skip_titles(r, &s, guessed);
+        error = skip_title_rows(r, &s, guessed);
     if (!list && !error)
         error = read_column_names(r, &column_names, &s);
     while (!error && item_take(&list, &name))

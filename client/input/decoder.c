@@ -67,7 +67,7 @@ static bool open_iconv(const char *encoding, iconv_t *ret)
 }
 
 /* Converts a short text as far as it goes. Returns whether all of it was valid. */
-static bool convert_sample(const char *encoding, struct slice text, char out[SAMPLE_BYTES])
+static bool convert_sample_to_utf8(const char *encoding, struct slice text, char out[SAMPLE_BYTES])
 {
     char *from = (char *)(uintptr_t)text.data;
     size_t room = SAMPLE_BYTES - 1;
@@ -84,11 +84,11 @@ static bool convert_sample(const char *encoding, struct slice text, char out[SAM
 /* Whether this C library's converter invents characters for invalid bytes. musl's Shift JIS does,
  * also for 345 characters of CP932. The test is that such a converter accepts a newline as the
  * second byte of a character. */
-static bool accepts_invalid_bytes(const char *encoding)
+static bool iconv_accepts_invalid_bytes(const char *encoding)
 {
     char out[SAMPLE_BYTES];
-    return convert_sample(encoding, slice_str("\n"), out) && *out == '\n' &&
-           convert_sample(encoding, slice_str("\x81\n"), out) && !strchr(out, '\n');
+    return convert_sample_to_utf8(encoding, slice_str("\n"), out) && *out == '\n' &&
+           convert_sample_to_utf8(encoding, slice_str("\x81\n"), out) && !strchr(out, '\n');
 }
 
 /* Adds "LE" to the name of an encoding that has no byte order. Otherwise glibc would assume the
@@ -105,14 +105,15 @@ static const char *encoding_with_byte_order(const char *encoding)
     return encoding;
 }
 
-static bool open_converter(const char *encoding, iconv_t *ret)
+static bool open_iconv_if_strict(const char *encoding, iconv_t *ret)
 {
-    return !accepts_invalid_bytes(encoding) && open_iconv(encoding_with_byte_order(encoding), ret);
+    return !iconv_accepts_invalid_bytes(encoding) &&
+           open_iconv(encoding_with_byte_order(encoding), ret);
 }
 
 /* The message lists encodings that work. iconv cannot list them, and they depend on the C library,
  * so common ones are tried. */
-static int refuse_encoding(struct decoder *d, const char *encoding)
+static int fail_listing_known_encodings(struct decoder *d, const char *encoding)
 {
     static const char *const common[] = {
         "UTF-16LE",   "UTF-16BE",   "WINDOWS-1250", "WINDOWS-1251", "WINDOWS-1252",
@@ -124,7 +125,7 @@ static int refuse_encoding(struct decoder *d, const char *encoding)
     for (size_t i = 0; i < sizeof common / sizeof common[0]; i++) {
         iconv_t converter;
         size_t len = strlen(known);
-        if (!open_converter(common[i], &converter))
+        if (!open_iconv_if_strict(common[i], &converter))
             continue;
         (void)iconv_close(converter);
         (void)snprintf(known + len, sizeof known - len, ", %s", common[i]);
@@ -142,7 +143,7 @@ static void drop_front(struct buf *b, size_t bytes)
 }
 
 /* Reads until there are enough bytes to recognize gzip, or the file ends. */
-static int fill_input(struct decoder *d)
+static int refill_raw_input(struct decoder *d)
 {
     struct unpacker *u = d->file;
     while (u->z.avail_in < 2 && !u->eof) {
@@ -161,9 +162,9 @@ static bool has_gzip_magic(const z_stream *z)
     return z->avail_in >= 2 && z->next_in[0] == 0x1f && z->next_in[1] == 0x8b;
 }
 
-/* Decompresses or copies some of what fill_input() has read. Zeros after gzip data are skipped,
- * since tapes and some tools pad with them. */
-static int decompress_some(struct decoder *d)
+/* Decompresses or copies some of what refill_raw_input() has read. Zeros after gzip data are
+ * skipped, since tapes and some tools pad with them. */
+static int inflate_or_copy_input(struct decoder *d)
 {
     struct unpacker *u = d->file;
     z_stream *z = &u->z;
@@ -201,10 +202,10 @@ static int read_chunk(struct decoder *d, struct buf *out)
     u->z.avail_out = (uInt)wanted;
     int error = 0;
     while (!error && u->z.avail_out && !d->end) {
-        error = fill_input(d);
+        error = refill_raw_input(d);
         d->end = !u->z.avail_in && !u->inside;
         if (!error && !d->end)
-            error = decompress_some(d);
+            error = inflate_or_copy_input(d);
     }
     out->len += wanted - u->z.avail_out;
     return error;
@@ -278,7 +279,7 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
         return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
     d->file->fd = fd;
     d->file->z.next_in = d->file->bytes;
-    int error = fill_input(d);
+    int error = refill_raw_input(d);
     d->file->gzip = has_gzip_magic(&d->file->z);
     error = error ? error : read_chunk(d, &d->raw);
     error = error ? error : detect_and_strip_bom(d, &encoding);
@@ -287,11 +288,11 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
     if (!encoding || strcasecmp(encoding, "UTF-8") == 0) {
         (void)buf_append(&d->text, d->raw.data, d->raw.len);
         d->raw.len = 0;
-    } else if (open_converter(encoding, &d->converter)) {
+    } else if (open_iconv_if_strict(encoding, &d->converter)) {
         d->encoding = encoding;
         d->unit = strstr(encoding, "-16") ? 2 : strstr(encoding, "-32") ? 4 : 1;
     } else {
-        return refuse_encoding(d, encoding);
+        return fail_listing_known_encodings(d, encoding);
     }
     return convert_to_utf8(d);
 }
@@ -336,7 +337,7 @@ static bool has_utf8_accented_letter(struct slice text)
     return false;
 }
 
-int decoder_refuse_non_text(struct decoder *d, struct slice line)
+int decoder_fail_with_encoding_hint(struct decoder *d, struct slice line)
 {
     char shown[SAMPLE_BYTES];
     if (memchr(line.data, 0, line.len))
@@ -351,7 +352,7 @@ int decoder_refuse_non_text(struct decoder *d, struct slice line)
     const char *likely = guess_encoding(line);
     if (strcmp(likely, "WINDOWS-1252") == 0 && has_utf8_accented_letter(buf_slice(&d->text)))
         return decoder_fail(d, MUSTER_EINVAL, "not UTF-8, though other lines are; correct it");
-    (void)convert_sample(
+    (void)convert_sample_to_utf8(
         likely, slice_of(line.data, line.len < SHOWN_BYTES ? line.len : SHOWN_BYTES), shown);
     return decoder_fail(d, MUSTER_EINVAL,
                         "not UTF-8; in %s it reads \"%s\". If that is right, add --encoding %s",

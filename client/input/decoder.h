@@ -35,7 +35,7 @@ int decoder_fail(struct decoder *d, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Explains in `why` that a line is not text, and how it reads in the likely encoding. Returns
  * MUSTER_EINVAL. */
-int decoder_refuse_non_text(struct decoder *d, struct slice line);
+int decoder_fail_with_encoding_hint(struct decoder *d, struct slice line);
 
 /* Returns the text from `at` on. A newline follows it in memory, so that loops need not check for
  * its end. */

@@ -86,7 +86,7 @@ static int set_kind(struct parser *p, const struct wire_token *t)
 
 /* Whether the option gets any other JSON value as JSON text. Meta may be any value. For numbers,
  * times and backoffs, the option's own parser gives the better error message. */
-static bool accepts_json_text(const struct job_option_row *row)
+static bool option_accepts_any_json(const struct job_option_row *row)
 {
     return row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_BACKOFF ||
            !JOB_OPTION_HAS_TEXT(row->kind);
@@ -125,7 +125,7 @@ static int format_option_value(struct parser *p, enum job_option option, const s
         (void)snprintf(text, size, "%" PRIu64, t->uint);
         return 0;
     }
-    if (t->kind == WIRE_STR || !accepts_json_text(&job_option_rows[option]))
+    if (t->kind == WIRE_STR || !option_accepts_any_json(&job_option_rows[option]))
         return copy_string(p, t, text, size);
     buf_reset(&p->line->meta);
     if (msgpack_to_json(value, &p->line->meta))
@@ -171,7 +171,7 @@ static int set_option(struct parser *p, enum job_option option, const struct wir
 /* ---- keys ---- */
 
 /* Returns muster's name for a key of other job systems, or NULL. */
-static const char *translate_foreign_key(struct slice key)
+static const char *translate_other_systems_key(struct slice key)
 {
     static const char *const names[][2] = {
         {"data", "args"},
@@ -204,7 +204,7 @@ static int refuse_unknown_key(struct parser *p, struct slice key)
         nearest_offer(&best, job_option_rows[i].key);
     /* Plain rows of data often have these two keys, too. */
     bool data = slice_is(key, "name") || slice_is(key, "type");
-    const char *near = data ? "kind" : translate_foreign_key(key);
+    const char *near = data ? "kind" : translate_other_systems_key(key);
     near = near ? near : nearest_close(&best);
     p->key = NULL;
     p->near = near && !data;
@@ -232,7 +232,8 @@ static int apply_job_field(struct parser *p, struct slice key, struct slice valu
     return kind ? set_kind(p, &token) : set_option(p, option, &token, value);
 }
 
-static enum row_hint_pair classify_pair(void *line, struct slice key, struct slice value)
+static enum row_hint_pair classify_as_option_or_data(void *line, struct slice key,
+                                                     struct slice value)
 {
     struct parser trial = {.line = line};
     if (!apply_job_field(&trial, key, value))
@@ -246,8 +247,8 @@ static int suggest_args_example(struct parser *p, int error)
 {
     char example[ROW_HINT_BYTES];
     struct slice first = SLICE_EMPTY;
-    if (row_hint_write_example(buf_slice(&p->line->packed), classify_pair, p->line, &first,
-                               example))
+    if (row_hint_write_example(buf_slice(&p->line->packed), classify_as_option_or_data, p->line,
+                               &first, example))
         (void)snprintf(p->why, p->why_size,
                        "unknown key \"%.*s\"; %sput the job's data under args: %s",
                        first.len < 64 ? (int)first.len : 64, (const char *)first.data,

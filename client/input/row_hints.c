@@ -48,8 +48,8 @@ static void copy_truncated(struct slice text, char out[ROW_HINT_BYTES])
                    at < text.len ? dots : "");
 }
 
-static int write_example(struct map_writer *job, const struct map_writer *data,
-                         char out[ROW_HINT_BYTES])
+static int format_job_with_args_example(struct map_writer *job, const struct map_writer *data,
+                                        char out[ROW_HINT_BYTES])
 {
     struct buf text;
     buf_init(&text, LINE_MAX_BYTES);
@@ -71,7 +71,7 @@ bool row_hint_write_example(struct slice line, row_hint_fn *classify, void *user
     buf_init(&data_bytes, LINE_MAX_BYTES);
     struct map_writer job = wire_map_begin(&job_bytes), data = wire_map_begin(&data_bytes);
     bool good = split_job_and_data_pairs(line, classify, user, &job, &data, ret_first) &&
-                !write_example(&job, &data, out) && !data_bytes.error;
+                !format_job_with_args_example(&job, &data, out) && !data_bytes.error;
     buf_fini(&job_bytes);
     buf_fini(&data_bytes);
     return good;

@@ -25,7 +25,7 @@ void rows_remark(const struct rows *r, const char *format, ...)
 
 /* Whether an item of this length reaches the end of the text read so far, and so may be
  * incomplete. */
-static bool may_be_incomplete(const struct rows *r, size_t bytes)
+static bool reaches_end_of_partial_input(const struct rows *r, size_t bytes)
 {
     return !r->in.end && bytes >= decoder_unread_text(&r->in).len;
 }
@@ -57,7 +57,7 @@ static int read_line(struct rows *r, struct row *ret)
         size_t bytes;
         *ret = (struct row){.line = r->line,
                             .text = csv_first_line(decoder_unread_text(&r->in), &bytes)};
-        if (!may_be_incomplete(r, bytes)) {
+        if (!reaches_end_of_partial_input(r, bytes)) {
             advance_input(r, bytes, 1);
             return bytes ? 0 : MUSTER_ENOTFOUND;
         }
@@ -91,7 +91,8 @@ int rows_read_record(struct rows *r, struct row *ret)
     for (;;) {
         csv_split_record(decoder_unread_text(&r->in), r->dialect, c);
         *ret = (struct row){.line = r->line, .text = c->text};
-        if (may_be_incomplete(r, c->bytes) && !(c->fault == CSV_OPEN_QUOTE && is_row_too_long(r))) {
+        if (reaches_end_of_partial_input(r, c->bytes) &&
+            !(c->fault == CSV_OPEN_QUOTE && is_row_too_long(r))) {
             int error = read_more_of_row(r);
             if (error)
                 return error;
@@ -101,7 +102,7 @@ int rows_read_record(struct rows *r, struct row *ret)
         if (c->fault)
             return report_quote_error(r, ret->line);
         if (c->used)
-            return utf8_is_text(c->text) ? 0 : decoder_refuse_non_text(&r->in, c->text);
+            return utf8_is_text(c->text) ? 0 : decoder_fail_with_encoding_hint(&r->in, c->text);
         if (!c->bytes)
             return MUSTER_ENOTFOUND;
     }
@@ -147,7 +148,7 @@ static int check_joined_rows(struct rows *r, uint64_t line)
     return 0;
 }
 
-static int refuse_field_count(struct rows *r)
+static int fail_wrong_field_count(struct rows *r)
 {
     size_t count = r->record.count;
     const char *hint = " (if the header is wrong: --skip, --columns or --delimiter)";
@@ -167,7 +168,7 @@ static int read_csv_row(struct rows *r, struct row *ret)
         return error;
     bool spare = c->used > r->columns;
     if (c->count < r->columns || (spare && c->count > r->all_columns))
-        return refuse_field_count(r);
+        return fail_wrong_field_count(r);
     size_t width = spare ? c->used : r->columns;
     if (spare && !r->remarked_on_spare)
         rows_remark(r, "line %" PRIu64 " has a value in unnamed column %zu", ret->line, width);
@@ -190,7 +191,7 @@ static int json_row_to_msgpack(struct rows *r, struct slice text, struct row *re
     static const uint8_t levels[] = {0x91, 0x91};
     char why[300];
     if (!utf8_is_text(text))
-        return decoder_refuse_non_text(&r->in, text);
+        return decoder_fail_with_encoding_hint(&r->in, text);
     (void)buf_append(&r->value, levels, sizeof levels);
     if (json_to_msgpack((const char *)text.data, text.len, &r->value, why, sizeof why)) {
         const char *column = strstr(why, ", column "),
@@ -226,7 +227,7 @@ static int skip_bytes_in_set(struct rows *r, const char *skipped)
         size_t len = 0;
         while (len < ahead.len && ahead.data[len] && strchr(skipped, ahead.data[len]))
             len++;
-        if (!may_be_incomplete(r, len)) {
+        if (!reaches_end_of_partial_input(r, len)) {
             advance_input(r, len, csv_count_line_ends(slice_of(ahead.data, len)));
             return len < ahead.len ? 0 : MUSTER_ENOTFOUND;
         }
@@ -282,7 +283,7 @@ static int read_json_row(struct rows *r, struct row *ret)
     size_t bytes = 0;
     while (!error) {
         bytes = json_value_length(decoder_unread_text(&r->in));
-        if (!may_be_incomplete(r, bytes))
+        if (!reaches_end_of_partial_input(r, bytes))
             break;
         error = read_more_of_row(r);
     }
@@ -296,7 +297,7 @@ static int read_json_row(struct rows *r, struct row *ret)
 
 /* Returns the last key before the first array of objects or arrays; `data` is NULL if there is no
  * such array. */
-static struct slice guess_key_of_rows(struct slice text)
+static struct slice guess_key_of_row_array(struct slice text)
 {
     struct slice key = SLICE_EMPTY;
     uint8_t before = 0;
@@ -316,7 +317,7 @@ static struct slice guess_key_of_rows(struct slice text)
 }
 
 /* A file that is a single object may be one row, or the answer of an API with the rows inside. */
-static int check_single_object(struct rows *r)
+static int refuse_if_object_wraps_rows(struct rows *r)
 {
     struct slice text;
     for (int error = 0;; error = decoder_read_more(&r->in)) {
@@ -330,7 +331,7 @@ static int check_single_object(struct rows *r)
         if (r->in.end || is_row_too_long(r))
             break;
     }
-    struct slice key = guess_key_of_rows(text);
+    struct slice key = guess_key_of_row_array(text);
     if (key.data)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "it is a single JSON object; if that is the only row, add --skip 0. "
@@ -345,7 +346,7 @@ static int check_single_object(struct rows *r)
 
 /* Whether the text looks like HTML or XML. End tags are required, since the names of columns can be
  * in angle brackets, too. */
-static bool is_markup(struct slice text)
+static bool looks_like_html_or_xml(struct slice text)
 {
     return text.len && *text.data == '<' &&
            (text_contains(text, "</") || text_contains(text, "/>"));
@@ -377,7 +378,7 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
         error = decoder_read_more(&r->in);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!options->skips && is_markup(blanks_trim(decoder_unread_text(&r->in))))
+    if (!options->skips && looks_like_html_or_xml(blanks_trim(decoder_unread_text(&r->in))))
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "it is HTML or XML; convert it to CSV (if it is CSV: --skip 0)");
     if (!options->skips && slice_is(blanks_trim(decoder_unread_text(&r->in)), "null"))
@@ -387,7 +388,7 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
         return rows_read_header(r);
     if (r->format == ROWS_ARRAY && !skip_bytes_in_set(r, " \t\r\n"))
         advance_input(r, 1, 0);
-    return r->format == ROWS_ARRAY || options->skips ? 0 : check_single_object(r);
+    return r->format == ROWS_ARRAY || options->skips ? 0 : refuse_if_object_wraps_rows(r);
 }
 
 void rows_close(struct rows *r)

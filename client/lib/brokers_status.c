@@ -120,8 +120,8 @@ const char *brokers_first_connected(muster_client_t *handle, struct muster_broke
     return endpoint;
 }
 
-bool brokers_find_same_shard(muster_client_t *handle, const char *ret_endpoints[2],
-                             uint32_t *ret_shard)
+bool brokers_find_duplicate_shard(muster_client_t *handle, const char *ret_endpoints[2],
+                                  uint32_t *ret_shard)
 {
     const char *first[256] = {0}; /* by shard */
     bool found = false;

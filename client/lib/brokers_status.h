@@ -37,8 +37,8 @@ const char *brokers_reply_endpoint(muster_client_t *handle, const muster_reply_t
 const char *brokers_first_connected(muster_client_t *handle, struct muster_broker_info *ret_info);
 /* Looks for two brokers that have the same shard, so that a job's ID does not show which of them
  * has the job. Waits up to a second for all brokers to answer. Returns whether it found a pair. */
-bool brokers_find_same_shard(muster_client_t *handle, const char *ret_endpoints[2],
-                             uint32_t *ret_shard);
+bool brokers_find_duplicate_shard(muster_client_t *handle, const char *ret_endpoints[2],
+                                  uint32_t *ret_shard);
 /* Returns a warning if the list of brokers does not begin with shard 0, at most once per handle,
  * and otherwise NULL. Waits up to wait_ms to learn the shards; if that is too short, a later call
  * may return the warning. */

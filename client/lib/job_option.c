@@ -201,7 +201,7 @@ int job_options_check_conflicts(const struct job_options *options, bool flags,
 
 /* Order also matters for a unique key without a group, which makes the job ordered, and for
  * debouncing, where the args of the last job win. */
-bool job_options_need_order(const struct job_options *options)
+bool job_options_need_submit_order(const struct job_options *options)
 {
     const struct job_value *values = options->values;
     return values[JOB_OPTION_ordered].number || values[JOB_OPTION_debounce].number ||
@@ -266,8 +266,9 @@ static inline bool is_same_value(const struct job_value *a, const struct job_val
            (a->text == b->text || (a->text && b->text && memcmp(a->text, b->text, a->number) == 0));
 }
 
-static inline bool is_same_option(enum job_option_kind kind, const struct job_value *a,
-                                  const struct job_value *b)
+static inline bool is_same_option_ignoring_keys(enum job_option_kind kind,
+                                                const struct job_value *a,
+                                                const struct job_value *b)
 {
     if (!JOB_OPTION_HAS_TEXT(kind))
         return a->number == b->number;
@@ -279,8 +280,9 @@ bool job_options_equal(const struct job_options *a, const struct job_options *b)
 {
     bool same = a->own == b->own && a->flow == b->flow;
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    same = same && is_same_option(JOB_OPTION_IS_##KIND, &a->values[JOB_OPTION_##key],              \
-                                  &b->values[JOB_OPTION_##key]);
+    same =                                                                                         \
+        same && is_same_option_ignoring_keys(JOB_OPTION_IS_##KIND, &a->values[JOB_OPTION_##key],   \
+                                             &b->values[JOB_OPTION_##key]);
 #include "proto/model/job_options.def"
     return same;
 }

@@ -52,7 +52,7 @@ void job_option_unset(struct job_options *options, enum job_option option);
 int job_options_check_conflicts(const struct job_options *options, bool flags,
                                 char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
 /* Whether a job with these options must not be stored before jobs that were sent earlier. */
-bool job_options_need_order(const struct job_options *options);
+bool job_options_need_submit_order(const struct job_options *options);
 /* Returns why a broker with these capabilities cannot accept the job, or NULL if it can. */
 const char *job_options_why_unsupported(const struct job_options *options, uint64_t capabilities);
 

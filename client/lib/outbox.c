@@ -87,7 +87,7 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     t->notify = job->on_end != NULL;
     t->temporary_keys = job->temporary_key;
     t->source = job->source;
-    t->in_order = job->source.hash || job_options_need_order(&job->options);
+    t->in_order = job->source.hash || job_options_need_submit_order(&job->options);
     return 0;
 }
 

@@ -38,7 +38,7 @@ struct target {
 };
 
 /* Writes the distinct shards of the request's job IDs, and returns their number. */
-static size_t list_shards(const struct ask *a, uint8_t shards[MERGE_SHARDS])
+static size_t list_shards_of_ids(const struct ask *a, uint8_t shards[MERGE_SHARDS])
 {
     bool seen[MERGE_SHARDS] = {false};
     size_t count = 0;
@@ -92,7 +92,7 @@ size_t question_next_route(muster_client_t *handle, size_t asked)
     return next;
 }
 
-static size_t choose_routes(struct client *c, bool all, struct target *ret)
+static size_t collect_distinct_route_targets(struct client *c, bool all, struct target *ret)
 {
     size_t count = 0;
     client_lock(c);
@@ -125,10 +125,10 @@ static size_t choose_targets(struct question *q, const struct ask *a, struct tar
         return 1;
     }
     if (a->whom != ASK_OWNERS) {
-        count = choose_routes(c, a->whom == ASK_EVERYBODY, ret);
+        count = collect_distinct_route_targets(c, a->whom == ASK_EVERYBODY, ret);
         return count ? count : 1;
     }
-    count = list_shards(a, q->shards);
+    count = list_shards_of_ids(a, q->shards);
     for (size_t i = 0; i < count; i++)
         ret[i] = (struct target){TO_SHARD, q->shards[i]};
     return count;
@@ -162,8 +162,8 @@ static int encode_ids(struct buf *column, const struct ask *a, const struct targ
     return column->error;
 }
 
-static int post_calls(struct question *q, const struct ask *a, const struct target *targets,
-                      size_t count)
+static int post_request_to_targets(struct question *q, const struct ask *a,
+                                   const struct target *targets, size_t count)
 {
     struct msg m = a->request;
     struct buf column;
@@ -223,7 +223,7 @@ int question_send(struct client *c, const struct ask *a, question_fn *on_answer,
         return error;
     }
     q->unanswered = count + 1;
-    error = post_calls(q, a, targets, count);
+    error = post_request_to_targets(q, a, targets, count);
     if (error) {
         (void)question_finish(q, 0, &none);
         muster_reply_destroy(&none);
@@ -233,7 +233,7 @@ int question_send(struct client *c, const struct ask *a, question_fn *on_answer,
     q->on_answer = on_answer;
     q->user = user;
     *ret = q; /* The caller must have the question before its callback can run. */
-    question_count_reply(q);
+    question_count_down_and_notify(q);
     client_unlock(c);
     return 0;
 }
@@ -327,7 +327,7 @@ int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_
     return error;
 }
 
-void question_count_reply(struct question *q)
+void question_count_down_and_notify(struct question *q)
 {
     q->unanswered--;
     if (q->unanswered == 0 && q->on_answer) {

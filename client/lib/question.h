@@ -96,7 +96,7 @@ int question_send(struct client *c, const struct ask *a, question_fn *on_answer,
 int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply);
 /* Counts one call as answered, and queues the question's callback after the last. Call with the
  * handle's lock held. */
-void question_count_reply(struct question *q);
+void question_count_down_and_notify(struct question *q);
 /* Runs the callback of the next answered question, for muster_client_process(). Returns false if no
  * question is waiting for that. */
 bool question_run_next_callback(struct client *c);

@@ -8,7 +8,7 @@
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
 
-static struct field_list open_container(enum wire_kind kind, struct slice value)
+static struct field_list begin_array_or_map(enum wire_kind kind, struct slice value)
 {
     struct wire_reader r = {value};
     struct wire_token head;
@@ -19,7 +19,7 @@ static struct field_list open_container(enum wire_kind kind, struct slice value)
 
 struct field_list field_entries_of(struct slice array)
 {
-    return open_container(WIRE_ARRAY, array);
+    return begin_array_or_map(WIRE_ARRAY, array);
 }
 
 struct field_list field_list_of(const muster_reply_t *reply)
@@ -46,7 +46,7 @@ struct slice field_first_entry(const muster_reply_t *reply)
 
 struct field_list field_pairs_of(struct slice map)
 {
-    return open_container(WIRE_MAP, map);
+    return begin_array_or_map(WIRE_MAP, map);
 }
 
 bool field_pair_next(struct field_list *pairs, struct slice *ret_key, struct slice *ret_value)

@@ -242,7 +242,7 @@ static void finish_call(struct route *r, struct call *call, int error, const str
     else
         client_changed(c);
     if (call->of)
-        question_count_reply(call->of);
+        question_count_down_and_notify(call->of);
     client_unlock(c);
     if (abandoned)
         call_free(call);

@@ -167,7 +167,7 @@ bool backfill_next_request(struct backfill_run *run, struct msg *ret)
 
 /* A backfill run that the ledger shows as judged since `begun_ms` counts as this backfill's own,
  * since the reply that reported it may have been lost. */
-static void settle_from_ledger_row(struct backfill *b, struct slice row, uint64_t begun_ms)
+static void settle_unsure_from_ledger_row(struct backfill *b, struct slice row, uint64_t begun_ms)
 {
     struct slice verdict = field_text(row, "verdict");
     if (!slice_is(field_text(row, "reason"), fire_reason_name(REASON_BACKFILL)) ||
@@ -179,7 +179,7 @@ static void settle_from_ledger_row(struct backfill *b, struct slice row, uint64_
         backfill_settle_unsure_time(b, field_number(row, "nominal"), VERDICT_WAITING);
 }
 
-static void record_ledger_verdict(struct backfill_run *run, struct slice row)
+static void record_dry_run_verdict(struct backfill_run *run, struct slice row)
 {
     uint32_t at = backfill_find_time_index(&run->work, field_number(row, "nominal"));
     struct slice verdict = field_text(row, "verdict");
@@ -209,9 +209,9 @@ static int on_ledger_page(struct backfill_run *run, struct slice body, bool more
     run->paging = more && rows.count && ++run->pages != run->pages_max;
     for (struct slice row; field_list_next(&rows, &row);) {
         if (run->dry_run)
-            record_ledger_verdict(run, row);
+            record_dry_run_verdict(run, row);
         else
-            settle_from_ledger_row(&run->work, row, run->begun_ms);
+            settle_unsure_from_ledger_row(&run->work, row, run->begun_ms);
     }
     if (!run->paging && run->dry_run)
         report_dry_run_times(run);

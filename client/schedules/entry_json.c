@@ -16,7 +16,7 @@ static int reject_key(char *why, struct slice key, const char *what)
 
 /* Whether the field accepts only JSON strings. Otherwise it would take a value such as true for the
  * text "true". */
-static bool needs_string(enum entry_field field)
+static bool field_requires_json_string(enum entry_field field)
 {
     enum entry_kind kind = entry_rows[field].kind;
     return field != ENTRY_meta && (kind == ENTRY_KIND_NAME || kind == ENTRY_KIND_TEXT);
@@ -44,7 +44,7 @@ static int parse_field(struct entry *e, struct slice key, struct slice value, st
     if (field == ENTRY_FIELDS)
         return reject_key(why, key,
                           "is not allowed in a schedule; leave it out, or set it to null");
-    if (token.kind != WIRE_STR && needs_string(field))
+    if (token.kind != WIRE_STR && field_requires_json_string(field))
         return reject_key(why, key, "must be a string");
     struct buf *text = &texts[field];
     buf_init(text, value.len * JSON_GROWTH + 32);

@@ -21,7 +21,7 @@ bool source_is_application(const char *source)
 
 /* Decodes the definition and computes its plan. Either can fail: the definition may come from a
  * newer program, or name a time zone that this machine lacks. */
-static void decode_definition(struct schedule_status *status, struct zones *zones)
+static void decode_definition_and_plan(struct schedule_status *status, struct zones *zones)
 {
     int error = wire_decode_schedule(status->stored.definition, &status->definition, status->why,
                                      sizeof status->why);
@@ -43,7 +43,7 @@ int schedule_status_read_next(struct schedules_answer *answer, struct zones *zon
         return MUSTER_EPROTO;
     int more = schedules_answer_next(answer, &ret->stored);
     if (more == 1 && zones && !ret->stored.deleted)
-        decode_definition(ret, zones);
+        decode_definition_and_plan(ret, zones);
     return more;
 }
 
@@ -94,7 +94,7 @@ const char *schedule_state(const struct schedule_status *status)
     return status->plan.start > (int64_t)(status->now_ms / SECOND_MS) ? "begins" : "active";
 }
 
-uint64_t schedule_manual_run_time(uint64_t now_ms, uint64_t after_ms)
+uint64_t schedule_choose_manual_run_time(uint64_t now_ms, uint64_t after_ms)
 {
     uint64_t ms = now_ms > after_ms ? now_ms : after_ms + 1;
     uint64_t rest = ms % SECOND_MS;

@@ -59,7 +59,7 @@ const char *schedule_state(const struct schedule_status *status);
 /* Returns the nominal time for a manual run at the broker's time `now_ms`. Its milliseconds tell it
  * apart from regular runs. It is later than `after_ms`, the time of the previous manual run, or
  * 0. */
-uint64_t schedule_manual_run_time(uint64_t now_ms, uint64_t after_ms);
+uint64_t schedule_choose_manual_run_time(uint64_t now_ms, uint64_t after_ms);
 
 /* Returns an object with the schedule's state, the next `count` times after the broker's current
  * time, and its definition as `entry`. A new reference; NULL: out of memory. */

@@ -9,7 +9,7 @@ struct msg trigger_make_fire_request(struct trigger *t, const struct schedule_st
 {
     struct msg m = {.type = MSG_FIRE};
     if (!t->nominal_ms)
-        t->nominal_ms = schedule_manual_run_time(status->now_ms, t->after_ms);
+        t->nominal_ms = schedule_choose_manual_run_time(status->now_ms, t->after_ms);
     column_put_u64(t->revision, 0, status->stored.revision);
     column_put_u64(t->nominal, 0, t->nominal_ms);
     m.fire.epoch = status->epoch;

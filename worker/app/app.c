@@ -1,5 +1,5 @@
-/* app.c: implements struct pool_ops for --app. One call of app_collect_finished() reads all answers
- * that have arrived, fills the free slots, and writes once to each process. */
+/* app.c: implements struct pool_ops for --app. One call of app_step_and_collect_finished() reads
+ * all answers that have arrived, fills the free slots, and writes once to each process. */
 #include "worker/app/app.h"
 
 #include <errno.h>
@@ -36,7 +36,7 @@ static void app_enqueue_bundle(struct pool *pool, struct job_bundle *b)
     *a->queue_end = NULL;
 }
 
-static void poll_events(const struct app *a)
+static void store_epoll_ready_flags(const struct app *a)
 {
     struct epoll_event events[EVENTS_MAX];
     int count = epoll_wait(a->pool.fd, events, EVENTS_MAX, 0);
@@ -45,7 +45,7 @@ static void poll_events(const struct app *a)
         *(uint32_t *)events[i].data.ptr = events[i].events;
 }
 
-static struct job *app_collect_finished(struct pool *pool, bool readable)
+static struct job *app_step_and_collect_finished(struct pool *pool, bool readable)
 {
     struct app *a = app_of(pool);
     struct job *done;
@@ -53,7 +53,7 @@ static struct job *app_collect_finished(struct pool *pool, bool readable)
     a->pending = false;
     a->now_us = clock_us();
     if (readable)
-        poll_events(a);
+        store_epoll_ready_flags(a);
     processes_handle_events(a);
     runs_enforce_deadlines(a);
     dispatch_jobs(a);
@@ -83,7 +83,7 @@ static void app_add_report(struct pool *pool, struct report *r)
 
 /* Only asks for another turn. Jobs are revoked in the order in which they came, so dispatch_jobs()
  * finds them at the head of the queue. */
-static void app_request_purge(struct pool *pool)
+static void app_request_turn(struct pool *pool)
 {
     app_of(pool)->pending = true;
 }
@@ -98,8 +98,8 @@ static uint64_t app_next_poll_us(struct pool *pool)
                    a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
 }
 
-/* Only returns the next deadline. Jobs are stopped by app_collect_finished(), after it has read the
- * answers that came in time. */
+/* Only returns the next deadline. Jobs are stopped by app_step_and_collect_finished(), after it has
+ * read the answers that came in time. */
 static uint64_t app_next_deadline_us(struct pool *pool, uint64_t now_us)
 {
     (void)now_us;
@@ -232,10 +232,10 @@ static void app_free(struct pool *pool)
 static const struct pool_ops ops = {
     .free = app_free,
     .submit = app_enqueue_bundle,
-    .take = app_collect_finished,
+    .take = app_step_and_collect_finished,
     .reports = app_collect_reports,
     .reported = app_add_report,
-    .purge = app_request_purge,
+    .purge = app_request_turn,
     .look_us = app_next_poll_us,
     .stop = app_stop_job,
     .stop_all = app_stop_all_jobs,

@@ -96,7 +96,7 @@ static bool open_listener(struct app_process *p, char name[SOCKET_NAME_BYTES])
 }
 
 /* Fills in the descriptors that the command gets. */
-static bool open_streams(struct app_process *p, int streams[LAUNCH_FDS])
+static bool open_channel_and_stdin(struct app_process *p, int streams[LAUNCH_FDS])
 {
     int pair[2];
 
@@ -118,7 +118,7 @@ struct app_process *channel_spawn_process(struct app *a)
 
     if (!p)
         return NULL;
-    if (open_listener(p, env.socket) && open_streams(p, streams))
+    if (open_listener(p, env.socket) && open_channel_and_stdin(p, streams))
         err = supervisor_spawn(a->options.host->supervisor, 0, &env, streams, &reaper);
     p->control = reaper.control;
     if (!err && !channel_add_to_epoll(a, p->control, &p->control_events))
@@ -151,7 +151,7 @@ struct app_process *channel_accept(struct app *a)
 
 /* Every user of the machine can see the listener's name, so only processes that the worker has
  * started are accepted. */
-void channel_switch_to_connection(struct app_process *p)
+void channel_accept_replacement_socket(struct app_process *p)
 {
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC);
     struct ucred peer;
@@ -192,7 +192,7 @@ void channel_close(struct app_process *p, enum app_cause cause, const char *why,
     snprintf(p->why, sizeof p->why, "%s", why);
 }
 
-void channel_reject_line(struct app_process *p, const char *rule, struct slice line)
+void channel_close_for_bad_line(struct app_process *p, const char *rule, struct slice line)
 {
     char excerpt[EXCERPT_BYTES + 1], why[APP_WHY_BYTES];
     /* The line of an unknown peer is not logged, since it may contain a token. */
@@ -302,7 +302,7 @@ bool channel_read(struct app_process *p)
     drop_consumed_input(p);
     room = buf_reserve(&p->in, READ_BYTES);
     if (!room) {
-        channel_reject_line(p, "out of memory", buf_slice(&p->in));
+        channel_close_for_bad_line(p, "out of memory", buf_slice(&p->in));
         return false;
     }
     n = p->listener < 0 ? recv(p->channel, room, READ_BYTES, MSG_DONTWAIT)
@@ -330,8 +330,8 @@ bool channel_next_line(struct app_process *p, struct slice *ret)
     if (!end) {
         p->searched = p->in.len;
         if (p->in.len - p->consumed > most)
-            channel_reject_line(p, "the line is too long",
-                                slice_of(p->in.data + p->consumed, p->in.len - p->consumed));
+            channel_close_for_bad_line(p, "the line is too long",
+                                       slice_of(p->in.data + p->consumed, p->in.len - p->consumed));
         return false;
     }
     *ret = slice_of(p->in.data + p->consumed, (size_t)(end - p->in.data) - p->consumed);
@@ -341,7 +341,7 @@ bool channel_next_line(struct app_process *p, struct slice *ret)
 
 /* ---- writing ---- */
 
-static void set_write_blocked(struct app_process *p, bool blocked)
+static void toggle_epollout(struct app_process *p, bool blocked)
 {
     struct epoll_event event = {.events = EPOLLIN | (blocked ? EPOLLOUT : 0),
                                 .data.ptr = &p->channel_events};
@@ -374,7 +374,7 @@ void channel_flush(struct app_process *p)
     }
     if (!left)
         buf_clear(&p->out, KEEP_BYTES);
-    set_write_blocked(p, left > 0);
+    toggle_epollout(p, left > 0);
 }
 
 /* ---- memory ---- */

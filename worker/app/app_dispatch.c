@@ -17,7 +17,7 @@ static bool serves_ordinary_jobs(const struct app_process *p)
  * processes can be started for them. */
 static bool suspects_need_empty_process(const struct app *a)
 {
-    return a->waiting_count && !needs_extra_processes(a);
+    return a->waiting_count && !suspects_need_extra_processes(a);
 }
 
 static bool has_free_slot(const struct app *a)
@@ -26,9 +26,9 @@ static bool has_free_slot(const struct app *a)
 }
 
 /* Waiting suspects keep their slots if a process will be ready for them soon. */
-static uint32_t count_reserved_slots(const struct app *a)
+static uint32_t count_slots_reserved_for_suspects(const struct app *a)
 {
-    return a->waiting_count && processes_expect_extra(a) ? a->waiting_count : 0;
+    return a->waiting_count && processes_extra_is_available_soon(a) ? a->waiting_count : 0;
 }
 
 static bool can_accept_job(const struct app_process *p)
@@ -41,7 +41,8 @@ static struct app_process *find_least_busy_process(const struct app *a)
 {
     struct app_process *best = NULL;
 
-    if (a->runs.count + count_reserved_slots(a) >= a->offer.slots || suspects_need_empty_process(a))
+    if (a->runs.count + count_slots_reserved_for_suspects(a) >= a->offer.slots ||
+        suspects_need_empty_process(a))
         return NULL;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
@@ -62,7 +63,7 @@ static struct app_process *find_process_for_suspect(const struct app *a, uint32_
         return NULL;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
-        if (!can_accept_job(p) || p->extra != needs_extra_processes(a))
+        if (!can_accept_job(p) || p->extra != suspects_need_extra_processes(a))
             continue;
         if (p->group_size == group_size && p->run_count < group_size)
             return p;
@@ -113,7 +114,7 @@ static bool dispatch_first_job(struct app *a)
     }
     r = run_new(a, job);
     if (r && group_size)
-        run_add_to_waiting(a, r, (uint32_t)group_size);
+        run_queue_as_suspect(a, r, (uint32_t)group_size);
     else if (r)
         run_start(r, p);
     return true;
@@ -135,7 +136,7 @@ uint32_t dispatch_capacity(const struct app *a)
     uint64_t shared = 0, elsewhere = 0;
     /* Waiting suspects without a reserved slot add to the capacity, so that they do not keep other
      * jobs away. */
-    uint32_t waiting = a->waiting_count - count_reserved_slots(a);
+    uint32_t waiting = a->waiting_count - count_slots_reserved_for_suspects(a);
 
     LIST_FOREACH (it, &a->processes) {
         const struct app_process *p = process_at(it);

@@ -21,7 +21,8 @@ static void append_as_json_string(struct slice value, struct buf *out)
     out->len += (size_t)(at - room);
 }
 
-struct slice app_quote_large_values(struct slice line, size_t max_bytes, struct buf *out)
+struct slice app_stringify_oversized_json_values(struct slice line, size_t max_bytes,
+                                                 struct buf *out)
 {
     size_t copied = 0, from = 0, depth = 0;
 

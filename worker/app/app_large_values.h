@@ -8,6 +8,7 @@
 /* Replaces each array or object among the line's fields that would need more than `max_bytes` as
  * msgpack by a string with its JSON. Returns the new line, which is in `out`, or `line` itself if
  * nothing was replaced. */
-struct slice app_quote_large_values(struct slice line, size_t max_bytes, struct buf *out);
+struct slice app_stringify_oversized_json_values(struct slice line, size_t max_bytes,
+                                                 struct buf *out);
 
 #endif

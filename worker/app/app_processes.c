@@ -30,7 +30,7 @@ struct process_counts {
     uint32_t extras, idle_extras;         /* extra processes count only here */
 };
 
-static struct process_counts count_processes(const struct app *a)
+static struct process_counts count_processes_by_state(const struct app *a)
 {
     struct process_counts c = {0};
 
@@ -65,12 +65,12 @@ void process_retire(struct app_process *p)
     if (p->app->draining)
         return; /* when the whole worker drains, the session stops the jobs */
     LIST_FOREACH (it, &p->runs)
-        run_stop_if_resumable(p->app, run_at(it));
+        run_stop_if_checkpointed(p->app, run_at(it));
 }
 
 /* ---- hello ---- */
 
-static void update_offer(struct app *a, struct app_hello *hello)
+static void adopt_hello_as_offer(struct app *a, struct app_hello *hello)
 {
     app_hello_fini(&a->hello);
     a->hello = *hello;
@@ -86,9 +86,9 @@ static void update_offer(struct app *a, struct app_hello *hello)
 
 /* Retires processes whose hello differs from the latest one, since they run older code. If too many
  * are left, it also retires the oldest. */
-static void retire_surplus_processes(struct app *a)
+static void retire_outdated_or_surplus_processes(struct app *a)
 {
-    uint32_t serving = count_processes(a).serving;
+    uint32_t serving = count_processes_by_state(a).serving;
 
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
@@ -109,7 +109,7 @@ static void on_hello(struct app_process *p, struct slice line)
     const char *rule = app_hello_parse(line, &a->options, &hello);
 
     if (rule) {
-        channel_reject_line(p, rule, line);
+        channel_close_for_bad_line(p, rule, line);
         return;
     }
     p->stage = APP_SERVING;
@@ -119,8 +119,8 @@ static void on_hello(struct app_process *p, struct slice line)
     if (a->offer.version && hello.hash == a->hello.hash)
         app_hello_fini(&hello);
     else
-        update_offer(a, &hello);
-    retire_surplus_processes(a);
+        adopt_hello_as_offer(a, &hello);
+    retire_outdated_or_surplus_processes(a);
     if (a->broken)
         command_log(&a->command, false, " can be started again");
     a->broken = false;
@@ -143,8 +143,9 @@ static void on_start_failed(struct app *a, const char *why)
     delay_next_start(a, RETRY_US);
     if (!a->broken)
         command_log(&a->command, true, " cannot be started: %s; %s", why,
-                    count_processes(a).outdated ? "the old code keeps running until the next reload"
-                                                : "trying again, while its jobs wait");
+                    count_processes_by_state(a).outdated
+                        ? "the old code keeps running until the next reload"
+                        : "trying again, while its jobs wait");
     a->broken = true;
 }
 
@@ -191,7 +192,7 @@ static void remove_ended_process(struct app_process *p)
         if (!p->had_job && a->options.command)
             delay_next_start(a, RESTART_US);
     }
-    runs_end_orphans(p);
+    runs_finish_after_process_exit(p);
     channel_free_process(p);
 }
 
@@ -240,7 +241,7 @@ static void on_reaper_event(struct app_process *p)
 static void accept_connection(struct app *a)
 {
     struct app_process *p = channel_accept(a);
-    uint32_t ungreeted = count_processes(a).starting;
+    uint32_t ungreeted = count_processes_by_state(a).starting;
 
     if (p)
         p->due_us = a->now_us + HELLO_TIMEOUT_US;
@@ -262,7 +263,7 @@ void processes_handle_events(struct app *a)
     LIST_FOREACH_SAFE (it, &a->processes) {
         struct app_process *p = process_at(it);
         if (p->listener_events)
-            channel_switch_to_connection(p);
+            channel_accept_replacement_socket(p);
         if (p->channel_events & EPOLLOUT)
             channel_flush(p);
         if (p->control_events)
@@ -278,31 +279,32 @@ void processes_handle_events(struct app *a)
 /* ---- starting and replacing ---- */
 
 /* Returns whether another process is wanted, and whether it is for suspects. */
-static bool needs_process(const struct app *a, bool *ret_extra)
+static bool needs_another_process(const struct app *a, bool *ret_extra)
 {
     uint32_t wanted = a->options.processes;
     struct process_counts c;
 
     if (!a->options.command || a->draining)
         return false;
-    c = count_processes(a);
+    c = count_processes_by_state(a);
     *ret_extra = c.starting + c.serving - (a->broken ? 0 : c.outdated) >= wanted;
-    return !*ret_extra || (needs_extra_processes(a) && a->waiting_count && !c.idle_extras &&
+    return !*ret_extra || (suspects_need_extra_processes(a) && a->waiting_count && !c.idle_extras &&
                            c.extras < (wanted > EXTRAS_MAX ? wanted : EXTRAS_MAX));
 }
 
-bool processes_expect_extra(const struct app *a)
+bool processes_extra_is_available_soon(const struct app *a)
 {
     bool extra;
 
-    return count_processes(a).idle_extras || (a->now_us >= a->start_us && needs_process(a, &extra));
+    return count_processes_by_state(a).idle_extras ||
+           (a->now_us >= a->start_us && needs_another_process(a, &extra));
 }
 
 static void start_missing_processes(struct app *a)
 {
     bool extra;
 
-    while (a->now_us >= a->start_us && needs_process(a, &extra)) {
+    while (a->now_us >= a->start_us && needs_another_process(a, &extra)) {
         struct app_process *p = channel_spawn_process(a);
         if (p) {
             p->extra = extra;
@@ -382,7 +384,7 @@ void processes_maintain(struct app *a)
 uint64_t processes_next_due_us(const struct app *a)
 {
     bool extra;
-    uint64_t due = min_u64(a->memory_us, needs_process(a, &extra) ? a->start_us : NEVER);
+    uint64_t due = min_u64(a->memory_us, needs_another_process(a, &extra) ? a->start_us : NEVER);
 
     LIST_FOREACH (it, &a->processes)
         due = min_u64(due, process_at(it)->due_us);

@@ -33,7 +33,7 @@ static uint64_t run_key(uint64_t id, uint32_t run)
 }
 
 /* Lets the muster_run_* functions refer to this job, until run_leave(). */
-static muster_run_t *enter_run(const struct app_run *r)
+static muster_run_t *set_current_run(const struct app_run *r)
 {
     run_enter(r->job);
     return run_of(r->job);
@@ -52,7 +52,7 @@ void app_add_finished_job(struct app *a, struct job *job)
 
 /* There is no thread to wake: the I/O thread itself writes these logs, and answers their readers in
  * every turn. */
-static void on_log_append(void *unused)
+static void ignore_log_append(void *unused)
 {
     (void)unused;
 }
@@ -66,7 +66,7 @@ struct app_run *run_new(struct app *a, struct job *job)
         return NULL;
     }
     r->place.pool = &a->pool;
-    live_log_init(&r->place.log, on_log_append, NULL);
+    live_log_init(&r->place.log, ignore_log_append, NULL);
     list_init(&r->link);
     r->job = job;
     r->claimed_us = a->now_us;
@@ -87,7 +87,7 @@ void run_free(struct app_run *r)
     free(r);
 }
 
-static void store_log(struct app_run *r)
+static void store_log_in_job(struct app_run *r)
 {
     struct slice log;
 
@@ -106,20 +106,20 @@ static void append_other_jobs_to_note(struct job_note *note, const char *others)
     snprintf(note->message, sizeof note->message, "%s%.*s", own, (int)OTHERS_BYTES, others);
 }
 
-/* Frees the run and passes its job back to the session. Call this after enter_run(), when the job
- * has its outcome. */
+/* Frees the run and passes its job back to the session. Call this after set_current_run(), when the
+ * job has its outcome. */
 static void finish_run(struct app *a, struct app_run *r)
 {
     struct app_process *p = r->process;
     struct job *job = r->job;
 
     if (r->log.bytes)
-        store_log(r);
+        store_log_in_job(r);
     run_leave();
     if (r->others && job->outcome == OUTCOME_TIMEOUT && job->note)
         append_other_jobs_to_note(job->note, r->others);
     if (job->decided && job->outcome != OUTCOME_COMPLETED)
-        command_on_attempt_end(&a->command, job);
+        command_log_if_attempt_failed(&a->command, job);
     if (p) {
         job->run_us = (uint32_t)min_u64(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
         idmap_remove(&a->runs, run_key(job->id, job->run));
@@ -140,7 +140,7 @@ static void remove_from_waiting(struct app *a, struct app_run *r)
     list_remove(&r->link);
 }
 
-void run_add_to_waiting(struct app *a, struct app_run *r, uint32_t group_size)
+void run_queue_as_suspect(struct app *a, struct app_run *r, uint32_t group_size)
 {
     r->group_size = group_size;
     r->due_us = a->now_us + WAIT_US;
@@ -150,7 +150,7 @@ void run_add_to_waiting(struct app *a, struct app_run *r, uint32_t group_size)
 
 void run_release(struct app *a, struct app_run *r)
 {
-    muster_run_t *run = enter_run(r);
+    muster_run_t *run = set_current_run(r);
 
     remove_from_waiting(a, r);
     if (run_stop(run) == STOP_CANCEL)
@@ -164,7 +164,7 @@ void run_start(struct app_run *r, struct app_process *p)
     struct job *job = r->job;
     uint64_t key = run_key(job->id, job->run);
     size_t before = p->out.len;
-    muster_run_t *run = enter_run(r);
+    muster_run_t *run = set_current_run(r);
     bool begins = job_may_begin(job, a->boot_us) && !idmap_get(&a->runs, key);
     int err = begins ? serve_line_job(run, &p->out) : MUSTER_ESTATE;
 
@@ -206,13 +206,13 @@ void run_send_stop(struct app *a, struct app_run *r)
         return;
     }
     (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"}\n", reasons[stop],
-                     muster_run_token(enter_run(r), token));
+                     muster_run_token(set_current_run(r), token));
     run_leave();
-    r->due_us = min_u64(r->due_us, a->now_us + command_grace_ms(&a->command, stop) * 1000);
+    r->due_us = min_u64(r->due_us, a->now_us + command_stop_grace_ms(&a->command, stop) * 1000);
     a->deadline_us = min_u64(a->deadline_us, r->due_us);
 }
 
-void run_stop_if_resumable(struct app *a, struct app_run *r)
+void run_stop_if_checkpointed(struct app *a, struct app_run *r)
 {
     const struct report *report = r->job->report;
 
@@ -222,7 +222,7 @@ void run_stop_if_resumable(struct app *a, struct app_run *r)
 
 /* Names the other jobs in the process of a job that has timed out, since one of them may have
  * blocked it. Returns at most OTHERS_BYTES for the caller to free, or NULL. */
-static char *describe_other_jobs(const struct app_run *r)
+static char *describe_jobs_sharing_process(const struct app_run *r)
 {
     const struct app_process *p = r->process;
     char id[JOB_ID_TEXT_BYTES];
@@ -305,7 +305,7 @@ static void enforce_run_deadlines(struct app *a, struct app_run *r)
 
     if (job_deadline_us(job) <= a->now_us && job_expire(job, a->now_us)) {
         if (r->process->run_count > 1)
-            r->others = describe_other_jobs(r);
+            r->others = describe_jobs_sharing_process(r);
         run_send_stop(a, r);
     }
     if (r->due_us <= a->now_us)
@@ -349,7 +349,7 @@ static struct app_run *find_run(const struct app_process *p, struct slice token)
     return r && r->process == p && r->job->id == id && r->job->run == run ? r : NULL;
 }
 
-static void apply_reports(struct app_run *r, const struct serve_answer *answer)
+static void apply_log_progress_checkpoint(struct app_run *r, const struct serve_answer *answer)
 {
     if (!r->log.bytes) {
         if (capture_init(&r->log, LOG_LAST_BYTES, true))
@@ -368,19 +368,19 @@ static void apply_answer(struct app_run *r, const struct serve_answer *answer, c
 {
     struct app_process *p = r->process;
     struct app *a = p->app;
-    muster_run_t *run = enter_run(r);
+    muster_run_t *run = set_current_run(r);
 
     if (answer->log.len || answer->progress.len || answer->checkpoint.len)
-        apply_reports(r, answer);
+        apply_log_progress_checkpoint(r, answer);
     if (answer->verdict == SERVE_NOTHING) {
         run_leave();
         /* When the whole worker drains, the session stops the job instead. */
         if (p->stage == APP_DRAINING && !a->draining)
-            run_stop_if_resumable(a, r);
+            run_stop_if_checkpointed(a, r);
         return;
     }
     if (answer->verdict == SERVE_OK && answer->result.len > muster_run_result_max(run))
-        apply_reports(r, &(struct serve_answer){.log = slice_str(RESULT_WAS_CUT)});
+        apply_log_progress_checkpoint(r, &(struct serve_answer){.log = slice_str(RESULT_WAS_CUT)});
     if (*inexact && a->now_us >= a->inexact_us) {
         exec_tell_near(run, &a->command, inexact);
         /* This is logged once a second at most, because a slow log would hold up the I/O thread. */
@@ -403,16 +403,16 @@ bool runs_on_line(struct app_process *p, struct slice line)
     int err;
 
     buf_init(&copy, 3 * line.len);
-    err = serve_line_channel(app_quote_large_values(line, a->value_max, &copy), &a->scratch,
-                             &answer, why, sizeof why);
+    err = serve_line_channel(app_stringify_oversized_json_values(line, a->value_max, &copy),
+                             &a->scratch, &answer, why, sizeof why);
     buf_fini(&copy);
     r = err ? NULL : find_run(p, answer.id);
     if (err)
-        channel_reject_line(p, *why ? why : err_text(err), line);
+        channel_close_for_bad_line(p, *why ? why : err_text(err), line);
     else if (r)
         apply_answer(r, &answer, why);
     else if (answer.verdict != SERVE_NOTHING) /* a report after the job's end is ignored */
-        channel_reject_line(p, "no running job has this token", line);
+        channel_close_for_bad_line(p, "no running job has this token", line);
     buf_clear(&a->scratch, KEEP_BYTES);
     return !err && answer.draining;
 }
@@ -429,7 +429,7 @@ static void add_suspect(struct app *a, const struct job *job, uintptr_t group_si
 }
 
 /* Whether the only job of a process is known to have caused its end. */
-static bool is_only_job_culprit(const struct app_process *p)
+static bool did_sole_job_end_process(const struct app_process *p)
 {
     if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
         return false;
@@ -441,7 +441,8 @@ static bool is_only_job_culprit(const struct app_process *p)
     return p->group_size == 1 || (p->app->slots == 1 && !p->unread);
 }
 
-static void set_orphan_outcome(struct app_run *r, muster_run_t *run, bool alone, bool culprit)
+static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run, bool alone,
+                                           bool culprit)
 {
     const struct app_process *p = r->process;
     enum job_stop stop = run_stop(run);
@@ -466,15 +467,15 @@ static void set_orphan_outcome(struct app_run *r, muster_run_t *run, bool alone,
     muster_run_fail(run, p->cause == CAUSE_BAD_LINE ? "bad_output" : "process_died", text, 0);
 }
 
-void runs_end_orphans(struct app_process *p)
+void runs_finish_after_process_exit(struct app_process *p)
 {
-    bool alone = p->run_count == 1, culprit = alone && is_only_job_culprit(p);
+    bool alone = p->run_count == 1, culprit = alone && did_sole_job_end_process(p);
     uint32_t half = (p->run_count + 1) / 2;
 
     LIST_FOREACH_SAFE (it, &p->runs) {
         struct app_run *r = run_at(it);
         add_suspect(p->app, r->job, atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
-        set_orphan_outcome(r, enter_run(r), alone, culprit);
+        set_outcome_after_process_exit(r, set_current_run(r), alone, culprit);
         finish_run(p->app, r);
     }
 }

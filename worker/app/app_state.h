@@ -145,7 +145,7 @@ struct app_process *channel_spawn_process(struct app *a);
 /* Accepts a connection of --app-listen as a new process. Returns NULL and sets errno on failure. */
 struct app_process *channel_accept(struct app *a);
 /* Accepts a connection at the process's own listener, and makes that its channel. */
-void channel_switch_to_connection(struct app_process *p);
+void channel_accept_replacement_socket(struct app_process *p);
 /* Records that the process has sent its hello, and closes its listener. */
 void channel_on_hello(struct app_process *p);
 /* Closes the descriptors of the process, and frees it. errno is kept. */
@@ -164,7 +164,7 @@ void channel_flush(struct app_process *p);
  * cause counts. */
 void channel_close(struct app_process *p, enum app_cause cause, const char *why, uint64_t grace_us);
 /* Closes the channel because the process has sent a line that breaks this rule. */
-void channel_reject_line(struct app_process *p, const char *rule, struct slice line);
+void channel_close_for_bad_line(struct app_process *p, const char *rule, struct slice line);
 /* Asks the reaper to send SIGKILL to the process. */
 void channel_kill_process(struct app_process *p);
 /* Kills a process that has outlived the grace time of channel_close(). */
@@ -184,7 +184,7 @@ void app_add_finished_job(struct app *a, struct job *job);
 struct app_run *run_new(struct app *a, struct job *job);
 void run_free(struct app_run *r);
 /* Lets a suspect wait for a process. */
-void run_add_to_waiting(struct app *a, struct app_run *r, uint32_t group_size);
+void run_queue_as_suspect(struct app *a, struct app_run *r, uint32_t group_size);
 /* Queues the job's line for the process. If the job cannot begin, its run is ended and freed. */
 void run_start(struct app_run *r, struct app_process *p);
 /* Returns a job that has not reached a process to the broker, and frees its run. */
@@ -193,7 +193,7 @@ void run_release(struct app *a, struct app_run *r);
  * is released instead. */
 void run_send_stop(struct app *a, struct app_run *r);
 /* Stops the job if it has a checkpoint, from which it can continue elsewhere. */
-void run_stop_if_resumable(struct app *a, struct app_run *r);
+void run_stop_if_checkpointed(struct app *a, struct app_run *r);
 /* Handles a line after the hello. Returns whether the process asks to be drained. */
 bool runs_on_line(struct app_process *p, struct slice line);
 /* Stops jobs that have reached a time limit, and ends processes with one that does not stop. */
@@ -201,7 +201,7 @@ void runs_enforce_deadlines(struct app *a);
 /* Ends the process if all of its jobs are stuck. */
 void runs_end_process_if_all_stuck(struct app_process *p);
 /* Ends all jobs of a process that has ended. */
-void runs_end_orphans(struct app_process *p);
+void runs_finish_after_process_exit(struct app_process *p);
 
 /* ---- app_processes.c: starting and replacing processes ---- */
 
@@ -210,7 +210,7 @@ void processes_handle_events(struct app *a);
 /* Starts, replaces and ends processes as needed, and writes their pending output. */
 void processes_maintain(struct app *a);
 /* Whether a process for suspects is idle, is starting, or is about to be started. */
-bool processes_expect_extra(const struct app *a);
+bool processes_extra_is_available_soon(const struct app *a);
 /* Returns when processes_maintain() next has something to do. */
 uint64_t processes_next_due_us(const struct app *a);
 /* Gives the process no more jobs, and ends it after its last one. */
@@ -224,7 +224,7 @@ void dispatch_jobs(struct app *a);
 uint32_t dispatch_capacity(const struct app *a);
 
 /* Whether suspects need processes that are started for them. */
-static inline bool needs_extra_processes(const struct app *a)
+static inline bool suspects_need_extra_processes(const struct app *a)
 {
     return a->options.command && a->slots > 1;
 }

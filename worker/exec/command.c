@@ -15,7 +15,7 @@
 #define MINUTE_MS         60000u
 #define LOGGED_MAX        10u /* failed attempts that are logged per minute */
 
-uint64_t command_grace_ms(const struct command *c, enum job_stop stop)
+uint64_t command_stop_grace_ms(const struct command *c, enum job_stop stop)
 {
     const struct command_grace *g = &c->host->grace;
 
@@ -104,7 +104,7 @@ static void log_failed_attempt(const struct command *c, const struct job *job, b
     c->host->on_log(c->host->user, true, text);
 }
 
-void command_on_attempt_end(struct command *c, const struct job *job)
+void command_log_if_attempt_failed(struct command *c, const struct job *job)
 {
     uint64_t now = clock_ms(), minute = atomic_load(&c->minute_ms);
     unsigned before;

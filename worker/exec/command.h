@@ -41,7 +41,7 @@ struct command {
 };
 
 /* Returns the time between SIGTERM and SIGKILL for this reason to stop. */
-uint64_t command_grace_ms(const struct command *c, enum job_stop stop);
+uint64_t command_stop_grace_ms(const struct command *c, enum job_stop stop);
 
 /* Logs the command's option and text, directly followed by this message. */
 void command_log(const struct command *c, bool trouble, const char *format, ...)
@@ -56,7 +56,7 @@ void command_on_started(struct command *c);
 void command_log_out_of_resources(struct command *c, const char *why);
 
 /* Logs the attempt if it has failed. Beyond ten in a minute, failed attempts are only counted. */
-void command_on_attempt_end(struct command *c, const struct job *job);
+void command_log_if_attempt_failed(struct command *c, const struct job *job);
 /* Logs how many attempts have failed without a line of their own. */
 void command_log_failure_count(struct command *c);
 

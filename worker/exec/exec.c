@@ -184,8 +184,9 @@ static int start(struct exec *x)
     int theirs[LAUNCH_FDS] = {-1, -1, -1, -1}, result = MUSTER_EIO, saved;
 
     x->cancel = muster_run_cancel_fd(x->run);
-    if (x->cancel >= 0 && make_pipe(&x->in, &theirs[0], true) &&
-        make_pipe(&x->out, &theirs[1], false) && make_pipe(&x->err, &theirs[2], false)) {
+    if (x->cancel >= 0 && make_child_pipe(&x->in, &theirs[0], true) &&
+        make_child_pipe(&x->out, &theirs[1], false) &&
+        make_child_pipe(&x->err, &theirs[2], false)) {
         write_input(x); /* usually this writes everything */
         result = spawn(x, theirs);
     }
@@ -208,7 +209,7 @@ static void send_order(struct exec *x, int32_t sig)
 static void look_at_stop(struct exec *x, uint64_t now)
 {
     enum job_stop stop = run_stop(x->run);
-    uint64_t grace = command_grace_ms(x->command, stop);
+    uint64_t grace = command_stop_grace_ms(x->command, stop);
 
     if (x->killed)
         return;
@@ -417,6 +418,6 @@ void exec_run(muster_run_t *run, void *user)
         read_rest(&x);
         conclude(&x);
     }
-    command_on_attempt_end(user, run_current());
+    command_log_if_attempt_failed(user, run_current());
     exec_fini(&x);
 }

@@ -77,8 +77,8 @@ void report_lines_repeat_warnings(const struct report_lines *lines)
 
 /* ---- the kinds of reports ---- */
 
-static void apply_progress(struct report_lines *lines, const char *rule, const struct progress *p,
-                           struct slice text)
+static void store_progress_or_warn(struct report_lines *lines, const char *rule,
+                                   const struct progress *p, struct slice text)
 {
     if (rule) {
         warn_once_in_job_log(lines, rule, text);
@@ -92,12 +92,12 @@ static void apply_progress(struct report_lines *lines, const char *rule, const s
         warn_once_in_job_log(lines, memory_rule, text);
 }
 
-static void on_progress_value(struct report_lines *lines, struct slice value)
+static void on_progress_map(struct report_lines *lines, struct slice value)
 {
     struct progress p;
     const char *rule = progress_parse_map(value, &p);
 
-    apply_progress(lines, rule, &p, SLICE_EMPTY);
+    store_progress_or_warn(lines, rule, &p, SLICE_EMPTY);
 }
 
 static void save_checkpoint(struct report_lines *lines, struct slice value)
@@ -116,7 +116,7 @@ static void on_progress_line(struct report_lines *lines, struct slice text)
     struct progress p;
     const char *rule = progress_parse_text(text, &p);
 
-    apply_progress(lines, rule, &p, text);
+    store_progress_or_warn(lines, rule, &p, text);
 }
 
 static void on_checkpoint_line(struct report_lines *lines, struct slice text)
@@ -182,13 +182,13 @@ static const struct line_handler {
 void report_lines_apply_answer(struct report_lines *lines, const struct serve_answer *answer)
 {
     if (answer->progress.len)
-        on_progress_value(lines, answer->progress);
+        on_progress_map(lines, answer->progress);
     if (answer->checkpoint.len)
         save_checkpoint(lines, answer->checkpoint);
 }
 
-void report_lines_apply_if_own(struct report_lines *lines, const struct serve_answer *answer,
-                               struct slice line)
+void report_lines_apply_if_same_job(struct report_lines *lines, const struct serve_answer *answer,
+                                    struct slice line)
 {
     char id[MUSTER_RUN_ID_BYTES];
 
@@ -207,7 +207,7 @@ static void on_json_line(struct report_lines *lines, struct slice line)
         answer.verdict != SERVE_NOTHING)
         warn_once_in_job_log(lines, line_rule, line);
     else
-        report_lines_apply_if_own(lines, &answer, line);
+        report_lines_apply_if_same_job(lines, &answer, line);
 }
 
 static void handle_line(struct report_lines *lines, struct slice line)

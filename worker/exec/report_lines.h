@@ -33,8 +33,8 @@ void report_lines_feed(struct report_lines *lines, struct slice bytes);
 void report_lines_flush_last(struct report_lines *lines);
 /* Applies the progress and checkpoint of a parsed line if it has this job's ID, and warns
  * otherwise. `line` is quoted in that warning. */
-void report_lines_apply_if_own(struct report_lines *lines, const struct serve_answer *answer,
-                               struct slice line);
+void report_lines_apply_if_same_job(struct report_lines *lines, const struct serve_answer *answer,
+                                    struct slice line);
 /* Applies the progress and checkpoint of a parsed line that is known to be for this job. */
 void report_lines_apply_answer(struct report_lines *lines, const struct serve_answer *answer);
 /* Adds warnings to the log again if later output has pushed them out. Call this before the job's

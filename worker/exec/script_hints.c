@@ -35,7 +35,7 @@ static bool is_utf16_script(struct slice text)
     return strcmp(begin, "#!") == 0;
 }
 
-static bool read_head(struct script *s)
+static bool read_script_head(struct script *s)
 {
     int fd = open(s->path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     struct stat info;
@@ -53,14 +53,14 @@ static bool read_head(struct script *s)
     return true;
 }
 
-static bool inspect_script(struct script *s, const char *path)
+static bool read_shebang_and_encoding(struct script *s, const char *path)
 {
     const uint8_t *end;
     const char *other;
     size_t whole;
 
     *s = (struct script){.path = path};
-    if (!read_head(s))
+    if (!read_script_head(s))
         return false;
     whole = s->line.len;
     other = encoding_detect_or_skip_bom(&s->line);
@@ -97,7 +97,7 @@ static bool ends_with(const char *text, const char *end)
 
 /* Whether a line number follows the script's name in a message, as in "run.sh: 24: muster: not
  * found" or "run.sh: line 24: ...". If so, the script itself was started. */
-static bool has_line_number(const char *after_name)
+static bool starts_with_line_number(const char *after_name)
 {
     return strncmp(after_name, ": line ", 7) == 0 ||
            (strncmp(after_name, ": ", 2) == 0 && after_name[2] >= '0' && after_name[2] <= '9');
@@ -119,7 +119,7 @@ static bool is_non_shell_without_shebang(const struct script *s, const char *aft
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
         foreign = foreign || ends_with(s->path, ends[i]);
     return foreign && strncmp((const char *)s->line.data, "#!", 2) != 0 &&
-           has_line_number(after_name) &&
+           starts_with_line_number(after_name) &&
            (strcasestr(after_name, ": syntax error") || strstr(after_name, ": not found"));
 }
 
@@ -129,7 +129,7 @@ static bool is_non_shell_without_shebang(const struct script *s, const char *aft
 static bool explain_script_failure(const struct script *s, const char *after_name, bool exec_failed,
                                    char *out, size_t out_size)
 {
-    bool blamed = exec_failed && !has_line_number(after_name);
+    bool blamed = exec_failed && !starts_with_line_number(after_name);
     char program[HEAD_BYTES + 1];
 
     get_interpreter(s, program);
@@ -158,7 +158,8 @@ static bool explain_script_failure(const struct script *s, const char *after_nam
     return true;
 }
 
-static bool explain_named_scripts(const char *text, bool exec_failed, char *out, size_t out_size)
+static bool explain_scripts_named_in_text(const char *text, bool exec_failed, char *out,
+                                          size_t out_size)
 {
     char path[PATH_BYTES];
     struct script script;
@@ -166,7 +167,7 @@ static bool explain_named_scripts(const char *text, bool exec_failed, char *out,
     for (unsigned i = 0; *text && i < WORDS_MAX; i++) {
         size_t len = strcspn(text, SEPARATORS);
         snprintf(path, sizeof path, "%.*s", (int)len, text);
-        if (len && len < sizeof path && inspect_script(&script, path) &&
+        if (len && len < sizeof path && read_shebang_and_encoding(&script, path) &&
             explain_script_failure(&script, text + len, exec_failed, out, out_size))
             return true;
         text += len;
@@ -183,7 +184,7 @@ void script_hint_append(const char *command, bool exec_failed, char *message, si
     char why[PATH_BYTES * 2 + 128];
     size_t len = strlen(message);
 
-    if (explain_named_scripts(message, exec_failed, why, sizeof why) ||
-        explain_named_scripts(command, by_env, why, sizeof why))
+    if (explain_scripts_named_in_text(message, exec_failed, why, sizeof why) ||
+        explain_scripts_named_in_text(command, by_env, why, sizeof why))
         snprintf(message + len, message_size - len, "; %s", why);
 }

@@ -124,7 +124,7 @@ static struct slice find_line_above_trace(struct slice log)
 }
 
 /* Returns the first line with text after `line`, or an empty slice. */
-static struct slice find_line_below(struct slice log, struct slice line)
+static struct slice find_next_nonblank_line(struct slice log, struct slice line)
 {
     const uint8_t *end = log.data + log.len, *at = line.data + line.len;
 
@@ -151,7 +151,7 @@ static struct slice find_error_line(struct slice log, const struct trace *trace)
         if (trace->place == ITSELF)
             return line;
         if (trace->place == BELOW)
-            return find_line_below(log, line);
+            return find_next_nonblank_line(log, line);
         return find_line_above_trace(is_caret_line(line) ? log : above);
     }
     return SLICE_EMPTY;

@@ -63,7 +63,7 @@ static uint32_t read_cgroup_quota(const char *folder, bool unified)
 /* ---- finding the control group of this process ---- */
 
 /* Whether a list such as "rw,cpu,cpuacct" contains the word. */
-static bool has_word(const char *list, const char *word)
+static bool comma_list_has_word(const char *list, const char *word)
 {
     size_t len = strlen(word);
 
@@ -87,7 +87,7 @@ static bool parse_cpu_cgroup_mount(const char *line, struct mount *ret)
         sscanf(line, "%*s %*s %*s %4095s %4095s", ret->top, ret->where) != 2)
         return false;
     ret->unified = !strcmp(type, "cgroup2");
-    return ret->unified || (!strcmp(type, "cgroup") && has_word(options, "cpu"));
+    return ret->unified || (!strcmp(type, "cgroup") && comma_list_has_word(options, "cpu"));
 }
 
 /* Returns the path in a line of /proc/self/cgroup, or NULL if the line is about another hierarchy.
@@ -101,11 +101,12 @@ static char *parse_cgroup_path(char *line, bool unified)
         return NULL;
     *controllers++ = *path++ = 0;
     path[strcspn(path, "\n")] = 0;
-    return (unified ? !strcmp(line, "0") : has_word(controllers, "cpu")) ? path : NULL;
+    return (unified ? !strcmp(line, "0") : comma_list_has_word(controllers, "cpu")) ? path : NULL;
 }
 
 /* Returns the smallest quota from the process's group up to the mounted one. */
-static uint32_t read_smallest_quota(const char *root, const struct mount *m, const char *path)
+static uint32_t read_smallest_ancestor_quota(const char *root, const struct mount *m,
+                                             const char *path)
 {
     size_t top = strcmp(m->top, "/") != 0 ? strlen(m->top) : 0;
     uint32_t quota = UINT32_MAX;
@@ -144,7 +145,7 @@ static uint32_t read_mount_quota(const char *root, const struct mount *m)
     while (file && getline(&line, &size, file) > 0) {
         const char *path = parse_cgroup_path(line, m->unified);
         if (path && strlen(path) < PATH_MAX)
-            quota = min_cpus(quota, read_smallest_quota(root, m, path));
+            quota = min_cpus(quota, read_smallest_ancestor_quota(root, m, path));
     }
     free(line);
     if (file)

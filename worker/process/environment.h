@@ -50,7 +50,7 @@ static inline bool job_env_is_long_lived(const struct job_env *job)
 }
 
 /* Returns how many bytes of the struct are in use and have to be sent. */
-static inline size_t job_env_bytes(const struct job_env *job)
+static inline size_t job_env_used_bytes(const struct job_env *job)
 {
     return JOB_ENV_MIN_BYTES + strlen(job->checkpoint);
 }

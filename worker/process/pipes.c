@@ -14,7 +14,7 @@ unsigned fds_per_slot(size_t served)
     return PROCESS_FDS * (unsigned)(served ? served : 1) + JOB_FDS;
 }
 
-bool make_pipe(int *ours, int *theirs, bool we_write)
+bool make_child_pipe(int *ours, int *theirs, bool we_write)
 {
     int ends[2];
 

@@ -17,7 +17,7 @@ unsigned fds_per_slot(size_t served);
 
 /* Creates a pipe with one end for us, which does not block, and one for the command. Returns false
  * and sets errno on failure. */
-bool make_pipe(int *ours, int *theirs, bool we_write);
+bool make_child_pipe(int *ours, int *theirs, bool we_write);
 /* Closes the descriptor if it is open, and sets it to -1. */
 void close_fd(int *fd);
 /* Returns the timeout for poll() until `due_ms`, or -1 if that is UINT64_MAX. */

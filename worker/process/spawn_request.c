@@ -21,7 +21,7 @@ int spawn_request_send(int socket, uint32_t command, const struct job_env *job, 
 {
     union control_buffer control;
     struct iovec parts[] = {{&command, sizeof command},
-                            {(void *)(uintptr_t)job, job_env_bytes(job)}};
+                            {(void *)(uintptr_t)job, job_env_used_bytes(job)}};
     struct msghdr m = {.msg_iov = parts,
                        .msg_iovlen = 2,
                        .msg_control = control.bytes,

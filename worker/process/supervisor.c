@@ -213,7 +213,7 @@ static int make_ends(struct reaper_ends *ours, int theirs[SPAWN_REQUEST_STREAMS]
 {
     int pair[2];
 
-    if (!make_pipe(&ours->reports, &theirs[SPAWN_REQUEST_REPORTS], false))
+    if (!make_child_pipe(&ours->reports, &theirs[SPAWN_REQUEST_REPORTS], false))
         return MUSTER_EIO;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair)) {
         close_fd(&ours->reports);

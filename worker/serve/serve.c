@@ -92,7 +92,7 @@ static const char *judge(struct serving *s, struct slice line, char why[WHY_BYTE
     if (err)
         return "bad_output";
     if (s->answer.progress.len || s->answer.checkpoint.len)
-        report_lines_apply_if_own(&s->reports, &s->answer, line);
+        report_lines_apply_if_same_job(&s->reports, &s->answer, line);
     if (s->answer.verdict == SERVE_NOTHING) {
         hand_over_if_outdated(s);
         return NULL;
@@ -211,7 +211,7 @@ static void look_at_stop(struct serving *s)
     if (stop <= s->stop)
         return;
     s->stop = stop;
-    serve_child_end(c, clock_ms(), command_grace_ms(c->command, stop));
+    serve_child_end(c, clock_ms(), command_stop_grace_ms(c->command, stop));
 }
 
 /* ---- one attempt with a running process ---- */
@@ -394,7 +394,7 @@ void serve_run(muster_run_t *run, void *user)
                         "the args could not be written as JSON", 0);
     else
         do_job(&s);
-    command_on_attempt_end(s.child->command, run_current());
+    command_log_if_attempt_failed(s.child->command, run_current());
     pool_close_cancel_fd(run_current());
     report_lines_fini(&s.reports);
     serve_child_rest(s.child);

@@ -127,8 +127,9 @@ static int spawn(struct serve_child *c)
     int theirs[LAUNCH_STREAMS] = {-1, -1, -1}, result = MUSTER_EIO, saved;
     struct reaper_ends reaper = {-1, -1};
 
-    if (make_pipe(&c->in, &theirs[0], true) && make_pipe(&c->fds[SERVE_OUT], &theirs[1], false) &&
-        make_pipe(&c->fds[SERVE_ERR], &theirs[2], false))
+    if (make_child_pipe(&c->in, &theirs[0], true) &&
+        make_child_pipe(&c->fds[SERVE_OUT], &theirs[1], false) &&
+        make_child_pipe(&c->fds[SERVE_ERR], &theirs[2], false))
         result = supervisor_spawn(c->command->host->supervisor, c->command->number, &no_job, theirs,
                                   &reaper);
     c->fds[SERVE_CONTROL] = reaper.control;

@@ -40,7 +40,7 @@ static void keep_reply_page(struct scan *scan, muster_reply_t **reply, struct sl
 
 /* ---- jobs ---- */
 
-static struct message_group make_group_from_job(const struct scan *scan, struct slice job)
+static struct message_group job_to_message_group(const struct scan *scan, struct slice job)
 {
     struct slice error = field_value(job, "error");
     return (struct message_group){.count = 1,
@@ -83,7 +83,7 @@ static bool *newly_parked_flag(struct scan *scan, struct slice batch)
     return &scan->newly_parked[hash_bytes(batch) % sizeof scan->newly_parked];
 }
 
-static void request_job_batches(struct scan *scan)
+static void prepare_batches_request(struct scan *scan)
 {
     set_next_request(scan, &(struct msg){.type = MSG_BATCHES, .batches.limit = PAGE_ENTRIES},
                      on_job_batches_reply);
@@ -92,7 +92,7 @@ static void request_job_batches(struct scan *scan)
 /* Requests the jobs that have at least so many failures and will be retried, or the parked jobs if
  * `failures` is 0. The newest come first, because the list may grow at that end while it is
  * read. */
-static void request_failing_or_parked(struct scan *scan, uint64_t failures)
+static void prepare_failing_or_parked_request(struct scan *scan, uint64_t failures)
 {
     const struct msg_list list = {.failing = failures,
                                   .state = slice_str(failures ? NULL : "parked"),
@@ -108,7 +108,7 @@ static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
     const struct rule *rule = scan->watch->rule;
     struct field_list jobs = field_list_of(*reply);
     for (struct slice job; field_list_next(&jobs, &job);) {
-        struct message_group g = make_group_from_job(scan, job);
+        struct message_group g = job_to_message_group(scan, job);
         if (rule->on == ON_SCHEDULE_FAILED)
             g.name = field_text(job, "schedule");
         if (rule->on == ON_BATCH_FAILED)
@@ -122,9 +122,10 @@ static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
     if ((*reply)->more)
         scan->request.list.before = (*reply)->after;
     else if (scan->request.list.failing)
-        request_failing_or_parked(scan, 0); /* some failing jobs may have been parked meanwhile */
+        prepare_failing_or_parked_request(scan,
+                                          0); /* some failing jobs may have been parked meanwhile */
     else if (rule->on == ON_BATCH_FAILED)
-        request_job_batches(scan);
+        prepare_batches_request(scan);
     else
         scan->on_reply = NULL;
     return 0;
@@ -143,7 +144,7 @@ static bool has_queue_or_kind_filter(const struct scan *scan)
     return scan->watch->rule->queues.count || scan->watch->rule->kinds.count;
 }
 
-static bool needs_member_search(struct scan *scan)
+static bool must_search_for_matching_member(struct scan *scan)
 {
     uint64_t ended_ms = field_time_ms(scan->entry, "ended_at");
     bool newly_lost =
@@ -152,14 +153,14 @@ static bool needs_member_search(struct scan *scan)
            (newly_lost || *newly_parked_flag(scan, field_text(scan->entry, "name")));
 }
 
-static void request_member(struct scan *scan)
+static void prepare_member_request(struct scan *scan)
 {
     column_put_u64(scan->id_column, 0, scan->member);
     struct slice ids = slice_of(scan->id_column, sizeof scan->id_column);
     set_next_request(scan, &(struct msg){.type = MSG_GET, .get.ids = ids}, on_member_reply);
 }
 
-static void scan_next_job_batch(struct scan *scan)
+static void advance_to_next_failed_batch(struct scan *scan)
 {
     while (field_list_next(&scan->left, &scan->entry)) {
         char text[JOB_ID_TEXT_BYTES];
@@ -167,9 +168,9 @@ static void scan_next_job_batch(struct scan *scan)
         scan->member_ms = field_time_ms(scan->entry, "failed_at");
         scan->states_searched = 0;
         if ((watch_scan_covers_time(scan->watch, scan->broker, scan->member_ms) ||
-             needs_member_search(scan)) &&
+             must_search_for_matching_member(scan)) &&
             !job_id_parse(text, &scan->member)) {
-            request_member(scan);
+            prepare_member_request(scan);
             return;
         }
     }
@@ -179,7 +180,7 @@ static void scan_next_job_batch(struct scan *scan)
 
 /* Requests the batch's members in the next failed state, or ends the search after the last
  * state. */
-static void request_next_failed_members(struct scan *scan)
+static void search_next_failed_state(struct scan *scan)
 {
     static const char *const states[] = {"parked", "cancelled", "expired"};
     struct msg_list list = {.batch = field_text(scan->entry, "name"), .limit = PAGE_ENTRIES};
@@ -188,9 +189,9 @@ static void request_next_failed_members(struct scan *scan)
         list.state = slice_str(states[scan->states_searched++]);
         set_next_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_member_list_reply);
     } else if (watch_scan_covers_time(scan->watch, scan->broker, scan->member_ms)) {
-        request_member(scan);
+        prepare_member_request(scan);
     } else {
-        scan_next_job_batch(scan);
+        advance_to_next_failed_batch(scan);
     }
 }
 
@@ -198,7 +199,7 @@ static int on_member_list_reply(struct scan *scan, muster_reply_t **reply)
 {
     struct field_list jobs = field_list_of(*reply);
     for (struct slice job; field_list_next(&jobs, &job);) {
-        const struct message_group g = make_group_from_job(scan, job);
+        const struct message_group g = job_to_message_group(scan, job);
         uint64_t failed_ms = field_time_ms(job, "finished_at");
         if (matches_rule(scan, &g) && failed_ms < scan->member_ms) {
             scan->member = g.job;
@@ -206,17 +207,17 @@ static int on_member_list_reply(struct scan *scan, muster_reply_t **reply)
         }
     }
     if (scan->member_ms < scan_range_start_ms(scan)) /* an earlier scan has reported this batch */
-        scan_next_job_batch(scan);
+        advance_to_next_failed_batch(scan);
     else if ((*reply)->more)
         scan->request.list.after = (*reply)->after;
     else
-        request_next_failed_members(scan);
+        search_next_failed_state(scan);
     return 0;
 }
 
 static int on_member_reply(struct scan *scan, muster_reply_t **reply)
 {
-    struct message_group g = make_group_from_job(scan, field_first_entry(*reply));
+    struct message_group g = job_to_message_group(scan, field_first_entry(*reply));
     bool gone = !g.kind.len, matches = matches_rule(scan, &g);
     g.name = field_text(scan->entry, "name");
     if (gone) {
@@ -229,17 +230,17 @@ static int on_member_reply(struct scan *scan, muster_reply_t **reply)
     if (matches)
         watch_add_event(scan->watch, scan->broker, &g, scan->member_ms);
     scan->member_ms = UINT64_MAX;
-    if (!matches && !scan->states_searched && needs_member_search(scan))
-        request_next_failed_members(scan);
+    if (!matches && !scan->states_searched && must_search_for_matching_member(scan))
+        search_next_failed_state(scan);
     else
-        scan_next_job_batch(scan);
+        advance_to_next_failed_batch(scan);
     return 0;
 }
 
 static int on_job_batches_reply(struct scan *scan, muster_reply_t **reply)
 {
     keep_reply_page(scan, reply, buf_slice(&(*reply)->body));
-    scan_next_job_batch(scan);
+    advance_to_next_failed_batch(scan);
     return 0;
 }
 
@@ -249,7 +250,7 @@ static scan_reply_fn on_schedules_reply, on_ledger_reply;
 
 /* Fills in the name, queue and kind of the current schedule. Returns false if the rule does not
  * match it, or if it cannot be decoded. */
-static bool match_current_schedule(const struct scan *scan, struct message_group *ret)
+static bool decode_and_match_schedule(const struct scan *scan, struct message_group *ret)
 {
     struct msg_schedule schedule;
     if (wire_decode_schedule(field_token(scan->entry, "definition").bytes, &schedule, NULL, 0))
@@ -259,12 +260,12 @@ static bool match_current_schedule(const struct scan *scan, struct message_group
     return matches_rule(scan, ret);
 }
 
-static void scan_next_schedule(struct scan *scan)
+static void prepare_next_ledger_request(struct scan *scan)
 {
     struct message_group g;
     while (field_list_next(&scan->left, &scan->entry)) {
         if (field_number(field_value(scan->entry, "last"), "judged") >= scan_range_start_ms(scan) &&
-            match_current_schedule(scan, &g)) {
+            decode_and_match_schedule(scan, &g)) {
             set_next_request(scan, &(struct msg){.type = MSG_LEDGER, .ledger.name = g.name},
                              on_ledger_reply);
             return;
@@ -278,7 +279,7 @@ static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
     struct field_list rows = field_list_of(*reply);
     struct message_group g;
     bool recent = false;
-    if (!match_current_schedule(scan, &g))
+    if (!decode_and_match_schedule(scan, &g))
         return MUSTER_EPROTO;
     for (struct slice row; field_list_next(&rows, &row);) {
         uint64_t count = field_number(row, "count"), judged_ms = field_number(row, "judged");
@@ -290,7 +291,7 @@ static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
         scan->request.ledger.before_ms = field_number(row, "nominal");
     }
     if (!recent || !(*reply)->more)
-        scan_next_schedule(scan);
+        prepare_next_ledger_request(scan);
     return 0;
 }
 
@@ -303,11 +304,11 @@ static int on_schedules_reply(struct scan *scan, muster_reply_t **reply)
         return MUSTER_EPROTO;
     keep_reply_page(scan, reply, field_value(body, "schedules"));
     scan->next_page.schedules = scan->cursor.at;
-    scan_next_schedule(scan);
+    prepare_next_ledger_request(scan);
     return 0;
 }
 
-static int report_schedule_if_late(void *user, const struct schedule_status *seen)
+static int record_schedule_if_late(void *user, const struct schedule_status *seen)
 {
     struct scan *scan = user;
     const struct msg_schedule *s = &seen->definition;
@@ -322,7 +323,7 @@ static int report_schedule_if_late(void *user, const struct schedule_status *see
 
 static int on_late_schedules_reply(struct scan *scan, muster_reply_t **reply)
 {
-    const struct schedules_reader reader = {.take = report_schedule_if_late, .user = scan};
+    const struct schedules_reader reader = {.take = record_schedule_if_late, .user = scan};
     int error = schedules_page_read(*reply, scan->zones, &reader, &scan->cursor);
     scan->request.schedules = scan->cursor.at;
     if (!(*reply)->more)
@@ -368,7 +369,7 @@ static int on_queues_reply(struct scan *scan, muster_reply_t **reply)
     return 0;
 }
 
-static void report_broker_conditions(struct scan *scan, const struct broker_status *broker_status)
+static void record_broker_conditions(struct scan *scan, const struct broker_status *broker_status)
 {
     struct slice health = field_value(broker_status->stats, "health"), reason = SLICE_EMPTY;
     struct field_list reasons = field_entries_of(field_value(health, "reasons"));
@@ -400,17 +401,17 @@ void scan_begin(struct scan *scan, const struct broker_status *broker_status, ui
     switch (scan->watch->rule->on) {
     case ON_JOB_PARKED:
     case ON_SCHEDULE_FAILED:
-        request_failing_or_parked(scan, 0);
+        prepare_failing_or_parked_request(scan, 0);
         break;
     case ON_JOB_FAILING:
-        request_failing_or_parked(scan, scan->watch->rule->failures);
+        prepare_failing_or_parked_request(scan, scan->watch->rule->failures);
         break;
     case ON_BATCH_FAILED:
         memset(scan->newly_parked, 0, sizeof scan->newly_parked);
         if (has_queue_or_kind_filter(scan))
-            request_failing_or_parked(scan, 0);
+            prepare_failing_or_parked_request(scan, 0);
         else
-            request_job_batches(scan);
+            prepare_batches_request(scan);
         break;
     case ON_SCHEDULE_MISSED:
         set_next_request(scan, &(struct msg){.type = MSG_SCHEDULES}, on_schedules_reply);
@@ -431,7 +432,7 @@ void scan_begin(struct scan *scan, const struct broker_status *broker_status, ui
     case ON_BROKER_WARNING:
     case ON_BROKER_DOWN:
     case TRIGGER_COUNT:
-        report_broker_conditions(scan, broker_status);
+        record_broker_conditions(scan, broker_status);
         break;
     }
 }
@@ -442,7 +443,7 @@ void scan_end(struct scan *scan)
     scan->on_reply = NULL;
 }
 
-uint64_t scan_event_counter(enum trigger on, struct slice stats)
+uint64_t scan_sum_trigger_counters(enum trigger on, struct slice stats)
 {
     static const char *const figures[TRIGGER_COUNT][4] = {
         [ON_JOB_PARKED] = {"parked"},

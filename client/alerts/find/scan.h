@@ -52,6 +52,6 @@ void scan_begin(struct scan *scan, const struct broker_status *broker_status, ui
 void scan_end(struct scan *scan);
 
 /* Returns a number from STATS that changes when there are events of this trigger. */
-uint64_t scan_event_counter(enum trigger on, struct slice stats);
+uint64_t scan_sum_trigger_counters(enum trigger on, struct slice stats);
 
 #endif

@@ -107,7 +107,8 @@ static void read_trigger(struct reader *r, const struct yaml_node *node)
 }
 
 /* Reads one pattern, or a list of them. Returns NULL, or what is wrong. */
-static const char *read_filter(struct reader *r, const struct yaml_node *node, struct access *ret)
+static const char *parse_name_patterns(struct reader *r, const struct yaml_node *node,
+                                       struct access *ret)
 {
     struct slice patterns[RULE_PATTERNS_MAX];
     bool list = node->kind == YAML_LIST;
@@ -137,7 +138,7 @@ static void read_rule_value(struct reader *r, const struct setting *row,
     else if (key == KEY_SECRET)
         wrong = secret_read_key(r->tree, node, r->rule);
     else if (key == KEY_QUEUE || key == KEY_KIND)
-        wrong = read_filter(r, node, key == KEY_QUEUE ? &r->rule->queues : &r->rule->kinds);
+        wrong = parse_name_patterns(r, node, key == KEY_QUEUE ? &r->rule->queues : &r->rule->kinds);
     else if (node->kind != YAML_TEXT)
         wrong = "it takes one value, not a list or map";
     else if (key != KEY_COMMAND && strstr(yaml_cstr(r->tree, node), "://"))

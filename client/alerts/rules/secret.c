@@ -23,8 +23,8 @@ static const char *read_secret_file(const char *path, struct buf *out)
     return error ? file_error_text(error) : NULL;
 }
 
-static const char *fetch_secret_text(const struct yaml_tree *t, const struct yaml_node *node,
-                                     struct buf *out)
+static const char *read_inline_file_or_env(const struct yaml_tree *t, const struct yaml_node *node,
+                                           struct buf *out)
 {
     struct yaml_pair pair = {0};
     const char *text = yaml_cstr(t, node);
@@ -50,7 +50,7 @@ static bool skip_prefix(struct slice *text, const char *prefix)
     return found;
 }
 
-static const char *parse_url(struct slice text, struct rule *rule)
+static const char *check_and_store_url(struct slice text, struct rule *rule)
 {
     struct slice rest = text;
     if (!(skip_prefix(&rest, "https://") || skip_prefix(&rest, "http://")) || !rest.len)
@@ -91,7 +91,7 @@ static const char *read_secret(const struct yaml_tree *t, const struct yaml_node
 {
     struct buf text;
     buf_init(&text, SECRET_TEXT_MAX);
-    const char *wrong = fetch_secret_text(t, node, &text);
+    const char *wrong = read_inline_file_or_env(t, node, &text);
     wrong = wrong ? wrong : parse(trim_secret(buf_slice(&text)), rule);
     buf_fini(&text);
     return wrong;
@@ -100,7 +100,7 @@ static const char *read_secret(const struct yaml_tree *t, const struct yaml_node
 const char *secret_read_url(const struct yaml_tree *t, const struct yaml_node *node,
                             struct rule *rule)
 {
-    return read_secret(t, node, parse_url, rule);
+    return read_secret(t, node, check_and_store_url, rule);
 }
 
 const char *secret_read_key(const struct yaml_tree *t, const struct yaml_node *node,

@@ -97,8 +97,8 @@ static void put_clean_text(struct map_writer *map, const char *key, struct slice
     put_cstr(map, key, clean_text(value, text, size) ? text : NULL);
 }
 
-static void put_group(struct buf *out, const struct message *m, const struct message_group *g,
-                      const char *page)
+static void pack_message_group(struct buf *out, const struct message *m,
+                               const struct message_group *g, const char *page)
 {
     char id[JOB_ID_TEXT_BYTES], link[LINK_BYTES];
     struct buf room;
@@ -136,7 +136,7 @@ static int pack_generic_payload(const struct message *m, const char *page, struc
     put_cstr(&data, "url", format_group_link(m, NULL, page, link));
     wire_array(put_key(&data, "groups"), count_shown_groups(m));
     for (uint32_t i = 0; i < count_shown_groups(m); i++)
-        put_group(out, m, &m->groups[i], page);
+        pack_message_group(out, m, &m->groups[i], page);
     wire_map_end(&data);
     wire_map_end(&map);
     return out->error;
@@ -220,7 +220,7 @@ static int pack_slack_payload(const struct message *m, const char *page, struct 
     return error;
 }
 
-static int write_as_json(const struct message *m, const char *page, struct buf *out)
+static int write_slack_or_generic_json(const struct message *m, const char *page, struct buf *out)
 {
     struct buf packed;
     buf_init(&packed, MESSAGE_MAX);
@@ -235,8 +235,8 @@ int message_write(struct message *m, const char *page, struct buf *out)
 {
     for (m->group_count = count_shown_groups(m);; m->group_count--) {
         buf_reset(out);
-        int error =
-            (m->rule->action == ACTION_JOB ? pack_generic_payload : write_as_json)(m, page, out);
+        int error = (m->rule->action == ACTION_JOB ? pack_generic_payload
+                                                   : write_slack_or_generic_json)(m, page, out);
         if (error || !m->max_bytes || out->len <= m->max_bytes || !m->group_count)
             return error;
     }

@@ -86,7 +86,7 @@ static void on_job_ack(void *user, const struct muster_ack *ack)
     d->ended = true;
 }
 
-static bool is_shard_away(const struct sender *s, const struct muster_job *job)
+static bool is_job_shard_away(const struct sender *s, const struct muster_job *job)
 {
     struct new_job own;
     return !new_job_from_public(job, &own) &&
@@ -123,7 +123,7 @@ static void submit_as_job(const struct sender *s, struct delivery *d, const char
     job.idempotency_key = id;
     job.on_ack = on_job_ack;
     job.user = d;
-    for (int n = 1; n < KEYS_MAX && is_shard_away(s, &job); n++) {
+    for (int n = 1; n < KEYS_MAX && is_job_shard_away(s, &job); n++) {
         (void)snprintf(key, sizeof key, "%s/%d", id, n);
         job.idempotency_key = key;
     }
@@ -177,7 +177,7 @@ void sender_cancel(struct sender *s, const void *user)
     }
 }
 
-static void finish_delivery_if_due(const struct sender *s, struct delivery *d)
+static void finish_if_ended_or_overdue(const struct sender *s, struct delivery *d)
 {
     char time[DURATION_TEXT_BYTES];
     sender_done_fn *done = d->done;
@@ -205,7 +205,7 @@ void sender_process(struct sender *s)
     webhooks_advance(s->webhooks);
     for (struct list *at = s->deliveries.next; at != &s->deliveries;) {
         struct delivery *d = CONTAINER_OF(at, struct delivery, link);
-        finish_delivery_if_due(s, d);
+        finish_if_ended_or_overdue(s, d);
         at = at->next;
         busy = busy || d->done || d->pid;
         if (!d->done && !d->pid && !d->submitted)

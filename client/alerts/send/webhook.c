@@ -54,7 +54,7 @@ static bool add_header(struct delivery *d, const char *name, const char *value)
     return longer != NULL;
 }
 
-static bool add_headers(struct delivery *d, const char *id)
+static bool add_webhook_headers(struct delivery *d, const char *id)
 {
     const uint64_t now = clock_wall_ms() / 1000;
     char time[24], signature[SIGNATURE_BYTES];
@@ -66,7 +66,7 @@ static bool add_headers(struct delivery *d, const char *id)
 }
 
 // NOLINTNEXTLINE(readability-non-const-parameter): libcurl's type
-static size_t count_response_bytes(char *bytes, size_t size, size_t count, void *user)
+static size_t enforce_response_size_limit(char *bytes, size_t size, size_t count, void *user)
 {
     struct delivery *d = user;
     (void)bytes;
@@ -77,7 +77,7 @@ static size_t count_response_bytes(char *bytes, size_t size, size_t count, void 
 static size_t on_response_body(char *bytes, size_t size, size_t count, void *user)
 {
     delivery_append_output(user, bytes, size * count);
-    return count_response_bytes(bytes, size, count, user);
+    return enforce_response_size_limit(bytes, size, count, user);
 }
 
 static bool set_curl_options(CURL *c, struct delivery *d)
@@ -93,7 +93,7 @@ static bool set_curl_options(CURL *c, struct delivery *d)
            !curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE, (long)d->body.len) &&
            !curl_easy_setopt(c, CURLOPT_POSTFIELDS, d->body.data) &&
            !curl_easy_setopt(c, CURLOPT_FORBID_REUSE, 1L) && /* the next alert is minutes away */
-           !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, count_response_bytes) &&
+           !curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, enforce_response_size_limit) &&
            !curl_easy_setopt(c, CURLOPT_HEADERDATA, d) &&
            !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_response_body) &&
            !curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
@@ -166,7 +166,7 @@ static bool set_ca_file(CURL *c, struct delivery *d)
 void webhook_start(struct webhooks *w, struct delivery *d, const char *id)
 {
     d->request = curl_easy_init();
-    if (!d->request || !add_headers(d, id) || !set_curl_options(d->request, d) ||
+    if (!d->request || !add_webhook_headers(d, id) || !set_curl_options(d->request, d) ||
         !set_ca_file(d->request, d) || curl_multi_add_handle((CURLM *)w, d->request))
         delivery_fail(d, "out of memory");
 }

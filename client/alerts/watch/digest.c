@@ -42,7 +42,7 @@ void group_free(struct message_group *g)
         slice_free_copy(texts[i]);
 }
 
-static uint64_t group_key(const struct message_group *g)
+static uint64_t group_hash_with_error(const struct message_group *g)
 {
     char text[ERROR_MAX];
     struct slice error = slice_of(g->error.data, min_u64(g->error.len, ERROR_MAX));
@@ -81,7 +81,7 @@ static void add_count_and_reorder(struct digest *d, size_t i, uint64_t count)
 
 void digest_add(struct digest *d, const struct message_group *example, uint64_t at_ms)
 {
-    uint64_t key = group_key(example);
+    uint64_t key = group_hash_with_error(example);
     size_t i = 0;
     d->first_ms = d->count && d->first_ms < at_ms ? d->first_ms : at_ms;
     d->count += example->count;

@@ -185,7 +185,7 @@ static bool collect_due_subjects(struct watch *w, bool over, uint64_t now_ms)
     return w->digest.count > 0;
 }
 
-static void make_message(struct watch *w, uint64_t now_ms)
+static void make_message_if_due(struct watch *w, uint64_t now_ms)
 {
     struct digest *d = &w->digest;
     bool over = has_condition_trigger(w) && collect_due_subjects(w, true, now_ms);
@@ -210,7 +210,7 @@ static void make_message(struct watch *w, uint64_t now_ms)
 const struct message *watch_next_message(struct watch *w, uint64_t now_ms)
 {
     if (!w->message.rule)
-        make_message(w, now_ms);
+        make_message_if_due(w, now_ms);
     if (!w->message.rule || w->sending || now_ms < w->retry_ms)
         return NULL;
     w->sending = true;
@@ -238,7 +238,8 @@ static void mark_subjects_delivered(struct watch *w, uint64_t now_ms)
 
 /* Shorter forms of a refused message follow at once. If even the shortest is refused, the receiver
  * is at fault, and gets the whole message again after the backoff. */
-static void plan_retry(struct watch *w, const struct delivery_result *r, uint64_t now_ms)
+static void schedule_retry_or_shorten(struct watch *w, const struct delivery_result *r,
+                                      uint64_t now_ms)
 {
     uint64_t wait_ms = 0;
     bool shorten = r->refused == REFUSED_SIZE ||
@@ -257,7 +258,7 @@ void watch_on_delivery_end(struct watch *w, const struct delivery_result *result
     w->sending = false;
     if (result->why) {
         if (!w->receiver_changed) /* a new receiver gets the message at once */
-            plan_retry(w, result, now_ms);
+            schedule_retry_or_shorten(w, result, now_ms);
         return;
     }
     mark_positions_delivered(w);

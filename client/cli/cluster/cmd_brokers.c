@@ -127,7 +127,7 @@ static int await_new_epoch(struct cli *cli, const json_t *before, json_t **ret)
     }
 }
 
-static int report_old_broker_serves(const struct cli *cli, const json_t *after)
+static int report_old_broker_resumed(const struct cli *cli, const json_t *after)
 {
     bool connected = json_is_number(json_object_get(after, "standby_lag_s"));
     return cli_error(cli, MUSTER_ENOTFOUND, "%s serves again, because the standby %s; see its log",
@@ -159,7 +159,7 @@ static int report_handover_outcome(const struct cli *cli, const json_t *before, 
                          host_of(before));
     if (json_is_false(json_object_get(after, "took_over")) &&
         strcmp(host_of(after), host_of(before)) == 0)
-        return report_old_broker_serves(cli, after);
+        return report_old_broker_resumed(cli, after);
     json_t *outcome = json_pack("{s:s, s:I}", "host", host_of(after), "epoch", epoch_of(after));
     if (cli->json) {
         table_print_json(outcome);

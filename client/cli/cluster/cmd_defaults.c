@@ -69,7 +69,7 @@ static const struct option_row unset_rows[] = {
 
 /* Adds the key "defaults" to a row, with its options as one text: "max_attempts=5
  * backoff=exponential:2s:1h". */
-static void add_defaults_text(json_t *row)
+static void add_options_summary_field(json_t *row)
 {
     struct buf text;
     const char *key;
@@ -94,7 +94,7 @@ static void print_rows(const struct cli *cli, json_t *rows)
         table_print_json(rows);
         return;
     }
-    json_array_foreach(rows, i, row) add_defaults_text(row);
+    json_array_foreach(rows, i, row) add_options_summary_field(row);
     table_print(cli, columns, rows);
 }
 
@@ -212,8 +212,8 @@ static int apply_to_all_brokers(struct cli *cli, const struct msg *sets, size_t 
 /* ---- set and unset ---- */
 
 /* Checks that exactly one of --kind and --queue is given, and stores it in the message. */
-static int set_scope(const struct cli *cli, const char *command, const char *kind,
-                     const char *queue, struct msg_defaults_set *ret)
+static int set_kind_or_queue(const struct cli *cli, const char *command, const char *kind,
+                             const char *queue, struct msg_defaults_set *ret)
 {
     if (kind && queue)
         return cli_usage(cli, command,
@@ -246,7 +246,7 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
                                         apply_to_all_brokers);
     if (v->replace)
         return cli_usage(cli, "defaults set", "--replace needs --file");
-    int status = set_scope(cli, "defaults set", v->kind, v->queue, &set);
+    int status = set_kind_or_queue(cli, "defaults set", v->kind, v->queue, &set);
     if (status)
         return status;
     if (!set.has)
@@ -266,7 +266,7 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
             set.unset |= job_option_rows[i].defaults.bit;
     if (!set.unset)
         set.unset = UINT64_MAX;
-    int status = set_scope(cli, "defaults unset", v->kind, v->queue, &set);
+    int status = set_kind_or_queue(cli, "defaults unset", v->kind, v->queue, &set);
     return status
                ? status
                : apply_to_all_brokers(

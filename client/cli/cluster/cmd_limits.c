@@ -73,7 +73,7 @@ static int ask_and_append_rows(const struct cli *cli, struct ask a, json_t *rows
 /* ---- output ---- */
 
 /* Adds the values that the table shows instead of `each_group` and `held_until`. */
-static void add_display_values(json_t *rows)
+static void add_group_and_hold_cells(json_t *rows)
 {
     size_t i;
     json_t *row;
@@ -98,7 +98,7 @@ static void print_rows(const struct cli *cli, struct table_column *columns, json
         table_print_json(rows);
         return;
     }
-    add_display_values(rows);
+    add_group_and_hold_cells(rows);
     table_drop_unused(columns, rows, rare);
     table_squeeze(cli, columns, rows, "group_key", 12);
     table_print(cli, columns, rows);

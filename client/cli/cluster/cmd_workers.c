@@ -120,7 +120,7 @@ static void print_failing_kinds(const struct cli *cli, const json_t *workers)
 }
 
 /* Prints a line for each run that has reported progress. */
-static void print_progress(const struct cli *cli, const json_t *workers)
+static void print_job_progress_table(const struct cli *cli, const json_t *workers)
 {
     static const struct table_column progress_columns[] = {{"RUNNING", "id", TABLE_TEXT},
                                                            {"ON", "worker", TABLE_TEXT},
@@ -170,7 +170,7 @@ static int run_list_workers(struct cli *cli, const void *values, char **args, in
     if (workers) {
         totals_merge_broker_rows(cli, workers, identity);
         print_workers(cli, workers);
-        print_progress(cli, workers);
+        print_job_progress_table(cli, workers);
         print_failing_kinds(cli, workers);
     }
     json_decref(workers);
@@ -182,7 +182,7 @@ static int run_list_workers(struct cli *cli, const void *values, char **args, in
 
 /* Whether `who` is the worker's name without the prefix that its key adds, as "w2" is for
  * "worker-2/w2". */
-static bool matches_name_without_key(const char *name, const char *who)
+static bool matches_name_after_slash(const char *name, const char *who)
 {
     const char *own = strchr(name, '/');
     return own && strcmp(own + 1, who) == 0;
@@ -204,7 +204,7 @@ static int report_unknown_worker(const struct cli *cli, const char *who)
     json_array_foreach(workers, i, worker)
     {
         nearest_offer(&nearest, json_text(worker, "name"));
-        if (matches_name_without_key(json_text(worker, "name"), who))
+        if (matches_name_after_slash(json_text(worker, "name"), who))
             meant = json_text(worker, "name");
         else if (strncmp(json_text(worker, "session"), who, strlen(who)) == 0)
             meant = json_text(worker, "session");

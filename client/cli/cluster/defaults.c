@@ -20,7 +20,7 @@ static const enum entry_field fields[JOB_OPTIONS] = {
 };
 
 /* Returns how many consecutive fields of a message the option occupies. */
-static unsigned count_message_fields(const struct job_option_row *row)
+static unsigned count_wire_fields_of_option(const struct job_option_row *row)
 {
     return row->kind == JOB_OPTION_IS_BACKOFF ? 4 : 1;
 }
@@ -30,7 +30,7 @@ static void copy_option(struct msg_defaults_set *to, const struct msg_schedule *
 {
     bool text = row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_HANDLER;
     size_t bytes = text ? sizeof(struct slice) : sizeof(uint64_t);
-    for (unsigned i = 0; i < count_message_fields(row); i++) {
+    for (unsigned i = 0; i < count_wire_fields_of_option(row); i++) {
         if (!(from->has & row->schedule.bit << i))
             continue;
         memcpy((char *)to + row->defaults.at + i * bytes,
@@ -63,7 +63,7 @@ int defaults_parse_option(struct msg_defaults_set *to, enum job_option option, c
 
 /* Returns the option that a key names. If there is none that can have a default, adds a fault that
  * suggests a similar key, and returns JOB_OPTIONS. */
-static enum job_option find_option(struct scope_file *f, const struct yaml_node *key)
+static enum job_option find_option_or_add_fault(struct scope_file *f, const struct yaml_node *key)
 {
     struct nearest near;
     nearest_init(&near, yaml_text(&f->tree, key));
@@ -86,7 +86,7 @@ static void parse_option(struct scope_file *f, const struct yaml_pair *pair,
 {
     char why[DEFAULTS_WHY_SIZE];
     const struct yaml_node *value = pair->value;
-    enum job_option option = find_option(f, pair->key);
+    enum job_option option = find_option_or_add_fault(f, pair->key);
     if (option == JOB_OPTIONS)
         return;
     if (value->kind != YAML_TEXT || yaml_is_null(&f->tree, value))

@@ -19,8 +19,8 @@ void scope_file_add_message(struct scope_file *f, const struct yaml_node *map,
         SCOPE_FAULT(f, map, "more than %d kinds and queues", MESSAGES_MAX);
 }
 
-static void parse_scope_map(struct scope_file *f, const struct scope_form *form,
-                            const struct yaml_pair *all)
+static void parse_kinds_or_queues_map(struct scope_file *f, const struct scope_form *form,
+                                      const struct yaml_pair *all)
 {
     struct yaml_pair one = {0};
     bool of_kinds = slice_is(yaml_text(&f->tree, all->key), "kinds");
@@ -52,7 +52,7 @@ static void parse_file(struct scope_file *f, const struct scope_form *form)
         yaml_faults_add(&f->faults, 1, 1, TWO_MAPS, section_names[form->section], form->example);
     }
     while (root && root->kind == YAML_MAP && yaml_next_pair(&f->tree, root, &pair))
-        parse_scope_map(f, form, &pair);
+        parse_kinds_or_queues_map(f, form, &pair);
     yaml_faults_sort(&f->faults);
 }
 

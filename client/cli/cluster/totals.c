@@ -10,7 +10,7 @@
 /* Merges two brokers' values for a key, and returns a new reference. Percentiles cannot be added,
  * but the highest is an upper bound. The states of a worker get worse in alphabetical order: alive,
  * draining, suspect. */
-static json_t *merge_values(const char *key, json_t *a, json_t *b)
+static json_t *aggregate_broker_values(const char *key, json_t *a, json_t *b)
 {
     double x = json_number_value(a), y = json_number_value(b);
     if (json_is_object(a) || json_is_object(b)) {
@@ -50,8 +50,8 @@ void totals_merge_broker_rows(const struct cli *cli, json_t *rows, const char *c
         json_object_foreach(total ? row : NULL, key, value)
         {
             if (!json_object_get(own, key))
-                (void)json_object_set_new(total, key,
-                                          merge_values(key, json_object_get(total, key), value));
+                (void)json_object_set_new(
+                    total, key, aggregate_broker_values(key, json_object_get(total, key), value));
         }
         json_decref(own);
         free(name);

@@ -95,7 +95,7 @@ static int check_and_apply_options(struct import *im)
                : 0;
 }
 
-static void set_batch_name(struct import *im, const char *path)
+static void choose_batch_name(struct import *im, const char *path)
 {
     char file[NAME_PART_BYTES + 1];
     const char *slash = strrchr(path, '/'), *asked = im->values->submit.asked[JOB_OPTION_batch];
@@ -154,7 +154,7 @@ static int import_file(struct import *im, int fd, const char *path)
     status = status ? status : import_read_into_spool(im, fd);
     if (status)
         return status;
-    set_batch_name(im, path);
+    choose_batch_name(im, path);
     if (!im->jobs && !im->values->submit.then)
         cli_remark(im->cli, "%s has no rows, so nothing was submitted", im->name);
     else

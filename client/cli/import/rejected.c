@@ -110,7 +110,7 @@ static int compare_line_numbers(const void *a, const void *b)
 
 /* Finds the text of a row that a handler has rejected, and adds the row to the file. Line numbers
  * normally rise, so the spool is rewound only if a handler miscounts. */
-static int add_rejected_row(struct import *im, const struct rejection *one, uint64_t *at)
+static int find_and_write_rejected_row(struct import *im, const struct rejection *one, uint64_t *at)
 {
     if (im->texts.file && (!*at || one->line < *at)) {
         if (!spool_rewind(&im->texts))
@@ -145,7 +145,7 @@ static const char *why_result_unreadable(struct slice member)
     return NULL;
 }
 
-static int collect_rejected_rows(void *user, struct slice member)
+static int write_member_rejected_rows(void *user, struct slice member)
 {
     struct collector *c = user;
     struct slice result = field_value(member, "result"), entry;
@@ -167,7 +167,7 @@ static int collect_rejected_rows(void *user, struct slice member)
     qsort(all, count, sizeof *all, compare_line_numbers);
     int status = 0;
     for (size_t i = 0; i < count && !status; i++)
-        status = add_rejected_row(c->im, &all[i], &c->at);
+        status = find_and_write_rejected_row(c->im, &all[i], &c->at);
     free(all);
     return status;
 }
@@ -175,7 +175,7 @@ static int collect_rejected_rows(void *user, struct slice member)
 int import_collect_rejected_rows(struct import *im, bool all_completed)
 {
     struct collector c = {.im = im};
-    int status = job_batch_fetch_results(im->cli, im->batch, collect_rejected_rows, &c);
+    int status = job_batch_fetch_results(im->cli, im->batch, write_member_rejected_rows, &c);
     if (!status && all_completed && c.results < im->jobs)
         cli_remark(im->cli,
                    "%" PRIu64 " results were not kept, so the rows that they reject are "

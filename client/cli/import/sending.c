@@ -61,7 +61,7 @@ static int fetch_batch_info(const struct import *im, struct job_batch_info *ret)
 
 /* Chooses the batch, and sets *ret_had to the number of jobs that it already has. With --again, it
  * is the first of NAME, NAME/2 and so on that is new, or that this import has left unfinished. */
-static int choose_batch_to_resume(struct import *im, uint64_t *ret_had)
+static int choose_batch_and_position(struct import *im, uint64_t *ret_had)
 {
     char first[sizeof im->batch];
     struct job_batch_info batch;
@@ -200,7 +200,7 @@ static int send_members(struct sender *s)
 int import_submit_jobs(struct import *im)
 {
     struct sender s = {.im = im};
-    int status = choose_batch_to_resume(im, &s.had);
+    int status = choose_batch_and_position(im, &s.had);
     if (status)
         return status;
     uint64_t had = s.had < im->jobs ? s.had : im->jobs;

@@ -22,7 +22,7 @@ struct slicer {
 };
 
 /* Brokers store these hashes, so the function must never change. */
-static uint64_t hash_add(uint64_t hash, uint64_t more)
+static uint64_t hash_combine(uint64_t hash, uint64_t more)
 {
     uint8_t both[2 * sizeof hash];
     column_put_u64(both, 0, hash);
@@ -48,7 +48,7 @@ static bool spool_slice_as_job(struct slicer *s)
     wire_raw(&s->args, buf_slice(&s->rows));
     wire_cstr(&s->args, "line");
     wire_uint(&s->args, s->line);
-    s->im->source = hash_add(hash_add(s->im->source, s->line), s->count);
+    s->im->source = hash_combine(hash_combine(s->im->source, s->line), s->count);
     s->count = 0;
     s->rows.len = 0;
     return !s->args.error && !s->rows.error &&
@@ -70,7 +70,7 @@ static bool add_row_to_slice(struct slicer *s, const struct row *row)
     struct import *im = s->im;
     const struct option_number *asked = &im->values->rows;
     im->rows++;
-    im->content = hash_add(im->content, hash_bytes(row->value));
+    im->content = hash_combine(im->content, hash_bytes(row->value));
     if (im->values->each)
         return spool_append(&im->args, im->jobs++, row->value);
     bool full = s->count == (asked->given ? asked->value : ROWS_DEFAULT) ||
@@ -92,7 +92,7 @@ static int report_input_error(struct slicer *s, const char *before, const char *
                           before, s->reader.in.why, after);
 }
 
-static int reject_row(struct slicer *s, const struct row *row)
+static int write_rejected_row_or_fail(struct slicer *s, const struct row *row)
 {
     char line[32], rest[160];
     uint64_t allowed = s->im->values->max_rejected.value;
@@ -107,7 +107,7 @@ static int reject_row(struct slicer *s, const struct row *row)
     return report_input_error(s, line, rest);
 }
 
-static int read_rows(struct slicer *s, int fd)
+static int spool_all_rows(struct slicer *s, int fd)
 {
     struct import *im = s->im;
     for (uint64_t count = 1;; count++) {
@@ -116,7 +116,8 @@ static int read_rows(struct slicer *s, int fd)
         if (error == MUSTER_ENOTFOUND)
             return spool_slice_as_job(s) ? 0 : import_report_spool_error(im);
         if (error)
-            status = error == MUSTER_EINVAL ? reject_row(s, &row) : report_input_error(s, "", "");
+            status = error == MUSTER_EINVAL ? write_rejected_row_or_fail(s, &row)
+                                            : report_input_error(s, "", "");
         else if (!add_row_to_slice(s, &row))
             status = import_report_spool_error(im);
         if (status)
@@ -149,15 +150,15 @@ int import_read_into_spool(struct import *im, int fd)
     progress_begin(&im->progress, true, sized ? (uint64_t)about.st_size : 0, clock_ms());
     int error = rows_open(&s.reader, fd, &im->reading);
     im->reading.delimiter = s.reader.options.delimiter;
-    int status = error ? report_input_error(&s, "", "") : read_rows(&s, fd);
+    int status = error ? report_input_error(&s, "", "") : spool_all_rows(&s, fd);
     progress_clear(&im->progress);
     rows_close(&s.reader);
     buf_fini(&s.rows);
     buf_fini(&s.args);
 
     struct slice queue = job_option_text(&im->job.options, JOB_OPTION_queue);
-    im->source = hash_add(im->source, im->content);
-    im->source = hash_add(im->source, hash_bytes(slice_str(im->job.kind)));
-    im->source = hash_add(im->source, hash_bytes(queue.len ? queue : slice_str("default"))) | 1;
+    im->source = hash_combine(im->source, im->content);
+    im->source = hash_combine(im->source, hash_bytes(slice_str(im->job.kind)));
+    im->source = hash_combine(im->source, hash_bytes(queue.len ? queue : slice_str("default"))) | 1;
     return status ? status : spool_rewind(&im->args) ? 0 : import_report_spool_error(im);
 }

@@ -43,7 +43,7 @@ static void report_not_deleted(struct deleting *d, struct slice entry, const mus
     d->status = d->status ? d->status : status;
 }
 
-static int delete_chunk(void *deleting, const uint64_t *ids, size_t count)
+static int delete_job_chunk(void *deleting, const uint64_t *ids, size_t count)
 {
     struct deleting *d = deleting;
     muster_reply_t *reply;
@@ -78,9 +78,9 @@ static int delete_jobs(struct cli *cli, const struct delete_values *v, struct bu
 {
     struct deleting d = {.cli = cli, .named = !v->all};
     int status = v->all ? find_finished_job_ids(cli, v, ids) : 0;
-    status = status ? status : search_for_each_chunk(ids, delete_chunk, &d);
+    status = status ? status : search_for_each_chunk(ids, delete_job_chunk, &d);
     if (!status && v->all)
-        status = search_check_all_answered(cli, &v->found);
+        status = search_check_all_brokers_answered(cli, &v->found);
     if (cli->json)
         printf("{\"deleted\":%" PRIu64 "}\n", d.count);
     else

@@ -73,7 +73,7 @@ static const struct option_row show_rows[] = {
 /* A broker that is away may have the job. */
 static int no_such_key(const struct cli *cli, const char *key)
 {
-    int status = search_check_all_answered(cli, NULL);
+    int status = search_check_all_brokers_answered(cli, NULL);
     return status ? status
                   : cli_error(
                         cli, MUSTER_ENOTFOUND,
@@ -140,7 +140,7 @@ static int wait_some(void *waiting, const uint64_t *ids, size_t count, uint64_t 
     uint64_t passed_ms = clock_ms() - w->line.begun_ms, left_ms = MUSTER_FOREVER;
     if (timeout_ms != MUSTER_FOREVER)
         left_ms = timeout_ms > passed_ms ? timeout_ms - passed_ms : 0;
-    return wait_display_wait(w, ids, count, left_ms, ret_reply);
+    return wait_display_await_jobs(w, ids, count, left_ms, ret_reply);
 }
 
 static int cancel_some(void *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
@@ -309,12 +309,12 @@ static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t 
 static int cancel_found(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
 {
     uint64_t before, count;
-    int status = search_get_id_bound(cli, &before);
+    int status = search_fetch_id_upper_bound(cli, &before);
     do {
         count = c->count;
         status = status ? status : cancel_once(cli, v, before, c);
     } while (!status && c->count > count);
-    status = status ? status : search_check_all_answered(cli, &v->found);
+    status = status ? status : search_check_all_brokers_answered(cli, &v->found);
     progress_clear(&c->progress);
     if (status)
         cli_note(cli, "repeat the command to cancel the rest");

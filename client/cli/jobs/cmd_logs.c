@@ -85,7 +85,8 @@ static void print_part_as_json(const struct log_reader *r, const struct log_part
     buf_fini(&clean);
 }
 
-static void flush_log_prefix(struct log_reader *r, const struct log_part *p, size_t len)
+static void print_and_drop_buffered_bytes(struct log_reader *r, const struct log_part *p,
+                                          size_t len)
 {
     struct slice text = slice_of(r->text.data, len);
     if (r->cli->json)
@@ -110,12 +111,12 @@ static void flush_lines(struct log_reader *r, const struct log_part *p, bool all
     else if (r->text.len > LOG_LAST_BYTES)
         len = r->text.len - utf8_cut_at_end(buf_slice(&r->text));
     if (len || (all && r->cli->json))
-        flush_log_prefix(r, p, len);
+        print_and_drop_buffered_bytes(r, p, len);
 }
 
 /* Returns how many bytes to skip at the start of a log whose beginning is missing: the incomplete
  * first line or, if that would leave little, only the incomplete first character. */
-static size_t partial_line_length(const struct log_reader *r, struct slice log)
+static size_t partial_first_line_length(const struct log_reader *r, struct slice log)
 {
     const uint8_t *end = memchr(log.data, '\n', log.len);
     size_t len = end ? (size_t)(end - log.data) + 1 : 0;
@@ -143,12 +144,12 @@ static void report_missed_bytes(struct log_reader *r, bool now)
 
 /* Accounts for a gap before this part, whose bytes the worker or the store no longer has. The
  * incomplete line after the gap also counts as missing; the result is its length. */
-static size_t handle_gap(struct log_reader *r, const struct log_part *p)
+static size_t account_for_missing_bytes(struct log_reader *r, const struct log_part *p)
 {
     uint64_t missed = p->offset > r->known ? p->offset - r->known : 0;
     if (!p->log.len || (!missed && !may_be_truncated(r, p)))
         return 0;
-    size_t cut = partial_line_length(r, p->log);
+    size_t cut = partial_first_line_length(r, p->log);
     /* The rest of this character is in the gap. */
     size_t begun = utf8_cut_at_end(buf_slice(&r->text));
     r->text.len -= begun;
@@ -167,7 +168,7 @@ static size_t handle_gap(struct log_reader *r, const struct log_part *p)
 
 static void append_log_part(struct log_reader *r, const struct log_part *p)
 {
-    size_t cut = handle_gap(r, p);
+    size_t cut = account_for_missing_bytes(r, p);
     (void)buf_append(&r->text, p->log.data + cut, p->log.len - cut);
     if (p->log.len)
         r->known = p->offset + p->log.len;

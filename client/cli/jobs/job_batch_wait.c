@@ -82,7 +82,7 @@ static bool is_import_unfinished(const json_t *batch)
 
 /* Writes why the batch makes no progress: what keeps the last member in `held_by`, which is a
  * pending one, from running. */
-static void format_obstacle(const struct waiting *w, char *text, size_t size)
+static void fetch_and_format_wait_reason(const struct waiting *w, char *text, size_t size)
 {
     const json_t *holders = json_object_get(w->batch, "held_by");
     const json_t *last = json_array_get(holders, json_array_size(holders) - 1);
@@ -92,7 +92,7 @@ static void format_obstacle(const struct waiting *w, char *text, size_t size)
                    is_import_unfinished(w->batch) ? "its import has not ended" : "");
     if (!job_id_parse(json_text(last, "id"), &id) &&
         !muster_get(w->cli->client, &id, 1, PAUSE_MAX_MS, &reply))
-        wait_display_format_obstacle(field_first_entry(reply), text, size);
+        wait_display_format_stall_reason(field_first_entry(reply), text, size);
     muster_reply_destroy(&reply);
 }
 
@@ -109,7 +109,7 @@ static void draw_progress(struct waiting *w)
     else if (done != get_integer_field(w->progress, "done"))
         (void)json_object_set_new(w->progress, "at", json_string(now));
     else
-        format_obstacle(w, why, sizeof why);
+        fetch_and_format_wait_reason(w, why, sizeof why);
     if (get_integer_field(w->batch, "parked"))
         (void)snprintf(parked, sizeof parked, "%" JSON_INTEGER_FORMAT " parked%s",
                        get_integer_field(w->batch, "parked"), *why ? "; " : "");

@@ -60,7 +60,7 @@ struct client_search search_to_filter(const struct search_values *v)
                                   .until_ms = until_ms};
 }
 
-int search_check_all_answered(const struct cli *cli, const struct search_values *v)
+int search_check_all_brokers_answered(const struct cli *cli, const struct search_values *v)
 {
     char why[512];
     size_t cursor = 0;
@@ -99,19 +99,19 @@ static int fetch_id_page(const struct cli *cli, const struct muster_filter *filt
     return status;
 }
 
-static const uint64_t *id_array(const struct buf *ids)
+static const uint64_t *buf_as_id_array(const struct buf *ids)
 {
     return (const uint64_t *)(const void *)ids->data;
 }
 
-int search_get_id_bound(const struct cli *cli, uint64_t *ret_before)
+int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before)
 {
     const struct muster_filter newest = {.limit = 1};
     uint64_t before = UINT64_MAX;
     struct buf ids;
     buf_init(&ids, 1 << 16);
     int status = fetch_id_page(cli, &newest, NULL, &before, &ids);
-    *ret_before = ids.len ? id_array(&ids)[0] + 1 : 0;
+    *ret_before = ids.len ? buf_as_id_array(&ids)[0] + 1 : 0;
     buf_fini(&ids);
     return status;
 }
@@ -132,7 +132,7 @@ int search_for_each_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void
     size_t count = ids->len / sizeof(uint64_t);
     int status = 0;
     for (size_t at = 0; at < count && !status; at += IDS_PER_REQUEST)
-        status = on_chunk(user, id_array(ids) + at,
+        status = on_chunk(user, buf_as_id_array(ids) + at,
                           count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST);
     return status;
 }

@@ -45,7 +45,7 @@ struct client_search search_to_filter(const struct search_values *v);
 
 /* Sets *ret_before to an ID above those of all existing jobs, so that the command spares jobs that
  * are submitted while it runs. It is 0 if there are no jobs. */
-int search_get_id_bound(const struct cli *cli, uint64_t *ret_before);
+int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before);
 /* Appends the IDs below `before` of the jobs that match. */
 int search_collect_ids(const struct cli *cli, const struct search_values *v,
                        struct muster_filter filter, uint64_t before, struct buf *ids);
@@ -55,6 +55,6 @@ typedef int search_chunk_fn(void *user, const uint64_t *ids, size_t count);
 int search_for_each_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void *user);
 /* Fails if a broker did not answer, so that its jobs were left out. Call it last; `v` may be
  * NULL. */
-int search_check_all_answered(const struct cli *cli, const struct search_values *v);
+int search_check_all_brokers_answered(const struct cli *cli, const struct search_values *v);
 
 #endif

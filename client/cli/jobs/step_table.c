@@ -11,7 +11,7 @@
 
 /* Returns the value's JSON as a string. It is converted directly, since a jansson tree would round
  * large integers. */
-static json_t *format_value(struct slice value)
+static json_t *msgpack_to_json_string(struct slice value)
 {
     struct buf text;
     buf_init(&text, SIZE_MAX / 2);
@@ -41,7 +41,7 @@ static json_t *format_step_result(struct slice step)
                    : NULL;
     if (field_token(step, "result").kind == WIRE_NIL && bytes > 1)
         return json_sprintf("(%llu bytes, not shown)", (unsigned long long)bytes);
-    return format_value(field_value(step, "result"));
+    return msgpack_to_json_string(field_value(step, "result"));
 }
 
 static json_t *make_step_row(struct slice step)

@@ -87,7 +87,7 @@ static void format_next_attempt(struct slice job, char *text, size_t size)
     (void)snprintf(text, size, "; next attempt in %s", left);
 }
 
-static void print_attempt(struct slice job, const json_t *attempt, bool last)
+static void print_attempt_outcome(struct slice job, const json_t *attempt, bool last)
 {
     char text[1400], next[64] = "";
     const char *outcome = json_text(attempt, "outcome");
@@ -115,7 +115,7 @@ static void print_new_attempts(struct wait_display *w, struct slice job)
             continue;
         bool news = w->since_submit || i + 1 == count;
         if (news && strcmp(json_text(attempt, "outcome"), "completed") != 0)
-            print_attempt(job, attempt, i + 1 == count);
+            print_attempt_outcome(job, attempt, i + 1 == count);
         (void)snprintf(w->newest, sizeof w->newest, "%s", begun);
     }
     w->since_submit = true; /* from now on, all attempts are new */
@@ -158,25 +158,25 @@ static void show_single_job(struct wait_display *w, struct slice job)
 /* ---- several ---- */
 
 /* Whether the job's broker does not answer. */
-static bool is_broker_absent(struct slice job)
+static bool has_no_broker_error(struct slice job)
 {
     return slice_is(field_text(field_value(job, "error"), "code"), err_code(MUSTER_ENOBROKER));
 }
 
 /* Whether the job waits for something other than a free worker, so that people should be told
  * why. */
-static bool is_job_blocked(struct slice job)
+static bool has_notable_wait_reason(struct slice job)
 {
     struct slice reason = field_text(field_value(job, "waits"), "reason");
     return slice_is(reason, "no_worker") || slice_is(reason, "paused") ||
            job_waits_for_step(reason) || (job_is_held_back(reason) && !slice_is(reason, "turn"));
 }
 
-void wait_display_format_obstacle(struct slice job, char *text, size_t size)
+void wait_display_format_stall_reason(struct slice job, char *text, size_t size)
 {
     char next[64];
     *text = '\0';
-    if (is_job_blocked(job)) {
+    if (has_notable_wait_reason(job)) {
         format_wait_reason(job, text, size);
     } else if (waits_for_retry(job)) {
         format_next_attempt(job, next, sizeof next);
@@ -192,7 +192,7 @@ static void show_job_counts(struct wait_display *w, struct field_list jobs)
     while (field_list_next(&jobs, &job)) {
         enum job_state state = field_job_state(job);
         bool retried = waits_for_retry(job);
-        if (state >= JOB_COMPLETED && !is_broker_absent(job))
+        if (state >= JOB_COMPLETED && !has_no_broker_error(job))
             ended++;
         if (state == JOB_RUNNING)
             running++;
@@ -200,7 +200,7 @@ static void show_job_counts(struct wait_display *w, struct field_list jobs)
             failed++;
         else if (state < JOB_RUNNING)
             waiting++;
-        if (!*why && is_job_blocked(job))
+        if (!*why && has_notable_wait_reason(job))
             format_wait_reason(job, why, sizeof why);
     }
     (void)snprintf(line, sizeof line,
@@ -213,7 +213,7 @@ static void show_job_counts(struct wait_display *w, struct field_list jobs)
 /* ---- for programs ---- */
 
 /* Prints {"id": ..., "progress": {...}} if the job has reported progress after the time `since`. */
-static void print_progress_json(const json_t *job, const char *since, char newest[40])
+static void print_progress_json_if_newer(const json_t *job, const char *since, char newest[40])
 {
     const json_t *progress = json_object_get(job, "progress");
     const char *at = json_text(progress, "at");
@@ -233,7 +233,7 @@ static void print_new_progress_json(struct wait_display *w, struct field_list jo
     memcpy(since, w->newest, sizeof since);
     while (field_list_next(&jobs, &job)) {
         json_t *tree = msgpack_to_jansson(job);
-        print_progress_json(tree, since, w->newest);
+        print_progress_json_if_newer(tree, since, w->newest);
         json_decref(tree);
     }
 }
@@ -270,8 +270,8 @@ void wait_display_update(struct wait_display *w, const muster_reply_t *reply)
         show_single_job(w, field_first_entry(reply));
 }
 
-int wait_display_wait(struct wait_display *w, const uint64_t *ids, size_t count,
-                      uint64_t timeout_ms, muster_reply_t **ret_reply)
+int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t count,
+                            uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     uint64_t begun_ms = clock_ms(), passed_ms = 0;
     while (wait_display_needs_polling(w) && timeout_ms - passed_ms > w->pause_ms) {

@@ -32,9 +32,9 @@ void wait_display_update(struct wait_display *w, const muster_reply_t *reply);
 /* Removes redrawn lines from the screen. */
 void wait_display_end(struct wait_display *w);
 /* Writes what keeps a job from running, in a few words; "" if it runs, or waits for its turn. */
-void wait_display_format_obstacle(struct slice job, char *text, size_t size);
+void wait_display_format_stall_reason(struct slice job, char *text, size_t size);
 /* Like muster_wait(), but updates the display meanwhile. */
-int wait_display_wait(struct wait_display *w, const uint64_t *ids, size_t count,
-                      uint64_t timeout_ms, muster_reply_t **ret_reply);
+int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t count,
+                            uint64_t timeout_ms, muster_reply_t **ret_reply);
 
 #endif

@@ -29,7 +29,7 @@ static struct key_holder fetch_key_holder(const struct cli *cli, uint64_t id)
     return h;
 }
 
-static const char *describe_state(const struct key_holder *h)
+static const char *describe_key_holder_state(const struct key_holder *h)
 {
     if (h->error == MUSTER_EGONE || h->error == MUSTER_ENOTFOUND)
         return "finished, and no longer kept";
@@ -52,7 +52,7 @@ void duplicate_key_report(const struct cli *cli, uint64_t id)
         return;
     }
     fprintf(stderr, "%s duplicate: ", h.id);
-    cli_put(stderr, describe_state(&h), "");
+    cli_put(stderr, describe_key_holder_state(&h), "");
     (void)fputc('\n', stderr);
 }
 
@@ -61,7 +61,8 @@ int duplicate_key_report_conflict(const struct cli *cli, uint64_t id, const char
     const char *code = err_code(MUSTER_ECONFLICT);
     struct key_holder h = fetch_key_holder(cli, id);
     if (!cli->json)
-        return cli_error_code(cli, EXIT_REFUSED, code, "%s (%s)", text, describe_state(&h));
+        return cli_error_code(cli, EXIT_REFUSED, code, "%s (%s)", text,
+                              describe_key_holder_state(&h));
     print_json_with_state(
         stderr, json_pack("{s:s, s:s, s:s}", "error", text, "code", code, "id", h.id), &h);
     return EXIT_REFUSED;

@@ -30,7 +30,7 @@ void file_results_init(struct file_results *f, struct cli *cli, bool ids, bool w
     buf_init(&f->duplicates, SIZE_MAX / 2);
 }
 
-static struct file_results_job *job_of(struct file_results_state *state)
+static struct file_results_job *job_of_state(struct file_results_state *state)
 {
     return CONTAINER_OF(state, struct file_results_job, state);
 }
@@ -39,7 +39,7 @@ static void free_tracked_job(struct file_results_state *state)
 {
     list_remove(&state->order);
     list_remove(&state->open);
-    free(job_of(state));
+    free(job_of_state(state));
 }
 
 void file_results_fini(struct file_results *f)
@@ -216,7 +216,7 @@ static void fetch_and_show_wait_reason(struct file_results *f, uint64_t left_ms)
     int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
-        wait_display_format_obstacle(field_first_entry(reply), f->obstacle, sizeof f->obstacle);
+        wait_display_format_stall_reason(field_first_entry(reply), f->obstacle, sizeof f->obstacle);
     else if (error == MUSTER_ENOBROKER)
         cli_put_absence(f->cli, f->cli->broker, f->obstacle);
     muster_reply_destroy(&reply);
@@ -322,7 +322,7 @@ static int await_open_jobs(struct file_results *f, uint64_t begun_ms)
 }
 
 /* Counts the jobs in a reply to WAIT as ended. */
-static void record_job_ends(struct file_results *f, const muster_reply_t *reply)
+static void record_ends_from_reply(struct file_results *f, const muster_reply_t *reply)
 {
     struct field_list jobs = field_list_of(reply);
     struct slice job;
@@ -341,7 +341,7 @@ static void record_job_ends(struct file_results *f, const muster_reply_t *reply)
     }
 }
 
-static int await_duplicates(struct file_results *f, uint64_t begun_ms)
+static int await_duplicate_job_ends(struct file_results *f, uint64_t begun_ms)
 {
     const uint64_t *ids = (const uint64_t *)(const void *)f->duplicates.data;
     size_t count = f->duplicates.len / sizeof *ids, at = 0;
@@ -357,13 +357,13 @@ static int await_duplicates(struct file_results *f, uint64_t begun_ms)
         waiting.ended = f->ended;
         progress_clear(f->progress);
         int error = wait_display_is_shown(&waiting)
-                        ? wait_display_wait(&waiting, ids + at, some, left_ms, &reply)
+                        ? wait_display_await_jobs(&waiting, ids + at, some, left_ms, &reply)
                         : muster_wait(f->cli->client, ids + at, some, left_ms, &reply);
         bool some_missing = error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
         bool exists = !some_missing && reply_body(reply).len;
         int status = 0;
         if (exists)
-            record_job_ends(f, reply);
+            record_ends_from_reply(f, reply);
         else if (error != MUSTER_ETIMEOUT)
             status = cli_reply_error(f->cli, error, reply, "");
         at += exists ? some : 0;
@@ -394,7 +394,7 @@ int file_results_await(struct file_results *f)
     progress_begin(f->progress, true, f->jobs, begun_ms);
     (void)pthread_mutex_unlock(&f->lock);
     int status = await_open_jobs(f, begun_ms);
-    status = status ? status : await_duplicates(f, begun_ms);
+    status = status ? status : await_duplicate_job_ends(f, begun_ms);
     (void)pthread_mutex_lock(&f->lock); /* jobs may still be ending */
     progress_clear(f->progress);
     (void)pthread_mutex_unlock(&f->lock);

@@ -44,7 +44,7 @@ void line_errors_add(struct line_errors *r, uint64_t line, int error, const char
 
 /* One inserted line moves thousands of others, so people get a single message about all of them, at
  * the end. */
-void line_errors_add_moved(struct line_errors *r, uint64_t line, int error, const char *why)
+void line_errors_add_moved_line(struct line_errors *r, uint64_t line, int error, const char *why)
 {
     if (r->moved == 0)
         r->first_moved = line;

@@ -8,7 +8,7 @@
 #include "proto/base/text/shell_word.h"
 
 /* Whether `old` points into this word of the command line. */
-static bool points_into(const char *word, const char *old)
+static bool points_into_word(const char *word, const char *old)
 {
     size_t len = strlen(word);
     uintptr_t begin = (uintptr_t)word, place = (uintptr_t)old;
@@ -32,7 +32,7 @@ void rerun_hint_format(const struct cli *cli, const char *old, const char *inste
     buf_printf(&line, "muster");
     for (int i = 1; i < cli->typed_count; i++) {
         const char *word = cli->typed[i];
-        if (points_into(word, old)) /* A prefix such as "--file=" is kept. */
+        if (points_into_word(word, old)) /* A prefix such as "--file=" is kept. */
             buf_printf(&line, " %.*s%s", (int)(old - word), word, instead);
         else
             append_quoted_word(&line, word);

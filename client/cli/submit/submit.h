@@ -41,6 +41,6 @@ int submit_file(struct cli *cli, const struct submit_values *v, const char *kind
 int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64_t members,
                     uint64_t *ret_id);
 /* After MUSTER_EBATCH_ENDED, says when that was. Does nothing if `name` is NULL. */
-void submit_report_batch_end(const struct cli *cli, const char *name);
+void submit_explain_closed_batch(const struct cli *cli, const char *name);
 
 #endif

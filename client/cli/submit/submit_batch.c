@@ -6,7 +6,7 @@
 #include "client/cli/submit/submit.h"
 #include "client/lib/reply_fields.h"
 
-void submit_report_batch_end(const struct cli *cli, const char *name)
+void submit_explain_closed_batch(const struct cli *cli, const char *name)
 {
     muster_reply_t *reply = NULL;
     struct muster_batch_filter filter = {.name = name};

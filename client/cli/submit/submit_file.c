@@ -85,7 +85,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
     if (ack->error == MUSTER_ECLOSED)
         add_unknown(b, job->line); /* we stopped before the answer */
     else if (ack->error == MUSTER_ECONFLICT && job->keyed && !b->keys.by_content)
-        line_errors_add_moved(&b->refusals, job->line, ack->error, ack->text);
+        line_errors_add_moved_line(&b->refusals, job->line, ack->error, ack->text);
     else if (ack->error)
         line_errors_add(&b->refusals, job->line, ack->error, ack->text);
     else if (ack->duplicate)
@@ -300,7 +300,7 @@ static int end_batch(struct bulk *b)
     const struct submit_values *v = b->values;
     progress_clear(&b->progress);
     if (b->batch_ended)
-        submit_report_batch_end(b->cli, v->asked[JOB_OPTION_batch]);
+        submit_explain_closed_batch(b->cli, v->asked[JOB_OPTION_batch]);
     if (v->then && b->refusals.count)
         cli_remark(b->cli, "%s (--then) was not submitted, because lines were refused", v->then);
     return v->then && !b->refusals.count ? submit_then_job(b->cli, v, b->members, &b->then_id) : 0;

@@ -157,7 +157,7 @@ static int submit_and_await_ack(struct single *s, struct new_job *job)
                                 err_code(s->ack.error), "%s", s->text);
     }
     if (s->ack.error == MUSTER_EBATCH_ENDED && !cli->json)
-        submit_report_batch_end(cli, job->options.values[JOB_OPTION_batch].text);
+        submit_explain_closed_batch(cli, job->options.values[JOB_OPTION_batch].text);
     return status;
 }
 
@@ -178,8 +178,8 @@ static int print_job_id(const struct single *s)
 /* ---- --wait ---- */
 
 /* Prints the job's result or error for people, and returns the exit status. */
-static int print_job_end(const struct single *s, const char *state, const char *code,
-                         const char *message, struct slice result)
+static int print_job_result_or_error(const struct single *s, const char *state, const char *code,
+                                     const char *message, struct slice result)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
@@ -251,7 +251,7 @@ static int print_job_from_reply(const struct single *s, const muster_reply_t *re
     (void)snprintf(code, sizeof code, "%.*s", SLICE_FMT(field_text(error, "code")));
     (void)snprintf(message, sizeof message, "%.*s", SLICE_FMT(field_text(error, "message")));
     if (!s->cli->json)
-        return print_job_end(s, state, code, message, field_value(entry, "result"));
+        return print_job_result_or_error(s, state, code, message, field_value(entry, "result"));
     print_job_json(s, entry);
     return strcmp(state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
 }
@@ -265,13 +265,13 @@ static int report_timeout(const struct single *s)
 }
 
 /* The end of a duplicate is only reported to whoever submitted it first, so ask for it. */
-static int await_and_print_duplicate(struct single *s)
+static int await_and_print_existing_job(struct single *s)
 {
     muster_reply_t *reply;
     int ignored, status;
     if (!s->cli->json)
         duplicate_key_report(s->cli, s->ack.id);
-    int error = wait_display_wait(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
+    int error = wait_display_await_jobs(&s->waiting, &s->ack.id, 1, cli_wait_ms(s->cli), &reply);
     if (error == MUSTER_ETIMEOUT)
         status = report_timeout(s);
     else if (error)
@@ -352,7 +352,7 @@ static int await_and_print_result(struct single *s, const struct new_job *job)
     if (wait_display_is_shown(&s->waiting))
         set_interrupt_message(s->ack.id);
     if (s->ack.duplicate)
-        return await_and_print_duplicate(s);
+        return await_and_print_existing_job(s);
     s->waiting.since_submit = true;
     muster_reply_t *reply = NULL;
     int ignored, status, error = await_end(s, job, &reply);
@@ -363,7 +363,7 @@ static int await_and_print_result(struct single *s, const struct new_job *job)
         return status;
     }
     if (!s->cli->json)
-        return print_job_end(s, s->state, s->code, s->message, buf_slice(&s->result));
+        return print_job_result_or_error(s, s->state, s->code, s->message, buf_slice(&s->result));
     error = muster_get(s->cli->client, &s->ack.id, 1, cli_timeout_ms(s->cli), &reply);
     if (!error && field_is_job(field_first_entry(reply), reply, &ignored))
         status = print_job_from_reply(s, reply);

@@ -22,7 +22,7 @@ static uint64_t ms_since(const char *time, uint64_t now_ms)
     return !time_parse(time, &at_ms) && at_ms < now_ms ? now_ms - at_ms : 0;
 }
 
-static void format_counts(const json_t *progress, char *text, size_t size)
+static void format_done_of_total(const json_t *progress, char *text, size_t size)
 {
     *text = '\0';
     if (json_is_integer(json_object_get(progress, "total")))
@@ -42,7 +42,7 @@ static void format_bar_or_count(const json_t *progress, char text[AMOUNT_BYTES])
         return;
     }
     progress_put_bar(bar, sizeof bar, json_number_value(percent) / 100);
-    format_counts(progress, counts, sizeof counts);
+    format_done_of_total(progress, counts, sizeof counts);
     (void)snprintf(text, AMOUNT_BYTES, "[%s] %.0f %%%s", bar, json_number_value(percent), counts);
 }
 
@@ -62,7 +62,7 @@ static uint64_t estimate_ms_left(const json_t *progress, uint64_t silent_ms)
 }
 
 /* Writes the remaining time of a current run, or how long it has been silent. */
-static void format_time_left(const json_t *job, uint64_t now_ms, char *text, size_t size)
+static void format_time_left_or_silence(const json_t *job, uint64_t now_ms, char *text, size_t size)
 {
     char duration[PROGRESS_DURATION_BYTES];
     const json_t *progress = json_object_get(job, "progress");
@@ -89,7 +89,7 @@ void job_progress_format(const json_t *job, uint64_t now_ms, char text[JOB_PROGR
     if (!json_is_object(progress))
         return;
     format_bar_or_count(progress, amount);
-    format_time_left(job, now_ms, left, sizeof left);
+    format_time_left_or_silence(job, now_ms, left, sizeof left);
     /* The handler's text comes last, so that it is what a narrow terminal cuts off. */
     (void)snprintf(text, JOB_PROGRESS_TEXT_BYTES, "%s%s%s%s", amount, left, *message ? "  " : "",
                    message);

@@ -47,8 +47,8 @@ bool address_of_web_is_public(const struct up *up)
 }
 
 /* An abstract socket leaves no file behind, and works however long the directory's path is. */
-const char *address_of_socket(const struct up *up, enum broker_socket socket,
-                              char room[ADDRESS_BYTES])
+const char *address_choose_for_broker_socket(const struct up *up, enum broker_socket socket,
+                                             char room[ADDRESS_BYTES])
 {
     if (*up->endpoints[socket])
         return up->endpoints[socket];
@@ -91,8 +91,8 @@ int addresses_check_ports_free(const struct up *up)
 }
 
 /* Copies the text that follows " KEY=" in the line, up to the next occurrence of `end`. */
-static void copy_field_value(const char *line, const char *key, const char *end,
-                             char ret[ADDRESS_BYTES])
+static void extract_key_value_from_line(const char *line, const char *key, const char *end,
+                                        char ret[ADDRESS_BYTES])
 {
     char pattern[20];
     int len = snprintf(pattern, sizeof pattern, " %s=", key);
@@ -107,13 +107,13 @@ void addresses_parse_broker_line(struct up *up, const char *line)
 {
     static const char *const ends[SOCKET_COUNT] = {" backend=", " feed=", "\n"};
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
-        copy_field_value(line, socket_names[i], ends[i], up->endpoints[i]);
+        extract_key_value_from_line(line, socket_names[i], ends[i], up->endpoints[i]);
 }
 
 void addresses_parse_web_line(struct up *up, const char *line)
 {
     char url[ADDRESS_BYTES];
-    copy_field_value(line, "url", "\n", url);
+    extract_key_value_from_line(line, "url", "\n", url);
     const char *host = starts_with(url, "http://") ? url + strlen("http://") : url;
     (void)snprintf(up->listen, sizeof up->listen, "%.*s", (int)strcspn(host, "/"), host);
     const char *any = starts_with(host, "0.0.0.0:") ? "0.0.0.0"
@@ -126,7 +126,7 @@ void addresses_parse_web_line(struct up *up, const char *line)
 void addresses_parse_channel_line(struct up *up, const char *line)
 {
     char url[ADDRESS_BYTES];
-    copy_field_value(line, "channel", "\n", url);
+    extract_key_value_from_line(line, "channel", "\n", url);
     (void)snprintf(up->channel, sizeof up->channel, "%s",
                    url + (starts_with(url, "tcp://") ? strlen("tcp://") : 0));
 }

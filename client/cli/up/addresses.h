@@ -10,8 +10,8 @@ extern const char *const socket_names[SOCKET_COUNT];
 
 /* Returns the endpoint to pass to the broker, which may be written into `room`. NULL means that the
  * broker uses its own setting or default. */
-const char *address_of_socket(const struct up *up, enum broker_socket socket,
-                              char room[ADDRESS_BYTES]);
+const char *address_choose_for_broker_socket(const struct up *up, enum broker_socket socket,
+                                             char room[ADDRESS_BYTES]);
 /* Whether other hosts could connect to web. */
 bool address_of_web_is_public(const struct up *up);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */

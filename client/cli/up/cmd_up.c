@@ -33,7 +33,7 @@ static const struct option_row rows[] = {
 };
 
 /* Returns a command for the shell that runs exactly these words, or NULL without memory. */
-static char *format_exec_command(char **words, int count)
+static char *quote_as_shell_exec_command(char **words, int count)
 {
     struct buf text;
     buf_init(&text, SIZE_MAX / 2);
@@ -75,19 +75,19 @@ static int prepare_token_if_needed(struct up *up)
 }
 
 /* Whether the word names a source file instead of a command, as in `muster dev jobs.ts`. */
-static bool is_source_file(const char *word)
+static bool is_non_executable_local_file(const char *word)
 {
     return strchr(word, '.') && !strchr(word, '/') && access(word, F_OK) == 0 && access(word, X_OK);
 }
 
-static int prepare_to_start(struct up *up, char **words, int count)
+static int check_args_and_prepare_start(struct up *up, char **words, int count)
 {
-    if (count && is_source_file(words[0]))
+    if (count && is_non_executable_local_file(words[0]))
         return cli_usage(up->cli, up_command_name(up),
                          "%s is a source file, not a command. Support for running a file of "
                          "jobs " WITH_LIBRARIES,
                          words[0]);
-    up->app = count ? format_exec_command(words, count) : NULL;
+    up->app = count ? quote_as_shell_exec_command(words, count) : NULL;
     if (count && !up->app)
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
     if (up->cli->broker != up->cli->broker_unasked)
@@ -131,7 +131,7 @@ static int run_up_or_dev(struct cli *cli, const struct up_options *options, bool
         up.parts[id].err = (struct relay){.from = -1, .to = STDERR_FILENO};
     }
     notify_open();
-    int status = prepare_to_start(&up, words, count);
+    int status = check_args_and_prepare_start(&up, words, count);
     status = status ? status : supervise_parts(&up);
     source_watch_fini(&up.sources);
     data_dir_close(&up);

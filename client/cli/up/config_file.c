@@ -24,8 +24,8 @@ static uint64_t hash_node(const struct yaml_tree *t, const struct yaml_node *nod
     return hash;
 }
 
-static void read_tree(const struct config_file *c, struct yaml_tree *ret,
-                      struct yaml_faults *faults)
+static void read_and_check_yaml(const struct config_file *c, struct yaml_tree *ret,
+                                struct yaml_faults *faults)
 {
     struct stat about;
     bool found = stat(c->path, &about) == 0;
@@ -46,7 +46,7 @@ bool config_file_read(struct config_file *c, const struct cli *cli, bool quiet)
     struct yaml_faults faults;
     char line[PATH_MAX + 1000];
     yaml_faults_init(&faults, FAULTS_MAX);
-    read_tree(c, &tree, &faults);
+    read_and_check_yaml(c, &tree, &faults);
     yaml_faults_sort(&faults);
     for (uint32_t i = 0; i < faults.count && !quiet; i++) {
         yaml_fault_print(&faults.list[i], c->path, line, sizeof line);

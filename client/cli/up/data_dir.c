@@ -72,7 +72,7 @@ static int lock_directory(struct up *up)
                           up->data, *holder ? holder : "another muster");
 }
 
-static int create_and_lock(struct up *up, const char *path)
+static int create_and_lock_directory(struct up *up, const char *path)
 {
     make_parent_directories(path);
     if (mkdir(path, 0700) && errno != EEXIST)
@@ -87,7 +87,7 @@ int data_dir_open(struct up *up)
     const char *path = up->options->data;
     char *usual = NULL, why[200];
     if (!path && up->dev) {
-        int status = create_and_lock(up, DEV_DATA);
+        int status = create_and_lock_directory(up, DEV_DATA);
         return status ? status : write_one_line_file(up, ".gitignore", "*", 0644);
     }
     if (!path)
@@ -96,10 +96,10 @@ int data_dir_open(struct up *up)
         return cli_error(up->cli, MUSTER_EINVAL,
                          "data directory %s: write the full path instead of ~", path);
     if (path && *path)
-        return create_and_lock(up, path);
+        return create_and_lock_directory(up, path);
     if (setting_default_data_dir(&usual, why, sizeof why))
         return cli_usage(up->cli, up_command_name(up), "%s", why);
-    int status = create_and_lock(up, usual);
+    int status = create_and_lock_directory(up, usual);
     free(usual);
     return status;
 }
@@ -130,7 +130,7 @@ static bool read_token(struct up *up)
 }
 
 /* The hash is written last: if this is interrupted, the next start begins again. */
-static int make_token(struct up *up)
+static int create_and_save_admin_token(struct up *up)
 {
     struct token token = {.name = "admin", .role = WEB_ROLE_OPERATE};
     char path[PATH_MAX], why[PATH_MAX + 200];
@@ -162,7 +162,7 @@ int data_dir_load_or_create_token(struct up *up)
     bool known = read_token(up) || !up->dev; /* An operator may have deleted the readable copy. */
     if (known && !has_no_tokens(data_dir_tokens_path(up, path)))
         return 0;
-    int status = make_token(up);
+    int status = create_and_save_admin_token(up);
     if (!status && !up->dev)
         dev_log(up, "info", "made a token for the web page and the HTTP API; it is in %s",
                 data_dir_path(up, token_file_name(up), path));

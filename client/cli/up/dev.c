@@ -31,7 +31,7 @@ void dev_init(struct up *up)
     (void)read_config(up);
 }
 
-void dev_print_variables(const struct up *up)
+void dev_print_env_variables(const struct up *up)
 {
     const char *port = strrchr(up->channel, ':');
     if (!*up->token)
@@ -50,7 +50,7 @@ void dev_print_variables(const struct up *up)
 
 /* ---- muster.yaml ---- */
 
-static void schedule_restart_from_part(struct up *up, enum part_id first)
+static void schedule_restart_of_parts_from(struct up *up, enum part_id first)
 {
     for (enum part_id id = first; id < PART_COUNT; id++)
         up->parts[id].proven = false;
@@ -84,7 +84,7 @@ static void reload_and_apply_config(struct up *up)
         if (before[section] == up->config.hashes[section])
             continue;
         dev_log(up, "info", "%s: new settings under `%s`", up->config.path, section_names[section]);
-        schedule_restart_from_part(up, restarts[i].part);
+        schedule_restart_of_parts_from(up, restarts[i].part);
         if (section == SECTION_BROKER)
             memset(up->endpoints, 0, sizeof up->endpoints);
         if (section == SECTION_WEB && !up->options->listen)
@@ -104,7 +104,7 @@ static void reload_and_apply_config(struct up *up)
 
 /* ---- code ---- */
 
-static void reload_if_sources_changed(struct up *up)
+static void reload_worker_if_sources_changed(struct up *up)
 {
     const char *changed = source_watch_poll(&up->sources);
     if (up->sources.warning)
@@ -129,6 +129,6 @@ uint64_t dev_poll_changes(struct up *up)
     bool local = part_is_wanted(up, PART_WORKER) && !up->options->app_listen;
     if (!local && !up->sources.begun)
         return up->config_check_ms;
-    reload_if_sources_changed(up);
+    reload_worker_if_sources_changed(up);
     return up->sources.due_ms < up->config_check_ms ? up->sources.due_ms : up->config_check_ms;
 }

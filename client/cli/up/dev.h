@@ -8,7 +8,7 @@
  * correction. */
 void dev_init(struct up *up);
 /* Prints the variables that the application needs, if it needs a token. */
-void dev_print_variables(const struct up *up);
+void dev_print_env_variables(const struct up *up);
 /* Checks for changed files, and reacts to them. Returns the clock_ms() by which to call it
  * again. */
 uint64_t dev_poll_changes(struct up *up);

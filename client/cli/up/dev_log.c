@@ -96,7 +96,7 @@ struct slice dev_log_reformat_or_drop(const struct cli *cli, struct slice line, 
     return line;
 }
 
-void dev_log_track_app_start(struct up *up, struct slice line)
+void dev_log_update_code_broken(struct up *up, struct slice line)
 {
     if (text_contains(line, START_FAILED))
         *up->code_broken = true;
@@ -104,7 +104,7 @@ void dev_log_track_app_start(struct up *up, struct slice line)
         *up->code_broken = false;
 }
 
-bool dev_log_track_repeat(struct failed_start *first, struct slice line)
+bool dev_log_detect_repeated_line(struct failed_start *first, struct slice line)
 {
     uint64_t hash = hash_bytes(line);
     for (size_t i = 0; first->over && i < first->count; i++)

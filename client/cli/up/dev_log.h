@@ -17,9 +17,9 @@ struct slice dev_log_reformat_or_drop(const struct cli *cli, struct slice line,
                                       char room[PIPE_BUF]);
 /* Sets or clears `code_broken` if this log line of the worker says whether the application could
  * start. */
-void dev_log_track_app_start(struct up *up, struct slice line);
+void dev_log_update_code_broken(struct up *up, struct slice line);
 /* Whether a line of a worker that is not ready only repeats the application's first failure. The
  * worker keeps trying, but one stack trace is enough. */
-bool dev_log_track_repeat(struct failed_start *first, struct slice line);
+bool dev_log_detect_repeated_line(struct failed_start *first, struct slice line);
 
 #endif

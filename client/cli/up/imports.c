@@ -98,7 +98,8 @@ static void read_new_import_paths(struct imports *im)
 
 /* Watches the file's folder. While that is missing, as during a build, the nearest existing parent
  * is watched for its return. */
-static void watch_folder(struct imports *im, const char *path, int notify_fd, uint32_t events)
+static void watch_nearest_existing_parent(struct imports *im, const char *path, int notify_fd,
+                                          uint32_t events)
 {
     char room[PATH_MAX + 1];
     (void)snprintf(room, sizeof room, "%s", path);
@@ -122,14 +123,14 @@ const char *imports_find_changed_file(struct imports *im, int notify_fd, uint32_
     read_new_import_paths(im);
     json_object_foreach(im->files, path, known)
     {
-        watch_folder(im, path, notify_fd, events);
+        watch_nearest_existing_parent(im, path, notify_fd, events);
         if (refresh_and_detect_change(path, known))
             changed = path;
     }
     return changed;
 }
 
-bool imports_have_name(const struct imports *im, const char *name)
+bool imports_have_watched_basename(const struct imports *im, const char *name)
 {
     return json_object_get(im->names, name) != NULL;
 }

@@ -24,7 +24,7 @@ void imports_truncate_list_file(struct imports *im);
  * valid until imports_fini(), or NULL. */
 const char *imports_find_changed_file(struct imports *im, int notify_fd, uint32_t events);
 /* Whether one of the files has this name, in any folder. */
-bool imports_have_name(const struct imports *im, const char *name);
+bool imports_have_watched_basename(const struct imports *im, const char *name);
 void imports_fini(struct imports *im);
 
 #endif

@@ -36,7 +36,7 @@ static void extract_event_word(struct slice topic, char ret[WORD_BYTES])
     ret[strcspn(ret, ".")] = '\0';
 }
 
-static void print_line_prefix(const struct cli *cli, const char *word)
+static void print_clock_and_event_word(const struct cli *cli, const char *word)
 {
     char clock[DEV_CLOCK_BYTES];
     dev_log_format_clock(cli, clock);
@@ -81,7 +81,7 @@ static void print_duration(const char *before, uint64_t from_ms, uint64_t to_ms)
     printf("%s%s", before, text);
 }
 
-static void print_reason(const char *text)
+static void print_truncated_reason(const char *text)
 {
     json_t *cut = table_cut(text, MESSAGE_WIDTH);
     fputs(": ", stdout);
@@ -93,7 +93,7 @@ static void print_error(const json_t *event, const json_t *error)
 {
     const char *message = json_text(error, "message");
     message = *message ? message : json_text(event, "text");
-    print_reason(*message ? message : json_text(event, "code"));
+    print_truncated_reason(*message ? message : json_text(event, "code"));
 }
 
 /* A snooze has no message. But if the application retries by snoozing, as Rails' retry_on does, the
@@ -107,20 +107,20 @@ static void print_last_log_line(const json_t *attempt)
     const char *newline = memrchr(log, '\n', end), *start = newline ? newline + 1 : log;
     char *line = end ? strndup(start, (size_t)(log + end - start)) : NULL;
     if (line)
-        print_reason(line);
+        print_truncated_reason(line);
     free(line);
 }
 
 /* If the job waits for one of its steps, prints that and returns true. The time of its next run is
  * left out, since a signal may come sooner. */
-static bool print_step_wait(const struct display *d, const json_t *job)
+static bool print_if_waiting_for_step(const struct display *d, const json_t *job)
 {
     const json_t *waits = json_object_get(job, "waits");
     if (!job_waits_for_step(slice_str(json_text(waits, "reason"))))
         return false;
-    print_line_prefix(d->cli, "waiting");
+    print_clock_and_event_word(d->cli, "waiting");
     fputs(json_text(job, "kind"), stdout);
-    print_reason(json_text(waits, "text"));
+    print_truncated_reason(json_text(waits, "text"));
     print_job_link(d, slice_str(json_text(job, "id")));
     return true;
 }
@@ -137,9 +137,9 @@ static void print_job_event(const struct display *d, const char *word, const jso
     json_int_t number = json_integer_value(json_object_get(event, "attempt"));
     if (failed && last && strcmp(json_text(job, "state"), "parked") == 0)
         return; /* The "parked" event follows, and gets the line. */
-    if (snoozed && last && print_step_wait(d, job))
+    if (snoozed && last && print_if_waiting_for_step(d, job))
         return;
-    print_line_prefix(d->cli, word);
+    print_clock_and_event_word(d->cli, word);
     fputs(json_text(event, "kind"), stdout);
     if (strcmp(word, "completed") == 0)
         print_duration(" in ", time_field_ms(job, "started_at"), time_field_ms(job, "finished_at"));
@@ -163,7 +163,7 @@ static void print_kind_without_worker(void *user, const char *queue, const char 
     struct slice id = SLICE_EMPTY;
     if (muster_list(d->cli->client, &first, CLI_TIMEOUT_MS, &reply) == 0)
         id = field_text(field_first_entry(reply), "id");
-    print_line_prefix(d->cli, "waiting");
+    print_clock_and_event_word(d->cli, "waiting");
     printf(WAITING_JOBS_FORMAT, kind, queue);
     if (id.len)
         print_job_link(d, id);
@@ -181,7 +181,7 @@ static void print_skipped_schedule(const struct display *d, const json_t *event,
         strcmp(json_text(d->blockers, schedule), id) == 0)
         return;
     (void)json_object_set_new(d->blockers, schedule, json_string(id));
-    print_line_prefix(d->cli, "skipped");
+    print_clock_and_event_word(d->cli, "skipped");
     printf("schedule %s: no new runs until its earlier job (%s) ends or you cancel it", schedule,
            json_text(job, "kind"));
     print_job_link(d, slice_str(id));
@@ -213,12 +213,12 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
     char word[WORD_BYTES];
     if (slice_is(topic, TICK_TOPIC)) {
         if (!*d->code_broken)
-            waiting_jobs_poll(&d->waiting, d->cli, print_kind_without_worker, d);
+            waiting_jobs_report_unserved_kinds(&d->waiting, d->cli, print_kind_without_worker, d);
         return;
     }
     extract_event_word(topic, word);
     if (events->elided) {
-        print_line_prefix(d->cli, word);
+        print_clock_and_event_word(d->cli, word);
         printf("%" PRIu64 " jobs, too many to show  %s/jobs\n", events->count, d->url);
         return;
     }

@@ -51,7 +51,8 @@ static const struct {
 
 /* The part gets a session of its own, so that Ctrl-C reaches only `muster up`, which stops the
  * parts in order. If `muster up` is killed, so is the part; all parts are safe to kill. */
-_Noreturn static void run_child(struct up *up, enum part_id id, pid_t parent, int out, int err)
+_Noreturn static void set_up_child_and_exec(struct up *up, enum part_id id, pid_t parent, int out,
+                                            int err)
 {
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (setsid() < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent ||
@@ -80,7 +81,7 @@ void part_start(struct up *up, enum part_id id)
     int out = open_relay(&p->out), err = up->dev ? open_relay(&p->err) : -1;
     pid_t parent = getpid(), pid = out < 0 ? -1 : fork();
     if (pid == 0)
-        run_child(up, id, parent, out, err);
+        set_up_child_and_exec(up, id, parent, out, err);
     if (pid < 0)
         log_line("error", "cannot start %s: %s", rows[id].name, strerror(errno));
     if (out >= 0)
@@ -104,7 +105,7 @@ struct source {
     char line[PIPE_BUF + 1];
 };
 
-static struct slice detect_ready_in_stdout(void *user, struct slice line)
+static struct slice consume_ready_line(void *user, struct slice line)
 {
     struct source *s = user;
     struct part *p = &s->up->parts[s->id];
@@ -138,9 +139,9 @@ static struct slice filter_stderr(void *user, struct slice line)
 {
     struct source *s = user;
     if (s->id == PART_WORKER)
-        dev_log_track_app_start(s->up, line);
+        dev_log_update_code_broken(s->up, line);
     if (s->id == PART_WORKER && s->up->parts[s->id].state == PART_STARTING &&
-        dev_log_track_repeat(&s->up->failed_start, line))
+        dev_log_detect_repeated_line(&s->up->failed_start, line))
         return SLICE_EMPTY;
     return dev_log_reformat_or_drop(s->up->cli, line, s->line);
 }
@@ -148,7 +149,7 @@ static struct slice filter_stderr(void *user, struct slice line)
 void part_relay_output(struct up *up, enum part_id id)
 {
     struct source s = {.up = up, .id = id};
-    relay_forward_available(&up->parts[id].out, detect_ready_in_stdout, &s);
+    relay_forward_available(&up->parts[id].out, consume_ready_line, &s);
     relay_forward_available(&up->parts[id].err, filter_stderr, &s);
 }
 
@@ -238,7 +239,7 @@ void part_on_exit(struct up *up, enum part_id id, int status)
 {
     struct part *p = &up->parts[id];
     struct source s = {.up = up, .id = id};
-    relay_drain_and_close(&p->out, detect_ready_in_stdout, &s);
+    relay_drain_and_close(&p->out, consume_ready_line, &s);
     relay_drain_and_close(&p->err, filter_stderr, &s);
     bool expected = is_expected_exit(up, id, status);
     p->pid = 0;

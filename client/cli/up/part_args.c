@@ -52,7 +52,7 @@ static void build_broker_args(struct words *w, const struct up *up)
     add_program_and_config(w, up, "musterd", SECTION_BROKER);
     add_option(w, "data", up->data);
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
-        add_option(w, socket_names[i], address_of_socket(up, i, room));
+        add_option(w, socket_names[i], address_choose_for_broker_socket(up, i, room));
     if (!up->dev)
         return;
     add_option(w, "log-format", "text");
@@ -109,7 +109,7 @@ static void build_worker_args(struct words *w, const struct up *up)
 }
 
 /* Points the command line's own client at the broker, with web's key unless it has one. */
-static void set_cli_connection(const struct up *up)
+static void set_cli_broker_and_keys(const struct up *up)
 {
     struct cli *cli = up->cli;
     cli->broker = up->endpoints[SOCKET_FRONTEND];
@@ -122,7 +122,7 @@ static void set_cli_connection(const struct up *up)
 
 static void add_muster_command(struct words *w, const struct up *up, const char *command)
 {
-    set_cli_connection(up);
+    set_cli_broker_and_keys(up);
     add_word(w, "muster");
     add_option(w, "broker", up->cli->broker);
     add_option(w, "key", up->cli->key);
@@ -191,7 +191,7 @@ bool part_is_wanted(const struct up *up, enum part_id id)
 
 /* Whether `muster dev` would use the database in muster.yaml, which is meant for production. It
  * would become a standby of that broker, and could run its jobs. */
-static bool has_production_store(const struct up *up)
+static bool dev_would_use_production_store(const struct up *up)
 {
     const char *own = getenv("MUSTERD_STORE");
     return up->dev && !(own && *own) && is_configured(up, SECTION_BROKER, "store", NULL);
@@ -206,13 +206,13 @@ int part_exec(struct up *up, enum part_id id)
         [PART_ALERTS] = build_alerts_args,
     };
     struct words w = {0};
-    if (id == PART_BROKER && has_production_store(up))
+    if (id == PART_BROKER && dev_would_use_production_store(up))
         return cli_error(up->cli, MUSTER_EINVAL,
                          "dev does not use the `store` in %s: set MUSTERD_STORE to a database for "
                          "development, or remove `store` and set MUSTERD_STORE in production",
                          up->config.path);
     if (id == PART_JOB_LINES) {
-        set_cli_connection(up);
+        set_cli_broker_and_keys(up);
         return up->dev ? job_lines_run(up->cli, up->url, up->code_broken)
                        : waiting_jobs_poll_forever(up->cli, part_is_wanted(up, PART_WORKER));
     }

@@ -34,7 +34,7 @@ static bool is_source_directory(const char *name, bool at_top)
 
 /* Whether a file with this name may be source code. Only known suffixes count, because handlers
  * write files, too. A file without a suffix may be a program. */
-static bool may_be_source(const char *name)
+static bool may_be_source_file(const char *name)
 {
     const char *dot = strrchr(name, '.');
     if (*name == '.')
@@ -67,7 +67,7 @@ static void fall_back_to_polling(struct source_watch *w)
 static void add_file_to_checksum(struct source_watch *w, const char *path, const char *name)
 {
     struct stat about;
-    if (!may_be_source(name) || stat(path, &about) || !S_ISREG(about.st_mode) ||
+    if (!may_be_source_file(name) || stat(path, &about) || !S_ISREG(about.st_mode) ||
         (!strchr(name, '.') && !(about.st_mode & S_IXUSR)))
         return;
     struct file_stamp stamp = file_stamp_of(&about);
@@ -88,7 +88,7 @@ static bool is_directory(const char *path, const struct dirent *entry)
 }
 
 /* A directory is watched before it is read, so nothing is missed. Overwrites the end of `path`. */
-static void scan_directory(struct source_watch *w, char path[PATH_MAX], size_t *count)
+static void checksum_and_watch_directory(struct source_watch *w, char path[PATH_MAX], size_t *count)
 {
     size_t len = strlen(path), room = PATH_MAX - len;
     if (w->fd >= 0 && inotify_add_watch(w->fd, path, EVENTS) < 0 && errno == ENOSPC)
@@ -103,18 +103,18 @@ static void scan_directory(struct source_watch *w, char path[PATH_MAX], size_t *
         if (!is_directory(path, entry))
             add_file_to_checksum(w, path, entry->d_name);
         else if (is_source_directory(entry->d_name, len == strlen(".")))
-            scan_directory(w, path, count);
+            checksum_and_watch_directory(w, path, count);
     }
     (void)closedir(directory);
 }
 
-static void scan_tree(struct source_watch *w)
+static void checksum_and_watch_tree(struct source_watch *w)
 {
     char path[PATH_MAX] = ".";
     size_t count = 0;
     w->sum = 0;
     w->newest[0] = '\0';
-    scan_directory(w, path, &count);
+    checksum_and_watch_directory(w, path, &count);
     if (count == ENTRIES_MAX && !w->cut)
         w->warning = "there are too many files below this folder to watch them all; run muster dev "
                      "in your project's folder";
@@ -127,10 +127,10 @@ static bool is_relevant_event(const struct source_watch *w, const struct inotify
 {
     if (!event->len) /* IN_MODIFY comes only from the file that lists the imports. */
         return event->mask & (IN_Q_OVERFLOW | IN_MODIFY);
-    if (imports_have_name(&w->imports, event->name))
+    if (imports_have_watched_basename(&w->imports, event->name))
         return true;
     return event->mask & IN_ISDIR ? is_source_directory(event->name, false)
-                                  : may_be_source(event->name);
+                                  : may_be_source_file(event->name);
 }
 
 static bool poll_for_relevant_event(const struct source_watch *w)
@@ -159,7 +159,7 @@ const char *source_watch_poll(struct source_watch *w)
         w->due_ms = now + SETTLE_MS;
     if (now < w->due_ms)
         return NULL;
-    scan_tree(w);
+    checksum_and_watch_tree(w);
     const char *import = imports_find_changed_file(&w->imports, w->fd, EVENTS);
     w->due_ms = w->fd >= 0 && !w->imports.unwatched ? UINT64_MAX : clock_ms() + POLL_MS;
     if (first || (w->sum == before && !import))

@@ -24,7 +24,7 @@
 
 /* Parts stop one at a time, in reverse order. Returns the clock_ms() by which to call it again, as
  * start_due_parts() does. */
-static uint64_t stop_last_part(struct up *up)
+static uint64_t stop_next_part_in_reverse(struct up *up)
 {
     for (enum part_id id = PART_COUNT; id-- > up->stop_from;) {
         struct part *p = &up->parts[id];
@@ -53,7 +53,7 @@ static void announce_ready(struct up *up)
     (void)fflush(stdout);
     notify_state("READY=1");
     if (up->dev)
-        dev_print_variables(up);
+        dev_print_env_variables(up);
     if (strcmp(up->endpoints[SOCKET_FRONTEND], MUSTER_DEFAULT_BROKER) != 0)
         cli_note(up->cli, "other muster commands need MUSTER_BROKER=%s",
                  up->endpoints[SOCKET_FRONTEND]);
@@ -70,7 +70,7 @@ static bool blocks_later_parts(const struct up *up, enum part_id id)
 
 /* Whether the ready line can be printed. `muster dev` does not wait for code or schedules that are
  * broken. */
-static bool are_parts_ready(const struct up *up)
+static bool can_announce_ready(const struct up *up)
 {
     const struct part *scheduler = &up->parts[PART_SCHEDULER];
     return (scheduler->proven || (up->dev && scheduler->state == PART_IDLE)) &&
@@ -97,7 +97,7 @@ static uint64_t start_due_parts(struct up *up)
         if (blocks_later_parts(up, id))
             return next_ms;
     }
-    if (!up->announced && up->stop_from == PART_COUNT && are_parts_ready(up))
+    if (!up->announced && up->stop_from == PART_COUNT && can_announce_ready(up))
         announce_ready(up);
     return next_ms;
 }
@@ -138,7 +138,7 @@ static void begin_shutdown(struct up *up)
 
 /* Reads muster.yaml after SIGHUP, when it may be new or have other sections. `muster dev` needs no
  * signal, since it watches the file. */
-static void read_config_again(struct up *up)
+static void reread_config_stop_stale_parts(struct up *up)
 {
     bool had_file = sections_are_used(&up->config.tree, SECTION_COUNT);
     if (config_file_read(&up->config, up->cli, had_file) && !had_file &&
@@ -151,7 +151,7 @@ static void read_config_again(struct up *up)
 static void reload_parts(struct up *up)
 {
     if (!up->dev)
-        read_config_again(up);
+        reread_config_stop_stale_parts(up);
     for (enum part_id id = 0; id < PART_COUNT; id++) {
         if (part_runs_once(id) && up->parts[id].state == PART_IDLE)
             up->parts[id].state = PART_DUE;
@@ -210,7 +210,7 @@ int supervise_parts(struct up *up)
         return cli_error(up->cli, MUSTER_EIO, "cannot handle signals");
     while (!up->quitting || is_any_part_running(up)) {
         uint64_t due_ms = up->dev && !up->quitting ? dev_poll_changes(up) : UINT64_MAX;
-        due_ms = min_u64(due_ms, stop_last_part(up));
+        due_ms = min_u64(due_ms, stop_next_part_in_reverse(up));
         if (up->announced || !up->config_broken)
             due_ms = min_u64(due_ms, start_due_parts(up));
         if (up->quitting && !is_any_part_running(up))

@@ -34,7 +34,7 @@ static bool worker_lists_name(struct slice worker, const char *key, const char *
 
 /* Whether any worker handles this queue and kind. A draining worker counts: it gets no jobs, but
  * shows that the names are right. */
-static bool has_worker(const muster_reply_t *reply, const char *queue, const char *kind)
+static bool any_worker_serves_kind(const muster_reply_t *reply, const char *queue, const char *kind)
 {
     struct field_list workers = field_list_of(reply);
     for (struct slice worker; field_list_next(&workers, &worker);)
@@ -50,7 +50,8 @@ static void report_kinds_without_worker(const struct poll_state *l, struct slice
     (void)snprintf(queue, sizeof queue, "%.*s", SLICE_FMT(field_text(figures, "queue")));
     for (struct slice waiting; field_list_next(&kinds, &waiting);) {
         (void)snprintf(kind, sizeof kind, "%.*s", SLICE_FMT(field_text(waiting, "kind")));
-        if (!field_bool(waiting, "no_worker", false) || has_worker(l->workers, queue, kind))
+        if (!field_bool(waiting, "no_worker", false) ||
+            any_worker_serves_kind(l->workers, queue, kind))
             continue;
         (void)snprintf(key, sizeof key, "%s %s", queue, kind);
         json_int_t count = json_integer_value(json_object_get(l->before, key)) + 1;
@@ -60,8 +61,8 @@ static void report_kinds_without_worker(const struct poll_state *l, struct slice
     }
 }
 
-void waiting_jobs_poll(struct waiting_jobs *w, const struct cli *cli, waiting_jobs_fn *report,
-                       void *user)
+void waiting_jobs_report_unserved_kinds(struct waiting_jobs *w, const struct cli *cli,
+                                        waiting_jobs_fn *report, void *user)
 {
     struct ask ask = ask_queues();
     muster_reply_t *workers = NULL, *queues = NULL;
@@ -101,6 +102,6 @@ int waiting_jobs_poll_forever(struct cli *cli, bool expects_worker)
     (void)fflush(stdout);
     for (;;) {
         clock_sleep_ms(POLL_MS);
-        waiting_jobs_poll(&w, cli, log_kind_without_worker, NULL);
+        waiting_jobs_report_unserved_kinds(&w, cli, log_kind_without_worker, NULL);
     }
 }

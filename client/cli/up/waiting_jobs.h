@@ -22,8 +22,8 @@ typedef void waiting_jobs_fn(void *user, const char *queue, const char *kind);
 
 /* Call this about once a second. It reports each queue and kind once, and again only after a poll
  * in which none of its jobs waited. If the broker does not answer, it reports nothing. */
-void waiting_jobs_poll(struct waiting_jobs *w, const struct cli *cli, waiting_jobs_fn *report,
-                       void *user);
+void waiting_jobs_report_unserved_kinds(struct waiting_jobs *w, const struct cli *cli,
+                                        waiting_jobs_fn *report, void *user);
 void waiting_jobs_fini(struct waiting_jobs *w);
 
 /* The part of `muster up` that logs jobs without a worker. It runs until the process is killed, or

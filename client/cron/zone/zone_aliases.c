@@ -245,7 +245,7 @@ static bool list_has_name(const char *names, struct slice name)
 
 /* Removes the offset from a name such as "(GMT-05:00) Eastern Time (US & Canada)", as selection
  * lists show it. */
-static struct slice strip_offset(struct slice name)
+static struct slice strip_utc_offset_prefix(struct slice name)
 {
     const uint8_t *end = name.len && name.data[0] == '(' ? memchr(name.data, ')', name.len) : NULL;
     size_t skipped = end ? (size_t)(end - name.data) + 1 : 0;
@@ -256,7 +256,7 @@ static struct slice strip_offset(struct slice name)
 
 const char *zone_of_alias(struct slice written)
 {
-    struct slice name = strip_offset(written), region = SLICE_EMPTY;
+    struct slice name = strip_utc_offset_prefix(written), region = SLICE_EMPTY;
     const uint8_t *slash = name.len ? memchr(name.data, '/', name.len) : NULL;
     if (slash) {
         region = slice_of(name.data, (size_t)(slash - name.data) + 1);

@@ -28,7 +28,7 @@ static struct report *get_or_create_report(struct job *job)
 
 /* A job's first report wakes the I/O thread. From then on, that thread checks for new ones by
  * itself. */
-static void announce_report(struct report *r)
+static void mark_alive_and_announce_once(struct report *r)
 {
     report_mark_alive(r->job);
     if (!r->is_announced)
@@ -46,7 +46,7 @@ int report_store_progress(struct job *job, const struct progress *progress)
     r->progress = *progress;
     r->progress_count++;
     pthread_mutex_unlock(&r->lock);
-    announce_report(r);
+    mark_alive_and_announce_once(r);
     return 0;
 }
 
@@ -65,7 +65,7 @@ int report_store_checkpoint(struct job *job, struct slice value)
     atomic_fetch_add(&r->checkpoint_number, 1);
     pthread_mutex_unlock(&r->lock);
     free(old);
-    announce_report(r);
+    mark_alive_and_announce_once(r);
     return 0;
 }
 

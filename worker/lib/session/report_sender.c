@@ -83,7 +83,7 @@ void report_sender_remove(struct report_sender *sender, const struct job *job)
         remove_report(sender, r);
 }
 
-static bool is_flushed(const struct report *r)
+static bool is_report_fully_delivered(const struct report *r)
 {
     return r->progress_count == r->progress_sent && r->checkpoint_number == r->checkpoint_acked;
 }
@@ -97,7 +97,7 @@ void report_sender_on_run_end(struct report_sender *sender, struct job *job, boo
     assert(r->job == job);
     if (!resumable)
         r->checkpoint_sent = r->checkpoint_acked = r->checkpoint_number;
-    if (is_flushed(r)) {
+    if (is_report_fully_delivered(r)) {
         remove_report(sender, r);
         return;
     }
@@ -130,7 +130,7 @@ static bool message_has_room(const struct report_sender *sender, const struct la
 /* Whether the job has no checkpoint to send now. A new checkpoint waits for a beat, and until the
  * previous one is acknowledged, so that a slow broker is not flooded. At the end of a run it does
  * not wait, since it has to arrive before the result. */
-static bool must_hold_checkpoint(const struct report *r, uint64_t now)
+static bool has_no_checkpoint_due(const struct report *r, uint64_t now)
 {
     return r->checkpoint_number == r->checkpoint_sent ||
            (r->job && (now < r->next_checkpoint_ms || r->checkpoint_sent > r->checkpoint_acked));
@@ -192,7 +192,7 @@ static void mark_all_unsent(struct report_sender *sender)
 
 /* Returns whether the columns hold a message to send. If memory ran out while they were filled,
  * their reports are marked as unsent, and the next beat tries again. */
-static bool finish_columns(struct report_sender *sender)
+static bool check_columns_or_mark_unsent(struct report_sender *sender)
 {
     for (size_t i = 0; i < REPORT_SENDER_COLUMNS; i++) {
         if (sender->columns[i].error) {
@@ -209,7 +209,7 @@ static bool build_checkpoint_message(struct report_sender *sender, uint64_t now,
 
     reset_columns(sender);
     LIST_FOREACH (it, &sender->all)
-        if (!must_hold_checkpoint(report_at(it), now))
+        if (!has_no_checkpoint_due(report_at(it), now))
             append_checkpoint_to_message(sender, report_at(it), now);
     *ret = (struct msg){.type = MSG_CHECKPOINT};
     ret->checkpoint.ids = buf_slice(&c[IDS]);
@@ -217,7 +217,7 @@ static bool build_checkpoint_message(struct report_sender *sender, uint64_t now,
     ret->checkpoint.numbers = buf_slice(&c[CHECKPOINT_NUMBERS]);
     ret->checkpoint.lengths = buf_slice(&c[CHECKPOINT_LENGTHS]);
     ret->checkpoint.values = buf_slice(&c[CHECKPOINT_VALUES]);
-    return finish_columns(sender);
+    return check_columns_or_mark_unsent(sender);
 }
 
 static bool build_progress_message(struct report_sender *sender, struct msg *ret)
@@ -229,7 +229,7 @@ static bool build_progress_message(struct report_sender *sender, struct msg *ret
         struct report *r = report_at(it);
         if (r->due)
             append_progress_to_message(sender, r);
-        if (!r->job && is_flushed(r))
+        if (!r->job && is_report_fully_delivered(r))
             remove_report(sender, r);
     }
     *ret = (struct msg){.type = MSG_PROGRESS};
@@ -239,7 +239,7 @@ static bool build_progress_message(struct report_sender *sender, struct msg *ret
     ret->progress.totals = buf_slice(&c[PROGRESS_TOTALS]);
     ret->progress.text_lengths = buf_slice(&c[PROGRESS_LENGTHS]);
     ret->progress.texts = buf_slice(&c[PROGRESS_TEXTS]);
-    return finish_columns(sender);
+    return check_columns_or_mark_unsent(sender);
 }
 
 static void set_all_due(struct report_sender *sender, bool due)
@@ -284,7 +284,7 @@ void report_sender_on_checkpoint_ack(struct report_sender *sender,
             number <= r->checkpoint_acked)
             continue;
         r->checkpoint_acked = number;
-        if (!r->job && is_flushed(r))
+        if (!r->job && is_report_fully_delivered(r))
             remove_report(sender, r);
     }
 }
