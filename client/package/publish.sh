@@ -17,17 +17,17 @@ die() {
     exit 1
 }
 
-print_notes() {
+print_release_notes() {
     awk -v heading="## $version" '/^## / { inside = $0 == heading; next } inside' \
         "$top/CHANGELOG.md"
 }
 
 # The changelog's links are relative to the repository, and a release's page is not.
 make_links_absolute() {
-    sed -E "s,\]\(([^):]*)\),]($(print_repository)/blob/$tag/\1),g"
+    sed -E "s,\]\(([^):]*)\),]($(print_repository_url)/blob/$tag/\1),g"
 }
 
-print_repository() {
+print_repository_url() {
     tar -xOf "muster-jobs-$version.tgz" package/package.json | sed -n 's/.*"git+\(.*\)\.git".*/\1/p'
 }
 
@@ -41,16 +41,16 @@ print_release_state() {
     fi
 }
 
-step_check_tag() {
-    [ -n "$(print_notes)" ] || die "CHANGELOG.md has no section \"## $version\""
+check_changelog_and_tag() {
+    [ -n "$(print_release_notes)" ] || die "CHANGELOG.md has no section \"## $version\""
     git -C "$top" tag --points-at HEAD | grep -qxF "$tag" || die "this commit lacks the tag $tag"
 }
 
-step_check_packages() {
+check_packages() {
     [ ! -e OUTDATED ] || die "the libraries lack Debian's security updates: see the file OUTDATED"
     sha256sum --check --quiet SHA256SUMS || die "the packages have changed since they were built"
     [ -e "muster-jobs-$version.tgz" ] || die "these are not the packages of version $version"
-    [ -n "$(print_repository)" ] ||
+    [ -n "$(print_repository_url)" ] ||
         die "the packages name no repository; build them with MUSTER_REPOSITORY set to its address"
     for target in $TARGETS; do
         cmp -s SHA256SUMS "passed-$target" || die "the packages have not passed the gate on $target"
@@ -58,7 +58,7 @@ step_check_packages() {
     : "${MUSTER_IMAGE:?is the name under which the image is published}"
 }
 
-step_draft() {
+upload_to_draft_release() {
     state=$(print_release_state)
     # Two builds of a commit differ, and the registries may already have files of the first.
     sums=$(gh release download "$tag" --pattern SHA256SUMS --output - 2>/dev/null || true)
@@ -66,13 +66,16 @@ step_draft() {
         die "the release $tag has the packages of another build; go on with those"
     case $state in
     public) say "the release $tag is there already" && return ;;
-    none) print_notes | make_links_absolute | gh release create "$tag" --draft --verify-tag -F - ;;
+    none)
+        print_release_notes | make_links_absolute |
+            gh release create "$tag" --draft --verify-tag -F -
+        ;;
     esac
     gh release upload "$tag" --clobber SHA256SUMS muster-*.tar* muster-*.tgz muster-*.gem ./*.whl
 }
 
 # The programs go first, so that the library never depends on something that is not there.
-step_npm() {
+publish_to_npm() {
     for file in muster-jobs-linux-*.tgz "muster-jobs-$version.tgz"; do
         if [ -n "$(npm view "${file%-"$version".tgz}@$version" version 2>/dev/null)" ]; then
             say "$file is there already"
@@ -84,11 +87,11 @@ step_npm() {
 
 # The wheel and the gem without programs go last. If they went first, a Linux user could get them
 # before those with programs are there.
-step_pypi() {
+publish_to_pypi() {
     twine upload --non-interactive --skip-existing ./*linux*.whl ./*-any.whl
 }
 
-step_rubygems() {
+publish_to_rubygems() {
     for file in muster-jobs-*-linux.gem "muster-jobs-$version.gem"; do
         platform=$(basename "$file" .gem | cut -d - -f 4-)
         rm -rf fetched && mkdir fetched
@@ -100,7 +103,7 @@ step_rubygems() {
 }
 
 # Each architecture's image was built on such a machine, and saved as image-ARCHITECTURE.tar.
-step_image() {
+push_container_images() {
     if docker manifest inspect "$MUSTER_IMAGE:$version" >/dev/null 2>&1; then
         say "$MUSTER_IMAGE:$version is there already"
         return
@@ -118,7 +121,7 @@ step_image() {
     done
 }
 
-step_release() {
+make_draft_public() {
     state=$(print_release_state)
     [ "$state" = public ] || gh release edit "$tag" --draft=false
 }
@@ -133,5 +136,14 @@ for step; do
     *" $step "*) say "$step" ;;
     *) die "no such step: $step; there are: $STEPS" ;;
     esac
-    "step_$step"
+    case $step in
+    check_tag) check_changelog_and_tag ;;
+    check_packages) check_packages ;;
+    draft) upload_to_draft_release ;;
+    npm) publish_to_npm ;;
+    pypi) publish_to_pypi ;;
+    rubygems) publish_to_rubygems ;;
+    image) push_container_images ;;
+    release) make_draft_public ;;
+    esac
 done

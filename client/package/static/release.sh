@@ -34,8 +34,8 @@ install_zig_if_missing() {
         "zig=$ZIG_VERSION" "zig_impl_linux-64[sha256=$ZIG_SHA256]"
 }
 
-# build_all: builds the architectures in parallel, since configure scripts use only one core
-build_all() {
+# The builds run in parallel, since configure scripts use only one core.
+build_all_architectures() {
     builds='' failed=''
     for arch in $ARCHITECTURES; do
         # shellcheck disable=SC2086  # a list of words
@@ -64,7 +64,7 @@ install_zig_if_missing
 say "fetching the libraries' sources"
 # shellcheck disable=SC2086
 sh "$here/sources.sh" "$cache/sources" $LIBRARIES
-build_all
+build_all_architectures
 
 say "packing"
 sh "$here/../pack.sh" --public "$packages" "$folder"/*/static-bundle

@@ -8,8 +8,8 @@ shift
 apt=$folder/apt
 KEYS=/usr/share/keyrings/debian-archive-keyring.gpg
 
-# private_apt ARGUMENT...: runs apt-get with package lists of its own, so that it needs no root
-private_apt() {
+# run_apt_without_root ARGUMENT...: runs apt-get with package lists of its own
+run_apt_without_root() {
     apt-get -qq -o Dir::Etc::SourceList="$apt/sources.list" -o Dir::Etc::SourceParts=- \
         -o Dir::State::Lists="$apt/lists" -o Dir::Cache="$apt/cache" \
         -o Dir::State::Status=/dev/null -o APT::Sandbox::User="$(id -un)" -o Acquire::Retries=3 "$@"
@@ -21,8 +21,8 @@ fetch_sources() {
     apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' |
         sort -u | sed -nE "s,^\S+ ($1) main$,deb-src [signed-by=$KEYS] &,p" >"$apt/sources.list"
     shift
-    private_apt update --error-on=any &&
-        (cd "$folder/downloads" && private_apt source --only-source --download-only "$@")
+    run_apt_without_root update --error-on=any &&
+        (cd "$folder/downloads" && run_apt_without_root source --only-source --download-only "$@")
 }
 
 mkdir -p "$apt/lists/partial" "$apt/cache" "$folder/downloads"
@@ -36,6 +36,6 @@ fi
 # The downloads may include older versions. In an empty folder, apt lists the current files.
 mkdir "$folder/current"
 cd "$folder/current"
-private_apt source --only-source --print-uris "$@" | while read -r _ file _; do
+run_apt_without_root source --only-source --print-uris "$@" | while read -r _ file _; do
     ln "../downloads/$file" .
 done

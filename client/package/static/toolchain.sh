@@ -10,15 +10,15 @@ defaults="-fno-sanitize=undefined -UNDEBUG -fstack-protector-strong"
 fixed="-target $host -O2 -s -fPIE -pie -ffunction-sections -fdata-sections"
 [ "$arch" != aarch64 ] || fixed="$fixed -mcpu=generic+crc"
 
-# make_tool NAME [FIRST-FLAGS LAST-FLAGS]: build systems want each tool to be a single word
-make_tool() {
+# write_zig_wrapper NAME [FIRST-FLAGS LAST-FLAGS]: build systems want each tool to be a single word
+write_zig_wrapper() {
     printf '#!/bin/sh\nexec zig %s %s "$@" %s\n' "$1" "${2:-}" "${3:-}" >"$prefix/tools/$1"
     chmod +x "$prefix/tools/$1"
 }
-make_tool cc "$defaults" "$fixed"
-make_tool c++ "$defaults" "$fixed"
-make_tool ar
-make_tool ranlib
+write_zig_wrapper cc "$defaults" "$fixed"
+write_zig_wrapper c++ "$defaults" "$fixed"
+write_zig_wrapper ar
+write_zig_wrapper ranlib
 export CC="$prefix/tools/cc" CXX="$prefix/tools/c++" AR="$prefix/tools/ar"
 export RANLIB="$prefix/tools/ranlib" CPATH="$prefix/include"
 export PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig"
@@ -35,8 +35,8 @@ cross_cmake() {
         -DCMAKE_FIND_ROOT_PATH_MODE_LIBRARY=ONLY "$@"
 }
 
-# archive NAME: installs the objects of this folder as libNAME.a
-archive() {
+# install_static_library NAME: installs the objects of this folder as libNAME.a
+install_static_library() {
     rm -f "$prefix/lib/lib$1.a"
     $AR rcs "$prefix/lib/lib$1.a" ./*.o
 }

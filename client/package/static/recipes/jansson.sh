@@ -6,5 +6,5 @@ sed 's/@json_inline@/inline/; s/@json_have_[a-z_]*@/1/' "$source/src/jansson_con
     >"$prefix/include/jansson_config.h"
 cp "$source/src/jansson.h" "$prefix/include"
 $CC -w -c -DHAVE_CONFIG_H -I. "$source"/src/*.c
-archive jansson
+install_static_library jansson
 write_pc jansson -ljansson

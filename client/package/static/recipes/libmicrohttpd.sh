@@ -16,6 +16,6 @@
 $CC -w -c -I. -I"$source/src/include" $(printf "$source/src/microhttpd/%s.c " connection \
     reason_phrase daemon internal memorypool response sysfdsetsize mhd_mono_clock mhd_itc \
     mhd_sockets mhd_str mhd_send mhd_threads mhd_compat)
-archive microhttpd
+install_static_library microhttpd
 cp "$source/src/include/microhttpd.h" "$prefix/include"
 write_pc libmicrohttpd -lmicrohttpd

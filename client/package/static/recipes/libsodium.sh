@@ -26,5 +26,5 @@ while read -r file; do
     esac
     $CC $flags $vector -c "$file"
 done <files
-archive sodium
+install_static_library sodium
 write_pc libsodium -lsodium

@@ -5,6 +5,6 @@ code=$source/libraries/liblmdb
 sed -i 's/^#define MDB_LOCK_VERSION\s.*/#define MDB_LOCK_VERSION 77/' "$code/mdb.c"
 # qemu-user has no robust mutexes. muster needs none: only one process opens a store at a time.
 $CC -w -c -DMDB_USE_ROBUST=0 "$code/mdb.c" "$code/midl.c"
-archive lmdb
+install_static_library lmdb
 cp "$code/lmdb.h" "$prefix/include"
 write_pc lmdb -llmdb

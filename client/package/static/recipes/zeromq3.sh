@@ -10,6 +10,6 @@ print_defines ZMQ_HAVE_LINUX ZMQ_IOTHREAD_POLLER_USE_EPOLL ZMQ_IOTHREAD_POLLER_U
 # As one unit it compiles several times faster. WebSockets are left out.
 printf '#include "%s"\n' "$source"/src/*.cpp | grep -Ev '/wss?_[a-z]*\.cpp' >all.cpp
 $CXX -w -c -I. all.cpp
-archive zmq
+install_static_library zmq
 cp "$source"/include/*.h "$prefix/include"
 write_pc libzmq '-lzmq -lsodium -lc++'
