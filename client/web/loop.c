@@ -23,18 +23,18 @@
 #define END_MS          10000 /* for open requests, after SIGTERM */
 #define FIRST_ANSWER_MS 1000  /* available brokers answer within this time */
 
-static int on_rerun_timer(zloop_t *loop, int timer, void *user);
+static int on_http_rerun_timer(zloop_t *loop, int timer, void *user);
 
 /* Runs the HTTP server, since requests may have been answered or streams woken. Returns -1, which
  * ends czmq's loop, once a shutdown has no open requests left. */
 static int run_http(struct web *w)
 {
     if (http_run(w->http) && w->turn_timer < 0)
-        w->turn_timer = zloop_timer(w->loop, 0, 1, on_rerun_timer, w);
+        w->turn_timer = zloop_timer(w->loop, 0, 1, on_http_rerun_timer, w);
     return w->ending && http_open_request_count(w->http) == 0 ? -1 : 0;
 }
 
-static int on_rerun_timer(zloop_t *loop, int timer, void *user)
+static int on_http_rerun_timer(zloop_t *loop, int timer, void *user)
 {
     struct web *w = user;
     (void)loop;
@@ -50,7 +50,7 @@ static int on_http_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
     return run_http(user);
 }
 
-static int on_client_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
+static int on_broker_client_readable(zloop_t *loop, zmq_pollitem_t *item, void *user)
 {
     struct web *w = user;
     (void)loop;
@@ -117,7 +117,7 @@ static void start_fast_timer(struct web *w, uint64_t until_ms)
         w->hurry_ms = until_ms;
 }
 
-static void requests_tick(struct web *w, uint64_t now_ms)
+static void housekeeping_tick(struct web *w, uint64_t now_ms)
 {
     const char *warning = brokers_shard_order_warning(w->client, 0);
     if (warning)
@@ -126,7 +126,7 @@ static void requests_tick(struct web *w, uint64_t now_ms)
     submit_queue_retry(w); /* a broker may be available again */
     pending_expire_overdue(w, now_ms);
     http_tick(w->http, now_ms);
-    admission_end_revoked(w);
+    admission_end_revoked_requests(w);
 }
 
 static const struct {
@@ -135,7 +135,7 @@ static const struct {
 } periodic[] = {
     {samplers_tick, WEB_TICK_MS},
     {events_tick, 200},
-    {requests_tick, 200},
+    {housekeeping_tick, 200},
 };
 
 static int on_tick(zloop_t *loop, int timer, void *user)
@@ -170,7 +170,7 @@ static int init_loop(struct web *w, int signal_fd)
     zloop_set_nonstop(w->loop, true); /* we handle signals ourselves */
     int error = add_poller(w, http_fd(w->http), on_http_readable);
     error = error ? error : add_poller(w, http_linger_fd(w->http), on_http_readable);
-    error = error ? error : add_poller(w, muster_client_fd(w->client), on_client_readable);
+    error = error ? error : add_poller(w, muster_client_fd(w->client), on_broker_client_readable);
     error = error ? error : add_poller(w, signal_fd, on_signal);
     error = error ? error : events_begin(w);
     error = error ? error : samplers_begin(w);

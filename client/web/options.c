@@ -26,7 +26,7 @@ static const struct setting rows[] = {
 };
 static const struct setting_table table = {rows, sizeof rows / sizeof *rows, SECTION_WEB};
 
-static int add_hidden_keys(struct options *o, const char *keys, char *why, size_t why_size)
+static int append_keys_to_redact(struct options *o, const char *keys, char *why, size_t why_size)
 {
     char *all;
     if (!*keys) {
@@ -45,7 +45,7 @@ static int set_option(void *options, const struct setting *row, const char *valu
 {
     struct options *o = options;
     if (row->kind == SETTING_KEYS)
-        return add_hidden_keys(o, value, why, why_size);
+        return append_keys_to_redact(o, value, why, why_size);
     return row->kind == SETTING_ENDPOINTS ? endpoints_add(&o->brokers, value, why, why_size)
                                           : setting_set(o, row, value, why, why_size);
 }

@@ -66,7 +66,7 @@ static bool method_matches(const char *ours, const char *theirs)
 
 /* Decodes the {ID} or {NAME} in place and sets r->name; the path ends there afterwards. ~ stands
  * for /, because some proxies decode %2F. */
-static int extract_path_name(struct request *r, struct slice name)
+static int decode_path_variable(struct request *r, struct slice name)
 {
     char *text = (char *)(uintptr_t)name.data;
     if (!text)
@@ -106,7 +106,7 @@ static bool find_route_or_answer(struct request *r)
             continue;
         if (method_matches(route->method, r->method)) {
             r->route = route;
-            if (extract_path_name(r, name)) {
+            if (decode_path_variable(r, name)) {
                 answer_problem(r, MUSTER_EINVAL,
                                "the path has a %% without two hexadecimal digits");
                 return false;
@@ -215,7 +215,7 @@ static bool check_content_encoding(struct request *r)
 
 /* Calls the route's handler if the job is in the token's scope. The check stays valid when the
  * handler reads the job again, since a job's queue never changes. */
-static void on_scope_job_reply(struct request *r, int error, muster_reply_t *reply)
+static void dispatch_if_job_in_scope(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice job = field_first_entry(reply);
     error = error || job.len ? error : MUSTER_EPROTO;
@@ -228,15 +228,15 @@ static void on_scope_job_reply(struct request *r, int error, muster_reply_t *rep
 }
 
 /* For steps, the broker checks the token's queues, which saves a question. */
-static bool broker_checks_queues(const struct api_route *route)
+static bool is_scope_checked_by_broker(const struct api_route *route)
 {
     return route->handle == web_replay || route->handle == web_step || route->handle == web_signal;
 }
 
-static void on_scope_schedule_reply(struct request *r, int error, muster_reply_t *reply)
+static void dispatch_if_schedule_in_scope(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
-    if (schedule_parse_reply(r, error, reply, &status))
+    if (schedule_parse_or_answer_error(r, error, reply, &status))
         r->route->handle(r);
 }
 
@@ -257,16 +257,16 @@ void routes_handle(struct request *r)
     bool limited = *r->name && token && !r->grant.job && !access_is_whole(&token->queues);
     uint64_t id;
     if (r->route->right == RIGHT_READ)
-        pending_note_missing_shards(r);
-    if (limited && route_has_prefix(r, "/v1/jobs/") && !broker_checks_queues(r->route)) {
+        pending_set_missing_shards_header(r);
+    if (limited && route_has_prefix(r, "/v1/jobs/") && !is_scope_checked_by_broker(r->route)) {
         if (!param_parse_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);
-        pending_ask(r, &a, on_scope_job_reply);
+        pending_ask(r, &a, dispatch_if_job_in_scope);
     } else if (limited && route_has_prefix(r, "/v1/schedules/") &&
                r->route->right != RIGHT_SCHEDULE) { /* a PUT may create the schedule */
         if (param_check_path_name(r, "a schedule's name"))
-            schedule_ask_by_path(r, on_scope_schedule_reply);
+            schedule_fetch_named_in_url(r, dispatch_if_schedule_in_scope);
     } else {
         r->route->handle(r);
     }

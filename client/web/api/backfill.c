@@ -108,7 +108,7 @@ static void on_backfill_reply(struct request *r, int error, muster_reply_t *repl
         retry_delay_reset(&f->pause);
         send_next_request(r);
     } else {
-        retry_delay_wait(&f->pause, r);
+        retry_delay_schedule_retry(&f->pause, r);
     }
 }
 
@@ -144,7 +144,7 @@ static void on_schedule_reply(struct request *r, int error, muster_reply_t *repl
 {
     struct backfill_call *f = r->state;
     struct schedule_status status;
-    if (!schedule_parse_reply(r, error, reply, &status))
+    if (!schedule_parse_or_answer_error(r, error, reply, &status))
         return;
     if (!status.planned) {
         answer_problem(r, MUSTER_EINVAL, "%s: %s", r->name, status.why);
@@ -187,5 +187,5 @@ void web_backfill(struct request *r)
     f->pause.over = answer_partial_result;
     r->state = f;
     r->on_end = backfill_call_free;
-    schedule_ask_by_path(r, on_schedule_reply);
+    schedule_fetch_named_in_url(r, on_schedule_reply);
 }

@@ -13,8 +13,8 @@
 #define POLL_MS 200 /* for ?wait=, since the broker cannot wait for a batch to end */
 
 /* Answers with those entries of the reply that the token may see. */
-static void answer_page_in_scope(struct request *r, const char *key, const muster_reply_t *reply,
-                                 const char *next)
+static void answer_token_visible_entries(struct request *r, const char *key,
+                                         const muster_reply_t *reply, const char *next)
 {
     struct buf entries;
     buf_init(&entries, reply_body(reply).len + 8);
@@ -49,9 +49,9 @@ static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
     struct slice name = field_text(token_scope_last_entry(r, reply_body(reply)), "name");
     (void)snprintf(last, sizeof last, "%.*s", SLICE_FMT(name));
     if (grant_is_unrestricted(&r->grant))
-        answer_page_in_scope(r, "batches", reply, reply->after_name);
+        answer_token_visible_entries(r, "batches", reply, reply->after_name);
     else if (*last || !reply->more)
-        answer_page_in_scope(r, "batches", reply, last);
+        answer_token_visible_entries(r, "batches", reply, last);
     else
         ask_list_page(r, reply->after_name);
 }
@@ -96,7 +96,7 @@ static void on_batch_reply(struct request *r, int error, muster_reply_t *reply)
     if (!token_scope_require_batch(r, error, reply))
         return;
     if ((slice_is(state, "open") || slice_is(state, "running")) && clock_ms() < w->until_ms) {
-        pending_add(&w->pause, r, POLL_MS);
+        pending_start_timeout(&w->pause, r, POLL_MS);
         w->pause.until_ms = clock_ms() + POLL_MS;
         return;
     }
@@ -163,7 +163,7 @@ static void on_results_reply(struct request *r, int error, muster_reply_t *reply
     if (reply->more && cursor == page.from)
         ask_results_page(r, page.examined);
     else
-        answer_page_in_scope(r, "results", reply, next);
+        answer_token_visible_entries(r, "results", reply, next);
 }
 
 static void ask_results_page(struct request *r, uint64_t after)

@@ -79,7 +79,7 @@ struct bulk {
     char key[KEY_MAX_BYTES + 1];
     bool temporary_keys;
     bool watch_tokens;  /* only on request, since they take a quarter of the time */
-    struct buf batches; /* for watch tokens: submit_batch_number() of each member */
+    struct buf batches; /* for watch tokens: submit_batch_name_hash() of each member */
     size_t out_batches;
     struct job_batch_scope scope;
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
@@ -106,7 +106,7 @@ static void bulk_free(struct bulk *b)
 /* ---- answers ---- */
 
 /* Appends an entry for the current line's result. Returns NULL when out of memory. */
-static struct entry *entry_new(struct bulk *b)
+static struct entry *append_line_result(struct bulk *b)
 {
     if (b->count == b->cap) {
         struct chunk *c = aligned_alloc(CHUNK_BYTES, CHUNK_BYTES);
@@ -234,10 +234,10 @@ static void add_idempotency_key(struct bulk *b, struct new_job *job, char key[KE
     *own = (struct job_value){key, strlen(key)};
 }
 
-static void record_batch_number(struct bulk *b, struct entry *e, const struct new_job *job)
+static void record_batch_watch_hash(struct bulk *b, struct entry *e, const struct new_job *job)
 {
     uint8_t bytes[sizeof(uint64_t)];
-    uint64_t number = submit_batch_number(b->request, job);
+    uint64_t number = submit_batch_name_hash(b->request, job);
     column_put_u64(bytes, 0, number);
     if (number)
         e->member = buf_append(&b->batches, bytes, sizeof bytes) == 0;
@@ -245,7 +245,7 @@ static void record_batch_number(struct bulk *b, struct entry *e, const struct ne
 
 /* Jobs with flow options, such as a group or a batch, go to the lowest shard. Once one is refused
  * because that shard is away, so are the later ones, which must not overtake it. */
-static int check_shard_available(struct bulk *b, const struct new_job *job)
+static int check_shard_keeping_order(struct bulk *b, const struct new_job *job)
 {
     if (job->options.flow && b->lowest_away)
         return MUSTER_ESHARD_AWAY;
@@ -260,18 +260,18 @@ static int check_shard_available(struct bulk *b, const struct new_job *job)
 static int submit_line_job(struct bulk *b, struct slice text)
 {
     struct ndjson_line *line = &b->web->line;
-    const struct new_job template = submit_job_template(b->request);
+    const struct new_job template = submit_defaults_with_traceparent(b->request);
     char why[512] = "", key[KEY_MAX_BYTES + 1];
     line->alone = false;
     int error = ndjson_parse(line, (const char *)text.data, text.len, &template, why, sizeof why);
-    struct entry *e = entry_new(b);
+    struct entry *e = append_line_result(b);
     if (!e)
         return MUSTER_ENOMEM;
     if (!error && !token_scope_allows_submit(b->request, &line->job, why, sizeof why))
         error = MUSTER_EDENIED;
     if (!error) {
         add_idempotency_key(b, &line->job, key);
-        error = check_shard_available(b, &line->job);
+        error = check_shard_keeping_order(b, &line->job);
     }
     if (!error)
         error = job_batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
@@ -284,7 +284,7 @@ static int submit_line_job(struct bulk *b, struct slice text)
             b->unacked++;
     }
     if (!error && b->watch_tokens)
-        record_batch_number(b, e, &line->job);
+        record_batch_watch_hash(b, e, &line->job);
     if (error == MUSTER_EFULL)
         b->count--;
     else if (error)
@@ -296,7 +296,7 @@ static int submit_line_job(struct bulk *b, struct slice text)
 static void refuse_remaining_lines(struct bulk *b, int error, const char *why)
 {
     char text[128];
-    struct entry *e = b->closed ? NULL : entry_new(b);
+    struct entry *e = b->closed ? NULL : append_line_result(b);
     b->closed = true;
     (void)snprintf(text, sizeof text, "%s: nothing from this line on was submitted", why);
     if (e)
@@ -310,14 +310,14 @@ static bool process_line(struct bulk *b, struct slice text)
     int error = 0;
     b->line_number++;
     if (b->long_line && !b->closed) {
-        struct entry *e = entry_new(b);
+        struct entry *e = append_line_result(b);
         if (e)
             set_line_error(b, e, MUSTER_ETOOBIG, "the line is longer than max-body");
     } else if (b->closed || ndjson_is_blank(text)) {
         return true;
     } else if (b->count >= LINES_MAX) {
         refuse_remaining_lines(b, MUSTER_EFULL, "a request may have 1000000 jobs");
-    } else if (!admission_is_still_valid(b->request)) {
+    } else if (!admission_token_still_valid(b->request)) {
         refuse_remaining_lines(b, MUSTER_EDENIED, "the token was revoked, or has ended");
     } else {
         error = submit_line_job(b, text);
@@ -378,7 +378,7 @@ static size_t process_lines(struct bulk *b, struct slice part)
 /* ---- the request ---- */
 
 /* Processes the last line, which may lack a newline, and starts the answer. */
-static void finish_upload(struct bulk *b)
+static void finish_upload_and_answer(struct bulk *b)
 {
     if ((b->line.len || b->long_line) && !process_buffered_line(b))
         return;
@@ -411,7 +411,7 @@ static size_t on_body(struct request *r, struct slice part)
         return 0;
     b->progress_ms = clock_ms();
     if (b->complete) {
-        finish_upload(b);
+        finish_upload_and_answer(b);
         return 0;
     }
     if (!b->line_number && !b->line.len && !b->long_line && refuse_if_not_ndjson(r, part))
@@ -422,7 +422,7 @@ static size_t on_body(struct request *r, struct slice part)
 static void resume_upload(struct bulk *b)
 {
     if (b->complete && !b->answering)
-        finish_upload(b);
+        finish_upload_and_answer(b);
     else
         http_resume_request(b->request);
 }
@@ -447,7 +447,7 @@ static void on_timeout(struct pending *p, int error)
     bool waits = b->unacked || is_waiting_for_room(b);
     uint64_t until_ms = b->progress_ms + b->web->options.timeout_ms;
     if (!error && (!waits || clock_ms() < until_ms)) {
-        pending_add(p, b->request, 0);
+        pending_start_timeout(p, b->request, 0);
         if (waits)
             p->until_ms = until_ms;
         return;
@@ -480,7 +480,7 @@ static void on_request_end(struct request *r)
 
 /* Returns the bytes that this upload takes of SMALL_TOTAL_BYTES. Returns 0 if it counts as large:
  * it is too long, has no Content-Length, or the small ones have used up their total. */
-static size_t small_upload_share(const struct request *r)
+static size_t small_upload_cost_bytes(const struct request *r)
 {
     if (r->body_size > SMALL_BYTES)
         return 0;
@@ -490,7 +490,7 @@ static size_t small_upload_share(const struct request *r)
 
 void web_bulk(struct request *r)
 {
-    size_t share = small_upload_share(r);
+    size_t share = small_upload_cost_bytes(r);
     struct bulk *b = share || r->web->bulks.large < LARGE_MAX ? calloc(1, sizeof *b) : NULL;
     if (!b) {
         answer_problem(r, MUSTER_EBUSY, "too many uploads of jobs are under way");
@@ -521,5 +521,5 @@ void web_bulk(struct request *r)
     r->state = b;
     r->on_end = on_request_end;
     r->on_body = on_body;
-    pending_add(&b->pending, r, 0);
+    pending_start_timeout(&b->pending, r, 0);
 }

@@ -128,7 +128,7 @@ static struct failure_info failure_info_of(struct slice job)
 
 /* Whether the error only says how a run ended, such as a timeout or an exit status, and not why.
  * Such errors are grouped by the job's kind. */
-static bool is_generic_error(const struct failure_info *info)
+static bool is_error_without_cause(const struct failure_info *info)
 {
     static const char *const codes[] = {"timeout", "stalled", "total_timeout", "lost"};
     static const char *const messages[] = {"exit status ", "ended by "};
@@ -160,8 +160,8 @@ static uint64_t compute_group_key(const struct failure_info *info)
     size_t len = copy_truncated(text, info->code, NAME_MAX_BYTES);
     text[len++] = '\0';
     message.len = message.len < TEXT_MAX ? message.len : TEXT_MAX;
-    len += is_generic_error(info) ? copy_truncated(text + len, info->kind, NAME_MAX_BYTES)
-                                  : error_normalize(message, text + len);
+    len += is_error_without_cause(info) ? copy_truncated(text + len, info->kind, NAME_MAX_BYTES)
+                                        : error_normalize(message, text + len);
     uint64_t key = hash_bytes(slice_of(text, len));
     return key ? key : 1;
 }

@@ -17,8 +17,8 @@
 
 /* Answers with the job if its state is in the bit set `success_states`: the order had an effect, or
  * nothing was left to do. Otherwise answers 409, with `state_error` as the reason. */
-static void answer_order_result(struct request *r, int error, muster_reply_t *reply,
-                                unsigned success_states, const char *state_error)
+static void answer_job_or_conflict(struct request *r, int error, muster_reply_t *reply,
+                                   unsigned success_states, const char *state_error)
 {
     struct slice job = field_first_entry(reply);
     if (!job.len) {
@@ -35,7 +35,7 @@ static void answer_order_result(struct request *r, int error, muster_reply_t *re
 
 static void on_cancel_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_order_result(r, error, reply, 1u << JOB_CANCELLED, "there is nothing to cancel");
+    answer_job_or_conflict(r, error, reply, 1u << JOB_CANCELLED, "there is nothing to cancel");
 }
 
 void web_cancel(struct request *r)
@@ -57,8 +57,8 @@ static unsigned retry_success_states(const muster_reply_t *reply)
 
 static void on_run_now_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_order_result(r, error, reply, retry_success_states(reply),
-                        "it does not wait for a time");
+    answer_job_or_conflict(r, error, reply, retry_success_states(reply),
+                           "it does not wait for a time");
 }
 
 void web_run_now(struct request *r)
@@ -72,8 +72,8 @@ void web_run_now(struct request *r)
 
 static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_order_result(r, error, reply, retry_success_states(reply),
-                        "it has not failed, or it has expired");
+    answer_job_or_conflict(r, error, reply, retry_success_states(reply),
+                           "it has not failed, or it has expired");
 }
 
 /* Chooses the action by ?from_start=. Returns false after answering with an error. */
@@ -118,7 +118,7 @@ static void delete_fetched_job(struct request *r, int error, muster_reply_t *rep
     struct slice job = field_first_entry(reply);
     uint64_t id;
     if (!job.len || !field_is_job(job, reply, &error) || field_job_state(job) < JOB_COMPLETED) {
-        answer_order_result(r, error, reply, 0, "only parked and finished jobs can be deleted");
+        answer_job_or_conflict(r, error, reply, 0, "only parked and finished jobs can be deleted");
         return;
     }
     if (!param_parse_path_id(r, &id))
@@ -160,14 +160,14 @@ static void answer_changed_count(struct request *r)
     const struct filter_order *o = r->state;
     struct buf text;
     buf_init(&text, 128);
-    (void)buf_printf(&text, "{\"%s\":%" PRIu64, order_count_json_key(o->action), o->count);
+    (void)buf_printf(&text, "{\"%s\":%" PRIu64, order_action_past_tense(o->action), o->count);
     if (!o->action)
         (void)buf_printf(&text, ",\"running\":%" PRIu64, o->running);
     (void)buf_printf(&text, "}\n");
     http_answer(r, 200, "application/json", &text);
 }
 
-static void send_next_slice(struct request *r, const muster_reply_t *before);
+static void order_next_matching_jobs(struct request *r, const muster_reply_t *before);
 
 static void on_slice_reply(struct request *r, int error, muster_reply_t *reply)
 {
@@ -193,14 +193,14 @@ static void on_slice_reply(struct request *r, int error, muster_reply_t *reply)
         o->running += field_number(reply_body(reply), "running");
     }
     if (muster_reply_more(reply, o->action ? &o->filter.after : NULL))
-        send_next_slice(r, reply);
+        order_next_matching_jobs(r, reply);
     else if (r->skipped)
         answer_order_incomplete(r, r->skipped, NULL, o->count, o->action);
     else
         answer_changed_count(r);
 }
 
-static void send_next_slice(struct request *r, const muster_reply_t *before)
+static void order_next_matching_jobs(struct request *r, const muster_reply_t *before)
 {
     struct filter_order *o = r->state;
     o->slice =
@@ -217,7 +217,7 @@ static void send_next_slice(struct request *r, const muster_reply_t *before)
 
 /* Starts an order for the jobs in the body, or for those that match the parameters. Without any
  * filter it requires all=true, so that nobody changes all jobs by mistake. */
-static void start_filter_order(struct request *r, enum muster_parked_action action)
+static void order_by_ids_or_filter(struct request *r, enum muster_parked_action action)
 {
     struct muster_filter filter = {0};
     const char *group_key, *batch;
@@ -225,7 +225,7 @@ static void start_filter_order(struct request *r, enum muster_parked_action acti
     if (try_order_by_ids(r, action))
         return;
     if (!param_job_filter(r, &filter) || !param_flag(r, "all", &all) ||
-        !param_key(r, "group_key", &group_key) || !param_batch_pattern(r, "batch", &batch))
+        !param_job_key(r, "group_key", &group_key) || !param_batch_pattern(r, "batch", &batch))
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
         answer_problem(r, MUSTER_EINVAL,
@@ -244,12 +244,12 @@ static void start_filter_order(struct request *r, enum muster_parked_action acti
         .filter = filter, .group_key = group_key, .batch = batch, .action = action};
     r->state = o;
     r->on_end = filter_order_free;
-    send_next_slice(r, NULL);
+    order_next_matching_jobs(r, NULL);
 }
 
 void web_cancel_all(struct request *r)
 {
-    start_filter_order(r, 0);
+    order_by_ids_or_filter(r, 0);
 }
 
 /* With state=parked, jobs that wait for their next attempt stay as they are. Returns false after
@@ -271,12 +271,12 @@ void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
     if (parse_retry_action(r, &action) && apply_retry_state_param(r, &action))
-        start_filter_order(r, action);
+        order_by_ids_or_filter(r, action);
 }
 
 void web_delete_all(struct request *r)
 {
-    start_filter_order(r, MUSTER_PARKED_DELETE);
+    order_by_ids_or_filter(r, MUSTER_PARKED_DELETE);
 }
 
 /* ---- queues ---- */
@@ -295,7 +295,7 @@ static void answer_pause_result(struct request *r, int error, const muster_reply
     http_answer(r, 200, "application/json", &text);
 }
 
-static void on_pause_rest_reply(struct request *r, int error, muster_reply_t *reply)
+static void on_remaining_shards_paused(struct request *r, int error, muster_reply_t *reply)
 {
     answer_pause_result(r, error ? error : r->skipped, reply, true);
 }
@@ -305,7 +305,7 @@ static void on_pause_reply(struct request *r, int error, muster_reply_t *reply)
     struct ask rest = ask_pause_rest(r->name, error);
     r->skipped = error;
     if (reply && reply->partial)
-        pending_ask(r, &rest, on_pause_rest_reply);
+        pending_ask(r, &rest, on_remaining_shards_paused);
     else
         answer_pause_result(r, error, reply, true);
 }

@@ -128,7 +128,7 @@ static void add_state_refusal(struct id_order *c, uint64_t id, struct slice job)
     add_refusal(c, id, MUSTER_ESTATE, text);
 }
 
-const char *order_count_json_key(enum muster_parked_action action)
+const char *order_action_past_tense(enum muster_parked_action action)
 {
     return !action ? "cancelled" : action == MUSTER_PARKED_DELETE ? "deleted" : "retried";
 }
@@ -141,7 +141,7 @@ static void answer_counts(struct request *r)
     struct buf map;
     buf_init(&map, TEXT_MAX);
     struct map_writer answer = wire_map_begin(&map);
-    put_number(&answer, order_count_json_key(c->action), c->done);
+    put_number(&answer, order_action_past_tense(c->action), c->done);
     if (!c->action)
         put_number(&answer, "running", c->running);
     wire_array(put_key(&answer, "refused"), c->refused_count);
@@ -159,7 +159,7 @@ void answer_order_incomplete(struct request *r, int error, const muster_reply_t 
 {
     char about[128];
     (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", count,
-                   order_count_json_key(action));
+                   order_action_past_tense(action));
     answer_broker_error(r, error, reply, about);
 }
 
@@ -255,7 +255,7 @@ static void filter_jobs_and_send_order(struct request *r, int error, muster_repl
 
 /* Parses an order whose body lists the jobs, and records it for the audit. Returns NULL after
  * answering with an error. */
-static struct id_order *parse_order(struct request *r, enum muster_parked_action action)
+static struct id_order *parse_and_audit_ids(struct request *r, enum muster_parked_action action)
 {
     size_t allowed_params = http_param(r, "from_start") ? 1 : 0;
     if (r->param_count > allowed_params) {
@@ -265,7 +265,7 @@ static struct id_order *parse_order(struct request *r, enum muster_parked_action
     if (!parse_ids_body(r))
         return NULL;
     struct id_order *c = r->state;
-    audit_set_jobs(r, c->ids, c->count);
+    audit_record_job_ids(r, c->ids, c->count);
     c->action = action;
     return c;
 }
@@ -274,7 +274,7 @@ bool try_order_by_ids(struct request *r, enum muster_parked_action action)
 {
     if (!r->body.len)
         return false;
-    struct id_order *c = parse_order(r, action);
+    struct id_order *c = parse_and_audit_ids(r, action);
     if (!c)
         return true;
     struct ask a = ask_get(c->ids, c->count);
@@ -308,7 +308,7 @@ static void on_delete_finished_reply(struct request *r, int error, muster_reply_
 
 void web_delete_finished(struct request *r)
 {
-    const struct id_order *c = parse_order(r, MUSTER_PARKED_DELETE);
+    const struct id_order *c = parse_and_audit_ids(r, MUSTER_PARKED_DELETE);
     if (!c)
         return;
     struct ask a = ask_delete(c->ids, c->count,

@@ -11,7 +11,7 @@
 bool try_order_by_ids(struct request *r, enum muster_parked_action action);
 /* Returns the key of the count in an order's answer: "retried", "deleted", or "cancelled" for
  * action 0. */
-const char *order_count_json_key(enum muster_parked_action action);
+const char *order_action_past_tense(enum muster_parked_action action);
 /* Answers with an error for an order that stopped after `count` jobs. Those stay changed, and the
  * client can repeat the order for the rest. */
 void answer_order_incomplete(struct request *r, int error, const muster_reply_t *reply,

@@ -104,7 +104,7 @@ static void set_limit_from_json(struct request *r, json_t *body)
         if (!parse_limit_field(r, json_object_iter_key(at), json_object_iter_value(at), &limit,
                                numbers))
             return;
-    audit_set_body(r, body);
+    audit_record_body(r, body);
     check_and_send_limit(r, &limit);
 }
 
@@ -142,8 +142,8 @@ void web_groups(struct request *r)
     const char *group_key, *after;
     bool limited = false;
     uint64_t limit = LIST_DEFAULT;
-    if (!param_check_path_name(r, "a queue's name") || !param_key(r, "group_key", &group_key) ||
-        !param_key(r, "after", &after) || !param_flag(r, "limited", &limited) ||
+    if (!param_check_path_name(r, "a queue's name") || !param_job_key(r, "group_key", &group_key) ||
+        !param_job_key(r, "after", &after) || !param_flag(r, "limited", &limited) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit))
         return;
     struct ask a = ask_groups(&(struct msg_groups){.queue = slice_str(r->name),

@@ -5,7 +5,8 @@
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
 
-static void append_patterns_json(struct buf *text, const char *key, const struct access *access)
+static void append_scope_patterns_json(struct buf *text, const char *key,
+                                       const struct access *access)
 {
     (void)buf_printf(text, ",\"%s\":[", key);
     for (uint32_t i = 0; i < access->count; i++)
@@ -22,8 +23,8 @@ void web_session(struct request *r)
     buf_init(&text, 1u << 20);
     (void)buf_printf(&text, "{\"name\":\"%s\",\"role\":\"%s\"", token->name,
                      web_role_names[token->role]);
-    append_patterns_json(&text, "queues", &token->queues);
-    append_patterns_json(&text, "schedules", &token->schedules);
+    append_scope_patterns_json(&text, "queues", &token->queues);
+    append_scope_patterns_json(&text, "schedules", &token->schedules);
     json_t *user = *r->user ? json_string(r->user) : NULL;
     if (user && !buf_printf(&text, ",\"user\":"))
         (void)!json_print(user, &text); /* the buffer keeps its error */

@@ -133,7 +133,7 @@ static void check_and_send_changes(struct request *r)
 /* Refuses the change if it would overwrite a schedule of another source or queue, and collects the
  * source's schedules that are to be deleted. For a token that is limited to some queues, schedules
  * of other queues do not exist, except that their names are taken. */
-static int reconcile_stored_schedule(void *request, const struct schedule_status *status)
+static int check_conflict_or_mark_obsolete(void *request, const struct schedule_status *status)
 {
     struct request *r = request;
     struct change *c = r->state;
@@ -158,7 +158,7 @@ static int reconcile_stored_schedule(void *request, const struct schedule_status
     return MUSTER_EOWNED;
 }
 
-static void clear_obsolete_names(void *request)
+static void clear_schedules_to_delete(void *request)
 {
     const struct change *c = ((struct request *)request)->state;
     (void)json_object_clear(c->obsolete);
@@ -169,7 +169,8 @@ static void ask_stored_schedules(struct request *r);
 static void on_stored_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct change *c = r->state;
-    const struct schedules_reader reader = {reconcile_stored_schedule, clear_obsolete_names, r};
+    const struct schedules_reader reader = {check_conflict_or_mark_obsolete,
+                                            clear_schedules_to_delete, r};
     bool is_new = error == MUSTER_ENOTFOUND;
     error = error ? error : schedules_page_read(reply, r->web->zones, &reader, &c->cursor);
     if (error == MUSTER_EOWNED)

@@ -38,8 +38,8 @@ bool schedule_is_in_scope(const struct request *r, const struct schedule_status 
                                   status->readable ? status->definition.queue : SLICE_EMPTY);
 }
 
-bool schedule_parse_reply(struct request *r, int error, const muster_reply_t *reply,
-                          struct schedule_status *ret)
+bool schedule_parse_or_answer_error(struct request *r, int error, const muster_reply_t *reply,
+                                    struct schedule_status *ret)
 {
     struct schedules_answer answer;
     if (!error && (schedules_answer_read(reply_body(reply), &answer) ||
@@ -68,11 +68,11 @@ static json_t *redacted_schedule_json(const struct schedule_status *status, unsi
 static void on_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
-    if (schedule_parse_reply(r, error, reply, &status))
+    if (schedule_parse_or_answer_error(r, error, reply, &status))
         answer_json(r, redacted_schedule_json(&status, UPCOMING_TIMES));
 }
 
-void schedule_ask_by_path(struct request *r, pending_reply_fn *then)
+void schedule_fetch_named_in_url(struct request *r, pending_reply_fn *then)
 {
     struct msg m = {.type = MSG_SCHEDULES};
     m.schedules.name = slice_str(r->name);
@@ -83,7 +83,7 @@ void schedule_ask_by_path(struct request *r, pending_reply_fn *then)
 void web_schedule(struct request *r)
 {
     if (param_check_path_name(r, "a schedule's name"))
-        schedule_ask_by_path(r, on_schedule_reply);
+        schedule_fetch_named_in_url(r, on_schedule_reply);
 }
 
 /* ---- the list of schedules ---- */
@@ -126,7 +126,7 @@ static void answer_sorted_list(struct request *r)
     answer_json(r, list);
 }
 
-static int add_to_listing(void *request, const struct schedule_status *status)
+static int update_schedule_in_listing(void *request, const struct schedule_status *status)
 {
     struct request *r = request;
     struct listing *l = r->state;
@@ -153,7 +153,7 @@ static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct listing *l = r->state;
     const struct schedules_reader reader = {
-        .take = add_to_listing, .forget = clear_listing, .user = r};
+        .take = update_schedule_in_listing, .forget = clear_listing, .user = r};
     if (error) {
         answer_broker_error(r, error, reply, "");
         return;
@@ -275,7 +275,7 @@ static void continue_trigger(struct request *r, enum trigger_step step)
         answer_triggered(r, t->trigger.job);
         break;
     case TRIGGER_AGAIN:
-        retry_delay_wait(&t->pause, r);
+        retry_delay_schedule_retry(&t->pause, r);
         break;
     case TRIGGER_READ_LEDGER:
         ask_trigger_ledger_row(r);
@@ -306,11 +306,11 @@ static void on_fire_reply(struct request *r, int error, muster_reply_t *reply)
 
 /* Sends FIRE for the revision of the schedule that was just read. Manual runs at the same moment
  * get different nominal times, so that each starts a job. */
-static void send_fire(struct request *r, int error, muster_reply_t *reply)
+static void fire_fetched_schedule(struct request *r, int error, muster_reply_t *reply)
 {
     struct manual_run *t = r->state;
     struct schedule_status status;
-    if (!schedule_parse_reply(r, error, reply, &status))
+    if (!schedule_parse_or_answer_error(r, error, reply, &status))
         return;
     if (!t->trigger.nominal_ms && r->web->triggered_ms < status.now_ms + TRIGGERED_AHEAD_MS)
         t->trigger.after_ms = r->web->triggered_ms;
@@ -320,12 +320,12 @@ static void send_fire(struct request *r, int error, muster_reply_t *reply)
     pending_ask(r, &a, on_fire_reply);
 }
 
-static void attempt_trigger(struct request *r)
+static void fetch_schedule_and_fire(struct request *r)
 {
-    schedule_ask_by_path(r, send_fire);
+    schedule_fetch_named_in_url(r, fire_fetched_schedule);
 }
 
-static void answer_trigger_postponed(struct request *r, int error)
+static void answer_trigger_gave_up(struct request *r, int error)
 {
     answer_problem(r, error, "%s: %s", r->name,
                    error == MUSTER_EBUSY ? "the broker keeps postponing it" : problem_text(error));
@@ -349,9 +349,9 @@ void web_trigger(struct request *r)
         answer_problem(r, MUSTER_ENOMEM, "%s", "");
         return;
     }
-    t->pause.again = attempt_trigger;
-    t->pause.over = answer_trigger_postponed;
-    attempt_trigger(r);
+    t->pause.again = fetch_schedule_and_fire;
+    t->pause.over = answer_trigger_gave_up;
+    fetch_schedule_and_fire(r);
 }
 
 /* ---- pause and resume ---- */

@@ -6,12 +6,12 @@
 #include "client/web/request/pending.h"
 
 /* Asks the broker for the schedule in the path. `then` gets the reply, and can decode it with
- * schedule_parse_reply(). */
-void schedule_ask_by_path(struct request *r, pending_reply_fn *then);
-/* Decodes the reply to schedule_ask_by_path() into *ret, which borrows from it. Returns false after
- * answering with an error, also if the schedule is out of the token's scope. */
-bool schedule_parse_reply(struct request *r, int error, const muster_reply_t *reply,
-                          struct schedule_status *ret);
+ * schedule_parse_or_answer_error(). */
+void schedule_fetch_named_in_url(struct request *r, pending_reply_fn *then);
+/* Decodes the reply to schedule_fetch_named_in_url() into *ret, which borrows from it. Returns
+ * false after answering with an error, also if the schedule is out of the token's scope. */
+bool schedule_parse_or_answer_error(struct request *r, int error, const muster_reply_t *reply,
+                                    struct schedule_status *ret);
 /* Whether the request's token is for this schedule and its queue. */
 bool schedule_is_in_scope(const struct request *r, const struct schedule_status *status);
 

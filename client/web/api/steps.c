@@ -207,7 +207,7 @@ static void audit_signal_name(const struct body *b)
 {
     json_t *shown = json_pack("{s:s%}", "name", (const char *)b->name.data, b->name.len);
     if (shown)
-        audit_set_body(b->request, shown);
+        audit_record_body(b->request, shown);
     json_decref(shown);
 }
 
@@ -279,7 +279,7 @@ static void answer_step(struct request *r, int error, muster_reply_t *reply)
     answer_unredacted(r, error, reply, "", "");
 }
 
-static void answer_signal(struct request *r, int error, muster_reply_t *reply)
+static void answer_signal_result(struct request *r, int error, muster_reply_t *reply)
 {
     if (error == MUSTER_EGONE || error == MUSTER_ENOTFOUND)
         answer_no_job(r, error);
@@ -299,5 +299,5 @@ void web_step(struct request *r)
 
 void web_signal(struct request *r)
 {
-    forward_to_broker(r, parse_signal_body, answer_signal);
+    forward_to_broker(r, parse_signal_body, answer_signal_result);
 }

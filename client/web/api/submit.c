@@ -19,7 +19,7 @@ struct submit {
     struct pending pending;
     struct queued_submit queued;
     struct job_batch_scope scope;
-    uint64_t batch;   /* the job's submit_batch_number() */
+    uint64_t batch;   /* the job's submit_batch_name_hash() */
     bool handed_over; /* the client's handle has accepted the job */
     char kind[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
 };
@@ -47,10 +47,10 @@ static void answer_refused(struct request *r, const struct muster_ack *ack)
         add_job_location_header(r, ack->id);
 }
 
-uint64_t submit_batch_number(const struct request *r, const struct new_job *job)
+uint64_t submit_batch_name_hash(const struct request *r, const struct new_job *job)
 {
     struct slice name = job_option_text(&job->options, JOB_OPTION_batch);
-    return name.len ? signed_token_batch_number(r->grant.token, name) : 0;
+    return name.len ? signed_token_hash_batch_name(r->grant.token, name) : 0;
 }
 
 void submit_format_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,
@@ -136,7 +136,7 @@ int submit_timeout_cause(const struct web *w)
     return away ? MUSTER_ENOBROKER : status.error ? status.error : MUSTER_ETIMEOUT;
 }
 
-struct new_job submit_job_template(const struct request *r)
+struct new_job submit_defaults_with_traceparent(const struct request *r)
 {
     struct new_job job = {.options = job_options_none};
     const char *trace = http_header(r, "traceparent");
@@ -206,7 +206,7 @@ static bool send_job(struct submit *s, struct new_job *job)
     (void)snprintf(s->queue, sizeof s->queue, "%.*s", (int)queue->number, queue->text);
     job->on_ack = on_ack;
     job->user = s;
-    s->batch = submit_batch_number(r, job);
+    s->batch = submit_batch_name_hash(r, job);
     int error = client_check_shard(r->web->client, job);
     error = error ? error : job_batch_scope_check(&s->scope, r, job, why, sizeof why);
     error = error ? error : submit_send(r->web, job, why, sizeof why);
@@ -225,7 +225,7 @@ static bool send_job(struct submit *s, struct new_job *job)
 static bool parse_job(struct request *r)
 {
     struct ndjson_line *line = &r->web->line;
-    const struct new_job template = submit_job_template(r);
+    const struct new_job template = submit_defaults_with_traceparent(r);
     char why[512];
     line->alone = true;
     if (!r->body.len)
@@ -275,6 +275,6 @@ void web_submit(struct request *r)
     s->pending.late = on_timeout;
     s->queued.again = retry_submit;
     list_init(&s->queued.link);
-    pending_add(&s->pending, r, 0);
+    pending_start_timeout(&s->pending, r, 0);
     (void)send_job(s, &r->web->line.job);
 }

@@ -28,10 +28,10 @@ int submit_timeout_cause(const struct web *w);
 bool submit_parse_idempotency_key(struct request *r, size_t most, char ret[KEY_MAX_BYTES + 1]);
 /* Returns a job with only the trace context of the request. Ignores an invalid one, as required by
  * W3C Trace Context. Borrows from the request. */
-struct new_job submit_job_template(const struct request *r);
+struct new_job submit_defaults_with_traceparent(const struct request *r);
 /* Returns the number that identifies the job's batch in a watch token, or 0 if the job has no
  * batch. */
-uint64_t submit_batch_number(const struct request *r, const struct new_job *job);
+uint64_t submit_batch_name_hash(const struct request *r, const struct new_job *job);
 /* Writes the JSON members "watch_token" for a job that this request has submitted and, unless
  * `batch` is 0, "batch_watch_token". Each has a comma before it. */
 void submit_format_watch_tokens(const struct request *r, uint64_t job, uint64_t batch,

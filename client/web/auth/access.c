@@ -34,7 +34,7 @@ static const char *least_role_name(enum right right)
 enum credential { CREDENTIAL_NONE, CREDENTIAL_HEADER, CREDENTIAL_URL, CREDENTIAL_COOKIE };
 
 __attribute__((format(printf, 3, 4))) static bool
-deny_request(struct access_verdict *v, unsigned status, const char *format, ...)
+set_denial_verdict(struct access_verdict *v, unsigned status, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -106,15 +106,15 @@ static bool authenticate_signed_token(const struct access_rules *rules, enum sig
     const char *what = kind == SIGNED_TOKEN_WATCH ? "token" : "session";
     v->any_origin = kind == SIGNED_TOKEN_WATCH; /* also lets the page read why it is refused */
     if (!signer && rules->open)
-        return deny_request(
+        return set_denial_verdict(
             v, 401,
             "this %s is not known: it was damaged, or muster web was started again since; "
             "with --tokens or --data it would last",
             what);
     if (!signer || (kind == SIGNED_TOKEN_WATCH) != (content.job != 0))
-        return deny_request(v, 401, "this %s is not known: it was damaged, or revoked", what);
+        return set_denial_verdict(v, 401, "this %s is not known: it was damaged, or revoked", what);
     if (content.until_unix <= now_unix)
-        return deny_request(v, 401, "this %s has expired; get a new one", what);
+        return set_denial_verdict(v, 401, "this %s has expired; get a new one", what);
     v->grant = (struct grant){token_hold(signer), content.job, content.until_unix};
     return true;
 }
@@ -123,14 +123,14 @@ static bool authenticate_header(const struct access_rules *rules, struct slice t
                                 uint64_t now_unix, struct access_verdict *v)
 {
     if (!strip_bearer_prefix(&text))
-        return deny_request(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
+        return set_denial_verdict(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
     struct token *token = tokens_find(rules->tokens, text);
     if (!token && text.len == SIGNED_TOKEN_TEXT_BYTES - 1)
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
     if (!token)
-        return deny_request(v, 401,
-                            "this token is not known: it begins with " TOKEN_PREFIX
-                            ", and its hash has to be in the file of tokens");
+        return set_denial_verdict(v, 401,
+                                  "this token is not known: it begins with " TOKEN_PREFIX
+                                  ", and its hash has to be in the file of tokens");
     v->grant.token = token_hold(token);
     return true;
 }
@@ -151,9 +151,10 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
         return authenticate_header(rules, r->authorization, now_unix, v);
     case CREDENTIAL_URL:
         if (token_has_secret_prefix(r->token))
-            return deny_request(v, 401,
-                                "addresses are written into logs: only a watch token may stand "
-                                "there, others in \"Authorization: Bearer TOKEN\"");
+            return set_denial_verdict(
+                v, 401,
+                "addresses are written into logs: only a watch token may stand "
+                "there, others in \"Authorization: Bearer TOKEN\"");
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
     case CREDENTIAL_COOKIE:
         return authenticate_signed_token(rules, SIGNED_TOKEN_SESSION, session, now_unix, v);
@@ -161,7 +162,7 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
         break;
     }
     v->challenge = CHALLENGE;
-    return deny_request(
+    return set_denial_verdict(
         v, 401,
         "a token is missing: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or "
         "send \"Authorization: Bearer TOKEN\"; `muster web token NAME --role %s` "
@@ -178,18 +179,19 @@ static bool check_same_origin(const struct access_rules *rules, const struct acc
 {
     bool same = slice_is(r->fetch_site, "same-origin") || slice_is(r->fetch_site, "none");
     if (r->fetch_site.len && !same)
-        return deny_request(v, 403, "pages of other sites cannot change anything here");
+        return set_denial_verdict(v, 403, "pages of other sites cannot change anything here");
     if (!r->origin.len && !r->fetch_site.len && credential == CREDENTIAL_COOKIE)
-        return deny_request(v, 403,
-                            "with a cookie, the Origin header is required; programs should send "
-                            "\"Authorization: Bearer TOKEN\"");
+        return set_denial_verdict(
+            v, 403,
+            "with a cookie, the Origin header is required; programs should send "
+            "\"Authorization: Bearer TOKEN\"");
     /* A page that hides its address with a referrer policy sends no Origin, or "null". */
     if (!r->origin.len || (same && slice_is(r->origin, "null")))
         return true;
     if (origin_matches_host(r->origin, r->host) ||
         (rules->public_url && origin_matches_url(r->origin, rules->public_url)))
         return true;
-    return deny_request(
+    return set_denial_verdict(
         v, 403,
         "pages of %.*s cannot change anything here; if that is the address of muster web "
         "behind a proxy, set it with --public-url",
@@ -202,27 +204,28 @@ static bool check_role(const struct access_request *r, struct access_verdict *v)
 {
     const struct token *token = v->grant.token;
     if (v->grant.job && !rights[r->right].watch)
-        return deny_request(
+        return set_denial_verdict(
             v, 403, "a watch token allows only reading one job and its events, or one batch");
     if (v->grant.job &&
-        v->grant.job != (r->batch.len ? signed_token_batch_number(token, r->batch) : r->job))
-        return deny_request(v, 403, "this watch token is for another job or batch");
+        v->grant.job != (r->batch.len ? signed_token_hash_batch_name(token, r->batch) : r->job))
+        return set_denial_verdict(v, 403, "this watch token is for another job or batch");
     if (v->grant.job)
         return true;
     if (r->right == RIGHT_SCHEDULE && !access_is_whole(&token->schedules))
-        return deny_request(v, 403,
-                            "the token %s is limited by --schedule, so it cannot change schedules",
-                            token->name);
+        return set_denial_verdict(
+            v, 403, "the token %s is limited by --schedule, so it cannot change schedules",
+            token->name);
     if (rights[r->right].roles[token->role] ||
         (r->right == RIGHT_SCHEDULE && token->manages_schedules))
         return true;
     if (r->right == RIGHT_SCHEDULE)
-        return deny_request(v, 403,
-                            "the token %s has the role %s, and this needs operate, or a token from "
-                            "`muster web token NAME --role submit --manage-schedules`",
-                            token->name, web_role_names[token->role]);
-    return deny_request(v, 403, "the token %s has the role %s, and this needs %s", token->name,
-                        web_role_names[token->role], least_role_name(r->right));
+        return set_denial_verdict(
+            v, 403,
+            "the token %s has the role %s, and this needs operate, or a token from "
+            "`muster web token NAME --role submit --manage-schedules`",
+            token->name, web_role_names[token->role]);
+    return set_denial_verdict(v, 403, "the token %s has the role %s, and this needs %s",
+                              token->name, web_role_names[token->role], least_role_name(r->right));
 }
 
 static const char *first_pattern(const struct access *access, int *ret_len)
@@ -231,7 +234,7 @@ static const char *first_pattern(const struct access *access, int *ret_len)
     return (const char *)access->patterns[0].data;
 }
 
-static bool check_scope(const struct access_request *r, struct access_verdict *v)
+static bool check_queue_and_schedule_scope(const struct access_request *r, struct access_verdict *v)
 {
     const struct token *token = v->grant.token;
     int len;
@@ -239,24 +242,26 @@ static bool check_scope(const struct access_request *r, struct access_verdict *v
         return true;
     if (r->about != ABOUT_SCHEDULES && !access_is_whole(&token->schedules)) {
         const char *first = first_pattern(&token->schedules, &len);
-        return deny_request(v, 403, "the token %s is for schedules alone (%.*s%s)", token->name,
-                            len, first, token->schedules.count > 1 ? " ..." : "");
+        return set_denial_verdict(v, 403, "the token %s is for schedules alone (%.*s%s)",
+                                  token->name, len, first,
+                                  token->schedules.count > 1 ? " ..." : "");
     }
     if (r->schedule.len && !access_covers(&token->schedules, r->schedule))
-        return deny_request(v, 403, "the token %s is not for the schedule %.*s", token->name,
-                            SLICE_FMT(r->schedule));
+        return set_denial_verdict(v, 403, "the token %s is not for the schedule %.*s", token->name,
+                                  SLICE_FMT(r->schedule));
     if (r->queue.len && !access_covers(&token->queues, r->queue))
-        return deny_request(v, 403, "the token %s is not for the queue %.*s", token->name,
-                            SLICE_FMT(r->queue));
+        return set_denial_verdict(v, 403, "the token %s is not for the queue %.*s", token->name,
+                                  SLICE_FMT(r->queue));
     return true;
 }
 
-static bool authorize_request(const struct access_rules *rules, const struct access_request *r,
-                              uint64_t now_unix, struct access_verdict *v)
+static bool authenticate_and_authorize(const struct access_rules *rules,
+                                       const struct access_request *r, uint64_t now_unix,
+                                       struct access_verdict *v)
 {
     enum credential credential = CREDENTIAL_NONE;
     if (rules->open && !host_is_loopback(r->host))
-        return deny_request(
+        return set_denial_verdict(
             v, 421,
             "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
             "[::1], not as \"%.*s\"",
@@ -270,14 +275,14 @@ static bool authorize_request(const struct access_rules *rules, const struct acc
     if (r->changes && credential != CREDENTIAL_HEADER &&
         !check_same_origin(rules, r, credential, v))
         return false;
-    return !v->grant.token || (check_role(r, v) && check_scope(r, v));
+    return !v->grant.token || (check_role(r, v) && check_queue_and_schedule_scope(r, v));
 }
 
 void access_decide(const struct access_rules *rules, const struct access_request *r,
                    uint64_t now_unix, struct access_verdict *ret)
 {
     *ret = (struct access_verdict){0};
-    if (!authorize_request(rules, r, now_unix, ret))
+    if (!authenticate_and_authorize(rules, r, now_unix, ret))
         grant_release(&ret->grant);
 }
 

@@ -23,7 +23,7 @@ static void compute_signature(const struct token *signer, enum signed_token_kind
                              sizeof signer->key);
 }
 
-uint64_t signed_token_batch_number(const struct token *signer, struct slice name)
+uint64_t signed_token_hash_batch_name(const struct token *signer, struct slice name)
 {
     /* BLAKE2b with another output length is another function, so this hash reveals no signature. */
     uint8_t hash[crypto_generichash_BYTES_MIN];

@@ -12,13 +12,13 @@
 enum signed_token_kind { SIGNED_TOKEN_WATCH = 'w', SIGNED_TOKEN_SESSION = 's' };
 
 struct signed_token {
-    uint64_t job;        /* a job's ID, or signed_token_batch_number(); 0 for sessions */
+    uint64_t job;        /* a job's ID, or signed_token_hash_batch_name(); 0 for sessions */
     uint64_t until_unix; /* in seconds */
 };
 
 /* The number that stands for a batch in watch tokens; never 0. It depends on the signer's key, so
  * nobody can find a name that has the number of another batch or of a job. */
-uint64_t signed_token_batch_number(const struct token *signer, struct slice name);
+uint64_t signed_token_hash_batch_name(const struct token *signer, struct slice name);
 void signed_token_write(const struct token *signer, enum signed_token_kind kind,
                         const struct signed_token *content, char ret[SIGNED_TOKEN_TEXT_BYTES]);
 /* Returns the token whose key signed `text`, and sets *ret to the content. Returns NULL if the

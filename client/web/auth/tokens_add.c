@@ -55,8 +55,8 @@ static void append_patterns(struct buf *text, const char *before, const struct a
         (void)buf_printf(text, " %s%.*s", before, SLICE_FMT(access->patterns[i]));
 }
 
-static int build_new_content(const struct file_update *a, const struct token *token,
-                             struct buf *text)
+static int build_content_with_token(const struct file_update *a, const struct token *token,
+                                    struct buf *text)
 {
     char hash[CURVE_TEXT_BYTES];
     curve_format(token->hash, hash);
@@ -111,7 +111,7 @@ static int rewrite_file_with_token(struct file_update *a, const struct token *to
 {
     struct buf text;
     buf_init(&text, FILE_MAX_BYTES);
-    int error = build_new_content(a, token, &text);
+    int error = build_content_with_token(a, token, &text);
     if (error)
         (void)snprintf(a->why, a->why_size, "%s: %s", a->path, file_error_text(error));
     else

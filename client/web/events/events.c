@@ -108,7 +108,8 @@ static bool put_next_event(struct stream *s)
 
 /* Wakes a reader that is up to date and wants this record. A reader that is behind will reach the
  * record by itself. */
-static void on_event(struct feed_listener *l, const struct ring_record *record, uint64_t place)
+static void wake_reader_if_interested(struct feed_listener *l, const struct ring_record *record,
+                                      uint64_t place)
 {
     struct reader *r = CONTAINER_OF(l, struct reader, listener);
     if (r->place != NOWHERE || !list_empty(&r->link) || !topics_want(&r->topics, record->topic) ||
@@ -130,7 +131,8 @@ static void publish_event(struct events *e, struct slice topic, struct slice que
     feed_notify_listeners(e->feed, &record, place);
 }
 
-static void publish_item(struct events *e, struct slice topic, struct slice item, struct buf *text)
+static void publish_item_as_json(struct events *e, struct slice topic, struct slice item,
+                                 struct buf *text)
 {
     buf_reset(text);
     (void)buf_append(text, "data: ", 6);
@@ -155,7 +157,7 @@ static void on_events(void *user, struct slice topic, const struct msg_events *e
         for (struct slice item; field_list_next(&items, &item);) {
             follows_on_event(e->follows, topic, item);
             if (readers)
-                publish_item(e, topic, item, &text);
+                publish_item_as_json(e, topic, item, &text);
         }
     buf_fini(&text);
 }
@@ -171,7 +173,7 @@ static void begin_stream(struct reader *r)
 
 /* Starts a waiting reader's stream. If the stream has already begun, the feed was interrupted, so
  * the reader gets a gap event. */
-static void on_live(struct feed_listener *l)
+static void begin_stream_or_flag_gap(struct feed_listener *l)
 {
     struct reader *r = CONTAINER_OF(l, struct reader, listener);
     if (list_empty(&r->link)) {
@@ -250,8 +252,8 @@ static struct reader *reader_new(struct request *request)
     stream_init(&r->stream, request, put_next_event);
     list_init(&r->link);
     list_init(&r->listener.link);
-    r->listener.on_live = on_live;
-    r->listener.on_event = on_event;
+    r->listener.on_live = begin_stream_or_flag_gap;
+    r->listener.on_event = wake_reader_if_interested;
     r->place = NOWHERE;
     r->begin_ms = clock_ms() + BEGIN_MS;
     request->on_end = on_request_end;
@@ -296,7 +298,7 @@ void web_events(struct request *request)
 
 /* Refuses the waiting readers, and ends the running streams, whose clients are refused when they
  * reconnect. */
-static void refuse_readers(struct events *e)
+static void refuse_or_end_all_readers(struct events *e)
 {
     LIST_FOREACH_SAFE (it, &e->waiting) {
         struct reader *r = CONTAINER_OF(it, struct reader, link);
@@ -319,7 +321,7 @@ void events_tick(struct web *w, uint64_t now_ms)
     follows_tick(e->follows, now_ms);
     follow_auth_wait_tick(e, now_ms);
     if (feed_is_refused(e->feed))
-        refuse_readers(e);
+        refuse_or_end_all_readers(e);
     LIST_FOREACH_SAFE (it, &e->waiting) {
         struct reader *r = CONTAINER_OF(it, struct reader, link);
         if (now_ms >= r->begin_ms)

@@ -99,7 +99,7 @@ static void watch_free(struct feed *f, struct feed_watch *w)
 }
 
 /* Gives the watch its own copy of the topics. */
-static int copy_topics(const struct topics *from, struct feed_watch *w)
+static int copy_topics_to_watch(const struct topics *from, struct feed_watch *w)
 {
     size_t bytes = 1;
     for (size_t i = 0; i < from->count; i++)
@@ -127,7 +127,7 @@ static struct feed_watch *watch_new(struct feed *f, const struct topics *topics)
     w->parts = calloc(f->broker_count, sizeof *w->parts);
     for (size_t i = 0; w->parts && i < f->broker_count; i++)
         monitor_core_init(&w->parts[i].core, &w->topics, now_ms + i, now_ms);
-    if (!w->parts || copy_topics(topics, w)) {
+    if (!w->parts || copy_topics_to_watch(topics, w)) {
         watch_free(f, w);
         return NULL;
     }

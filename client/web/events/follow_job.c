@@ -82,7 +82,7 @@ static void wake_followers(struct follow *f)
     }
 }
 
-static const struct buf *state_json_for(const struct follower *follower)
+static const struct buf *state_json_for_token(const struct follower *follower)
 {
     const struct grant *g = &follower->stream.request->grant;
     const struct job_texts *state = &follower->of->state;
@@ -114,7 +114,7 @@ static bool put_next_event(struct stream *s)
         follower->states = f->states;
         if (f->ended)
             follower->progresses = f->progresses;
-        put_event(follower, "state", state_json_for(follower));
+        put_event(follower, "state", state_json_for_token(follower));
     } else if (follower->progresses != f->progresses) {
         follower->progresses = f->progresses;
         put_event(follower, "progress", &f->progress);
@@ -122,7 +122,7 @@ static bool put_next_event(struct stream *s)
         put_event(follower, "log", &follower->log.text);
         buf_fini(&follower->log.text);
     } else if (f->ended && (!follower->logs || follower->log.over)) {
-        put_event(follower, "end", state_json_for(follower));
+        put_event(follower, "end", state_json_for_token(follower));
         s->ended = true;
     } else if (s->expired) { /* the log may have moved on to the next attempt without any text */
         stream_print(s, "id: %" PRIu32 "-%" PRIu64 "\n\n", follower->log.attempt,
@@ -155,7 +155,7 @@ static void store_job_state(struct follow *f, struct job_texts *texts, bool ende
     f->hash = hash_bytes(buf_slice(&texts->whole));
     f->states++;
     LIST_FOREACH (it, &f->followers)
-        job_log_on_state_change(&CONTAINER_OF(it, struct follower, link)->log);
+        job_log_resume_polling(&CONTAINER_OF(it, struct follower, link)->log);
 }
 
 /* Subscribes to the feed's events about the jobs of this job's queue, unless that was done already
@@ -208,7 +208,7 @@ static void begin_waiting_streams(struct follow *f)
 /* Answers the followers whose stream has not begun with the error. Browsers do not reconnect after
  * a refusal, so the stream begins anyway if the broker is only unavailable. A follower that
  * reconnects is refused only if the job does not exist. */
-static void refuse_waiting_followers(struct follow *f, int error)
+static void refuse_or_begin_waiting_streams(struct follow *f, int error)
 {
     bool missing = error == MUSTER_ENOTFOUND || error == MUSTER_EGONE;
     bool temporary = problem_status(error) >= 503;
@@ -236,7 +236,7 @@ static void on_job_found(struct follow *f, struct slice job)
     job_texts_init(&texts);
     if (job_texts_format(job, &texts)) {
         job_texts_fini(&texts);
-        refuse_waiting_followers(f, MUSTER_EPROTO);
+        refuse_or_begin_waiting_streams(f, MUSTER_EPROTO);
         return;
     }
     store_job_state(f, &texts, state >= JOB_COMPLETED && state < JOB_STATE_COUNT);
@@ -250,7 +250,7 @@ static void on_job_found(struct follow *f, struct slice job)
 static void on_job_unavailable(struct follow *f, int error)
 {
     struct job_texts texts;
-    refuse_waiting_followers(f, error);
+    refuse_or_begin_waiting_streams(f, error);
     f->unsure = true;
     if ((error != MUSTER_ENOTFOUND && error != MUSTER_EGONE) || f->ended)
         return;
@@ -336,7 +336,7 @@ static void request_job_refresh(struct follow *f)
 
 /* ---- the feed ---- */
 
-static void on_live(struct feed_listener *l)
+static void on_feed_live(struct feed_listener *l)
 {
     request_job_refresh(CONTAINER_OF(l, struct follow, listener));
 }
@@ -399,7 +399,7 @@ static struct follow *find_or_create_follow(struct follows *all, uint64_t id)
         return NULL;
     f->all = all;
     f->id = id;
-    f->listener.on_live = on_live;
+    f->listener.on_live = on_feed_live;
     list_init(&f->listener.link);
     list_init(&f->link);
     list_init(&f->followers);

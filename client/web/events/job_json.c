@@ -33,17 +33,17 @@ static int format_streamed_job(struct slice job, bool some_queues, struct buf *o
         if (is_streamed_field(key, value))
             put_pair(&map, key, value);
     wire_map_end(&map);
-    int error =
-        fields.error ? fields.error : redact_for_reader(buf_slice(&fields), some_queues, out);
+    int error = fields.error ? fields.error
+                             : redact_to_json_for_scope(buf_slice(&fields), some_queues, out);
     buf_fini(&fields);
     return error;
 }
 
-static int format_watched_job(struct slice job, struct buf *out)
+static int format_job_for_watch_token(struct slice job, struct buf *out)
 {
     struct buf part;
     buf_init(&part, job.len + 256);
-    token_scope_write_watched_job(job, &part);
+    token_scope_write_watch_fields(job, &part);
     int error = format_streamed_job(buf_slice(&part), false, out);
     buf_fini(&part);
     return error;
@@ -67,7 +67,7 @@ int job_texts_format(struct slice job, struct job_texts *texts)
 {
     int error = format_streamed_job(job, false, &texts->whole);
     error = error ? error : format_streamed_job(job, true, &texts->limited);
-    return error ? error : format_watched_job(job, &texts->watched);
+    return error ? error : format_job_for_watch_token(job, &texts->watched);
 }
 
 void job_json_format_missing(uint64_t id, const char *last_event, struct buf *out)

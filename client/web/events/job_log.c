@@ -28,7 +28,7 @@ void job_log_fini(struct job_log *l)
     buf_fini(&l->text);
 }
 
-void job_log_on_state_change(struct job_log *l)
+void job_log_resume_polling(struct job_log *l)
 {
     l->waits = false;
 }

@@ -14,7 +14,7 @@ struct job_log {
     struct buf text;  /* the next event for the reader, as JSON: {attempt, offset, missed, text} */
     uint32_t text_attempt; /* the position at the start of that text */
     uint64_t text_offset;
-    bool waits;        /* this attempt has not started yet; see job_log_on_state_change() */
+    bool waits;        /* this attempt has not started yet; see job_log_resume_polling() */
     bool over;         /* the job has ended, and the log is complete */
     uint64_t after_ms; /* do not ask before this time */
     struct question *question;
@@ -27,6 +27,6 @@ void job_log_fini(struct job_log *l);
 /* Asks the broker for more of the log, unless a question, an unsent text or a pause is pending. */
 void job_log_tick(struct job_log *l, uint64_t now_ms);
 /* Call when the job's state has changed, since there may be a new attempt. */
-void job_log_on_state_change(struct job_log *l);
+void job_log_resume_polling(struct job_log *l);
 
 #endif

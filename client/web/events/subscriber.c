@@ -19,7 +19,7 @@ static void on_event(struct feed_listener *l, const struct ring_record *record, 
     json_decref(event);
 }
 
-static void on_live(struct feed_listener *l)
+static void report_missed_events(struct feed_listener *l)
 {
     struct subscriber *s = CONTAINER_OF(l, struct subscriber, listener);
     if (s->on_missed)
@@ -28,11 +28,12 @@ static void on_live(struct feed_listener *l)
 
 void subscriber_init(struct subscriber *s, const char *word)
 {
-    *s = (struct subscriber){.word = word, .listener = {.on_event = on_event, .on_live = on_live}};
+    *s = (struct subscriber){.word = word,
+                             .listener = {.on_event = on_event, .on_live = report_missed_events}};
     list_init(&s->listener.link);
 }
 
-void subscriber_tick(struct subscriber *s, struct web *w)
+void subscriber_listen_unless_refused(struct subscriber *s, struct web *w)
 {
     const struct topics topics = {.words = {s->word}, .count = 1};
     struct feed *feed = w->events ? w->events->feed : NULL;

@@ -19,7 +19,7 @@ struct subscriber {
 void subscriber_init(struct subscriber *s, const char *word);
 /* Call regularly: starts listening once there is a feed, and stops if it refuses this server's
  * key. */
-void subscriber_tick(struct subscriber *s, struct web *w);
+void subscriber_listen_unless_refused(struct subscriber *s, struct web *w);
 void subscriber_unlisten(struct subscriber *s);
 
 #endif

@@ -236,7 +236,8 @@ static int64_t last_second_of_day(int64_t day, const struct zone *zone)
     return local - utc_offset_at(zone, utc);
 }
 
-static json_t *due_dates_json(const struct calendar_entry *e, const struct zone *zone, int64_t now)
+static json_t *upcoming_run_dates_json(const struct calendar_entry *e, const struct zone *zone,
+                                       int64_t now)
 {
     json_t *dates = json_array();
     int64_t last = local_day_of(now, zone) + CALENDAR_AHEAD;
@@ -272,5 +273,5 @@ json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, u
         (void)json_array_append_new(days, day_json(day, counts, completed));
     }
     return json_pack("{s:s, s:s, s:o, s:o}", "name", e->name, "known_since", since, "days", days,
-                     "due", due_dates_json(e, zone, (int64_t)(now_ms / 1000)));
+                     "due", upcoming_run_dates_json(e, zone, (int64_t)(now_ms / 1000)));
 }

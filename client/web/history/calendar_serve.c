@@ -153,7 +153,7 @@ static void read_next_ledger(struct calendar_sampler *s)
     ask_ledger(s);
 }
 
-static void finish_ledger(struct calendar_sampler *s)
+static void finish_ledger_and_read_next(struct calendar_sampler *s)
 {
     struct calendar_entry *e = s->entry;
     if (!s->pages && e->since_ms < s->before_ms)
@@ -165,7 +165,7 @@ static void finish_ledger(struct calendar_sampler *s)
 
 /* A run that may yet complete is read again next time if it is on the first page, and otherwise
  * with the whole ledger. */
-static void track_unfinished_run(struct calendar_sampler *s, struct slice row)
+static void mark_unfinished_run_for_reread(struct calendar_sampler *s, struct slice row)
 {
     struct slice state = field_text(row, "job_state");
     uint64_t nominal_ms = field_number(row, "nominal");
@@ -182,7 +182,7 @@ static void on_ledger_reply(void *state, int error, muster_reply_t *reply)
     error = error ? error : ledger_page_read(reply_body(reply), &s->before_ms, &rows);
     bool more = rows.count && muster_reply_more(reply, NULL);
     for (struct slice row; !error && field_list_next(&rows, &row);) {
-        track_unfinished_run(s, row);
+        mark_unfinished_run_for_reread(s, row);
         error = calendar_count_row(s->entry, row);
     }
     if (error && error != MUSTER_ENOTFOUND) { /* ENOTFOUND: the schedule was deleted */
@@ -191,7 +191,7 @@ static void on_ledger_reply(void *state, int error, muster_reply_t *reply)
     } else if (more && --s->pages) {
         ask_ledger(s);
     } else {
-        finish_ledger(s);
+        finish_ledger_and_read_next(s);
     }
 }
 
@@ -252,7 +252,7 @@ static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_st
              SLICE_FMT(status->stored.name));
 }
 
-static int on_schedule(void *state, const struct schedule_status *status)
+static int on_schedule_listed(void *state, const struct schedule_status *status)
 {
     warn_if_overdue(state, status);
     if (!status->stored.deleted)
@@ -271,7 +271,7 @@ static void ask_schedules(struct calendar_sampler *s)
 static void on_schedules_reply(void *state, int error, muster_reply_t *reply)
 {
     struct calendar_sampler *s = state;
-    const struct schedules_reader reader = {.take = on_schedule, .user = s};
+    const struct schedules_reader reader = {.take = on_schedule_listed, .user = s};
     error = error ? error : schedules_page_read(reply, s->sampler.web->zones, &reader, &s->cursor);
     if (error) {
         on_refresh_failed(s, error);
@@ -306,7 +306,7 @@ static void on_schedule_event(struct subscriber *e, const json_t *event)
         one->changed_ms = nominal_ms;
 }
 
-static void on_events_missed(struct subscriber *e)
+static void force_full_ledger_reads(struct subscriber *e)
 {
     struct calendar_sampler *s = CONTAINER_OF(e, struct calendar_sampler, sampler.subscriber);
     size_t cursor = 0;
@@ -378,7 +378,7 @@ const struct sampler_type calendar_sampler_type = {
     .every_ms = WEB_TICK_MS,
     .topics = "schedule.",
     .on_event = on_schedule_event,
-    .on_missed = on_events_missed,
+    .on_missed = force_full_ledger_reads,
     .init = init_sampler,
     .poll = refresh_calendar_if_due,
     .fini = fini_sampler,

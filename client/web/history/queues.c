@@ -41,7 +41,7 @@ void queue_history_fini(struct queue_history *h)
 /* ---- columns ---- */
 
 /* Whether a figure counts jobs; the others are durations. */
-static bool figure_counts_jobs(int figure)
+static bool is_job_count_figure(int figure)
 {
     return figure <= QUEUE_HISTORY_failed || figure == QUEUE_HISTORY_blocked;
 }
@@ -49,7 +49,7 @@ static bool figure_counts_jobs(int figure)
 static bool cell_has_jobs(const struct queue_history_cell *cell)
 {
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
-        if (figure_counts_jobs(i) && cell->figures[i] > 0)
+        if (is_job_count_figure(i) && cell->figures[i] > 0)
             return true;
     return false;
 }
@@ -163,7 +163,7 @@ static void merge_cell(struct queue_history_cell *to, const struct queue_history
         float *a = &to->figures[i], b = from->figures[i];
         if (isnan(*a) || isnan(b))
             *a = isnan(*a) ? b : *a;
-        else if (figure_counts_jobs(i))
+        else if (is_job_count_figure(i))
             *a += b;
         else
             *a = folds[i] == MIDDLE ? weighted_mean(*a, weight, b, more) : max_float(*a, b);

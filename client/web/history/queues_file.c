@@ -42,7 +42,7 @@ struct stored_row {
     float figures[QUEUE_HISTORY_COLUMNS * QUEUE_HISTORY_FIGURES]; /* the section's, by column */
 };
 
-static size_t cell_bytes(const struct section *s)
+static size_t section_bytes_per_cell(const struct section *s)
 {
     return s->count * sizeof(float);
 }
@@ -51,7 +51,8 @@ static size_t row_offset(const struct section *section, size_t row)
 {
     size_t at = ROWS_AT, align = _Alignof(struct stored_row);
     for (const struct section *s = sections; s <= section; s++) {
-        size_t bytes = (ROW_HEAD + QUEUE_HISTORY_COLUMNS * cell_bytes(s) + align - 1) & -align;
+        size_t bytes =
+            (ROW_HEAD + QUEUE_HISTORY_COLUMNS * section_bytes_per_cell(s) + align - 1) & -align;
         at += bytes * (s < section ? QUEUE_HISTORY_STEPS : row);
     }
     return at;
@@ -77,7 +78,7 @@ static uint32_t column_checksum(const struct queue_history_column *column)
 static uint32_t row_checksum(const struct stored_row *row, const struct section *s)
 {
     uint32_t crc = crc32c(0, row, offsetof(struct stored_row, check));
-    return crc32c(crc, row->figures, row->used * cell_bytes(s));
+    return crc32c(crc, row->figures, row->used * section_bytes_per_cell(s));
 }
 
 /* ---- the file ---- */
@@ -149,9 +150,10 @@ static bool read_row_section(const struct queue_history_file *f, struct queue_hi
 {
     struct stored_row stored;
     bool hole = !read_at(f, &stored, ROW_HEAD, at) || (!stored.step && !stored.check);
-    bool valid = !hole && stored.used <= QUEUE_HISTORY_COLUMNS &&
-                 read_at(f, stored.figures, stored.used * cell_bytes(s), at + ROW_HEAD) &&
-                 stored.check == row_checksum(&stored, s);
+    bool valid =
+        !hole && stored.used <= QUEUE_HISTORY_COLUMNS &&
+        read_at(f, stored.figures, stored.used * section_bytes_per_cell(s), at + ROW_HEAD) &&
+        stored.check == row_checksum(&stored, s);
     if (s == sections) {
         row->step = valid ? stored.step : 0;
         row->used = valid ? stored.used : 0;
@@ -195,7 +197,8 @@ static bool move_file_aside(struct queue_history_file *f, const char *why)
 }
 
 /* Returns why the file's content cannot be used; NULL: it is valid or empty. */
-static const char *check_header(const struct queue_history_file *f, const struct stat *info)
+static const char *describe_header_fault(const struct queue_history_file *f,
+                                         const struct stat *info)
 {
     struct header header = {0}, ours = make_header();
     if (info->st_size == 0)
@@ -234,7 +237,7 @@ bool queue_history_file_open(struct queue_history_file *f, struct queue_history 
         return false;
     }
     if (!error)
-        fault = check_header(f, &info);
+        fault = describe_header_fault(f, &info);
     if (fault)
         error = move_file_aside(f, fault) ? open_and_lock(f, &info) : errno;
     if (error) {
@@ -257,9 +260,11 @@ static void write_row(struct queue_history_file *f, struct queue_history *h, uin
     struct stored_row stored = {.step = row->step, .used = row->used};
     for (const struct section *s = sections; s < sections + SECTIONS; s++) {
         for (size_t c = 0; c < row->used; c++)
-            memcpy(&stored.figures[c * s->count], &row->cells[c].figures[s->first], cell_bytes(s));
+            memcpy(&stored.figures[c * s->count], &row->cells[c].figures[s->first],
+                   section_bytes_per_cell(s));
         stored.check = row_checksum(&stored, s);
-        (void)write_at(f, &stored, ROW_HEAD + row->used * cell_bytes(s), row_offset(s, at));
+        (void)write_at(f, &stored, ROW_HEAD + row->used * section_bytes_per_cell(s),
+                       row_offset(s, at));
     }
 }
 

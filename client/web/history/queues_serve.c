@@ -188,7 +188,7 @@ static void put_queues(struct answer *a, const struct request *r)
 }
 
 /* Whether some queues had no column during this span. */
-static bool has_unlisted_queues(const struct answer *a)
+static bool has_other_queues_data(const struct answer *a)
 {
     for (uint32_t i = 0; i < a->view.points; i++)
         if (!isnan(queue_history_value_at(a->history, &a->view, i, QUEUE_HISTORY_OTHERS,
@@ -208,7 +208,7 @@ static void write_history_json(struct answer *a, const struct request *r)
                      a->view.points, QUEUE_HISTORY_QUEUES);
     put_queues(a, r);
     (void)buf_printf(&a->text, "],\"others\":");
-    if (!http_param(r, "queue") && grant_is_unrestricted(&r->grant) && has_unlisted_queues(a)) {
+    if (!http_param(r, "queue") && grant_is_unrestricted(&r->grant) && has_other_queues_data(a)) {
         (void)buf_append(&a->text, "{", 1);
         put_figures(a, QUEUE_HISTORY_OTHERS, false);
         (void)buf_append(&a->text, "}", 1);

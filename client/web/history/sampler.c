@@ -52,7 +52,7 @@ void samplers_tick(struct web *w, uint64_t now_ms)
         if (w->ticks * WEB_TICK_MS % types[i]->every_ms)
             continue;
         if (types[i]->topics)
-            subscriber_tick(&s->subscriber, w);
+            subscriber_listen_unless_refused(&s->subscriber, w);
         if (s->question && now_ms >= s->until_ms)
             on_reply(s, client_stop_asking(w->client, s->question), NULL);
         if (!s->question)

@@ -64,7 +64,7 @@ static void flush_unsent(struct stream *s)
     s->sent = 0;
 }
 
-static long fill_stream(struct request *r, char *to, size_t max)
+static long fill_buffer_with_events(struct request *r, char *to, size_t max)
 {
     struct stream *s = r->state;
     s->to = to;
@@ -89,7 +89,7 @@ void stream_begin(struct stream *s, struct list *streams)
     s->begun_ms = s->wrote_ms = clock_ms();
     (void)buf_printf(&s->rest, "retry: 2000\n\n");
     list_push_back(streams, &s->link);
-    http_answer_stream(s->request, "text/event-stream", fill_stream);
+    http_answer_stream(s->request, "text/event-stream", fill_buffer_with_events);
     /* These headers keep proxies from delaying events: nginx, and those that compress, such as
      * Next.js. */
     http_add_header(s->request, "X-Accel-Buffering", "no");

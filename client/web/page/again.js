@@ -31,7 +31,7 @@ export const NOT_KEPT = "They were null, or were not kept after the job finished
 
 /** Whether the job's args are still known. The broker keeps those of a finished job only up to the
  * size retain-args. @param {Job} job */
-export const hasArgs = job => job.args !== null || !hasEnded(job);
+export const areArgsKept = job => job.args !== null || !hasEnded(job);
 
 /** @param {Job} job */
 export function formatSubmitCommand(job) {
@@ -40,7 +40,7 @@ export function formatSubmitCommand(job) {
         .filter(([name, value]) => name !== "queue" || value !== "default")
         .map(([name, value]) => `--${name.replace("_key", "").replaceAll("_", "-")}${
             /** @type {unknown} */ (value) === true ? "" : ` ${shellQuote(String(value))}`}`);
-    const word = !hasArgs(job) ? "ARGS" : long ? "-" : shellQuote(args);
+    const word = !areArgsKept(job) ? "ARGS" : long ? "-" : shellQuote(args);
     const command = ["muster submit", shellQuote(job.kind), word, ...flags].join(" ");
     return long ? `${command} <<'END'\n${args}\nEND` : command;
 }
@@ -50,7 +50,7 @@ export const parseArgs = text => parseUserJson(text, "These args are");
 
 /** @param {{job: Job, close: () => void}} $ */
 export function RunAgainForm({ job, close }) {
-    const kept = hasArgs(job);
+    const kept = areArgsKept(job);
     const [text, setText] = useState(() => kept ? JSON.stringify(job.args, null, 2) : "");
     const field = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
     const hidden = countHiddenValues(text);

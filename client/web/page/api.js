@@ -25,7 +25,7 @@ export class Problem extends Error {
 
 /** A JSON reviver that keeps the digits of integers that JavaScript would round.
  * @param {string} _ @param {any} value @param {{source?: string}} [context] */
-function keepBigInteger(_, value, context) {
+function reviveBigInteger(_, value, context) {
     const rounded = typeof value === "number" && Number.isInteger(value) &&
         !Number.isSafeInteger(value);
     const raw = /** @type {any} */ (JSON).rawJSON;
@@ -33,7 +33,7 @@ function keepBigInteger(_, value, context) {
 }
 
 /** Parses JSON without rounding big integers. @param {string} text */
-export const parseJson = text => JSON.parse(text, /** @type {any} */ (keepBigInteger));
+export const parseJson = text => JSON.parse(text, /** @type {any} */ (reviveBigInteger));
 
 /** Parses JSON that the user has typed.
  * @param {string} text @param {string} subject begins the error: "The value is" */

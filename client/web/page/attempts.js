@@ -9,7 +9,7 @@ const LAST = 12;    // log lines shown until the user asks for all
 const SHOWN = 25;   // attempts
 
 /** Removes the escape codes for terminal colours from a line of the log. @param {string} line */
-const stripColors = line => escapeControls(line.replace(/\u001b\[[\d;]*[A-Za-z]/g, ""));
+const cleanLogLine = line => escapeControls(line.replace(/\u001b\[[\d;]*[A-Za-z]/g, ""));
 
 /** Returns the job's attempts, newest first, including the one that is running.
  * @param {Job} job @returns {Attempt[]} */
@@ -126,5 +126,5 @@ export function AttemptLog({ job, lines: told }) {
         <div role="log" aria-live="off" tabindex="0" class=${all ? "scroll" : ""} ref=${end}>
         <ol class="log" dir="auto">${
             (all ? text : text.slice(-LAST)).map(line =>
-                html`<li>${stripColors(line) || " "}</li>`)}</ol></div>`;
+                html`<li>${cleanLogLine(line) || " "}</li>`)}</ol></div>`;
 }

@@ -4,7 +4,7 @@ import { apiPath, get, getOldestReadyJobs } from "./api.js";
 import { LOOKED, getCachedErrors } from "./groups.js";
 import { viewUrl } from "./router.js";
 import { describeMissingShards, oldestWaitSeconds } from "./shards.js";
-import { isUnrestricted, kinds, store, useCachedRead, useStore } from "./store.js";
+import { hasUnscopedToken, kinds, store, useCachedRead, useStore } from "./store.js";
 import { DAY, brokerNow, formatCount, formatDuration, formatRate, pluralize } from "./text.js";
 
 const MINUTE = 60000;
@@ -54,12 +54,12 @@ const TITLES = /** @type {Record<string, string>} */ ({
 });
 
 /** @param {string} state @param {Finding[]} [findings] @returns {Item[]} */
-const findingItems = (state, findings = []) => findings.map(({ code, text, host }) =>
+const toHealthItems = (state, findings = []) => findings.map(({ code, text, host }) =>
     ({ key: `${code} ${host}`, state, title: TITLES[code] ?? code, since: null,
         text: `${host ? `${host}: ` : ""}${text}.`, to: viewUrl("") }));
 
-const healthItems = () => [...findingItems("lost", store.stats?.health.reasons),
-    ...findingItems("suspect", store.stats?.health.warnings)];
+const healthItems = () => [...toHealthItems("lost", store.stats?.health.reasons),
+    ...toHealthItems("suspect", store.stats?.health.warnings)];
 
 /** Counts the jobs that are due and have not started. @param {Queue} queue */
 export const countQueued = queue => queue.ready + (queue.blocked ?? 0);
@@ -90,7 +90,7 @@ export const isGrowing = queue =>
 /** When the queue will be empty at this rate, or why it will not.
  * @param {Queue} queue @param {Item[]} items
  * @returns {{state?: string, text: string, dim?: boolean, ms?: number}} */
-export function queueOutlook(queue, items) {
+export function drainForecast(queue, items) {
     const shrinks = -growthPerSecond(queue);
     const stuck = !queue.completed_per_s && items.some(item => item.state === "no_worker" &&
         item.queues?.includes(queue.queue));
@@ -109,7 +109,7 @@ export function queueOutlook(queue, items) {
 const formatWaitingCount = ready => pluralize(ready, "job is waiting", "jobs are waiting");
 
 /** @param {string} kind @param {Worker[]} workers */
-function otherQueueHint(kind, workers) {
+function workerElsewhereHint(kind, workers) {
     const one = workers.find(worker => worker.kinds.includes(kind));
     return one
         ? ` Worker ${one.name} handles ${kind}, but only in ${abbreviateNames(one.queues)}.` : "";
@@ -124,14 +124,14 @@ function queueProblemItems({ queue, job }, workers = []) {
     const wait = formatWaitingCount(countQueued(queue));
     if (job?.waits?.reason === "no_worker")
         return [{ key, state: "no_worker", title: `No worker for ${job.kind} in ${name}`,
-            since, text: `${wait}.${otherQueueHint(job.kind, workers)}`,
+            since, text: `${wait}.${workerElsewhereHint(job.kind, workers)}`,
             to: viewUrl("job", { id: job.id }), see: "How to fix", queues: [name] }];
     const grows = isGrowing(queue);
     if (!grows && oldestWaitSeconds(queue) < WAITS_S) return [];
     const title = grows
         ? `Queue ${name} is growing by ${formatRate(growthPerSecond(queue))} a second`
         : `Queue ${name} is backed up`;
-    const { ms } = queueOutlook(queue, []);
+    const { ms } = drainForecast(queue, []);
     const text = `${wait}, the oldest for ${formatDuration(oldestWaitSeconds(queue) * 1000)}.${
         ms ? ` Empty in ${formatDuration(ms)} at this rate.` : ""}`;
     return [{ key, state: "grows", title, since, text, to, see, queues: [name] }];
@@ -171,7 +171,7 @@ function backedUpItem(queues) {
 
 /** "3 report jobs (2.1 min), 1 export job (40 s)": the most first, each with its longest run.
  * @param {Job[]} jobs */
-function describeRunningJobs(jobs) {
+function describeJobsByKind(jobs) {
     const byKind = [...new Set(jobs.map(job => job.kind))].map(kind =>
         jobs.filter(job => job.kind === kind)).sort((a, b) => b.length - a.length);
     return abbreviateNames(byKind.map(some => `${pluralize(some.length, `${some[0].kind} job`)} (${
@@ -203,7 +203,7 @@ async function findFullSlotProblems(queues, workers) {
         queues: names, title: `No free slot for ${abbreviateNames(names)}`,
         text: `${formatWaitingCount(stuck.reduce((all, one) => all + countQueued(one), 0))}. ${
             slots === 1 ? "The only slot is" : `All ${formatCount(slots)} slots are`} taken by ${
-            describeRunningJobs(long)}.`,
+            describeJobsByKind(long)}.`,
         to: viewUrl("jobs", { q: "state:running" }), see: "View running" }];
 }
 
@@ -354,7 +354,7 @@ async function getErrorGroups() {
 }
 
 async function findProblems() {
-    const all = isUnrestricted();
+    const all = hasUnscopedToken();
     const [queues, known, schedules, errors, events] = await Promise.all([
         get("queues"), all ? get("workers") : null, emptyIfDeniedOrSlow(get("schedules")),
         getErrorGroups(), all ? getRecentWorkerEvents() : []]);

@@ -3,7 +3,7 @@
 import { get } from "./api.js";
 import { LoadingOrError, PageHeading, escapeControls, html } from "./parts.js";
 import { viewUrl } from "./router.js";
-import { isUnrestricted, sessionLoaded, useCachedRead, useGet } from "./store.js";
+import { hasUnscopedToken, sessionLoaded, useCachedRead, useGet } from "./store.js";
 import { formatTime } from "./text.js";
 
 const DONE = /** @type {Record<string, string>} */ ({
@@ -27,7 +27,7 @@ function describeActor({ who, user }) {
 export function useJobOrderTexts(name) {
     const { data } = useCachedRead(`orders ${name}`, async () => {
         await sessionLoaded;
-        return isUnrestricted() ? get("orders", { name, limit: 5 }) : [];
+        return hasUnscopedToken() ? get("orders", { name, limit: 5 }) : [];
     }, 5000);
     return (data ?? []).map((/** @type {Order} */ order) =>
         `${describeAction(order)} ${formatTime(order.time)} by ${describeActor(order)}`);

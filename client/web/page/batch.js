@@ -7,7 +7,7 @@ import { BatchGraph } from "./graph.js";
 import { ActionButton, ConfirmPrompt, DefinitionList, LoadingOrError, PageHeading, html,
     orderWarningText, summarize } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
-import { hasRole, isUnrestricted, useGet } from "./store.js";
+import { hasRole, hasUnscopedToken, useGet } from "./store.js";
 import { formatCount, formatDuration, formatExactTime, formatProgress, pluralize } from "./text.js";
 import { describeWaitReason, displayState } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
@@ -80,7 +80,7 @@ function BatchView({ name }) {
                 <a href=${viewUrl("batches")}>All batches</a></p>`;
     if (!batch) return html`<${LoadingOrError} title=${name} error=${error} />`;
     const order = (/** @type {string} */ what, /** @type {string} */ state = "") =>
-        post(`jobs/${what}`, { batch: name, state, queue: isUnrestricted() ? "" : batch.queue });
+        post(`jobs/${what}`, { batch: name, state, queue: hasUnscopedToken() ? "" : batch.queue });
     const close = () => setConfirming(false);
     return html`<${PageHeading} title=${batchTitle(batch, left)}
         tab=${`${name}: ${batchDisplayState(batch)}`} quiet=${batch.pending > 0}><div>

@@ -33,7 +33,7 @@ const capableWorkers = (group, workers) => workers
  * them too.
  * @param {Group} group
  * @param {Worker[]} workers */
-function describeFailedWorkers(group, workers) {
+function describeWhereFailed(group, workers) {
     const text = group.workers.map(({ name }) => name).sort(byName);
     const others = capableWorkers(group, workers).filter(name => !text.includes(name)).length;
     if (!text.length) return "no worker";
@@ -49,7 +49,7 @@ const chartColorState = group => !group.count ? "none" : group.failing ? "failin
     : group.last > brokerNow() - OLD_MS ? "parked" : "none";
 
 /** @param {{group: Group, names: string[]}} $ */
-function WorkerChart({ group, names }) {
+function FailuresByWorkerChart({ group, names }) {
     const most = group.workers[0]?.count ?? 1, width = Math.min(100 / names.length, 8.3);
     return html`<svg height="22" aria-hidden="true">${names.map((name, i) => {
         const number = group.workers.find(one => one.name === name)?.count ?? 0;
@@ -104,8 +104,8 @@ function GroupRow({ group, names, workers, time, filter }) {
                 html`<small data-state="failing">will be tried again</small>`}
             <br />${summarize(group.message)}${" "}${variants.length > 1 && html`<small>(${
                 variants.length}${more > 0 ? "+" : ""} variants)</small>`}</td>
-        <td><p>${describeFailedWorkers(group, workers)}</p>
-            <${WorkerChart} group=${group} names=${names} /></td>
+        <td><p>${describeWhereFailed(group, workers)}</p>
+            <${FailuresByWorkerChart} group=${group} names=${names} /></td>
         <td class="time"><p>${describeFailurePeriod(group)}</p>
             <${TimeChart} group=${group} time=${time} /></td>
         <td class="acts">${(open || label) && html`<button class=${open ? "quiet" : ""}
@@ -145,7 +145,7 @@ function errorsTitle(found, kind, all) {
 }
 
 /** @param {{found: Found, further: () => void, looks: boolean}} $ */
-const SampleNote = ({ found, further, looks }) => html`<p><small>From the newest ${
+const PartialScanNote = ({ found, further, looks }) => html`<p><small>From the newest ${
     formatCount(found.looked)} failed jobs${found.looked_to &&
         `, back to ${formatTime(found.looked_to, true)}`}.</small>${" "}
     ${found.looked < FURTHER && html`<button onClick=${further} disabled=${looks}>
@@ -193,7 +193,7 @@ export function ErrorsPage() {
             filter=${filter} />`)}</tbody></table>
         ${rows.length > most && html`<p><button onClick=${() => setMost(Infinity)}>Show ${
             pluralize(rows.length - most, "smaller group")}</button></p>`}
-        ${shown.next && html`<${SampleNote} found=${shown} looks=${!found && !error}
+        ${shown.next && html`<${PartialScanNote} found=${shown} looks=${!found && !error}
             further=${() => setLook(FURTHER)} />`}
         ${!found && error && html`<p role="alert">${error.message}</p>`}`;
 }

@@ -58,8 +58,9 @@ export const formatFilter = filter =>
 
 /** Turns group and batch into words, which are also found in args and errors.
  * @param {Filter} filter */
-export const formatWiderFilter = ({ group, batch, ...filter }) => formatFilter({ ...filter, words: [
-    ...filter.words, ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
+export const formatWithGroupAsText = ({ group, batch, ...filter }) => formatFilter({
+    ...filter, words: [...filter.words,
+        ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
 
 /** Corrects misspelled keys: "stat:parked" becomes "state:parked". @param {string} text */
 export const correctFilterKeys = text => text.replace(/(?<!\S)(\w\w)\w*(?=:\S)/g, (word, begin) =>

@@ -1,7 +1,7 @@
 // Home: what needs attention first, then the queues.
 
 import { apiPath, post } from "./api.js";
-import { countQueued, queueOutlook, useAttention } from "./attention.js";
+import { countQueued, drainForecast, useAttention } from "./attention.js";
 import { LOOKED } from "./groups.js";
 import { ErrorGroupPanel, retryLabel } from "./retry.js";
 import { ActionButton, ChoiceButtons, CopyableCommand, DurationCell, LoadingOrError, NumberCell,
@@ -86,7 +86,7 @@ function AttentionList({ found: { items, older, reasons, workers } }) {
 /** @param {{queue: Queue, line: import("./past.js").Line, time: Axis,
  *          items: Thing[], blocked: boolean}} $ */
 function QueueRow({ queue, line, time, items, blocked }) {
-    const next = queueOutlook(queue, items), act = queue.paused ? "resume" : "pause";
+    const next = drainForecast(queue, items), act = queue.paused ? "resume" : "pause";
     return html`<tr>
         <th scope="row"><a href=${viewUrl("queue", { name: queue.queue })}>${queue.queue}</a></th>
         <${NumberCell} of=${queue.ready} />

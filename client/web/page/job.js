@@ -1,7 +1,7 @@
 // The page of one job: what happens to it on the left, its args and options on the right.
 
 import { apiPath, get, post } from "./api.js";
-import { NOT_KEPT, RunAgainForm, formatSubmitCommand, hasArgs } from "./again.js";
+import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./again.js";
 import { AttemptLog, Attempts } from "./attempts.js";
 import { BatchLink } from "./batches.js";
 import { useLiveJob } from "./follow.js";
@@ -16,7 +16,7 @@ import { hasRole, useCachedRead, useGet } from "./store.js";
 import { brokerNow, formatCount, formatDuration, formatExactTime, formatHhMmSs, formatProgress,
     formatRate, formatTime, pluralize } from "./text.js";
 import { StartConditions, StepWaitNotice, awaitedStep, describeStepWait, describeWaitReason,
-    displayState, hasEnded, stateAtStep } from "./waits.js";
+    displayState, hasEnded, stepWaitState } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const SOON_MS = 300000;  // a time this near is shown with seconds
@@ -84,7 +84,7 @@ const formatClockTime = time => {
 function jobTitle(job) {
     const { kind, error } = job, failed = error?.message || error?.code || "no reason given";
     if (job.stopping) return `${kind} is stopping`;
-    if (stateAtStep(job)) return `${kind} is ${describeStepWait(job)}`;
+    if (stepWaitState(job)) return `${kind} is ${describeStepWait(job)}`;
     switch (displayState(job)) {
     case "running": {
         const left = estimatePace(job.progress)?.left;
@@ -136,7 +136,7 @@ function JobActions({ job, open, turn }) {
             label}…</button> `;
     const retries = job.state === "parked" || (displayState(job) === "retry" && job.failures > 0);
     const delayed = !retries && job.state === "scheduled" && job.run_at !== null &&
-        !stateAtStep(job);  // it would only replay its steps and wait again
+        !stepWaitState(job);  // it would only replay its steps and wait again
     const step = awaitedStep(job);
     return html`<div>
         ${delayed && html`<${ActionButton} key="now" run=${act("run-now")} label="Run now" /> `}
@@ -147,7 +147,7 @@ function JobActions({ job, open, turn }) {
         ${step?.type === "sleep" && html`<${ActionButton} key="skip ${step.name}" need="submit"
             run=${() => sendSignal(job, step.name)} label="Skip sleep" /> `}
         ${isEndedOrParked(job) && hasRole("submit") &&
-            toggleButton("again", hasArgs(job) ? "Run again" : "Run again with new args")}
+            toggleButton("again", areArgsKept(job) ? "Run again" : "Run again with new args")}
         ${isActionOffered(job, "cancel") && toggleButton("cancel", "Cancel")}
         ${isActionOffered(job, "delete") && toggleButton("delete", "Delete")}
         <${CopyButton} text=${() => formatSubmitCommand(job)} label="Copy as command" /></div>`;
@@ -249,7 +249,7 @@ function JobView({ id }) {
             : html`<${ConfirmCancelOrDelete} key=${open} job=${job} what=${open} close=${close} />`}
         <${ProgressBar} job=${job} />
         ${job.state === "parked" && html`<${ParkedNotice} job=${job} />`}
-        ${stateAtStep(job) && html`<${StepWaitNotice} job=${job} />`}
+        ${stepWaitState(job) && html`<${StepWaitNotice} job=${job} />`}
         ${waits && job.failures > 0 && job.error &&
             html`<p>Last error: ${summarize(job.error.message || job.error.code)}</p>`}
         ${open === "again" && html`<${RunAgainForm} job=${job} close=${close} />`}
@@ -258,13 +258,13 @@ function JobView({ id }) {
         ${job.steps && html`<${StepsTable} job=${job} steps=${job.steps} />`}
         <div class="two">
             <section>
-                ${waits && !stateAtStep(job) && html`<${StartConditions} job=${job} />`}
+                ${waits && !stepWaitState(job) && html`<${StartConditions} job=${job} />`}
                 ${job.state === "completed" && html`<${ValueBlock} title="Result"
                     value=${job.result} none="No result." />`}
                 <${Attempts} job=${job} />
                 <${AttemptLog} job=${job} lines=${lines} />
             </section>
-            <section><${ValueBlock} title="Args" value=${job.args} none=${hasArgs(job) ? "null"
+            <section><${ValueBlock} title="Args" value=${job.args} none=${areArgsKept(job) ? "null"
                 : NOT_KEPT} />
             <${JobFacts} job=${job} /></section>
         </div>`;

@@ -3,9 +3,9 @@
 
 import { getNewestJobs, post } from "./api.js";
 import { HighlightedText, JobDetailsCell } from "./details.js";
-import { STATES, correctFilterKeys, formatFilter, formatWiderFilter } from "./find.js";
+import { STATES, correctFilterKeys, formatFilter, formatWithGroupAsText } from "./find.js";
 import { NewJobForm } from "./new.js";
-import { DONE, orderJobs } from "./orders.js";
+import { DONE, applyJobAction } from "./orders.js";
 import { ActionButton, ConfirmPrompt, CopyButton, DurationCell, LoadingOrError, PageHeading,
     escapeControls, html, orderWarningText } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
@@ -13,7 +13,7 @@ import { parseTime, useSearch } from "./search.js";
 import { hasRole, useCachedRead, useGet } from "./store.js";
 import { brokerNow, formatCount, formatTime, pluralize } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
-import { displayState, formatWaitDeadline, stateAtStep } from "./waits.js";
+import { displayState, formatWaitDeadline, stepWaitState } from "./waits.js";
 
 const OPEN = ["scheduled", "ready", "running"];
 const COUNTED = ["parked", "failing", "running", "ready", "blocked", "scheduled"];
@@ -83,7 +83,7 @@ function JobRow({ job, words, selected, select }) {
         <td data-state=${state}>${job.stopping ? "stopping" : state.replace("_", " ")}${
             ["scheduled", "retry"].includes(state) && job.run_at && html`${" "}
                 <small>${formatTime(job.run_at, true)}</small>`}${
-            stateAtStep(job) && html` <small>${formatWaitDeadline(job)}</small>`}</td>
+            stepWaitState(job) && html` <small>${formatWaitDeadline(job)}</small>`}</td>
         ${ms === undefined ? html`<td class="n mid"></td>` : html`<${DurationCell}
             class="mid" ms=${ms} />`}
         <td><a href=${viewUrl("job", { id: job.id })}><${HighlightedText} text=${job.kind}
@@ -184,7 +184,7 @@ function SelectionBar({ jobs, clear, whole, renew }) {
     const [known, setKnown] = useState(true);  // whether their states are up to date
     const [dialog, setDialog] = useState(/** @type {[Order, string, Job[]] | null} */ (null));
     const run = (/** @type {Order} */ what, /** @type {Job[]} */ some) => async () => {
-        setResult(await orderJobs(what, ids(some)));
+        setResult(await applyJobAction(what, ids(some)));
         setKnown(false);
         await renew(some);
         setKnown(true);
@@ -218,7 +218,7 @@ function SelectionBar({ jobs, clear, whole, renew }) {
  *          stop: () => void}} $ */
 function SearchFooter({ filter, page, looking, look, stop }) {
     const typed = formatFilter(filter), meant = page.jobs.length ? typed : correctFilterKeys(typed);
-    const wider = formatWiderFilter(filter);
+    const wider = formatWithGroupAsText(filter);
     const far = page.looked_to && (looking || page.jobs.length < 100 || needsJobScan(filter));
     return html`<p>${
         far && html`<small>Looked back to ${formatTime(page.looked_to ?? "")}.</small> `}

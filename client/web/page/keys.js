@@ -38,7 +38,7 @@ function focusAdjacentRow(step) {
     /** @type {HTMLElement | null | undefined} */ (row?.querySelector("a, button"))?.focus();
 }
 
-function toggleFocusedRow() {
+function toggleRowCheckbox() {
     const row = document.activeElement?.closest("tr");
     /** @type {HTMLElement | null | undefined} */ (row?.querySelector("[type=checkbox]"))?.click();
 }
@@ -49,7 +49,7 @@ const ACTS = {
     n: () => focusAdjacentRow(1),
     p: () => focusAdjacentRow(-1),
     k: () => focusAdjacentRow(-1),
-    x: toggleFocusedRow,
+    x: toggleRowCheckbox,
     a: () => (visibleElements("main .bar button:enabled")[0] ??
         visibleElements("main .head button")[0])?.focus(),
     l: toggleLiveUpdates,

@@ -5,7 +5,7 @@ import { formatFilter } from "./find.js";
 import { ActionButton, ChoiceButtons, NumberCell, TextField, closeOnEscape, escapeControls,
     html } from "./parts.js";
 import { viewUrl } from "./router.js";
-import { hasRole, isUnrestricted, useGet } from "./store.js";
+import { hasRole, hasUnscopedToken, useGet } from "./store.js";
 import { formatCount, formatTime } from "./text.js";
 import { useRef, useState } from "./vendor/hooks.js";
 
@@ -49,7 +49,7 @@ function LimitForm({ queue, old, close }) {
     const scopes = /** @type {Record<string, Draft>} */ ({
         "This queue": { queue }, "Each group": { queue, each_group: true },
         "One group": { queue, group_key: name },
-        ...isUnrestricted() && { "A kind": { kind: name } } });
+        ...hasUnscopedToken() && { "A kind": { kind: name } } });
     const named = { "One group": "Group", "A kind": "Kind" }[scope];
     const target = /** @type {Draft} */ (old ? limitScope(old) : scopes[scope]);
     const fields = FIELDS.filter(([key]) =>

@@ -80,5 +80,5 @@ startRouter();
 render(html`<${App} />`, document.body);
 void startStore();
 // Load the other views early, so that they also work after an update.
-const rest = () => Object.keys(VIEWS).forEach(name => loadView(name));
-addEventListener("load", () => setTimeout(rest, 1000));
+const preloadViews = () => Object.keys(VIEWS).forEach(name => loadView(name));
+addEventListener("load", () => setTimeout(preloadViews, 1000));

@@ -17,7 +17,7 @@ const chunkIds = ids => Array.from({ length: Math.ceil(ids.length / AT_ONCE) },
  * @param {"retry" | "delete" | "cancel"} what
  * @param {string[]} ids
  * @param {(asked: number) => void} [onProgress] gets the number of jobs sent so far */
-export async function orderJobs(what, ids, onProgress) {
+export async function applyJobAction(what, ids, onProgress) {
     let done = 0, asked = 0, why = "";
     try {
         for (const some of chunkIds(ids)) {

@@ -26,7 +26,7 @@ export const FIGURES =
 // ---- the time axis ----
 
 /** An axis of three days in half days, which makeTimeAxis() does not offer. */
-function halfDayAxis() {
+function threeDayAxis() {
     const step = DAY / 2;
     const shift = usesUtc() ? 0 : new Date(brokerNow()).getTimezoneOffset() * 60000;
     const end = (Math.floor((brokerNow() - shift) / step) + 1) * step + shift,
@@ -42,7 +42,7 @@ function halfDayAxis() {
 
 export const SPANS = /** @type {Record<string, {span: string, axis: () => Axis}>} */ ({
     "1 hour": { span: "1h", axis: () => makeTimeAxis(HOUR * 5 / 6) },
-    "3 days": { span: "3d", axis: halfDayAxis },
+    "3 days": { span: "3d", axis: threeDayAxis },
 });
 
 /** @typedef {ReturnType<typeof makeTimeAxis>} Axis */
@@ -58,7 +58,7 @@ export function useQueueHistory(figure, span) {
     const { data } =
         useCachedRead(`history ${JSON.stringify(params)}`, () => get("history", params), 20000);
     const past = /** @type {History | null} */ (data);
-    const lines = new Map(past?.queues.map(one => [one.queue, medianSeries(one[key])]));
+    const lines = new Map(past?.queues.map(one => [one.queue, plainOrP50Series(one[key])]));
     const begin = Date.parse(past?.begin ?? "");
     /** @param {Queue} queue @returns {Line} */
     const of = queue => [
@@ -70,7 +70,7 @@ export function useQueueHistory(figure, span) {
         /** @type {Line} */
         const line = Array.from({ length: past?.points ?? 0 }, (_, i) =>
             [begin + i * (past?.step_s ?? 0) * 1000, null]);
-        for (const values of [...lines.values(), medianSeries(past?.others?.[key])])
+        for (const values of [...lines.values(), plainOrP50Series(past?.others?.[key])])
             values.forEach((value, i) => {
                 if (value !== null) line[i][1] = (line[i][1] ?? 0) + value;
             });
@@ -81,7 +81,7 @@ export function useQueueHistory(figure, span) {
 }
 
 /** @param {Points | Spans | undefined} values @returns {Points} */
-const medianSeries = values => (Array.isArray(values) ? values : values?.p50) ?? [];
+const plainOrP50Series = values => (Array.isArray(values) ? values : values?.p50) ?? [];
 
 // ---- pictures ----
 

@@ -2,8 +2,8 @@
 // newest jobs.
 
 import { apiPath, get, getOldestReadyJobs, post } from "./api.js";
-import { countQueued, growthPerSecond, isGrowing, isHeldByLimits,
-    queueOutlook } from "./attention.js";
+import { countQueued, drainForecast, growthPerSecond, isGrowing,
+    isHeldByLimits } from "./attention.js";
 import { Chart, UNITS, loadStyleSheet } from "./charts.js";
 import { GroupsTable, QueueLimits } from "./limits.js";
 import { SPANS, shownDataTime } from "./past.js";
@@ -13,7 +13,7 @@ import { currentRoute, viewUrl } from "./router.js";
 import { useCachedRead, useGet } from "./store.js";
 import { durationParts, formatCount, formatDuration, formatRate, formatTime,
     pluralize } from "./text.js";
-import { describeWaitReason, displayState, stateAtStep } from "./waits.js";
+import { describeWaitReason, displayState, stepWaitState } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const LOOKED = 200;  // how many of the oldest waiting jobs are examined
@@ -27,7 +27,7 @@ await loadStyleSheet("charts.css");
 /** @typedef {{key: string, reason: string, jobs: Job[]}} Waits jobs of one kind, for one reason */
 
 /** @param {string} queue @returns {Promise<{groups: Waits[], looked: number}>} */
-async function readWaitingGroups(queue) {
+async function readReadyByKindAndReason(queue) {
     const jobs = await getOldestReadyJobs(queue, LOOKED);
     /** @type {Map<string, Waits>} */
     const groups = new Map();
@@ -60,7 +60,7 @@ const WaitingJobs = ({ queue, groups, looked }) => html`
 /** @param {Queue} queue @param {Waits[]} groups */
 function queueTitle(queue, groups) {
     const name = queue.queue, stuck = groups.find(group => group.reason === "no_worker");
-    const { ms } = queueOutlook(queue, []);
+    const { ms } = drainForecast(queue, []);
     if (queue.paused) return `${name} is paused`;
     if (queue.partly_paused) return `${name} is paused at some shards only`;
     if (stuck) return `${name} is waiting: no worker handles ${stuck.jobs[0].kind}`;
@@ -169,7 +169,7 @@ function JobRow({ job }) {
         ? Date.parse(job.finished_at) - Date.parse(job.started_at) : null;
     const failed = job.state !== "completed" && job.error;
     const state = job.failures > 0 && displayState(job) === "retry" ? "failing"
-        : job.blocked ? "blocked" : stateAtStep(job) ?? job.state;
+        : job.blocked ? "blocked" : stepWaitState(job) ?? job.state;
     return html`<tr>
         <td data-state=${state}>${state.replace("_", " ")}</td><${DurationCell}
             class="mid" ms=${took} />
@@ -192,7 +192,8 @@ function NewestJobs({ queue, jobs }) {
 export function QueuePage() {
     const name = currentRoute().params.get("name") ?? "";
     const { data: queues, error } = useGet("queues");
-    const { data: waiting } = useCachedRead(`waiting ${name}`, () => readWaitingGroups(name), 3000);
+    const { data: waiting } = useCachedRead(`waiting ${name}`,
+        () => readReadyByKindAndReason(name), 3000);
     const jobs = /** @type {Job[]} */ (useGet("jobs", { queue: name, limit: NEWEST }).data?.jobs
         ?? []);
     if (!queues) return html`<${LoadingOrError} title=${name} error=${error} />`;

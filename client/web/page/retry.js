@@ -3,7 +3,7 @@
 
 import { get } from "./api.js";
 import { FIRST } from "./groups.js";
-import { exportJobs, orderJobs } from "./orders.js";
+import { applyJobAction, exportJobs } from "./orders.js";
 import { ActionButton, ConfirmPrompt, CopyButton, escapeControls, html, orderWarningText,
     summarize } from "./parts.js";
 import { viewUrl } from "./router.js";
@@ -18,7 +18,7 @@ const SHOWN = 5;  // jobs
  *     variants: Group["variants"]}} Opened */
 
 /** Shows what became of the one job that was retried as a test. @param {{id: string}} $ */
-function RetryOutcome({ id }) {
+function RetriedJobStatus({ id }) {
     const { data: job, error } = useGet(`jobs/${id}`, {}, 1000);
     if (error?.isGone)
         return html`<span role="status">Retried one: it finished and is no longer kept,
@@ -66,7 +66,7 @@ function ExportButton({ ids, name }) {
 
 /** Says to which queue retried jobs go, and how many jobs are ahead of them.
  * @param {Opened} opened @param {Queue[] | null} queues */
-function describeRetryTarget({ queues: [queue, other], ids }, queues) {
+function describeRetryQueue({ queues: [queue, other], ids }, queues) {
     const one = ids.length === 1, they = one ? "It goes" : "They go";
     const reset = `and ${one ? "its" : "their"} attempts start over`;
     if (other) return `${they} back to their queues, ${reset}.`;
@@ -76,7 +76,7 @@ function describeRetryTarget({ queues: [queue, other], ids }, queues) {
 }
 
 /** @param {{opened: Opened, group: Group, over: () => void, children?: any}} $ */
-function GroupActions({ opened, group, over, children }) {
+function ErrorGroupActions({ opened, group, over, children }) {
     const [tried, setTried] = useState("");
     const [asks, setAsks] = useState(false);
     const [sent, setSent] = useState(0);
@@ -85,7 +85,7 @@ function GroupActions({ opened, group, over, children }) {
     const ids = opened.ids.filter(id => id !== tried), number = formatCount(ids.length);
     const all = (/** @type {"retry" | "delete"} */ what) => async () => {
         try {
-            setResult(await orderJobs(what, ids, ids.length > 1000 ? setSent : undefined));
+            setResult(await applyJobAction(what, ids, ids.length > 1000 ? setSent : undefined));
             over();
         } finally {
             setSent(0);
@@ -95,7 +95,7 @@ function GroupActions({ opened, group, over, children }) {
         ${group.kind && html`<a href=${viewUrl("jobs", { q: `kind:${group.kind}` })}>View them</a>`}
         </div>`;
     const one = async () => {
-        await orderJobs("retry", [opened.ids[0]]);
+        await applyJobAction("retry", [opened.ids[0]]);
         setTried(opened.ids[0]);
     };
     return html`<div class="head under">
@@ -107,19 +107,20 @@ function GroupActions({ opened, group, over, children }) {
             onClick=${() => setAsks(!asks)}>Delete ${number}…</button>`}
         ${ids.length > 0 && html`<${ExportButton} ids=${ids} name="${group.kind} ${group.code}" />
             <${CopyButton} class="mid" label="Copy IDs" text=${ids.join("\n")} />`}${children}
-        ${hasRole("operate") && html`<small>${describeRetryTarget(opened, queues)}</small>`}</div>
+        ${hasRole("operate") && html`<small>${describeRetryQueue(opened, queues)}</small>`}</div>
         ${asks && html`<${ConfirmPrompt} label="Delete ${number}" run=${all("delete")}
             close=${() => setAsks(false)}>${
             orderWarningText("delete", pluralize(ids.length, "job"))}<//>`}
-        ${tried && html`<p class="ask"><${RetryOutcome} id=${tried} /></p>`}
+        ${tried && html`<p class="ask"><${RetriedJobStatus} id=${tried} /></p>`}
         ${sent > 0 && html`<p class="ask"><small>${formatCount(sent)} of ${number}</small></p>`}`;
 }
 
 /** The action for failing jobs. They are retried anyway, but need not wait once the cause is
  * mended. @param {{opened: Opened, group: Group}} $ */
-const RetryNow = ({ opened: { ids }, group }) => html`<div class="head under">
+const RetryFailingJobs = ({ opened: { ids }, group }) => html`<div class="head under">
     <${ActionButton} class="go" label="Retry ${formatCount(ids.length)} now"
-        run=${() => orderJobs("retry", ids)} done=${(/** @type {string} */ result) => result} />
+        run=${() => applyJobAction("retry", ids)}
+        done=${(/** @type {string} */ result) => result} />
     <a href=${viewUrl("jobs", { q: groupSearchQuery(group) })}>View them</a>
     <small>Each is tried again by itself until its attempts are used up.</small></div>`;
 
@@ -157,8 +158,8 @@ export function ErrorGroupPanel({ group, filter = { look: FIRST }, children }) {
     const output = jobs[0]?.attempts.at(-1)?.log?.trimEnd() || long;
     return html`${output && html`<pre tabindex="0">${escapeControls(output)}</pre>`}
         <${MessageVariants} opened=${opened} />
-        ${group.failing ? html`<${RetryNow} opened=${opened} group=${group} />`
-            : html`<${GroupActions} opened=${opened} group=${group}
+        ${group.failing ? html`<${RetryFailingJobs} opened=${opened} group=${group} />`
+            : html`<${ErrorGroupActions} opened=${opened} group=${group}
                 over=${() => setOver(true)}>${children}<//>`}
         ${!over && html`<${NewestJobs} jobs=${jobs.slice(0, SHOWN)} more=${ids.length - SHOWN}
             group=${group} />`}`;

@@ -47,7 +47,7 @@ async function readFailedRuns() {
 /** @param {Past} past @param {Outcomes | undefined} failed @returns {Outcomes} */
 function mergeRunOutcomes({ runs, days }, failed) {
     const all = new Map([...failed ?? []].filter(([, { date }]) =>
-        !days.has(date) || !isDayComplete(days.get(date))));
+        !days.has(date) || !didAllRunsComplete(days.get(date))));
     for (const { job, job_state: state, nominal_time: time } of runs)
         if (job && state) all.set(job, { date: formatDate(time), state });
     return all;
@@ -55,7 +55,7 @@ function mergeRunOutcomes({ runs, days }, failed) {
 
 /** Whether all jobs that were fired on this day have completed.
  * @param {CalendarDay | undefined} one */
-const isDayComplete = one => Boolean(one && one.completed >= one.fired);
+const didAllRunsComplete = one => Boolean(one && one.completed >= one.fired);
 
 /** Reads the calendar in the displayed time zone, or in UTC if the server does not know that zone.
  * @returns {Promise<Calendar>} */
@@ -75,7 +75,7 @@ async function readSchedulesWithHistory() {
     const begin = (/** @type {Schedule} */ { last }) =>
         Math.min(brokerNow() - 2 * DAY, last?.job ? Date.parse(last.nominal_time) : Infinity);
     const gaps = past.filter(({ schedule, days }) => [...days.values()].some(one =>
-        one.date >= formatDate(begin(schedule)) && !isDayComplete(one) ||
+        one.date >= formatDate(begin(schedule)) && !didAllRunsComplete(one) ||
         recent.includes(one.date) && (one.missed || one.skipped))).slice(0, LOOKED);
     for (let i = 0; i < gaps.length; i += 4)
         await Promise.all(gaps.slice(i, i + 4).map(async one => {
@@ -238,7 +238,7 @@ function LastRun({ past: { schedule: { last: run }, days }, jobs }) {
     if (!run) return null;
     const time = formatTime(run.nominal_time, true), job = jobs.get(run.job ?? "")?.state;
     const completed = run.verdict === "fired" &&
-        isDayComplete(days.get(formatDate(run.nominal_time)));
+        didAllRunsComplete(days.get(formatDate(run.nominal_time)));
     const state = completed ? "completed"
         : job && (run.verdict === "fired" || STUCK.includes(job)) ? job : run.verdict;
     return html`<span data-state=${state} title=${stateText(state)}>${run.job

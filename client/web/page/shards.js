@@ -38,7 +38,7 @@ const mergeWorkers = (a, b) => ({ ...a, state: a.state === "alive" ? b.state : a
         [...a.failing, ...b.failing]) });
 
 /** Brokers whose settings differ keep their own rows. @param {Limit} one */
-const limitKey = one => JSON.stringify({ ...one, used: 0, held_until: 0, held_by: 0 });
+const limitMergeKey = one => JSON.stringify({ ...one, used: 0, held_until: 0, held_by: 0 });
 
 /** @param {Limit} a @param {Limit} b */
 const mergeLimits = (a, b) => ({ ...a.held_until ? a : b, shards: (a.shards ?? 1) + 1,
@@ -48,7 +48,7 @@ const mergeLimits = (a, b) => ({ ...a.held_until ? a : b, shards: (a.shards ?? 1
 export const MERGES = new Map(Object.entries({
     queues: makeRowMerger(one => one.queue, mergeQueues),
     workers: makeRowMerger(one => one.session, mergeWorkers),
-    limits: makeRowMerger(limitKey, mergeLimits) }));
+    limits: makeRowMerger(limitMergeKey, mergeLimits) }));
 
 /** Describes the missing shards. @param {string} header Muster-Missing-Shards */
 export function describeMissingShards(header) {

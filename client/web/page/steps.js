@@ -27,7 +27,7 @@ function stepTimes(job, step) {
 /** Where each of these times is drawn, in percent. The distance between neighbours grows with the
  * logarithm of their difference: order and overlap are true, and 20 ms are visible beside a week.
  * @param {number[]} times */
-function logScale(times) {
+function logGapScale(times) {
     const sorted = [...new Set(times)].sort((a, b) => a - b);
     let total = 0;
     const places = new Map(sorted.map((time, i) =>
@@ -85,7 +85,7 @@ function ElapsedCell({ since }) {
 }
 
 /** @param {{job: Job, step: Step, times: ReturnType<typeof stepTimes>,
- *          x: ReturnType<typeof logScale>, open: boolean, toggle: () => void}} $ */
+ *          x: ReturnType<typeof logGapScale>, open: boolean, toggle: () => void}} $ */
 function StepRow({ job, step, times: { begin, end, limit, ongoing }, x, open, toggle }) {
     const state = stepDisplayState(job, step), width = Math.max(x(limit) - x(begin), THINNEST);
     const passed = limit > end ? width * (end - begin) / (limit - begin) : width;
@@ -119,7 +119,7 @@ export function StepsTable({ job, steps }) {
         : steps.filter(({ name, state }, i) => i >= steps.length - LATEST || name === opened ||
             state === "open" || state === "failed");
     const times = shown.map(step => stepTimes(job, step));
-    const x = logScale(times.flatMap(({ begin, limit }) => [begin, limit]));
+    const x = logGapScale(times.flatMap(({ begin, limit }) => [begin, limit]));
     return html`<div class="head"><h2>Steps</h2>${pages.length > 0 && html`
             <small>${formatCount(shown.length)} of ${formatCount(steps.length)}</small>
             <${ChoiceButtons} label="Steps to show" words=${["Latest", ...pages]}

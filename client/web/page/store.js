@@ -160,7 +160,7 @@ export const brokerVersions = () =>
     [...new Set([...brokers.values()].map(one => describeVersion(one.stats)))].sort().join(", ");
 
 /** Adds up the latest statistics of all brokers. @param {Stats} newest */
-function mergeStats(newest) {
+function mergeShardStats(newest) {
     brokers.set(newest.shard, { stats: newest, at: Date.now() });
     for (const [shard, { at }] of brokers) {
         if (Date.now() - at > LATE_MS) busyUntil = Date.now() + FADE_MS;  // it may be missing
@@ -193,7 +193,7 @@ function onBrokerStats(stats) {
     clearTimeout(lateTimer);
     lateTimer = setTimeout(() => { store.live = false; notifyWatchers(); },
         stream?.open() ? LATE_MS : SILENT_MS);
-    const all = stats && mergeStats(stats);
+    const all = stats && mergeShardStats(stats);
     if (!store.held) store.stats = all;
     const { cut, away } = store;
     store.cut = false;
@@ -222,7 +222,7 @@ export async function pollStats() {
     askedAt = Date.now();
     try {
         const { session } = store;
-        const what = !session || isUnrestricted() ? "stats" : session.queues.length ? "queues"
+        const what = !session || hasUnscopedToken() ? "stats" : session.queues.length ? "queues"
             : "schedules";
         const answer = await get(what, what === "stats" ? { all: true } : {}).catch(error => {
             if (what === "stats" && error.status === 403) return null;
@@ -294,7 +294,7 @@ export const sessionLoaded = loadSession();
 export async function startStore() {
     await sessionLoaded;
     if (store.locked) return;
-    if (!store.session || isUnrestricted())
+    if (!store.session || hasUnscopedToken())
         stream = listenToStream("events?topic=broker.stats&topic=worker",
             { message: onEvent, gap: refreshAll });
     void pollStats();
@@ -310,7 +310,7 @@ export async function startStore() {
 
 /** Whether the token is for all queues and schedules. Others may not ask about brokers and
  * workers, and each refusal would be logged. */
-export const isUnrestricted = () => store.session !== null && !store.session.queues.length &&
+export const hasUnscopedToken = () => store.session !== null && !store.session.queues.length &&
     !store.session.schedules.length;
 
 export function toggleLiveUpdates() {

@@ -32,7 +32,7 @@ export const hasEnded = job => ["completed", "cancelled", "expired"].includes(jo
 
 /** Returns the state to show for a job that waits at a step, or undefined for other jobs.
  * @param {Job} job @returns {string | undefined} */
-export const stateAtStep = job => AT_STEP[job.waits?.reason ?? ""];
+export const stepWaitState = job => AT_STEP[job.waits?.reason ?? ""];
 
 /** Returns the sleep, wait or call at which the job waits. Earlier open steps are left over from an
  * older version of its code. @param {Job} job */
@@ -58,11 +58,11 @@ export function describeStepWait(job) {
 /** Returns the state to show for a job, which also selects its symbol. @param {Job} job */
 export const displayState = job => job.blocked ? "blocked"
     : job.waits && REASONS.includes(job.waits.reason) ? job.waits.reason
-    : stateAtStep(job) ?? job.state;
+    : stepWaitState(job) ?? job.state;
 
 /** Returns why a job waits, as the text that follows "KIND is waiting: ". @param {Job} job */
 export function describeWaitReason(job) {
-    if (stateAtStep(job)) return describeStepWait(job);
+    if (stepWaitState(job)) return describeStepWait(job);
     const texts = /** @type {Record<string, string>} */ ({
         paused: `queue ${job.queue} is paused`,
         no_worker: `no worker of queue ${job.queue} handles it`,
@@ -96,7 +96,7 @@ const listWorkerNames = workers => workers.slice(0, 5).map(one => one.name).join
     (workers.length > 5 ? ` and ${workers.length - 5} more` : "");
 
 /** Returns a text for each of the CONDITIONS. @param {Job} job @param {Worker[]} workers */
-function describeConditions(job, workers) {
+function startConditionTexts(job, workers) {
     const fits = capableWorkers(job, workers), reason = job.waits?.reason;
     const serve = workers.filter(one => one.queues.includes(job.queue));
     const elsewhere = workers.filter(one => one.kinds.includes(job.kind));
@@ -202,7 +202,7 @@ export function StartConditions({ job }) {
     const reason = waitReason(job);
     if (reason in HELD) return html`<${HeldBackNotice} job=${job} />`;
     const failed = CONDITIONS.findIndex(([, reasons]) => reasons.includes(reason));
-    const texts = describeConditions(job, data ?? []);
+    const texts = startConditionTexts(job, data ?? []);
     if (!data && !error) texts[2] = "";  // not known yet
     if (error) texts[2] = describeWaitReason(job);
     return html`<div class="head"><h2>What it needs to start</h2></div>

@@ -40,7 +40,7 @@ async function readRunningJobs() {
 
 /** Returns the running jobs of each worker, and since when each failing worker has failed all
  * its runs. */
-async function readRecentRuns() {
+async function readRunsAndFailStreaks() {
     const [now, last] = await Promise.all([readRunningJobs(), getNewestJobs({}, LOOKED)]);
     /** @type {Map<string, Piece[]>} */
     const runs = new Map();
@@ -78,7 +78,7 @@ const workerDisplayState = (worker, fails) => worker.drained ? "draining"
 
 /**
  * @param {Worker[]} workers @param {WorkersHistory | null} past
- * @param {Awaited<ReturnType<typeof readRecentRuns>> | null} known @returns {Row[]}
+ * @param {Awaited<ReturnType<typeof readRunsAndFailStreaks>> | null} known @returns {Row[]}
  */
 function buildWorkerRows(workers, past, known) {
     const names = new Map(workers.map(one => [one.name, 0]));
@@ -156,7 +156,7 @@ function DrainButton({ worker: { session, drained, running }, class: look = "qui
 }
 
 /** @param {{job: Job}} $ */
-const SlotRow = ({ job }) => html`<tr>
+const RunningJobRow = ({ job }) => html`<tr>
     <th scope="row" data-state="running"><a href=${viewUrl("job", { id: job.id })}>${
         job.kind}</a></th>
     <td><small>since ${formatTime(job.started_at ?? brokerNow())}</small></td>
@@ -184,7 +184,7 @@ function WorkerDetails({ worker }) {
             since ${formatTime(fault.since, true)}: ${
             escapeControls(fault.message ?? fault.code)}</p>`)}
         <table class="stack"><tbody>${jobs.map(job =>
-            html`<${SlotRow} key=${job.id} job=${job} />`)}</tbody></table>
+            html`<${RunningJobRow} key=${job.id} job=${job} />`)}</tbody></table>
         <p>${ids.length < worker.running &&
             html`<small>${formatCount(worker.running - ids.length)} more
             running. </small>`}${free > 0 && `${pluralize(free, "free slot")}. `}
@@ -285,7 +285,7 @@ function workersTitle(here, lost) {
 export function WorkersPage() {
     const { data: workers, error } = useGet("workers");
     const { data: past } = useGet("workers/history", {}, 10000);
-    const { data: known } = useCachedRead("runs", readRecentRuns, 5000);
+    const { data: known } = useCachedRead("runs", readRunsAndFailStreaks, 5000);
     const typed = currentRoute().params.get("q") ?? "", words = typed.trim();
     if (!workers) return html`<${LoadingOrError} title="Workers" error=${error} />`;
     const time = makeTimeAxis(SHOWN_MS), order = new Intl.Collator("en", { numeric: true });

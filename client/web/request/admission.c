@@ -51,17 +51,17 @@ void admission_reload_tokens(struct web *w)
     }
     tokens_replace(w->rules.tokens, &newer);
     log_line("info", "tokens reloaded: %zu", w->rules.tokens->by_name.count);
-    admission_end_revoked(w);
+    admission_end_revoked_requests(w);
 }
 
-bool admission_is_still_valid(const struct request *r)
+bool admission_token_still_valid(const struct request *r)
 {
     return !r->grant.token || grant_is_valid(&r->grant, now_unix());
 }
 
-void admission_end_revoked(struct web *w)
+void admission_end_revoked_requests(struct web *w)
 {
-    http_end_revoked_streams(w->http, admission_is_still_valid);
+    http_end_revoked_streams(w->http, admission_token_still_valid);
     pending_end_revoked(w);
 }
 
@@ -134,7 +134,7 @@ void admission_log_refusal(const struct request *r, const char *why)
 
 /* Logs a request that changes something, and records it for the audit. Submits are left out, since
  * there are too many. */
-static void log_order(struct request *r)
+static void log_and_audit_order(struct request *r)
 {
     struct token *token = r->grant.token;
     char order[ORDER_BYTES], user[USER_BYTES];
@@ -217,7 +217,7 @@ bool admission_check(struct request *r)
     if (verdict.status != 401 && !parse_user_header(r))
         return false;
     if (!verdict.status) {
-        log_order(r);
+        log_and_audit_order(r);
         return true;
     }
     /* The page asks for its session without a token to learn whether to show the sign-in form. That

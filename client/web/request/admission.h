@@ -10,9 +10,9 @@ int admission_load_tokens(struct web *w, char *why, size_t why_size) MUSTER_MUST
 /* Reads the tokens file again. After an error, which is logged, the old tokens remain in use. */
 void admission_reload_tokens(struct web *w);
 /* Whether the request is still allowed. Check this repeatedly for long-lasting requests. */
-bool admission_is_still_valid(const struct request *r);
+bool admission_token_still_valid(const struct request *r);
 /* Ends the streams and waiting requests whose tokens have expired or were revoked. */
-void admission_end_revoked(struct web *w);
+void admission_end_revoked_requests(struct web *w);
 listen_check_fn admission_check_listen_address;
 
 /* Whether r->route may be used; otherwise answers the request. Sets r->grant: handlers must check

@@ -60,7 +60,7 @@ static struct order *find_open_order(const struct request *r)
     return NULL;
 }
 
-void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count)
+void audit_record_job_ids(const struct request *r, const uint64_t *ids, size_t count)
 {
     struct order *o = find_open_order(r);
     if (!o)
@@ -73,7 +73,7 @@ void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count)
     log_line("info", "audit: jobs token=%s count=%zu first=%s", o->who, count, o->name);
 }
 
-void audit_set_body(const struct request *r, const json_t *body)
+void audit_record_body(const struct request *r, const json_t *body)
 {
     struct order *o = find_open_order(r);
     struct buf text;

@@ -9,9 +9,9 @@
 /* Records an order that is about to be carried out. */
 void audit_record_order(const struct request *r);
 /* Adds the jobs that an order's body lists to its record, and logs them. `count` must not be 0. */
-void audit_set_jobs(const struct request *r, const uint64_t *ids, size_t count);
+void audit_record_job_ids(const struct request *r, const uint64_t *ids, size_t count);
 /* Stores an order's body as the parameters in its record, and logs it. */
-void audit_set_body(const struct request *r, const json_t *body);
+void audit_record_body(const struct request *r, const json_t *body);
 /* Records the HTTP status if the request was an order. Call it when any request ends. */
 void audit_record_status(const struct request *r);
 

@@ -18,7 +18,7 @@
 
 /* ---- time ---- */
 
-void pending_add(struct pending *p, struct request *r, uint64_t more_ms)
+void pending_start_timeout(struct pending *p, struct request *r, uint64_t more_ms)
 {
     p->request = r;
     p->held = more_ms > 0;
@@ -57,7 +57,7 @@ void pending_end_revoked(struct web *w)
 {
     LIST_FOREACH_SAFE (it, &w->pending) {
         struct pending *p = CONTAINER_OF(it, struct pending, link);
-        if (!p->held || admission_is_still_valid(p->request))
+        if (!p->held || admission_token_still_valid(p->request))
             continue;
         pending_remove(p);
         p->late(p, MUSTER_EDENIED);
@@ -90,7 +90,7 @@ static bool is_order_message(unsigned type)
            type == MSG_SIGNAL;
 }
 
-static struct turns *turns_for_question(struct web *w, const struct ask *a)
+static struct turns *concurrency_limiter_for(struct web *w, const struct ask *a)
 {
     enum msg_type type = a->request.type;
     if (type == MSG_LIST || type == MSG_BATCH_RESULTS)
@@ -104,7 +104,7 @@ static bool has_free_turn(const struct web *w, const struct turns *t)
     return !t || t->busy < most_at_once[t - w->turns];
 }
 
-void pending_note_missing_shards(struct request *r)
+void pending_set_missing_shards_header(struct request *r)
 {
     struct buf *list = &r->missing_shards;
     const char *endpoint;
@@ -128,7 +128,7 @@ static void on_reply(void *user, int error, muster_reply_t *reply);
 static int send_question(struct pending_question *a, const struct ask *question)
 {
     if (question->whom == ASK_CONNECTED || question->whom == ASK_EVERYBODY)
-        pending_note_missing_shards(a->pending.request);
+        pending_set_missing_shards_header(a->pending.request);
     int error =
         client_ask_async(a->pending.request->web->client, question, on_reply, a, &a->question);
     if (!error && a->turns)
@@ -188,7 +188,7 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
 {
     /* An order for many jobs asks repeatedly, and its token may have been revoked in the
      * meantime. */
-    bool allowed = admission_is_still_valid(r);
+    bool allowed = admission_token_still_valid(r);
     struct pending_question *a = allowed ? calloc(1, sizeof *a) : NULL;
     int error = allowed ? MUSTER_ENOMEM : MUSTER_EDENIED;
     if (a) {
@@ -196,7 +196,7 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
         a->is_order = is_order_message(question->request.type);
         a->pending.late = on_timeout;
         a->pending.request = r;
-        a->turns = turns_for_question(r->web, question);
+        a->turns = concurrency_limiter_for(r->web, question);
         list_init(&a->link);
         error = has_free_turn(r->web, a->turns) ? send_question(a, question) : 0;
     }
@@ -211,7 +211,7 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
         a->ask.ids = question->id_count ? &a->id : NULL;
         list_push_back(&a->turns->waiting, &a->link);
     }
-    pending_add(&a->pending, r, question->patience_ms);
+    pending_start_timeout(&a->pending, r, question->patience_ms);
 }
 
 /* ---- answers ---- */
@@ -225,7 +225,7 @@ const char *pending_error_text(struct request *r, int error)
     if (error != MUSTER_ENOBROKER || muster_client_status(r->web->client, &status) ||
         !status.connected)
         return problem_text(error);
-    pending_note_missing_shards(r);
+    pending_set_missing_shards_header(r);
     for (size_t i = 0; used < size && (endpoint = brokers_endpoint_at(r->web->client, i)); i++) {
         const char *lead = used ? "," : "no answer from";
         size_t room = (size_t)(size - used);
@@ -267,7 +267,7 @@ void answer_msgpack(struct request *r, unsigned status, struct slice value)
 {
     struct buf text;
     buf_init(&text, ANSWER_MAX_BYTES);
-    if (value.len && !redact_for_reader(value, !grant_is_unrestricted(&r->grant), &text) &&
+    if (value.len && !redact_to_json_for_scope(value, !grant_is_unrestricted(&r->grant), &text) &&
         !buf_append(&text, "\n", 1))
         http_answer(r, status, "application/json", &text);
     else

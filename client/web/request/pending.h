@@ -24,7 +24,7 @@ struct pending {
 
 /* Starts a wait whose deadline is --timeout plus `more_ms` from now. With `more_ms`, the wait
  * counts as held. */
-void pending_add(struct pending *p, struct request *r, uint64_t more_ms);
+void pending_start_timeout(struct pending *p, struct request *r, uint64_t more_ms);
 void pending_remove(struct pending *p);
 /* Calls `late` for each wait whose deadline has passed. */
 void pending_expire_overdue(struct web *w, uint64_t now_ms);
@@ -45,7 +45,7 @@ typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *repl
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
 /* Records the shards that are unreachable now for the header Muster-Missing-Shards, unless some are
  * recorded already. */
-void pending_note_missing_shards(struct request *r);
+void pending_set_missing_shards_header(struct request *r);
 /* Like problem_text(), but names the missing shards if others answer. Valid until the next call. */
 const char *pending_error_text(struct request *r, int error);
 /* Answers with the error of a question. `about` says what it referred to, or is "". */

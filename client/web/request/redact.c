@@ -41,7 +41,7 @@ static bool is_user_data_key(struct slice key)
 /* Copies a job's `waits` without the ID of the job that holds its kind, which may be in a queue
  * that the reader cannot see. The ID is in `job`, and in the text "kind K is held until T by job
  * ID; ...". */
-static int redact_holding_job(struct copy *c)
+static int redact_job_id_in_waits(struct copy *c)
 {
     struct slice waits;
     char text[1024];
@@ -79,7 +79,7 @@ static int copy_redacted_pair(struct copy *c, bool in_user_data)
     if (key.kind != WIRE_STR)
         return copy_redacted_value(c, in_user_data);
     if (c->some_queues && !in_user_data && slice_is(key.bytes, "waits"))
-        return redact_holding_job(c);
+        return redact_job_id_in_waits(c);
     if (!in_user_data || !is_hidden_key(key.bytes))
         return copy_redacted_value(c, in_user_data || is_user_data_key(key.bytes));
     wire_cstr(c->to, REDACT_TEXT);
@@ -111,7 +111,7 @@ static int copy_redacted_value(struct copy *c, bool in_user_data)
     return error;
 }
 
-int redact_for_reader(struct slice value, bool some_queues, struct buf *out)
+int redact_to_json_for_scope(struct slice value, bool some_queues, struct buf *out)
 {
     struct buf shown;
     if (!hidden_keys && !some_queues)
@@ -130,7 +130,7 @@ int redact_for_reader(struct slice value, bool some_queues, struct buf *out)
 
 int redact_to_json(struct slice value, struct buf *out)
 {
-    return redact_for_reader(value, false, out);
+    return redact_to_json_for_scope(value, false, out);
 }
 
 int redact_in_args(json_t *args)

@@ -17,7 +17,8 @@ void redact_set_hidden_keys(const char *keys);
 int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
 /* Like redact_to_json(). If the reader's token covers only `some_queues`, it also leaves out which
  * job holds a kind. */
-int redact_for_reader(struct slice value, bool some_queues, struct buf *out) MUSTER_MUSTCHECK;
+int redact_to_json_for_scope(struct slice value, bool some_queues,
+                             struct buf *out) MUSTER_MUSTCHECK;
 /* Replaces the values of the hidden keys in `args`, in place. Returns 0 or MUSTER_ENOMEM. */
 int redact_in_args(json_t *args) MUSTER_MUSTCHECK;
 

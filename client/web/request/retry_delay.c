@@ -8,7 +8,7 @@
 #define MIN_MS 10
 #define MAX_MS 200
 
-static void on_pause_end(struct pending *pending, int error)
+static void retry_or_give_up(struct pending *pending, int error)
 {
     struct retry_delay *p = CONTAINER_OF(pending, struct retry_delay, pending);
     if (error)
@@ -22,7 +22,7 @@ void retry_delay_reset(struct retry_delay *p)
     p->until_ms = 0;
 }
 
-void retry_delay_wait(struct retry_delay *p, struct request *r)
+void retry_delay_schedule_retry(struct retry_delay *p, struct request *r)
 {
     uint64_t now_ms = clock_ms();
     p->ms = p->until_ms ? 2 * p->ms : MIN_MS;
@@ -34,8 +34,8 @@ void retry_delay_wait(struct retry_delay *p, struct request *r)
         p->over(r, MUSTER_EBUSY);
         return;
     }
-    p->pending.late = on_pause_end;
-    pending_add(&p->pending, r, 0);
+    p->pending.late = retry_or_give_up;
+    pending_start_timeout(&p->pending, r, 0);
     p->pending.until_ms = now_ms + p->ms;
     r->web->hurry(r->web, p->pending.until_ms);
 }

@@ -15,7 +15,7 @@ struct retry_delay {
 };
 
 /* Calls `again` after a pause, which is longer each time, until --timeout has passed. */
-void retry_delay_wait(struct retry_delay *p, struct request *r);
+void retry_delay_schedule_retry(struct retry_delay *p, struct request *r);
 /* Call after progress: the next pause is short again, and the timeout starts anew. */
 void retry_delay_reset(struct retry_delay *p);
 

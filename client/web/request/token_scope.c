@@ -161,7 +161,7 @@ static void copy_only_keys(struct slice from, const char *const *keys, size_t co
     wire_map_end(&map);
 }
 
-void token_scope_write_watched_job(struct slice job, struct buf *to)
+void token_scope_write_watch_fields(struct slice job, struct buf *to)
 {
     static const char *const keys[] = {"id",         "kind",        "state",
                                        "progress",   "created_at",  "run_at",

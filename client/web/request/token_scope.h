@@ -43,7 +43,7 @@ uint64_t token_scope_next_cursor(const struct request *r, const struct id_page *
  * with the error. */
 void token_scope_answer_list(struct request *r, int error, muster_reply_t *reply);
 /* Appends what a watch token shows of its job: a map without details such as args and workers. */
-void token_scope_write_watched_job(struct slice job, struct buf *to);
+void token_scope_write_watch_fields(struct slice job, struct buf *to);
 /* Appends a batch's map with what the token may see of it. */
 void token_scope_write_batch(const struct request *r, struct slice batch, struct buf *to);
 

@@ -58,7 +58,7 @@ class EventsCase(WebCase):
         """Returns the HTTP status of a stream that is refused, or that ends by itself."""
         return self.ask("GET", path, Last_Event_ID=last_id).status
 
-    def submit_paused(self, *words):
+    def pause_and_submit(self, *words):
         """Submits a job to a paused queue, so that it can be followed before it starts, however
         slow the machine is. resume_default_queue() starts it."""
         self.submit("never")  # A queue exists only once it has had a job.
@@ -75,7 +75,7 @@ class EventsCase(WebCase):
 
 class Job(EventsCase):
     def test_from_submit_to_end(self):
-        job = self.submit_paused("export")
+        job = self.pause_and_submit("export")
         reader, silent = self.follow_job(job, log=True), self.follow_job(job)
         for one in (reader, silent):
             one.wait(lambda r: r.data_of_type("state"))
@@ -126,7 +126,7 @@ class Job(EventsCase):
         self.assertEqual(reader.data_of_type("end")[0]["state"], "expired")
 
     def test_attempts(self):
-        job = self.submit_paused("twice", "--backoff", "fixed:1s")
+        job = self.pause_and_submit("twice", "--backoff", "fixed:1s")
         reader = self.follow_job(job, log=True)
         reader.wait(lambda r: r.data_of_type("state"))
         self.resume_default_queue()

@@ -95,7 +95,7 @@ class Field(PageCase):
         self.muster("submit", "--file=-", stdin='{"kind": "none", "delay": "1h"}\n' * 249)
         self.wait_state(self.submit("bad", "--max-attempts", "1"), "parked")
         self.wait_state(job, "completed")
-        self.run_browser_script("find.js", job, steps={"submit more": self.submit_and_check_fields})
+        self.run_browser_script("find.js", job, steps={"submit more": self.check_field_searches})
 
     def assert_finds(self, jobs, **filters):
         """Asserts that these filters find exactly `jobs`, both over HTTP and with `muster list`."""
@@ -104,7 +104,7 @@ class Field(PageCase):
         found = self.json("list", *(f"--{name}={value}" for name, value in filters.items()))
         self.assertEqual({one["id"] for one in found}, set(jobs), filters)
 
-    def submit_and_check_fields(self):
+    def check_field_searches(self):
         twice = ("--max-attempts", "2", "--backoff", "fixed:1ms")
         other = self.submit("bad", '"region:eu-west group:acme"', *twice)
         ada = self.submit("bad", '{"userId": 17}', *twice)

@@ -68,12 +68,12 @@ class History(WebCase):
         self.assertNotIn(str(self.data), self.web.log())
 
     def test_files_of_the_second_release(self):
-        self.check_files_of_release(SECOND)
+        self.check_upgrade_keeps_files(SECOND)
 
     def test_files_of_the_third_release(self):
-        self.check_files_of_release(THIRD)
+        self.check_upgrade_keeps_files(THIRD)
 
-    def check_files_of_release(self, commit):
+    def check_upgrade_keeps_files(self, commit):
         self.submit("nobody", "--queue", "mail")
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "10m")
         start, end = (datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=hours)

@@ -23,7 +23,7 @@ class Page(TokenCase, PageCase):
             job.await_next_run()
             job.snooze_at_step(name, step_type, **more)
 
-        def approve_elsewhere():
+        def approve_and_advance():
             self.post(f"/v1/jobs/{job.id}/signals", {"name": "approved", "value": "first"})
             advance_to_step("paid", "wait")
 
@@ -41,7 +41,7 @@ class Page(TokenCase, PageCase):
         self.run_browser_script("steps.js", job.id, *self.tokens.values(), steps={
             "wait for the approval": lambda: advance_to_step("approved", "wait",
                                                              timeout_ms=WEEK_MS),
-            "approve elsewhere": approve_elsewhere,
+            "approve elsewhere": approve_and_advance,
             "wait for the address": lambda: advance_to_step("address", "wait"),
             "call": advance_to_call_step, "park": park_at_mail_step})
         self.assertNotIn("steps", self.get(f"/v1/jobs/{job.id}"))

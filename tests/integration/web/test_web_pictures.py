@@ -45,7 +45,7 @@ class Pictures(PageCase):
             self.wait_state(job, "parked")
         return failed[-1]
 
-    def create_order_job(self):
+    def create_stepped_job(self):
         """Plays an order through its steps, and returns the ID of the job, which then waits for a
         signal."""
         job = SteppedJob(self, "order.fulfil", {"id": 4711})
@@ -64,7 +64,7 @@ class Pictures(PageCase):
         folder = pathlib.Path(os.environ.get("MUSTER_PICTURES", self.cluster.folder)).absolute()
         folder.mkdir(exist_ok=True)
         views = {"home": "./", "job": f"job?id={job}", "errors": "errors",
-                 "steps": f"job?id={self.create_order_job()}"}
+                 "steps": f"job?id={self.create_stepped_job()}"}
         self.run_browser_script("pictures.js", folder,
                                 *(f"{name}={view}" for name, view in views.items()))
         named = re.findall(r"\]\(pictures/(\w+)\.png\)", (TOP / "docs/web.md").read_text("utf-8"))

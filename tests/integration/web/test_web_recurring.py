@@ -152,7 +152,7 @@ class PutOff(Case):
 
 
 class Calendar(WebCase):
-    def calendar_days(self, name, timezone="UTC"):
+    def fired_and_due_by_date(self, name, timezone="UTC"):
         told = self.get(f"/v1/calendar?timezone={timezone}")["schedules"]
         [one] = [one for one in told if one["name"] == name]
         return {day["date"]: day["fired"] for day in one["days"]}, one["due"]
@@ -170,16 +170,16 @@ class Calendar(WebCase):
         today = today.strftime("%Y-%m-%d")
 
         def days_once_counted(timezone):
-            days, _ = self.calendar_days("tick", timezone)
+            days, _ = self.fired_and_due_by_date("tick", timezone)
             return sum(days.values()) >= 4 and days
         self.assertEqual(wait_for(lambda: days_once_counted("UTC"), "the runs")[yesterday], 4)
         days = days_once_counted("Asia/Kolkata")  # UTC+5:30
         self.assertGreaterEqual(days[today], 4)
         self.assertNotIn(yesterday, days)
         # The last minutes of a day have no run due.
-        self.assertIn(len(self.calendar_days("tick")[1]), (7, 8))
+        self.assertIn(len(self.fired_and_due_by_date("tick")[1]), (7, 8))
         self.muster("schedule", "pause", "tick")
-        wait_for(lambda: self.calendar_days("tick")[1] == [], "it is paused")
+        wait_for(lambda: self.fired_and_due_by_date("tick")[1] == [], "it is paused")
         self.muster("schedule", "delete", "tick")
         wait_for(lambda: self.get("/v1/calendar")["schedules"] == [], "it is gone")
         self.assert_problem(self.ask("GET", "/v1/calendar?timezone=Berlin"), 400, "invalid",

@@ -34,7 +34,7 @@ class Orders(ShardsCase):
         self.brokers[shard].kill()
         wait_for(lambda: self.ask("GET", "/v1/history").headers["Muster-Missing-Shards"], "missed")
 
-    def assert_order_incomplete(self, shard, path, *words, body=None, method="POST"):
+    def assert_shard_away_error(self, shard, path, *words, body=None, method="POST"):
         answer = self.ask(method, path, body)
         self.assert_problem(answer, 503, "no_broker",
                             f"no answer from shard {shard} ({self.endpoint_list(shard)})")
@@ -71,7 +71,7 @@ class Orders(ShardsCase):
             self.submit("k", f"--queue={queue}", *self.broker_flag(1))
         self.kill_shard(0)
         self.muster(*self.broker_flag(), "--timeout=2s", "pause", "a", status=4)
-        self.assert_order_incomplete(0, "/v1/queues/b/pause")
+        self.assert_shard_away_error(0, "/v1/queues/b/pause")
         for queue in "ab":
             self.assertEqual(self.queue_counts("paused", 1, 2, queue=queue), [True] * 2)
 
@@ -85,10 +85,10 @@ class Orders(ShardsCase):
         told = self.muster(*self.broker_flag(), "--timeout=2s", "cancel", "--kind=a", status=4)
         self.assertEqual(told.out, f"cancelled {MANY + 3} jobs\n")
         self.assertIn(self.endpoint_list(1), told.err)
-        self.assert_order_incomplete(1, "/v1/jobs/cancel?kind=b", f"{MANY + 3} cancelled")
-        self.assert_order_incomplete(1, "/v1/jobs/export", body={"ids": listed})
-        self.assert_order_incomplete(1, "/v1/jobs/cancel", "2 cancelled", body={"ids": listed})
-        self.assert_order_incomplete(1, f"/v1/jobs/{listed[1]}", method="GET")
+        self.assert_shard_away_error(1, "/v1/jobs/cancel?kind=b", f"{MANY + 3} cancelled")
+        self.assert_shard_away_error(1, "/v1/jobs/export", body={"ids": listed})
+        self.assert_shard_away_error(1, "/v1/jobs/cancel", "2 cancelled", body={"ids": listed})
+        self.assert_shard_away_error(1, f"/v1/jobs/{listed[1]}", method="GET")
         self.assertEqual(self.queue_counts("ready", 0, 2), [0, 0])
 
     def test_retry_and_delete_without_a_shard(self):
@@ -102,8 +102,8 @@ class Orders(ShardsCase):
         wait_for(lambda: self.queue_counts("parked", 1, 2) == [9, MANY + 8], "all are parked")
         worker.kill()
         self.kill_shard(0)
-        self.assert_order_incomplete(0, "/v1/jobs/delete?kind=a", f"{MANY + 3} deleted")
-        self.assert_order_incomplete(0, "/v1/jobs/retry?kind=b", "7 retried")
+        self.assert_shard_away_error(0, "/v1/jobs/delete?kind=a", f"{MANY + 3} deleted")
+        self.assert_shard_away_error(0, "/v1/jobs/retry?kind=b", "7 retried")
         told = self.muster(*self.broker_flag(), "--timeout=2s", "--json", "retry", "--all",
                            status=4)
         self.assertEqual([job["kind"] for job in told.json()], ["c"] * 7)
