@@ -1,7 +1,7 @@
 /* boot.c: builds the core's state from what the store has read at the start. */
 #include "broker/core/clients/inner.h"
 
-static void load_worker_session(struct core *core, const struct boot_worker *w)
+static void restore_worker_session(struct core *core, const struct boot_worker *w)
 {
     if (session_is_unknown(w->session)) {
         core->restored = core->may_have_run = true;
@@ -76,12 +76,12 @@ void core_on_boot(struct core *core, const struct event *event)
     load_queues(core, boot);
     load_lanes_and_marks(core, boot);
     for (uint32_t i = 0; i < boot->worker_count; i++)
-        load_worker_session(core, &boot->workers[i]);
+        restore_worker_session(core, &boot->workers[i]);
     defaults_boot(core, boot);
     schedules_boot(core, boot);
     load_jobs_in_doubt(core, boot);
     unblock_on_store_report(core, &boot->flow);
-    unblock_mark_ready_stale(core);
+    unblock_mark_admissions_stale(core);
     core->unblock.unsettled = boot->stopping;
     core->grace_until = core_serving_ms(core) + core->options.restart_grace_ms;
     due_tick(core); /* requests the first page of scheduled jobs */

@@ -88,7 +88,7 @@ static inline bool job_batch_filter_matches(struct slice wanted, struct slice ba
 }
 
 /* Whether the batch has completed, or would complete if it were sealed. */
-static inline bool job_batch_is_complete(const struct job_batch *b)
+static inline bool job_batch_all_completed(const struct job_batch *b)
 {
     return b->completed == b->members && !b->cancelled;
 }
@@ -100,7 +100,7 @@ static inline bool job_batch_is_unreferenced(const struct job_batch *b)
 }
 
 /* Returns how many batches a job is in or waits for. */
-static inline uint8_t job_count_own_and_awaited(const struct job_spec *spec)
+static inline uint8_t job_count_related_batches(const struct job_spec *spec)
 {
     uint8_t awaited = (uint8_t)job_batch_names_count(spec->after);
     return spec->batch.len ? (uint8_t)(awaited + 1) : awaited;

@@ -30,7 +30,8 @@ static inline struct slice column_shift(struct slice *lengths, struct slice *byt
 /* Removes the first job's keys from `rest`, and returns that job's spec, which borrows from both
  * arguments. A unique key is also the group of a job that has none, so that two runs for one key
  * never overlap. */
-static inline struct job_spec job_keys_shift(struct job_keys *rest, const struct job_spec *shared)
+static inline struct job_spec job_keys_pop_into_spec(struct job_keys *rest,
+                                                     const struct job_spec *shared)
 {
     struct job_spec spec = *shared;
     spec.group_key = column_shift(&rest->group_lengths, &rest->group_keys);
@@ -42,7 +43,8 @@ static inline struct job_spec job_keys_shift(struct job_keys *rest, const struct
     return spec;
 }
 
-/* Whether the job's group is only the one that job_keys_shift() derives from its unique key. */
+/* Whether the job's group is only the one that job_keys_pop_into_spec() derives from its unique
+ * key. */
 static inline bool job_group_is_unique_key(const struct job_spec *spec)
 {
     return spec->ordered && spec->skip_parked && spec->unique_key.len &&

@@ -34,13 +34,13 @@ struct verdict_op {
 
 /* Whether a run that finds its queue at max_waiting is recorded as missed. A run that a person has
  * asked for is refused instead. */
-static inline bool verdict_misses_if_queue_full(const struct verdict_op *v)
+static inline bool verdict_is_missed_when_full(const struct verdict_op *v)
 {
     return v->chained || v->over & 1u << VERDICT_WAITING;
 }
 
 /* Changes the row to say that the run was missed because its queue was full. */
-static inline void ledger_row_set_missed(struct ledger_row *row)
+static inline void ledger_row_set_queue_full(struct ledger_row *row)
 {
     row->verdict = VERDICT_MISSED;
     row->reason = REASON_QUEUE_FULL;

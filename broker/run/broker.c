@@ -44,7 +44,7 @@ void broker_begin_shutdown(struct broker *b, int status)
     b->serving.ends_ms = b->now_ms + STORE_ENDS_MS;
 }
 
-void broker_read_signals(struct broker *b)
+void broker_handle_signals(struct broker *b)
 {
     struct signalfd_siginfo info;
     while (read(b->signal_fd, &info, sizeof info) == (ssize_t)sizeof info) {

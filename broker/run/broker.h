@@ -100,7 +100,7 @@ void broker_read_clocks(struct broker *b);
 /* Reads nothing new, finishes what was read, and then ends with this exit status. */
 void broker_begin_shutdown(struct broker *b, int status);
 /* SIGHUP asks for a reload in the next turn; other signals stop the broker. */
-void broker_read_signals(struct broker *b);
+void broker_handle_signals(struct broker *b);
 /* If the store has failed, logs why, and ends the broker after this turn. */
 void broker_stop_if_store_failed(struct broker *b);
 /* Appends to the reason for an error of the store what to do about damage. A damaged copy of

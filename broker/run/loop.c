@@ -291,7 +291,7 @@ static void wait(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
 static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
 {
     if (items[POLL_SIGNAL].revents)
-        broker_read_signals(b);
+        broker_handle_signals(b);
     if (b->reload_wanted)
         admission_reload(b);
     if (items[POLL_STORE].revents)

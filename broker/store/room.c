@@ -72,7 +72,7 @@ static void add_batch_changes(struct need *n, uint64_t count)
 /* A waiter is in the line of each of its batches, and its own batch notes their names. */
 static void add_batches(struct need *n, uint64_t rows, const struct job_spec *spec)
 {
-    uint64_t batches = job_count_own_and_awaited(spec);
+    uint64_t batches = job_count_related_batches(spec);
     add_batch_changes(n, batches);
     n->bytes += spec->after.len ? rows * batches * KEY_BYTES + 2 * AFTER_MAX_BYTES : 0;
 }

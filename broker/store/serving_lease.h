@@ -67,7 +67,7 @@ static inline bool serving_lease_is_valid(const struct serving *s)
     return until_ms == SERVING_ALWAYS || serving_clock_ms() < until_ms;
 }
 
-static inline bool serving_is_past_shutdown(const struct serving *s)
+static inline bool serving_shutdown_deadline_passed(const struct serving *s)
 {
     uint64_t ends_ms = s->ends_ms;
     return ends_ms && clock_ms() >= ends_ms;

@@ -73,7 +73,7 @@ static int tx_commit(struct store *s, struct batch *last)
     if (!error && last)
         error = flow_index_report(s, last);
     if (!error && last)
-        error = miscount_copy_to_batch(s, last);
+        error = miscount_attach_to_commit(s, last);
     if (!error)
         error = clients_flush(s);
     if (!error)
@@ -264,7 +264,7 @@ int store_log_flush(struct store *s, char *why, size_t why_size)
 void store_log_end(struct store *s)
 {
     if (s->logs && s->engine)
-        s->engine = wal_unwrap_engine(s->engine);
+        s->engine = wal_close_and_unwrap(s->engine);
     s->logs = false;
 }
 

@@ -96,7 +96,7 @@ static enum conn_event on_dns_failed(struct conn *c, int error)
 
 /* ---- attempts ---- */
 
-static uint64_t try_timeout_ms(const struct conn *c, uint64_t first, uint64_t most)
+static uint64_t attempt_timeout_ms(const struct conn *c, uint64_t first, uint64_t most)
 {
     uint64_t wait = first << (c->failures < 8 ? c->failures : 8);
     return c->addresses.count < 2 || wait > most ? most : wait;
@@ -121,7 +121,7 @@ static enum conn_event connect_to_next_address(struct conn *c, uint64_t now)
 {
     for (; c->at < c->addresses.count; c->at++) {
         if (!open_socket(c, c->addresses.text[c->at])) {
-            c->due_ms = now + try_timeout_ms(c, CONNECT_FIRST_MS, CONNECT_MS);
+            c->due_ms = now + attempt_timeout_ms(c, CONNECT_FIRST_MS, CONNECT_MS);
             return CONN_NOTHING;
         }
         record_error(c, CONN_UNREACHABLE, zmq_strerror(errno));
@@ -185,7 +185,7 @@ static bool collect_dns_answer(struct conn *c, int *ret_error)
 
 /* Starts connecting when the lookup has answered. If it times out, the broker's earlier addresses
  * are tried. */
-static enum conn_event poll_dns_lookup(struct conn *c, uint64_t now)
+static enum conn_event connect_when_dns_done(struct conn *c, uint64_t now)
 {
     int error;
     bool resolved = collect_dns_answer(c, &error);
@@ -223,7 +223,7 @@ static enum conn_event resolve_and_connect(struct conn *c, uint64_t now)
     if (collect_dns_answer(c, &error)) /* the lookup of the previous try has answered meanwhile */
         return start_connect_round(c, now);
     if (c->lookup)
-        dns_lookup_retry(c->lookup);
+        dns_lookup_add_thread(c->lookup);
     else if (dns_lookup_begin(&c->lookup, &hosts))
         return c->addresses.count ? start_connect_round(c, now) : on_dns_thread_failed(c);
     c->resolving = true;
@@ -276,7 +276,7 @@ static enum conn_event on_handshake(struct conn *c, enum handshake what, uint64_
     return try_next_key_or_address(c, what == HANDSHAKE_FAILED, now);
 }
 
-static enum conn_event on_try_timeout(struct conn *c, uint64_t now)
+static enum conn_event on_attempt_timeout(struct conn *c, uint64_t now)
 {
     if (c->reached)
         record_error(c, CONN_HANDSHAKE, "connected, but there is no response");
@@ -290,7 +290,7 @@ enum conn_event conn_step(struct conn *c, uint64_t now)
     if (c->opening)
         return resolve_and_connect(c, now);
     if (c->resolving)
-        return poll_dns_lookup(c, now);
+        return connect_when_dns_done(c, now);
     if (!c->socket)
         return CONN_NOTHING;
     enum handshake what = handshake_next(&c->watch);
@@ -298,9 +298,9 @@ enum conn_event conn_step(struct conn *c, uint64_t now)
         return on_handshake(c, what, now);
     if (c->watch.connected && !c->reached) {
         c->reached = true;
-        c->due_ms = now + try_timeout_ms(c, HANDSHAKE_FIRST_MS, HANDSHAKE_MS);
+        c->due_ms = now + attempt_timeout_ms(c, HANDSHAKE_FIRST_MS, HANDSHAKE_MS);
     }
-    return now >= c->due_ms ? on_try_timeout(c, now) : CONN_NOTHING;
+    return now >= c->due_ms ? on_attempt_timeout(c, now) : CONN_NOTHING;
 }
 
 uint64_t conn_due(const struct conn *c)

@@ -133,7 +133,7 @@ static void *lookup_thread(void *arg)
 }
 
 /* Keeps the library with this code from being unloaded, because a thread may outlive its lookup. */
-static void pin_library(void)
+static void prevent_library_unload(void)
 {
     static const char here;
     Dl_info us;
@@ -148,7 +148,7 @@ static int start_thread(struct dns_lookup *l)
     pthread_t thread;
     if (pthread_attr_init(&attributes))
         return MUSTER_ENOMEM;
-    (void)pthread_once(&once, pin_library);
+    (void)pthread_once(&once, prevent_library_unload);
     (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     int error = thread_start(&thread, &attributes, lookup_thread, l);
     (void)pthread_attr_destroy(&attributes);
@@ -172,7 +172,7 @@ int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of)
     return MUSTER_ENOMEM;
 }
 
-void dns_lookup_retry(struct dns_lookup *l)
+void dns_lookup_add_thread(struct dns_lookup *l)
 {
     (void)pthread_mutex_lock(&l->lock);
     if (!l->answered && l->threads < THREADS_MAX && !start_thread(l))

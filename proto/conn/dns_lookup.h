@@ -37,7 +37,7 @@ int dns_lookup_begin(struct dns_lookup **ret, const struct hosts *of) MUSTER_MUS
 /* Starts another thread for the same lookup. A name server that is back answers new queries at
  * once, but old ones only when the resolver repeats them. Does nothing if enough threads are
  * running. */
-void dns_lookup_retry(struct dns_lookup *l);
+void dns_lookup_add_thread(struct dns_lookup *l);
 /* Returns a descriptor that is readable when there is an answer. */
 int dns_lookup_fd(const struct dns_lookup *l);
 /* Returns false if there is no answer yet. *ret_error is the same as from addresses_resolve(). */

@@ -34,7 +34,7 @@ static size_t first_endpoint_length(const char *text)
 
 /* Removes the blanks around the endpoint's hosts, so that a broker has one name however it was
  * written. */
-static void trim_hosts(char *endpoint)
+static void trim_blanks_around_hosts(char *endpoint)
 {
     struct slice host;
     char *to = endpoint;
@@ -57,7 +57,7 @@ static int add_endpoint(struct endpoints *e, struct slice text, char *why, size_
         return MUSTER_ENOMEM;
     e->count++;
     if (begins_with(text, "tcp://"))
-        trim_hosts(one);
+        trim_blanks_around_hosts(one);
     return endpoint_check_for_connect(one, why, why_size);
 }
 

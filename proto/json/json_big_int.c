@@ -10,7 +10,7 @@ static void append_text(struct buf *out, const char *text)
     (void)buf_append(out, text, strlen(text));
 }
 
-static struct slice strip_mark(struct slice text)
+static struct slice strip_big_int_mark(struct slice text)
 {
     size_t len = sizeof JSON_MARK - 1;
     return slice_of(text.data + len, text.len - len);
@@ -37,7 +37,7 @@ static void print_string_or_big_int(const json_t *value, struct buf *out)
 {
     struct slice text = slice_of(json_string_value(value), json_string_length(value));
     bool marked = json_has_big_int_mark(text);
-    text = marked ? strip_mark(text) : text;
+    text = marked ? strip_big_int_mark(text) : text;
     if (marked && !json_has_big_int_mark(text))
         (void)buf_append(out, text.data, text.len);
     else

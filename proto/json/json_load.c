@@ -60,7 +60,8 @@ __attribute__((constructor)) static void install_allocator(void)
     json_set_alloc_funcs(tracked_malloc, tracked_free);
 }
 
-static int parse_with_setjmp(struct slice text, size_t flags, json_t **ret, json_error_t *problem)
+static int parse_catching_out_of_memory(struct slice text, size_t flags, json_t **ret,
+                                        json_error_t *problem)
 {
     if (setjmp(parser->back) != 0)
         return MUSTER_ENOMEM;
@@ -74,7 +75,7 @@ int json_load(struct slice text, size_t flags, json_t **ret, json_error_t *probl
     buf_init(&p.log, SIZE_MAX);
     *ret = NULL;
     parser = &p;
-    int error = parse_with_setjmp(text, flags, ret, problem);
+    int error = parse_catching_out_of_memory(text, flags, ret, problem);
     parser = NULL;
     if (error == MUSTER_ENOMEM)
         free_leaked_allocations(&p.log);

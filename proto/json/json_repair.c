@@ -101,7 +101,7 @@ static bool is_word_character(uint8_t c)
 
 /* Whether the word is an integer beyond 64 bits, a float beyond a double, NaN or Infinity. A lack
  * of memory is recorded in `out`. */
-static bool is_out_of_range(struct slice word, struct buf *out)
+static bool is_number_out_of_range(struct slice word, struct buf *out)
 {
     json_error_t problem = {0};
     uint64_t large;
@@ -128,10 +128,10 @@ static size_t word_length(struct slice s)
     return len;
 }
 
-static void copy_or_quote_word(struct repairer *r)
+static void copy_word_quoting_overflow(struct repairer *r)
 {
     size_t len = word_length(r->left);
-    bool quoted = is_out_of_range(slice_of(r->left.data, len), r->out);
+    bool quoted = is_number_out_of_range(slice_of(r->left.data, len), r->out);
     if (quoted)
         (void)buf_append(r->out, "\"", 1);
     copy_bytes(r, len);
@@ -159,7 +159,7 @@ static size_t container_length(struct slice s)
     return at < s.len ? at : s.len;
 }
 
-static void quote_nested_value(struct repairer *r)
+static void stringify_too_deep_value(struct repairer *r)
 {
     const uint8_t *end = r->left.data + container_length(r->left);
 
@@ -181,11 +181,11 @@ int json_repair(struct slice text, struct buf *out)
         bool opens = c == '[' || c == '{', closes = c == ']' || c == '}';
 
         if (opens && r.depth == VALUE_DEPTH_MAX) {
-            quote_nested_value(&r);
+            stringify_too_deep_value(&r);
         } else if (c == '"') {
             repair_string(&r);
         } else if (is_word_character(c)) {
-            copy_or_quote_word(&r);
+            copy_word_quoting_overflow(&r);
         } else {
             if (opens)
                 r.depth++;
@@ -204,7 +204,7 @@ int json_big_ints_to_floats(struct slice text, struct buf *out)
     while (r.left.len && !out->error) {
         size_t len = word_length(r.left);
         bool out_of_range =
-            len >= BIG_INTEGER_DIGITS && is_out_of_range(slice_of(r.left.data, len), out);
+            len >= BIG_INTEGER_DIGITS && is_number_out_of_range(slice_of(r.left.data, len), out);
 
         if (*r.left.data == '"')
             len = json_string_end((const char *)r.left.data, r.left.len, 0);

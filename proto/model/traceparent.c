@@ -11,7 +11,7 @@ _Static_assert(sizeof form == TRACEPARENT_BYTES + 1, "as long as its limit");
 
 enum { TRACE_AT = 3, TRACE_DIGITS = 32, PARENT_AT = 36, PARENT_DIGITS = 16 };
 
-static bool matches_form(struct slice text)
+static bool matches_traceparent_format(struct slice text)
 {
     bool good = text.len == TRACEPARENT_BYTES;
     for (size_t i = 0; i < TRACEPARENT_BYTES && good; i++) {
@@ -30,7 +30,7 @@ static bool are_all_digits_equal_to(struct slice text, size_t at, size_t digits,
 
 const char *traceparent_check(struct slice text)
 {
-    if (!matches_form(text))
+    if (!matches_traceparent_format(text))
         return "must be version-traceid-parentid-flags with 2, 32, 16 and 2 hexadecimal digits in "
                "lower case, as 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     if (are_all_digits_equal_to(text, 0, 2, 'f'))

@@ -89,7 +89,7 @@ static void print_help(const struct parser *p)
     help_print(slice_str(p->line->about + before.len + 1), 0, HELP_WIDTH);
 }
 
-static void print_usage(const struct parser *p)
+static void print_option_names(const struct parser *p)
 {
     char forms[(FLAGS_MAX + COMMON_COUNT) * FORM_BYTES] = "";
     for (size_t i = 0; i < p->count; i++) {
@@ -106,12 +106,12 @@ void flags_print_version(const char *program)
     printf("%s %s (commit %s)\n", program, MUSTER_VERSION, build_commit);
 }
 
-static enum flags_result run_common_flag(const struct parser *p, const struct flag *f)
+static enum flags_result print_help_or_version(const struct parser *p, const struct flag *f)
 {
     if (f == &common[HELP])
         print_help(p);
     else if (f == &common[USAGE])
-        print_usage(p);
+        print_option_names(p);
     else
         flags_print_version(p->line->program);
     return FLAGS_PRINTED;
@@ -223,13 +223,13 @@ static enum flags_result parse_flag(const struct parser *p, int argc, char **arg
     optarg = NULL;
     int code = getopt_long(argc - *at + 1, argv + *at - 1, p->letters, p->names, NULL);
     if (code == '?' && word[1] == '?')
-        return run_common_flag(p, &common[HELP]);
+        return print_help_or_version(p, &common[HELP]);
     if (code == '?')
         return word[1] == '-' ? refuse_long_option(p, word) : refuse_short_option(p, word);
     size_t index = find_flag_by_code(p, code == ':' ? optopt : code);
     const struct flag *f = flag_at(p, index);
     if (index >= p->line->count)
-        return run_common_flag(p, f);
+        return print_help_or_version(p, f);
     bool separate = optarg && optarg == argv[*at + 1];
     if (code == ':' || (separate && p->line->refuses_flag_as_value && !strncmp(optarg, "--", 2)))
         return refuse_missing_value(p, f);

@@ -77,7 +77,7 @@ static const struct value_kind kinds[] = {
     [SETTING_QUEUE_SLOTS] = {.name = "QUEUE=N,..."},
 };
 
-const char *setting_kind_name(enum setting_kind kind)
+const char *setting_kind_placeholder(enum setting_kind kind)
 {
     return kinds[kind].name;
 }

@@ -54,7 +54,7 @@ struct setting_table {
 };
 
 /* Returns what --help calls a value of this kind, such as "DURATION". */
-const char *setting_kind_name(enum setting_kind kind);
+const char *setting_kind_placeholder(enum setting_kind kind);
 /* Reads a value into the row's field of `config`. On MUSTER_EINVAL and MUSTER_ENOMEM the field is
  * unchanged, and `why` says what is allowed. */
 int setting_set(void *config, const struct setting *row, const char *value, char *why,

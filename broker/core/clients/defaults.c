@@ -145,8 +145,8 @@ static void add_defaults_op(struct core *core, const struct defaults *d)
 }
 
 /* The copy stays valid for a reply that waits for batch `after`. */
-static void copy_for_reply(struct core *core, uint64_t after, const struct defaults *from,
-                           struct defaults *to)
+static void copy_defaults_for_reply(struct core *core, uint64_t after, const struct defaults *from,
+                                    struct defaults *to)
 {
     struct slice *texts[TEXTS];
     *to = *from;
@@ -159,7 +159,7 @@ void core_on_defaults_set(struct core *core, const struct event *e)
 {
     const struct defaults *set = &e->defaults.set;
     const struct all_defaults *all = &core->defaults;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     const struct defaults *old =
         strmap_get(set->of_kind ? &all->of_kinds : &all->of_queues, set->name);
@@ -178,7 +178,7 @@ void core_on_defaults_set(struct core *core, const struct event *e)
     struct defaults *row = core_memory(core, all->batch, sizeof *row);
     if (!row)
         return;
-    copy_for_reply(core, all->batch, &now, row);
+    copy_defaults_for_reply(core, all->batch, &now, row);
     replace_defaults_in_memory(core, &now);
     struct action *a = core_emit_after(core, all->batch, ACT_REPLY_DEFAULTS, e->route, e->request);
     a->defaults.rows = row;
@@ -209,17 +209,17 @@ void core_on_defaults(struct core *core, const struct event *e)
     struct all_defaults *all = &core->defaults;
     size_t most = all->of_kinds.count + all->of_queues.count, cursor = 0;
     uint32_t count = 0;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     struct defaults *rows = core_memory(core, 0, (most + 1) * sizeof *rows);
     if (!rows)
         return;
     for (const struct defaults *d; (d = strmap_next(&all->of_kinds, &cursor));)
-        copy_for_reply(core, 0, d, &rows[count++]);
+        copy_defaults_for_reply(core, 0, d, &rows[count++]);
     cursor = 0;
     for (const struct defaults *d; (d = strmap_next(&all->of_queues, &cursor));)
         if (access_covers(e->access, d->name))
-            copy_for_reply(core, 0, d, &rows[count++]);
+            copy_defaults_for_reply(core, 0, d, &rows[count++]);
     qsort(rows, count, sizeof *rows, compare_defaults);
     struct action *a = core_emit_after(core, 0, ACT_REPLY_DEFAULTS, e->route, e->request);
     a->defaults.rows = rows;

@@ -64,14 +64,14 @@ void done_resume(struct core *core, struct client *c);
 
 /* ---- request_checks.c: what all requests need ---- */
 /* Has the store read the jobs that the request is about. `ids` are copied. */
-void request_read_jobs(struct core *core, struct request *request, const uint64_t *ids,
-                       uint32_t count);
+void request_add_jobs_op(struct core *core, struct request *request, const uint64_t *ids,
+                         uint32_t count);
 /* Reads the jobs of a request again, after their pending changes. With `changed`, the request has
  * been carried out, and what is read then is the reply. `ids` are copied. */
 void request_reread_jobs(struct core *core, const struct request *like, bool changed,
                          const uint64_t *ids, uint32_t count);
 /* Returns false, and sends UNKNOWN, if the sender has not sent HELLO on its connection. */
-bool request_check_session(struct core *core, const struct event *event);
+bool request_require_session(struct core *core, const struct event *event);
 /* Replies with `error` and the text of `why`. */
 void request_refuse(struct core *core, const struct event *event, int error,
                     enum ignore_reason why);

@@ -36,7 +36,7 @@ void core_on_limit_set(struct core *core, const struct event *e)
 {
     struct limit_change change = e->limit_set;
     struct limit_row *to = &change.to;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     if (to->hold.until_ms)
         to->hold.until_ms += core_smooth_ms(core);
@@ -75,7 +75,7 @@ void core_on_limits(struct core *core, const struct event *e)
     const struct strmap *maps = core->limiters.by_name;
     size_t most = 1;
     uint32_t count = 0;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     for (int scope = 0; scope < LIMIT_OF_GROUP; scope++)
         most += maps[scope].count;

@@ -12,7 +12,7 @@ void request_refuse(struct core *core, const struct event *e, int error, enum ig
 
 /* The sender must have sent HELLO, because the answer goes to the route of a known session.
  * Otherwise, it gets UNKNOWN. */
-bool request_check_session(struct core *core, const struct event *e)
+bool request_require_session(struct core *core, const struct event *e)
 {
     if (e->route == 0)
         return true; /* the broker itself asks */
@@ -26,7 +26,7 @@ bool request_check_session(struct core *core, const struct event *e)
     return true;
 }
 
-void request_read_jobs(struct core *core, struct request *r, const uint64_t *ids, uint32_t count)
+void request_add_jobs_op(struct core *core, struct request *r, const uint64_t *ids, uint32_t count)
 {
     uint64_t *copy = batch_alloc(core_batch(core), (count ? count : 1) * sizeof *copy);
     if (!r || !copy) {
@@ -54,7 +54,7 @@ void request_reread_jobs(struct core *core, const struct request *like, bool cha
         r->effects = core_keep(core, like->effects);
         r->text = core_keep(core, like->text);
     }
-    request_read_jobs(core, r, ids, count);
+    request_add_jobs_op(core, r, ids, count);
 }
 
 bool request_may_access(const struct core *core, const struct request *r, struct slice queue)

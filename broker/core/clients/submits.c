@@ -354,7 +354,7 @@ static void place_all(struct core *core, struct band *band, const struct op *op)
     for (uint32_t i = 0; i < op->submit.count; i++) {
         size_t len = slice_u32_at(op->submit.arg_lengths, i);
         if (op->submit.stored_flags)
-            own = job_keys_shift(&keys, op->submit.spec);
+            own = job_keys_pop_into_spec(&keys, op->submit.spec);
         if (!op->submit.outcomes || op->submit.outcomes[i] == SUBMIT_NEW) {
             place_one(core, band, op, i, own.group_key.len ? &own : NULL, slice_of(args, len));
             if (core_watches(core, TOPIC_JOB_SUBMITTED)) {

@@ -191,12 +191,13 @@ static void explain_busy_lane(const struct explainer *ex, const struct lane *lan
 
 /* ---- groups ---- */
 
-static bool reason_implies_workers(enum waits_reason reason)
+static bool is_busy_lane_reason(enum waits_reason reason)
 {
     return reason == WAITS_BEHIND || reason == WAITS_NO_CREDIT;
 }
 
-static void explain_first_of_group(const struct explainer *ex, const char *what, const char *detail)
+static void explain_wait_behind_first(const struct explainer *ex, const char *what,
+                                      const char *detail)
 {
     const struct group_view *g = ex->view->group;
     char id[JOB_ID_TEXT_BYTES];
@@ -206,7 +207,7 @@ static void explain_first_of_group(const struct explainer *ex, const char *what,
 }
 
 /* Returns false unless the first job of the group is of a kind that cannot start. */
-static bool explain_stuck_kind(const struct explainer *ex)
+static bool explain_if_first_kind_stuck(const struct explainer *ex)
 {
     char what[NAME_MAX_BYTES + 64];
     const struct lane *lane = lane_at(ex->core, ex->view->group->first.lane);
@@ -215,41 +216,41 @@ static bool explain_stuck_kind(const struct explainer *ex)
     enum waits_reason reason = lane_wait_reason(ex->core, lane);
     const struct limiter *by = find_closed_limiter(ex->core, lane);
     bool limited = lane->number != ex->view->head.lane && by && by == lane->limiter;
-    if (reason_implies_workers(reason) && !limited)
+    if (is_busy_lane_reason(reason) && !limited)
         return false;
     (void)snprintf(what, sizeof what, "goes first, and is of kind %.*s: ", SLICE_FMT(lane->kind));
-    explain_first_of_group(ex, what,
-                           reason_implies_workers(reason) ? "a limit or hold keeps that kind back"
+    explain_wait_behind_first(ex, what,
+                              is_busy_lane_reason(reason) ? "a limit or hold keeps that kind back"
                                                           : waits_text(reason));
     return true;
 }
 
 /* Explains the wait for the ordered job that owns the group and has left its line. */
-static void explain_group_owner(const struct explainer *ex)
+static void explain_wait_for_owner(const struct explainer *ex)
 {
     char due[TIME_TEXT_BYTES];
     const struct job_head *owner = &ex->view->group->first;
     time_format(owner->due_ms, due);
     if (owner->state == JOB_PARKED)
-        explain_first_of_group(
+        explain_wait_behind_first(
             ex, "is parked: muster retry or muster parked delete lets the group go on", "");
     else if (owner->state == JOB_CANCELLED)
-        explain_first_of_group(ex, "was cancelled, and has to stop first", "");
+        explain_wait_behind_first(ex, "was cancelled, and has to stop first", "");
     else if (owner->state == JOB_SCHEDULED)
-        explain_first_of_group(ex, "goes first, and its next attempt is at ", due);
-    else if (!explain_stuck_kind(ex))
-        explain_first_of_group(ex, "is ready or running, and has to end first", "");
+        explain_wait_behind_first(ex, "goes first, and its next attempt is at ", due);
+    else if (!explain_if_first_kind_stuck(ex))
+        explain_wait_behind_first(ex, "is ready or running, and has to end first", "");
 }
 
 /* Explains the wait when the group itself would let its first job start. */
-static void explain_group_turn(const struct explainer *ex, const struct lane *lane)
+static void explain_wait_for_turn(const struct explainer *ex, const struct lane *lane)
 {
     const struct group_view *g = ex->view->group;
     bool first = g->first.id == ex->view->id;
-    if (!first && explain_stuck_kind(ex))
+    if (!first && explain_if_first_kind_stuck(ex))
         return;
     ex->view->waits = (uint8_t)lane_wait_reason(ex->core, lane);
-    if (!reason_implies_workers(ex->view->waits) || explain_lane_limit(ex, lane))
+    if (!is_busy_lane_reason(ex->view->waits) || explain_lane_limit(ex, lane))
         return;
     set_explanation(ex, WAITS_TURN, first ? 0 : g->first.id,
                     "group %.*s has %" PRIu64 " job%s ready or running, and %" PRIu64
@@ -270,11 +271,11 @@ static void explain_group(const struct explainer *ex, const struct lane *lane)
     else if (g->state.hold.until_ms && g->first.state != JOB_PARKED)
         explain_hold(ex, &l.row);
     else if (obstacle == GROUP_OWNED)
-        explain_group_owner(ex);
+        explain_wait_for_owner(ex);
     else if (obstacle == GROUP_RATE)
         explain_rate(ex, &l.row, g->verdict.until_ms);
     else if (obstacle != GROUP_FULL)
-        explain_group_turn(ex, lane);
+        explain_wait_for_turn(ex, lane);
     else if (g->limit.capped && l.used >= g->limit.concurrency)
         explain_concurrency(ex, &l);
     else
@@ -363,7 +364,7 @@ void view_explain_wait(struct core *core, struct job_view *view, bool whole)
         explain_job_batch(&ex);
     else if (view->group)
         explain_group(&ex, lane);
-    else if (reason_implies_workers(view->waits))
+    else if (is_busy_lane_reason(view->waits))
         explain_busy_lane(&ex, lane);
     if (view->waits == WAITS_NO_WORKER)
         explain_served_elsewhere(&ex, lane);

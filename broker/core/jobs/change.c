@@ -61,7 +61,7 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
     op->update.never_expires = !job->spec->expires_ms;
     op->update.job = job;
     job->head.flags |= JOB_HAS_ROW;
-    op->update.batches = job_count_own_and_awaited(job->spec);
+    op->update.batches = job_count_related_batches(job->spec);
     if (job->head.flags & JOB_GROUPED || op->update.batches)
         unblock_on_job_change(core, job);
     job->changes++;
@@ -152,7 +152,7 @@ static void fill_row(struct core *core, struct job *job, struct end_row *row)
     row->state = job->head.state;
     row->ran = runs(job);
     if (job->head.flags & JOB_GROUPED || job_has_batches(job->spec)) {
-        row->batches = job_count_own_and_awaited(job->spec);
+        row->batches = job_count_related_batches(job->spec);
         row->keeps_result = job->spec->keep_result;
         row->doubt = job->place == PLACE_DOUBT;
         unblock_on_job_change(core, job);

@@ -21,10 +21,10 @@ void take_slot(struct core *core, struct job *job, struct session *s)
     session_count_slot(s, lane->queue, 1);
     core->out++;
     lane->queue->out++;
-    lane_record_limiter_step(core, lane, LIMITED_TAKES_SLOT);
+    lane_update_limiter_usage(core, lane, LIMITED_TAKES_SLOT);
     run_clock_add(core, job);
     if (job_is_suspect(job))
-        suspects_add(core, job);
+        suspects_add_to_session(core, job);
 }
 
 void grant(struct core *core, struct job *job, struct session *s)
@@ -47,7 +47,7 @@ static void end_unsent(struct core *core, struct job *job, enum limited_step ste
     const struct lane *lane = lane_at(core, job->head.lane);
     job->unsent = false;
     lane->queue->uncommitted_ends++;
-    lane_record_limiter_step(core, lane, step);
+    lane_update_limiter_usage(core, lane, step);
 }
 
 void ungrant(struct core *core, struct job *job)
@@ -62,7 +62,7 @@ void ungrant(struct core *core, struct job *job)
     list_remove(&job->link);
     list_remove(&job->clock);
     if (job->suspect)
-        suspects_remove(job);
+        suspects_remove_from_session(job);
     job->session->out--;
     session_count_slot(job->session, lane->queue, -1);
     core->out--;
@@ -71,9 +71,9 @@ void ungrant(struct core *core, struct job *job)
     core->dispatch_wanted = true; /* a slot is free, even if there was credit before */
     if (job->place == PLACE_OUT)
         lane->queue->out--;
-    lane_record_limiter_step(core, lane, LIMITED_FREES_SLOT);
+    lane_update_limiter_usage(core, lane, LIMITED_FREES_SLOT);
     if (job->unsent)
-        start_failures_on_withdrawal(core, job->session, job);
+        start_failures_withdraw_trial(core, job->session, job);
     job->session = NULL;
     job->place = PLACE_NONE;
     if (job->unsent)
@@ -228,11 +228,11 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         gather(core, s, job);
     }
     if (job->place == PLACE_OUT) {
-        lane_record_limiter_step(core, band->lane,
-                                 job->unsent ? LIMITED_AWAITS_COMMIT : LIMITED_STARTS);
+        lane_update_limiter_usage(core, band->lane,
+                                  job->unsent ? LIMITED_AWAITS_COMMIT : LIMITED_STARTS);
         meter_latency(core, band->lane->queue, LATENCY_WAIT, core_us_since(core, job->head.due_ms));
         if (s->faults.count > 0)
-            start_failures_on_grant(core, s, job);
+            start_failures_begin_trial(core, s, job);
     }
     if (list_empty(&s->granting))
         list_push_back(&core->granting, &s->granting);
@@ -313,7 +313,7 @@ void send_regrants(struct core *core, struct batch *batch)
             continue;
         struct session *s = job->session;
         end_unsent(core, job, LIMITED_STARTS_AFTER_COMMIT);
-        if (session_accepts_jobs(s) &&
+        if (session_can_receive_jobs(s) &&
             session_queue_room(s, lane_at(core, job->head.lane)->queue) >= 0) {
             begin_now(core, job);
             gather(core, s, job);

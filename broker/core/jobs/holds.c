@@ -7,7 +7,7 @@ struct op *add_group_limit_op(struct core *core, struct limit_change change)
     change.to.group = core_keep(core, change.to.group);
     struct op *op = core_op(core, OP_GROUP_LIMIT);
     op->group_limit.change = change;
-    unblock_mark_ready_stale(core);
+    unblock_mark_admissions_stale(core);
     return op;
 }
 

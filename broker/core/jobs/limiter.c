@@ -21,7 +21,7 @@ struct limit_view limiter_view(const struct core *core, const struct limiter *l)
 
 /* ---- opening and closing ---- */
 
-static void refresh_bands(struct core *core, const struct limiter *l)
+static void refresh_bands_of_kind(struct core *core, const struct limiter *l)
 {
     LIST_FOREACH (it, &l->lanes) {
         const struct lane *lane = CONTAINER_OF(it, const struct lane, of_kind);
@@ -31,7 +31,7 @@ static void refresh_bands(struct core *core, const struct limiter *l)
     }
 }
 
-static void set_closed_reason(struct core *core, struct limiter *l, enum waits_reason closed)
+static void open_or_close_limiter(struct core *core, struct limiter *l, enum waits_reason closed)
 {
     bool was_open = l->closed == WAITS_NONE, is_open = closed == WAITS_NONE;
     l->closed = (uint8_t)closed;
@@ -40,7 +40,7 @@ static void set_closed_reason(struct core *core, struct limiter *l, enum waits_r
         core->dispatch_wanted = true;
     }
     if (is_open != was_open)
-        refresh_bands(core, l);
+        refresh_bands_of_kind(core, l);
 }
 
 /* Sets when the limiter is checked again, by the clock for delays; UINT64_MAX: never. */
@@ -68,12 +68,12 @@ static void refresh_limiter(struct core *core, struct limiter *l)
         set_wake_time(core, l, until);
     else
         set_wake_time(core, l, next > now ? next : UINT64_MAX);
-    set_closed_reason(core, l,
-                      until                                            ? WAITS_HOLD
-                      : limit->capped && l->used >= limit->concurrency ? WAITS_LIMIT
-                      : limit->capped && !core->limiters.counted       ? WAITS_RESTART
-                      : next > now                                     ? WAITS_RATE
-                                                                       : WAITS_NONE);
+    open_or_close_limiter(core, l,
+                          until                                            ? WAITS_HOLD
+                          : limit->capped && l->used >= limit->concurrency ? WAITS_LIMIT
+                          : limit->capped && !core->limiters.counted       ? WAITS_RESTART
+                          : next > now                                     ? WAITS_RATE
+                                                                           : WAITS_NONE);
 }
 
 /* A start that waits for a commit is charged to the rate only when the job is sent. Otherwise a
@@ -113,7 +113,7 @@ void limiter_attach_lane(struct core *core, struct lane *lane)
         list_push_back(&lane->limiter->lanes, &lane->of_kind);
 }
 
-static void init_usage_counts(const struct core *core, struct limiter *l)
+static void count_jobs_at_workers(const struct core *core, struct limiter *l)
 {
     LIST_FOREACH (s, &core->sessions) {
         LIST_FOREACH (it, &CONTAINER_OF(s, const struct session, link)->jobs) {
@@ -155,7 +155,7 @@ static struct limiter *limiter_new(struct core *core, enum limit_scope scope, st
     for (uint32_t i = 0; scope == LIMIT_OF_KIND && i < core->lane_cap; i++)
         if (core->lanes[i] && slice_eq(core->lanes[i]->kind, name))
             limiter_attach_lane(core, core->lanes[i]);
-    init_usage_counts(core, l);
+    count_jobs_at_workers(core, l);
     return l;
 }
 

@@ -57,8 +57,8 @@ enum limited_step {
 void limiter_record_step(struct core *core, struct limiter *l, enum limited_step step);
 
 /* Calls limiter_record_step() for the limiters of the lane's queue and kind. */
-static inline void lane_record_limiter_step(struct core *core, const struct lane *lane,
-                                            enum limited_step step)
+static inline void lane_update_limiter_usage(struct core *core, const struct lane *lane,
+                                             enum limited_step step)
 {
     if (lane->queue->limiter)
         limiter_record_step(core, lane->queue->limiter, step);

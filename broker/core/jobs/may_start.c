@@ -26,7 +26,7 @@ bool may_start(struct core *core, struct session *s, const struct band *band, bo
 
 /* Lowers `max_jobs` to the number that the limiter lets start at once. With `now`, the jobs that
  * are at workers count against the limit. */
-static uint32_t cap_by_limiter(const struct limiter *l, bool now, uint32_t max_jobs)
+static uint32_t cap_starts_by_limiter(const struct limiter *l, bool now, uint32_t max_jobs)
 {
     if (!l)
         return max_jobs;
@@ -41,19 +41,19 @@ static uint32_t cap_by_limiter(const struct limiter *l, bool now, uint32_t max_j
 
 uint32_t lane_max_burst(const struct lane *lane)
 {
-    return cap_by_limiter(lane->limiter, false,
-                          cap_by_limiter(lane->queue->limiter, false, UINT32_MAX));
+    return cap_starts_by_limiter(lane->limiter, false,
+                                 cap_starts_by_limiter(lane->queue->limiter, false, UINT32_MAX));
 }
 
-uint32_t lane_room(const struct lane *lane)
+uint32_t lane_starts_allowed_now(const struct lane *lane)
 {
-    return cap_by_limiter(lane->limiter, true,
-                          cap_by_limiter(lane->queue->limiter, true, UINT32_MAX));
+    return cap_starts_by_limiter(lane->limiter, true,
+                                 cap_starts_by_limiter(lane->queue->limiter, true, UINT32_MAX));
 }
 
 /* Returns the Unix time at which the oldest batch was sealed whose answers are not all processed,
  * or the current time if there is none. */
-static uint64_t oldest_pending_batch_ms(const struct core *core)
+static uint64_t oldest_pending_commit_ms(const struct core *core)
 {
     const struct batch *b = core->stored;
     if (!b && core->in_flight_count > 0)
@@ -67,7 +67,7 @@ bool is_expired(const struct core *core, const struct job_head *head, const stru
     if (!spec->expires_ms)
         return false;
     bool absorbs = spec->unique_key.len && !(head->flags & JOB_STARTED);
-    return (absorbs ? oldest_pending_batch_ms(core) : core->wall_ms) >= spec->expires_ms;
+    return (absorbs ? oldest_pending_commit_ms(core) : core->wall_ms) >= spec->expires_ms;
 }
 
 bool is_overdue(const struct core *core, const struct job_head *head, const struct job_spec *spec)

@@ -33,14 +33,14 @@ static inline bool lane_has_rate(const struct lane *lane)
 
 /* Returns how many jobs the limits of the lane's queue and kind let start now; UINT32_MAX: any
  * number. */
-uint32_t lane_room(const struct lane *lane);
+uint32_t lane_starts_allowed_now(const struct lane *lane);
 /* Returns how many jobs of the lane could start at once if none were running and a whole burst were
  * saved up; 0 during a hold. */
 uint32_t lane_max_burst(const struct lane *lane);
 
 /* Whether a message that starts a job may be sent to the session. After a change of what this
  * function or the next two test, call session_refresh(). */
-static inline bool session_accepts_jobs(const struct session *s)
+static inline bool session_can_receive_jobs(const struct session *s)
 {
     return s->welcomed && !s->drained && !s->full;
 }
@@ -54,7 +54,7 @@ static inline bool session_is_server(const struct session *s)
 /* Whether the session can be given a job now. */
 static inline bool session_wants_jobs(const struct session *s)
 {
-    return session_accepts_jobs(s) && s->state == SESSION_ALIVE && s->out < s->credit &&
+    return session_can_receive_jobs(s) && s->state == SESSION_ALIVE && s->out < s->credit &&
            !session_is_reserved(s);
 }
 

@@ -186,7 +186,7 @@ bool start_failures_allow_job(const struct core *core, const struct session *s,
     return due || !head || !has_job_failed_here(f, head->head.id) || given_back >= others;
 }
 
-void start_failures_on_grant(struct core *core, struct session *s, const struct job *job)
+void start_failures_begin_trial(struct core *core, struct session *s, const struct job *job)
 {
     struct start_failure *f = strmap_get(&s->faults, lane_at(core, job->head.lane)->kind);
     if (!f || !is_shunned(f))
@@ -195,7 +195,7 @@ void start_failures_on_grant(struct core *core, struct session *s, const struct 
     pause_kind(core, f, f->pause_ms); /* in case the trial runs for long or is lost */
 }
 
-void start_failures_on_withdrawal(struct core *core, struct session *s, const struct job *job)
+void start_failures_withdraw_trial(struct core *core, struct session *s, const struct job *job)
 {
     struct start_failure *f = strmap_get(&s->faults, lane_at(core, job->head.lane)->kind);
     if (f && is_shunned(f) && f->trial == job->head.id)

@@ -31,7 +31,7 @@ bool suspects_allow_job(const struct session *s, const struct job *job)
            s->suspects < min_u64(s->suspects_max, max_suspects_for_job(s, job));
 }
 
-void suspects_add(struct core *core, struct job *job)
+void suspects_add_to_session(struct core *core, struct job *job)
 {
     struct session *s = job->session;
     uint32_t share = max_suspects_for_job(s, job);
@@ -42,7 +42,7 @@ void suspects_add(struct core *core, struct job *job)
         session_refresh(core, s);
 }
 
-void suspects_remove(struct job *job)
+void suspects_remove_from_session(struct job *job)
 {
     job->suspect = false;
     job->session->suspects--;

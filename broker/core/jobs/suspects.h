@@ -20,8 +20,8 @@ static inline bool session_is_reserved(const struct session *s)
 /* Whether the session's suspects let this job run beside them. */
 bool suspects_allow_job(const struct session *s, const struct job *job);
 /* Call these when a suspect is granted to its session, and when it leaves the session. */
-void suspects_add(struct core *core, struct job *job);
-void suspects_remove(struct job *job);
+void suspects_add_to_session(struct core *core, struct job *job);
+void suspects_remove_from_session(struct job *job);
 
 /* Takes a suspect that no session admits out of its band, so that later jobs can pass. */
 void suspects_set_aside(struct core *core, struct job *job);

@@ -31,7 +31,7 @@ void unblock_on_job_change(struct core *core, const struct job *job)
     unblock_check_band_later(core, band);
 }
 
-void unblock_mark_ready_stale(struct core *core)
+void unblock_mark_admissions_stale(struct core *core)
 {
     core->unblock.stale_seq = (core->id_counter + 1) * ID_STEP;
 }
@@ -39,7 +39,7 @@ void unblock_mark_ready_stale(struct core *core)
 void on_stored_limit(struct core *core, struct op *op)
 {
     if (op->limit.row.scope == LIMIT_OF_EACH_GROUP)
-        unblock_mark_ready_stale(core);
+        unblock_mark_admissions_stale(core);
 }
 
 static bool agenda_is_due(const struct core *core)
@@ -69,7 +69,7 @@ static bool can_settle_stopping_runs(const struct core *core)
 
 /* Returns when to send the store the list of running jobs; UINT64_MAX: not before something else
  * happens. */
-static uint64_t run_list_due_ms(const struct core *core)
+static uint64_t running_list_due_ms(const struct core *core)
 {
     const struct unblock *u = &core->unblock;
     return u->wants_runs && !u->listing && core_knows_runs(core) ? u->runs_ms + RUNS_MS
@@ -81,7 +81,7 @@ bool unblock_is_needed(const struct core *core)
     const struct unblock *u = &core->unblock;
     return core->in_flight_count < IN_FLIGHT_MAX &&
            (u->changes || u->members || !list_empty(&u->bands) || can_settle_stopping_runs(core) ||
-            run_list_due_ms(core) <= core->now_ms || (!u->asking && agenda_is_due(core)));
+            running_list_due_ms(core) <= core->now_ms || (!u->asking && agenda_is_due(core)));
 }
 
 uint64_t unblock_deadline(const struct core *core)
@@ -90,8 +90,8 @@ uint64_t unblock_deadline(const struct core *core)
     if (core->in_flight_count == IN_FLIGHT_MAX)
         return UINT64_MAX;
     if (u->agenda_ms == UINT64_MAX || u->asking)
-        return run_list_due_ms(core);
-    return min_u64(run_list_due_ms(core), core->now_ms + core_ms_until(core, u->agenda_ms));
+        return running_list_due_ms(core);
+    return min_u64(running_list_due_ms(core), core->now_ms + core_ms_until(core, u->agenda_ms));
 }
 
 static uint64_t sum_unused_credit(const struct core *core, const struct lane *lane)
@@ -111,7 +111,8 @@ static uint32_t count_jobs_wanted(const struct core *core, const struct band *ba
 {
     if (!lane_is_open(band->lane) || !band->complete)
         return 0;
-    uint64_t wanted = 1 + min_u64(sum_unused_credit(core, band->lane), lane_room(band->lane));
+    uint64_t wanted =
+        1 + min_u64(sum_unused_credit(core, band->lane), lane_starts_allowed_now(band->lane));
     uint64_t has = (uint64_t)band->resident + band->unblocking;
     return (uint32_t)min_u64(wanted > has ? wanted - has : 0,
                              band->turns ? UNBLOCK_MAX : band->freed);
@@ -137,14 +138,14 @@ static uint32_t collect_hungry_bands(struct core *core, struct hungry_band *band
     return wanted;
 }
 
-static struct band *find_hungry_band(const struct core *core, const struct hungry_band *hungry)
+static struct band *band_of_hungry_entry(const struct core *core, const struct hungry_band *hungry)
 {
     return lane_at(core, hungry->lane)->bands[hungry->priority];
 }
 
 /* Lists the groups of all running jobs for the store. The store may then admit other jobs in place
  * of those that are only ready, so the ready ones become stale. */
-static void attach_running_groups(struct core *core, struct op *op)
+static void attach_running_group_hashes(struct core *core, struct op *op)
 {
     uint64_t *runs = core_memory(core, core->batch_last, (core->out + 1) * sizeof *runs);
     if (!runs)
@@ -170,7 +171,7 @@ void unblock_add_op(struct core *core)
     uint32_t count;
     if (!unblock_is_needed(core))
         return;
-    bool lists_runs = run_list_due_ms(core) <= core->now_ms;
+    bool lists_runs = running_list_due_ms(core) <= core->now_ms;
     bool settle = lists_runs || can_settle_stopping_runs(core);
     uint32_t most = collect_hungry_bands(core, bands, &count) + u->changes;
     if (settle || u->members || (agenda_is_due(core) && (most > 0 || !u->asking)))
@@ -182,7 +183,7 @@ void unblock_add_op(struct core *core)
     /* Raising the marks now saves a commit. But a mark also passes all jobs that are being
      * submitted, which a restart would put in doubt, so this is done only while those are few. */
     for (uint32_t i = 0; i < count && core->uncommitted <= UNCOMMITTED_FEW; i++)
-        mark_raise(core, find_hungry_band(core, &bands[i]),
+        mark_raise(core, band_of_hungry_entry(core, &bands[i]),
                    first_seq + ID_STEP * (uint64_t)(most - 1));
     const void *kept = core_keep(core, slice_of(bands, count * sizeof *bands)).data;
     struct op *op = core_op(core, OP_UNBLOCK);
@@ -192,7 +193,7 @@ void unblock_add_op(struct core *core)
     op->unblock.band_count = kept ? count : 0;
     op->unblock.settle = settle;
     if (lists_runs)
-        attach_running_groups(core, op);
+        attach_running_group_hashes(core, op);
     u->changes = 0;
     u->members = false;
     u->asking++;
@@ -207,7 +208,7 @@ void on_stored_unblock(struct core *core, struct op *op)
     core->unblock.behind = op->unblock.more || op->unblock.unsettled;
     core->unblock.unsettled = core->unblock.unsettled || op->unblock.unsettled;
     for (uint32_t i = 0; i < op->unblock.band_count; i++) {
-        struct band *band = find_hungry_band(core, &op->unblock.bands[i]);
+        struct band *band = band_of_hungry_entry(core, &op->unblock.bands[i]);
         CORE_CHECK(core, band->unblocking >= op->unblock.bands[i].want,
                    "a band has counted fewer jobs than it has asked for");
         band->unblocking -= op->unblock.bands[i].want;

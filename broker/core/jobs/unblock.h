@@ -29,7 +29,7 @@ void unblock_check_band_later(struct core *core, struct band *band);
 void unblock_on_job_change(struct core *core, const struct job *job);
 /* Marks all ready jobs of groups as stale, because the limits that admitted them may have
  * changed. */
-void unblock_mark_ready_stale(struct core *core);
+void unblock_mark_admissions_stale(struct core *core);
 /* Whether the job was admitted under limits that may have changed, so that the store has to confirm
  * its start. */
 static inline bool is_admission_stale(const struct unblock *u, const struct job *job)

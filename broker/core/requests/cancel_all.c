@@ -125,7 +125,7 @@ static bool means_whole_batches(const struct event *e)
 
 void core_on_cancel_all(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     struct cancelling x = {.route = e->route, .request = e->request, .state = e->cancel_all.state};
     x.upto = e->cancel_all.upto ? e->cancel_all.upto : highest_id(core);

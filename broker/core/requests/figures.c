@@ -149,7 +149,7 @@ static void fill_ages(struct core *core, const struct queue *q, struct queue_vie
 
 static struct request *ask_queues(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return NULL;
     ask_oldest(core);
     struct request *r = request_new(core, e);
@@ -171,7 +171,7 @@ void core_on_queues(struct core *core, const struct event *e)
 void core_on_stats(struct core *core, const struct event *e)
 {
     if (store_stalled(core)) {
-        if (request_check_session(core, e))
+        if (request_require_session(core, e))
             core_emit(core, ACT_REPLY_STATS, e->route, e->request);
         return;
     }
@@ -201,7 +201,7 @@ void core_on_snapshot(struct core *core, const struct event *e)
 
 void core_on_workers(struct core *core, const struct event *e)
 {
-    if (request_check_session(core, e))
+    if (request_require_session(core, e))
         core_emit(core, ACT_REPLY_WORKERS, e->route, e->request);
 }
 

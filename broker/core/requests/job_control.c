@@ -2,7 +2,7 @@
 #include "broker/core/requests/inner.h"
 
 /* Retries, runs or deletes a failed or delayed job. Other jobs are not changed. */
-static void apply_parked_action(struct core *core, struct job *job, enum parked_action action)
+static void retry_run_or_delete_job(struct core *core, struct job *job, enum parked_action action)
 {
     bool delayed = job->head.state == JOB_SCHEDULED && !(job->head.flags & JOB_BLOCKED);
     bool from_start = action == PARKED_FROM_START || action == PARKED_RETRY_FROM_START;
@@ -38,7 +38,7 @@ bool apply_order_to_job(struct core *core, const struct request *r, const struct
     if (r->type == EV_CANCEL)
         cancel_job(core, job);
     else
-        apply_parked_action(core, job, r->action);
+        retry_run_or_delete_job(core, job, r->action);
     bool changed = job->changes != before;
     job_seen(core, job);
     return changed;

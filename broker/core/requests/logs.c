@@ -87,7 +87,7 @@ static void ask_worker_for_log(struct core *core, const struct event *e, const s
 
 void core_on_log(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     const struct job *job = job_find(core, e->log.id);
     bool runs = job && !job->unsent && (job->place == PLACE_OUT || job->place == PLACE_STOPPING);
@@ -101,12 +101,12 @@ void core_on_log(struct core *core, const struct event *e)
         return;
     r->attempt = e->log.attempt;
     r->after = e->log.offset;
-    request_read_jobs(core, r, &e->log.id, 1);
+    request_add_jobs_op(core, r, &e->log.id, 1);
 }
 
 void core_on_log_part(struct core *core, const struct event *e)
 {
-    if (!check_worker_session(core, e))
+    if (!require_worker_session(core, e))
         return;
     LIST_FOREACH (it, &core->log_questions) {
         struct log_question *q = question_of_link(it);

@@ -5,7 +5,7 @@ void core_on_drain(struct core *core, const struct event *e)
 {
     uint64_t after = 0;
     bool found = false;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     LIST_FOREACH (it, &core->sessions) {
         struct session *s = CONTAINER_OF(it, struct session, link);

@@ -18,19 +18,19 @@ static struct request *ask_by_ids(struct core *core, const struct event *e, stru
         return NULL;
     for (uint32_t i = 0; i < count; i++)
         ids[i] = slice_u64_at(column, i);
-    request_read_jobs(core, r, ids, count);
+    request_add_jobs_op(core, r, ids, count);
     return r;
 }
 
 void core_on_get(struct core *core, const struct event *e)
 {
-    if (request_check_session(core, e))
+    if (request_require_session(core, e))
         ask_by_ids(core, e, e->ids.ids);
 }
 
 void core_on_wait(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     struct request *r = ask_by_ids(core, e, e->ids.ids);
     if (r)
@@ -39,7 +39,7 @@ void core_on_wait(struct core *core, const struct event *e)
 
 void core_on_cancel(struct core *core, const struct event *e)
 {
-    if (request_check_session(core, e))
+    if (request_require_session(core, e))
         ask_by_ids(core, e, e->ids.ids);
 }
 
@@ -62,7 +62,7 @@ static void ask_store(struct core *core, const struct event *e)
 
 void core_on_ask(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     if (e->ask.read)
         ask_store(core, e);
@@ -145,7 +145,7 @@ static void ask_list(struct core *core, const struct event *e, int state, struct
 
 void core_on_parked(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     if (e->parked.all) {
         ask_list(core, e, parked_runs_now(e->parked.action) ? LIST_FAILED : JOB_PARKED,
@@ -200,12 +200,12 @@ static void list_running(struct core *core, const struct event *e)
     }
     r->more = count == limit;
     r->after = count ? ids[count - 1] : 0;
-    request_read_jobs(core, r, ids, count);
+    request_add_jobs_op(core, r, ids, count);
 }
 
 void core_on_list(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     bool by_key = e->list.search.key.len || e->list.search.unique_key.len; /* in the store */
     if (e->list.state == JOB_RUNNING && !e->list.search.ended && !by_key)
@@ -330,7 +330,7 @@ void on_stored_jobs(struct core *core, struct op *op)
     if (!r->not_resident && !r->schedule)
         hide_forbidden_jobs(core, r, op->jobs.views, op->jobs.count);
     if (r->not_resident) {
-        not_resident_on_answer(core, op);
+        not_resident_on_lookup_done(core, op);
     } else if (r->schedule) {
         fire_found(core, op);
     } else if (change) {
@@ -373,7 +373,7 @@ void on_stored_list(struct core *core, struct op *op)
 
 void core_on_pause(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     struct queue *q = queue_find(core, e->pause.queue);
     if (e->pause.create && (q || core->queues.count < LANES_MAX)) {

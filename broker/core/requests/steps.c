@@ -55,14 +55,14 @@ static void add_step_op(struct core *core, const struct event *e, enum op_type t
 void core_on_steps(struct core *core, const struct event *e)
 {
     const struct job *job = job_find(core, e->step.request.id);
-    if (request_check_session(core, e) && check_run_is_current(core, e, job))
+    if (request_require_session(core, e) && check_run_is_current(core, e, job))
         add_step_op(core, e, OP_STEPS, job);
 }
 
 void core_on_step(struct core *core, const struct event *e)
 {
     struct job *job = job_find(core, e->step.request.id);
-    if (!request_check_session(core, e) || !check_run_is_current(core, e, job))
+    if (!request_require_session(core, e) || !check_run_is_current(core, e, job))
         return;
     if (job && !is_failed_try(&e->step.request))
         change_forgive(core, job);
@@ -71,7 +71,7 @@ void core_on_step(struct core *core, const struct event *e)
 
 void core_on_signal(struct core *core, const struct event *e)
 {
-    if (request_check_session(core, e))
+    if (request_require_session(core, e))
         add_step_op(core, e, OP_STEP, job_find(core, e->step.request.id));
 }
 

@@ -425,7 +425,7 @@ static bool wait_for(struct core *core, struct fire_note *note, struct fire_repl
 
 void core_on_fire(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     struct fire_reply *r = reply_new(core, 0, e);
     for (uint32_t i = 0; r && i < e->fire.count && !core->failed; i++) {
@@ -572,13 +572,13 @@ static void on_missed(struct core *core, struct fire_note *note)
         s->unstored--;
         forget_run(core, s, note);
     }
-    ledger_row_set_missed(&note->op.row);
+    ledger_row_set_queue_full(&note->op.row);
     on_verdict(core, note, 0);
 }
 
 void fire_submitted(struct core *core, const struct op *op)
 {
-    if (op->result == MUSTER_EQUEUE_FULL && verdict_misses_if_queue_full(op->submit.verdict))
+    if (op->result == MUSTER_EQUEUE_FULL && verdict_is_missed_when_full(op->submit.verdict))
         on_missed(core, op->submit.verdict->owner);
     else
         on_verdict(core, op->submit.verdict->owner, op->result);

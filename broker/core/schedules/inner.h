@@ -8,7 +8,7 @@
 /* ---- schedule_files.c ---- */
 void schedule_files_boot(struct core *core, const struct boot *boot);
 void schedule_files_fini(struct core *core);
-void schedule_files_tick(struct core *core);
+void schedule_files_answer_waiting(struct core *core);
 /* Whether the sender runs with a file of this source that is not the current one, and so must not
  * change its schedules. */
 bool schedule_file_is_replaced(const struct core *core, route_t route, struct slice source);

@@ -140,7 +140,7 @@ static struct slice source_name(const struct source *s)
     return slice_of(s->key.data + SCOPE_BYTES, s->key.len - SCOPE_BYTES);
 }
 
-static void store_or_drop_source(struct core *core, struct source *s, bool drop)
+static void add_source_op(struct core *core, struct source *s, bool drop)
 {
     uint8_t hashes[FILES_KEPT * sizeof(uint64_t)];
     for (uint32_t i = 0; i < s->count; i++)
@@ -175,7 +175,7 @@ static void evict_unused_sources(struct core *core)
         remove_departed_schedulers(core, s);
         if (!list_empty(&s->readers))
             continue;
-        store_or_drop_source(core, s, true);
+        add_source_op(core, s, true);
         source_free(core, s);
     }
 }
@@ -243,7 +243,7 @@ static void make_file_current(struct core *core, struct scheduler *r)
             at--;
         memmove(&s->hashes[1], &s->hashes[0], at * sizeof s->hashes[0]);
         s->hashes[0] = r->hash;
-        store_or_drop_source(core, s, false);
+        add_source_op(core, s, false);
     }
     reply_to_scheduler(core, r, 0, NULL);
 }
@@ -262,7 +262,7 @@ static bool has_peer_with_newer_file(const struct core *core, const struct sched
 
 void core_on_schedule_file(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     struct scheduler *before = find_scheduler(core, e->route);
     if (before && !list_empty(&before->waiting_link))
@@ -283,7 +283,7 @@ void core_on_schedule_file(struct core *core, const struct event *e)
     evict_unused_sources(core);
 }
 
-void schedule_files_tick(struct core *core)
+void schedule_files_answer_waiting(struct core *core)
 {
     LIST_FOREACH_SAFE (it, &core->schedules.readers_waiting) {
         struct scheduler *r = CONTAINER_OF(it, struct scheduler, waiting_link);

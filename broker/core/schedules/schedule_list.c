@@ -156,7 +156,7 @@ static bool hold(struct core *core, const struct poll *like, uint32_t hold_ms)
 void core_on_schedules(struct core *core, const struct event *e)
 {
     const struct schedule_set *set = &core->schedules;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     if (e->schedules.name.len) {
         one_by_name(core, e);

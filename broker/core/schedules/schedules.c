@@ -228,7 +228,7 @@ static int put_refusal(struct core *core, const struct event *e, const struct sc
 void core_on_schedule_put(struct core *core, const struct event *e)
 {
     const struct schedule *owned;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     int error = put_refusal(core, e, &owned);
     uint32_t changed = 0;
@@ -350,7 +350,7 @@ void core_on_schedule_act(struct core *core, const struct event *e)
 {
     uint32_t count = e->schedule_act.count;
     uint64_t after = 0;
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     if (schedule_file_is_replaced(core, e->route, e->schedule_act.source)) {
         request_refuse(core, e, MUSTER_ESTATE, WHY_OTHER_FILE);
@@ -398,7 +398,7 @@ void schedules_tick(struct core *core)
     polls_tick(core);
     if (core->now_ms - core->sampled_ms < 1000)
         return;
-    schedule_files_tick(core);
+    schedule_files_answer_waiting(core);
     /* those that cannot be fired go to the end again; each is tried once */
     const struct list *last = core->schedules.waiting.prev;
     LIST_FOREACH_SAFE (it, &core->schedules.waiting) {
@@ -443,7 +443,7 @@ void publish_schedule(struct core *core, enum topic topic, uint64_t after, const
 
 void core_on_notice(struct core *core, const struct event *e)
 {
-    if (!request_check_session(core, e))
+    if (!request_require_session(core, e))
         return;
     struct action *a = core_emit(core, ACT_PUBLISH, 0, 0);
     a->event.topic = TOPIC_SCHEDULE_ERROR;

@@ -7,7 +7,7 @@
 /* ---- reports.c: reports of running jobs ---- */
 /* Returns the worker session that sent the event, and renews its lease. If the sender has not sent
  * HELLO, sends UNKNOWN and returns NULL. */
-struct session *check_worker_session(struct core *core, const struct event *event);
+struct session *require_worker_session(struct core *core, const struct event *event);
 
 /* ---- doubt.c: after a restart ---- */
 /* Ends the restart grace when it is over, and then releases some of the jobs in doubt in each
@@ -17,16 +17,16 @@ void doubt_tick(struct core *core);
 void doubt_heard(struct core *core, struct session *s);
 
 /* ---- not_resident.c: what a worker says about jobs that are not in memory ---- */
-/* These two have the store look up jobs that a RESULTS or a HELLO names. not_resident_on_answer()
- * continues with the store's answer. */
+/* These two have the store look up jobs that a RESULTS or a HELLO names.
+ * not_resident_on_lookup_done() continues with the store's answer. */
 void not_resident_look_up_results(struct core *core, struct session *s, const struct event *event,
                                   const uint32_t *missing, uint32_t count);
-void not_resident_look_up_held(struct core *core, struct session *s, const uint64_t *ids,
-                               const uint32_t *runs, const uint32_t *ms, uint32_t count);
-void not_resident_on_answer(struct core *core, struct op *op);
+void not_resident_look_up_hello(struct core *core, struct session *s, const uint64_t *ids,
+                                const uint32_t *runs, const uint32_t *ms, uint32_t count);
+void not_resident_on_lookup_done(struct core *core, struct op *op);
 /* Whether the store is already looking up as many jobs as allowed. If so, no message is accepted
  * that would add more. */
-bool not_resident_is_full(const struct core *core);
+bool not_resident_lookups_full(const struct core *core);
 
 /* ---- on_worker.c: jobs that a HELLO lists ---- */
 /* Returns whether the session keeps a run that its HELLO lists; otherwise the worker has to abandon

@@ -47,7 +47,7 @@ static struct not_resident *begin_lookup(struct core *core, struct session *s, u
     return jobs;
 }
 
-bool not_resident_is_full(const struct core *core)
+bool not_resident_lookups_full(const struct core *core)
 {
     return core->not_resident >= NOT_RESIDENT_MAX;
 }
@@ -85,8 +85,8 @@ void not_resident_look_up_results(struct core *core, struct session *s, const st
     }
 }
 
-void not_resident_look_up_held(struct core *core, struct session *s, const uint64_t *held_ids,
-                               const uint32_t *runs, const uint32_t *ms, uint32_t count)
+void not_resident_look_up_hello(struct core *core, struct session *s, const uint64_t *held_ids,
+                                const uint32_t *runs, const uint32_t *ms, uint32_t count)
 {
     struct event like = {.type = EV_WORKER_HELLO, .route = s->route};
     struct not_resident *jobs = begin_lookup(core, s, count, &like);
@@ -115,8 +115,9 @@ static void apply_late_result(struct core *core, struct session *s, const struct
 
 /* A job that waits for another run, or was parked after losses, continues at the worker whose HELLO
  * lists its last run. */
-static void adopt_or_abandon(struct core *core, struct session *s, const struct not_resident *jobs,
-                             const struct not_resident_job *entry, struct job *job)
+static void adopt_or_abandon_run(struct core *core, struct session *s,
+                                 const struct not_resident *jobs,
+                                 const struct not_resident_job *entry, struct job *job)
 {
     if (!s || s->hello != jobs->hello || !s->route) {
         report_ignored(core, WHY_OLD_HELLO, entry->id, entry->run);
@@ -162,7 +163,7 @@ static bool adopt_stopping_run(struct core *core, struct session *s,
     return true;
 }
 
-void not_resident_on_answer(struct core *core, struct op *op)
+void not_resident_on_lookup_done(struct core *core, struct op *op)
 {
     const struct request *request = op->owner;
     const struct not_resident *jobs = request->not_resident;
@@ -177,7 +178,7 @@ void not_resident_on_answer(struct core *core, struct op *op)
         if (jobs->results)
             apply_late_result(core, s, jobs, entry, job);
         else if (job || !adopt_stopping_run(core, s, jobs, entry, &op->jobs.views[i]))
-            adopt_or_abandon(core, s, jobs, entry, job);
+            adopt_or_abandon_run(core, s, jobs, entry, job);
         if (s && job)
             session_after(s, job);
         if (job)

@@ -290,7 +290,7 @@ void core_on_results(struct core *core, const struct event *e)
     /* An earlier one is missing, or there is no room now. After HELLO, the worker sends them
      * again. */
     if (e->results.number > s->results_next ||
-        (next && not_resident_is_full(core) && any_missing(core, e))) {
+        (next && not_resident_lookups_full(core) && any_missing(core, e))) {
         report_ignored(core, next ? WHY_LATE_FULL : WHY_RESULTS_GAP, 0, 0);
         core_emit(core, ACT_WORKER_UNKNOWN, e->route, 0);
         return;

@@ -237,8 +237,8 @@ static void reconcile(struct core *core, struct session *s, struct held_out *out
         judge_held(core, s, i, out);
     release_unlisted(core, s);
     if (out->ask_count > 0)
-        not_resident_look_up_held(core, s, out->ask_ids, out->ask_runs, out->ask_ms,
-                                  out->ask_count);
+        not_resident_look_up_hello(core, s, out->ask_ids, out->ask_runs, out->ask_ms,
+                                   out->ask_count);
 }
 
 void hello_welcome(struct core *core, struct session *s)
@@ -332,7 +332,7 @@ void core_on_worker_hello(struct core *core, const struct event *e)
         return;
     }
     bool first = e->worker_hello.part == 0 && e->worker_hello.held.count > 0;
-    if (first && not_resident_is_full(core))
+    if (first && not_resident_lookups_full(core))
         s->hello_ignored = e->worker_hello.number;
     if (e->worker_hello.number == s->hello_ignored) {
         report_ignored(core, WHY_LATE_FULL, 0,

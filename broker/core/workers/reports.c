@@ -4,7 +4,7 @@
 
 #include "broker/core/workers/inner.h"
 
-struct session *check_worker_session(struct core *core, const struct event *e)
+struct session *require_worker_session(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);
     if (!s) {
@@ -63,7 +63,7 @@ static void publish_progress(struct core *core, const struct job *job, const str
 
 void core_on_progress(struct core *core, const struct event *e)
 {
-    struct session *s = check_worker_session(core, e);
+    struct session *s = require_worker_session(core, e);
     size_t text_at = 0;
     for (uint32_t i = 0; s && i < e->progress.jobs.count; i++) {
         uint64_t id = job_refs_id(&e->progress.jobs, i);
@@ -118,7 +118,7 @@ static void acknowledge_checkpoints(struct core *core, const struct event *e, ui
 
 void core_on_checkpoint(struct core *core, const struct event *e)
 {
-    struct session *s = check_worker_session(core, e);
+    struct session *s = require_worker_session(core, e);
     if (!s)
         return;
     uint32_t n = e->checkpoint.jobs.count, count = 0;

@@ -71,7 +71,7 @@ static struct flag flag_of(const struct setting *row)
     bool is_switch = row->kind == SETTING_SWITCH;
     return (struct flag){
         .name = row->key,
-        .value = is_switch ? NULL : setting_kind_name(row->kind),
+        .value = is_switch ? NULL : setting_kind_placeholder(row->kind),
         .about = row->about,
         .def = *row->def ? row->def : row->default_text,
         .optional_value = is_switch,

@@ -324,7 +324,7 @@ void apply_reply_jobs(struct broker *b, const struct action *a)
     struct msg msg = {.type = MSG_REPLY};
     msg.reply.more = a->reply.more;
     msg.reply.after = a->reply.after;
-    sql_views_on_orders(b->sql_views, a->reply.views, a->reply.count, b->wall_ms);
+    sql_views_record_order_changes(b->sql_views, a->reply.views, a->reply.count, b->wall_ms);
     buf_reset(&b->body);
     reply_jobs(&b->body, a->reply.views, a->reply.count);
     reply(b, a, &msg);

@@ -29,9 +29,9 @@ void apply_reply_steps(struct broker *b, const struct action *a)
         return;
     }
     if (op->type == OP_STEPS) {
-        reply_steps(&b->body, &op->step.list);
+        put_step_list(&b->body, &op->step.list);
     } else if (op->step.request->run > 0) {
-        reply_step(&b->body, op->step.list.steps);
+        put_step(&b->body, op->step.list.steps);
     } else {
         struct map_writer map = wire_map_begin(&b->body);
         put_bool(&map, "duplicate", op->step.duplicate);

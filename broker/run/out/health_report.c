@@ -49,8 +49,8 @@ static void add_unhealthy_reasons(struct findings *f, const struct broker *b,
         add_finding(f, health.reasons[i].code, "%s", health.reasons[i].text);
 }
 
-static void add_warnings(struct findings *f, const struct broker *b,
-                         const struct intake_status *intake)
+static void add_standby_and_inbox_warnings(struct findings *f, const struct broker *b,
+                                           const struct intake_status *intake)
 {
     const struct standby_watch_warning *standby = standby_watch_warning(b);
     uint64_t served_ms = b->now_ms - b->started_ms;
@@ -139,13 +139,13 @@ void warn_if_inbox_late(struct broker *b)
     b->inbox_late = late;
 }
 
-void health_report_write(struct buf *out, const struct broker *b,
-                         const struct intake_status *intake, const struct queue_view *queues,
-                         uint32_t count)
+void health_report_encode(struct buf *out, const struct broker *b,
+                          const struct intake_status *intake, const struct queue_view *queues,
+                          uint32_t count)
 {
     struct findings reasons = {0}, warnings = {0};
     add_unhealthy_reasons(&reasons, b, intake);
-    add_warnings(&warnings, b, intake);
+    add_standby_and_inbox_warnings(&warnings, b, intake);
     add_full_queue_warnings(&warnings, queues, count);
     struct map_writer map = wire_map_begin(out);
     put_bool(&map, "healthy", reasons.count == 0);

@@ -310,7 +310,7 @@ void reply_job(struct buf *out, const struct job_view *view)
     for (uint32_t i = 0; i < view->attempt_count; i++)
         put_attempt(out, &view->attempts[i]);
     if (view->steps.count > 0)
-        reply_steps(put_key(&map, "steps"), &view->steps);
+        put_step_list(put_key(&map, "steps"), &view->steps);
     put_changed(&map, view);
     wire_map_end(&map);
 }

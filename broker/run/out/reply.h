@@ -9,8 +9,8 @@
 /* nil for a job that was not found; {id, error} if only an error is known. */
 void reply_job(struct buf *out, const struct job_view *view);
 void reply_jobs(struct buf *out, const struct job_view *views, uint32_t count);
-void reply_step(struct buf *out, const struct step *step);
-void reply_steps(struct buf *out, const struct step_list *list);
+void put_step(struct buf *out, const struct step *step);
+void put_step_list(struct buf *out, const struct step_list *list);
 /* The item of a `progress` event. */
 void reply_progress_event(struct buf *out, const struct action *a, const char *topic);
 void reply_log(struct buf *out, const struct action *a);

@@ -2,7 +2,7 @@
 #include "broker/run/out/pairs.h"
 #include "broker/run/out/reply.h"
 
-void reply_step(struct buf *out, const struct step *step)
+void put_step(struct buf *out, const struct step *step)
 {
     char origin[STEP_ORIGIN_BYTES];
     step_origin_format(step->first_run, step->number, origin);
@@ -22,9 +22,9 @@ void reply_step(struct buf *out, const struct step *step)
     wire_map_end(&map);
 }
 
-void reply_steps(struct buf *out, const struct step_list *list)
+void put_step_list(struct buf *out, const struct step_list *list)
 {
     wire_array(out, list->count);
     for (uint32_t i = 0; i < list->count; i++)
-        reply_step(out, &list->steps[i]);
+        put_step(out, &list->steps[i]);
 }

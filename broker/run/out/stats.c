@@ -204,7 +204,7 @@ static void put_process(struct map_writer *map, struct broker *b, const struct c
     put_text(map, "host", slice_str(host));
     put_standbys(map, b);
     put_float(map, "uptime_s", (double)(b->now_ms - b->started_ms) / 1000);
-    health_report_write(put_key(map, "health"), b, &intake, queues, count);
+    health_report_encode(put_key(map, "health"), b, &intake, queues, count);
     put_sql_jobs(map, b, &intake);
     put_number(map, "rss_anon_bytes", resources_memory());
     put_number(map, "frames_dropped", dropped(b));

@@ -140,7 +140,7 @@ bool fence_try_refuse_submit(struct broker *b, struct blob *frame)
 
 /* Also completes the handshakes of new peers, since they may ask for the broker's state. Uses the
  * fence's own buffers, because the loop may be in the middle of a message or action. */
-static void answer_clients(struct broker *b)
+static void answer_clients_while_fenced(struct broker *b)
 {
     struct principal *key;
     struct blob *frame;
@@ -169,9 +169,9 @@ bool fence_wait_for_lease(struct broker *b)
     while (!serving_lease_is_valid(&b->serving) && b->exit_code == EXIT_NOT_YET) {
         uint64_t before_ms = clock_ms();
         if (poll(&signals, 1, CHECK_MS) > 0)
-            broker_read_signals(b);
+            broker_handle_signals(b);
         if (clock_ms() - since_ms > BRIEF_OUTAGE_MS)
-            answer_clients(b);
+            answer_clients_while_fenced(b);
         broker_stop_if_store_failed(b);
         if (b->stopping) {
             b->exit_code = b->stop_status;

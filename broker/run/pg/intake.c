@@ -168,7 +168,7 @@ static int refuse_row(struct intake *x, uint64_t id, struct slice kind, const ch
     return 0;
 }
 
-static int add_draft_as_submit(struct intake *x)
+static int finish_draft_as_submit(struct intake *x)
 {
     if (!x->draft.count)
         return 0;
@@ -223,11 +223,11 @@ static int on_inbox_row(void *user, const struct inbox_row *row)
         x->awaited[x->awaited_count++] = awaited;
         return 0;
     }
-    int error = x->one_by_one ? add_draft_as_submit(x) : 0;
+    int error = x->one_by_one ? finish_draft_as_submit(x) : 0;
     if (!error)
         error = draft_add_row(&x->draft, row, why, sizeof why);
     if (error == MUSTER_EFULL) {
-        error = add_draft_as_submit(x);
+        error = finish_draft_as_submit(x);
         if (!error)
             error = draft_add_row(&x->draft, row, why, sizeof why);
     }
@@ -302,7 +302,7 @@ static int process_submit_answer(struct intake *x, const struct submit *s, bool 
 
 /* Whether a skipped row can be submitted now, because the row that it waited for has become a
  * job. */
-static bool is_blocking_row_stored(struct intake *x)
+static bool is_any_blocking_row_stored(struct intake *x)
 {
     qsort(x->awaited, x->awaited_count, sizeof x->awaited[0], compare_u64);
     for (const struct submit *s = x->submits; s < x->submits + x->count; s++) {
@@ -328,11 +328,11 @@ static void free_submit_frames(struct intake *x)
  * row per read. So while rows are read again, the limit follows the number that were submitted;
  * otherwise it doubles. A read that a lowered limit has cut short is repeated before any of its
  * rows are left for later, since they may wait for a row just beyond the limit. */
-static void plan_next_read(struct intake *x)
+static void set_next_read_range(struct intake *x)
 {
     bool cut_short = x->rows == x->limit && x->limit < INBOX_ROWS;
     uint64_t limit = 2 * (uint64_t)x->limit;
-    if (!x->one_by_one && x->awaited_count && is_blocking_row_stored(x)) {
+    if (!x->one_by_one && x->awaited_count && is_any_blocking_row_stored(x)) {
         limit = min_u64(2 * (uint64_t)x->last_taken, PER_TAKEN * (x->ids.len / 8));
         inbox_rewind_last_read(x->inbox);
     } else if (x->one_by_one || (x->awaited_count && cut_short)) {
@@ -343,7 +343,7 @@ static void plan_next_read(struct intake *x)
     x->limit = (uint32_t)min_u64(limit, INBOX_ROWS);
 }
 
-static int read_and_submit(struct intake *x)
+static int read_inbox_and_submit(struct intake *x)
 {
     bool one_by_one = false;
     x->found = x->follows = x->any_refused = false;
@@ -352,7 +352,7 @@ static int read_and_submit(struct intake *x)
     buf_reset(&x->ids);
     int error = inbox_read(x->inbox, x->limit, on_inbox_row, x);
     if (!error)
-        error = add_draft_as_submit(x);
+        error = finish_draft_as_submit(x);
     if (error)
         free_submit_frames(x);
     if (error || !pass_to_loop_and_wait(x))
@@ -360,7 +360,7 @@ static int read_and_submit(struct intake *x)
     for (uint32_t i = 0; i < x->count && !error; i++)
         error = process_submit_answer(x, &x->submits[i], &one_by_one);
     x->one_by_one = one_by_one;
-    plan_next_read(x);
+    set_next_read_range(x);
     return error;
 }
 
@@ -391,7 +391,7 @@ static void end_full_scan(struct intake *x, uint64_t now_ms)
 /* Switches between polling and waiting for a NOTIFY. NOTIFY locks the whole database during the
  * commit, so it is not used while many jobs arrive. Jobs of transactions that did not yet see
  * `asleep` are found by the slower reads. */
-static int update_sleep_state(struct intake *x, uint64_t now_ms, int *ret_wait_ms)
+static int switch_polling_or_notify(struct intake *x, uint64_t now_ms, int *ret_wait_ms)
 {
     bool found = x->found;
     uint64_t quiet_ms = now_ms - x->since_ms;
@@ -407,7 +407,7 @@ static int update_sleep_state(struct intake *x, uint64_t now_ms, int *ret_wait_m
 }
 
 /* Returns false if the thread has to stop. */
-static bool mark_query_start(struct intake *x)
+static bool mark_query_start_unless_stopping(struct intake *x)
 {
     pthread_mutex_lock(&x->lock);
     x->query_since_ms = clock_ms();
@@ -426,17 +426,17 @@ static void reset_after_error(struct intake *x, int error)
 static void *intake_thread_main(void *arg)
 {
     struct intake *x = arg;
-    while (mark_query_start(x)) {
+    while (mark_query_start_unless_stopping(x)) {
         int wait_ms = RETRY_MS;
         int error = begin_full_scan_if_due(x, clock_ms());
         if (!error)
             error = count_inbox_if_due(x, clock_ms());
         if (!error)
-            error = read_and_submit(x);
+            error = read_inbox_and_submit(x);
         if (!error && !x->found)
             end_full_scan(x, clock_ms());
         if (!error)
-            error = update_sleep_state(x, clock_ms(), &wait_ms);
+            error = switch_polling_or_notify(x, clock_ms(), &wait_ms);
         if (error)
             reset_after_error(x, error);
         else

@@ -22,7 +22,7 @@
 #define MEMORY_PER_VALUE 1024
 #define WAITED_STEP_MS   10 /* jobs submitted within this time share a SUBMIT and its delay */
 
-static struct buf *const *list_buffers(struct draft *d, struct buf *ret[BUFFERS])
+static struct buf *const *list_draft_buffers(struct draft *d, struct buf *ret[BUFFERS])
 {
     struct buf *all[] = {&d->kind,        &d->options,       &d->arg_lengths, &d->args,
                          &d->key_lengths, &d->keys,          &d->one,         &d->frame,
@@ -44,21 +44,21 @@ void draft_init(struct draft *d, uint64_t max_payload, uint64_t max_memory)
                             min_as_u32(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE),
                         .values_max = min_as_u32(max_payload, max_memory / MEMORY_PER_VALUE)};
     for (int i = 0; i < BUFFERS; i++)
-        buf_init(list_buffers(d, all)[i], VALUE_MAX);
+        buf_init(list_draft_buffers(d, all)[i], VALUE_MAX);
 }
 
 void draft_fini(struct draft *d)
 {
     struct buf *all[BUFFERS];
     for (int i = 0; i < BUFFERS; i++)
-        buf_fini(list_buffers(d, all)[i]);
+        buf_fini(list_draft_buffers(d, all)[i]);
 }
 
 void draft_reset(struct draft *d)
 {
     struct buf *all[BUFFERS];
     for (int i = 0; i < BUFFERS; i++)
-        buf_clear(list_buffers(d, all)[i], KEPT_MAX);
+        buf_clear(list_draft_buffers(d, all)[i], KEPT_MAX);
     d->count = 0;
 }
 
@@ -162,7 +162,7 @@ static struct slice lengths_or_empty(const struct buf *lengths, const struct buf
 }
 
 /* The time that the row has waited is rounded down, so that no job starts early. */
-static uint64_t rounded_wait_ms(const struct inbox_row *row)
+static uint64_t waited_ms_rounded_down(const struct inbox_row *row)
 {
     return row->waited_ms / WAITED_STEP_MS * WAITED_STEP_MS;
 }
@@ -170,14 +170,14 @@ static uint64_t rounded_wait_ms(const struct inbox_row *row)
 static bool fits_in_draft(const struct draft *d, const struct inbox_row *row)
 {
     return d->count < BATCH_JOBS_MAX && d->args.len + d->one.len <= BATCH_BYTES_TARGET &&
-           (!d->timed || d->waited_ms == rounded_wait_ms(row)) &&
+           (!d->timed || d->waited_ms == waited_ms_rounded_down(row)) &&
            slice_eq(buf_slice(&d->kind), row->kind) &&
            slice_eq(buf_slice(&d->options), row->options);
 }
 
 static int begin_draft(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
 {
-    d->waited_ms = rounded_wait_ms(row);
+    d->waited_ms = waited_ms_rounded_down(row);
     d->timed = false;
     d->asked = (struct msg_submit){.queue = slice_str("default")};
     int error = parse_json_options(d, row->options, why, why_size);

@@ -70,7 +70,7 @@ struct sql_views {
 /* ---- the thread ---- */
 
 /* PostgreSQL's text cannot contain NUL, and not every encoding has U+FFFD. */
-static void replace_nuls(struct buf *json)
+static void replace_nul_escapes(struct buf *json)
 {
     for (size_t i = 0; i + 6 <= json->len; i++) {
         if (json->data[i] != '\\')
@@ -86,7 +86,7 @@ static int write_page_to_views(struct sql_views *s)
     buf_reset(&s->text);
     if (msgpack_to_json(buf_slice(&s->jobs), &s->text))
         return MUSTER_ENOMEM;
-    replace_nuls(&s->text);
+    replace_nul_escapes(&s->text);
     s->page.jobs = buf_slice(&s->text);
     s->page.ids = buf_slice(&s->ids);
     int error = view_rows_replace(s->rows, &s->page);
@@ -160,8 +160,8 @@ void sql_views_mark_changed(struct sql_views *s, struct slice ids, uint64_t wall
         record_change(s, slice_u64_at(ids, i), wall_ms);
 }
 
-void sql_views_on_orders(struct sql_views *s, const struct job_view *views, uint32_t count,
-                         uint64_t wall_ms)
+void sql_views_record_order_changes(struct sql_views *s, const struct job_view *views,
+                                    uint32_t count, uint64_t wall_ms)
 {
     for (uint32_t i = 0; i < count && s; i++)
         if (views[i].order == ORDER_CHANGED)
@@ -222,7 +222,7 @@ struct event sql_views_next_query(struct sql_views *s)
 
 /* ---- answers ---- */
 
-static void drop_requested_changes(struct sql_views *s)
+static void dequeue_fetched_changes(struct sql_views *s)
 {
     s->first = (s->first + s->asked) % CHANGES_MAX;
     s->count -= s->asked;
@@ -231,7 +231,7 @@ static void drop_requested_changes(struct sql_views *s)
 
 static void finish_changes_page(struct sql_views *s, uint64_t wall_ms)
 {
-    drop_requested_changes(s);
+    dequeue_fetched_changes(s);
     s->page.complete_ms = s->count ? s->changes[s->first].wall_ms - 1 : wall_ms;
 }
 

@@ -24,8 +24,8 @@ void sql_views_on_event(struct sql_views *s, const struct action *event, uint64_
 /* These two record changes that cause no events: checkpoints and deletions (`ids` is a COL64), and
  * orders about jobs. */
 void sql_views_mark_changed(struct sql_views *s, struct slice ids, uint64_t wall_ms);
-void sql_views_on_orders(struct sql_views *s, const struct job_view *views, uint32_t count,
-                         uint64_t wall_ms);
+void sql_views_record_order_changes(struct sql_views *s, const struct job_view *views,
+                                    uint32_t count, uint64_t wall_ms);
 /* Processes the core's answer to sql_views_next_query(). The jobs are in b->body. */
 void sql_views_on_answer(struct broker *b, const struct action *a);
 

@@ -29,8 +29,8 @@ static enum standby_watch_state best_standby_state(const struct standbys *all)
 }
 
 /* Whether `holds` has been true at every call for `ms`. */
-static bool track_condition_duration(const struct broker *b, uint64_t *since_ms, bool holds,
-                                     uint64_t ms)
+static bool has_condition_lasted(const struct broker *b, uint64_t *since_ms, bool holds,
+                                 uint64_t ms)
 {
     if (!holds || !*since_ms)
         *since_ms = holds ? b->now_ms : 0;
@@ -42,8 +42,8 @@ static void log_standby_changes(struct broker *b, enum standby_watch_state state
     struct standby_watch *watch = &b->standby_watch;
     bool first = !watch->expected && state == STANDBY_READY;
     watch->expected = watch->expected || state != STANDBY_NONE;
-    bool wrong = track_condition_duration(b, &watch->unready_since_ms,
-                                          watch->expected && state != STANDBY_READY, WARN_AFTER_MS);
+    bool wrong = has_condition_lasted(b, &watch->unready_since_ms,
+                                      watch->expected && state != STANDBY_READY, WARN_AFTER_MS);
     if (wrong && state != watch->reported)
         log_write(LEVEL_WARN, warnings[state].text, LOG_NO_FIELDS);
     if (first || (state == STANDBY_READY && watch->reported != STANDBY_READY))
@@ -60,8 +60,8 @@ static void hand_over_if_disk_full(struct broker *b, enum standby_watch_state st
         log_write(LEVEL_WARN, "the broker's own disk is full, not the database's: free space there",
                   LOG_FIELDS(log_text("data", b->config->data)));
     watch->reported_full = full;
-    if (!track_condition_duration(b, &watch->handover_since_ms, full && state == STANDBY_READY,
-                                  HANDOVER_AFTER_MS))
+    if (!has_condition_lasted(b, &watch->handover_since_ms, full && state == STANDBY_READY,
+                              HANDOVER_AFTER_MS))
         return;
     log_write(LEVEL_WARN, "handing over to a standby that has disk space", LOG_NO_FIELDS);
     broker_begin_shutdown(b, EXIT_HANDOVER);

@@ -145,7 +145,7 @@ static int compact_and_replace_file(struct compacting *x)
     return lmdb_file_sync_directory(data, x->why, x->why_size);
 }
 
-static int check_data_file(struct compacting *x)
+static int verify_data_file(struct compacting *x)
 {
     struct inspection *found = &x->c->found;
     int error = inspect(found, x->c->data, x->why, x->why_size);
@@ -164,7 +164,7 @@ int compact_run(struct compact *c, char *why, size_t why_size)
 {
     struct compacting x = {.c = c, .why = why, .why_size = why_size};
     int lock = -1;
-    int error = check_data_file(&x);
+    int error = verify_data_file(&x);
     if (!error)
         error = wal_recover(c->data, why, why_size);
     if (!error)

@@ -30,7 +30,7 @@ static uint64_t compute_raised_id(const struct raise *r)
 
 /* The job ends that a client session is told about are numbered consecutively, and only the session
  * knows its current number. A very high number makes op_client() ask for it. */
-static int raise_client_end_number(struct store *s, const struct cursor *c, struct key *session)
+static int raise_client_done_counter(struct store *s, const struct cursor *c, struct key *session)
 {
     struct dec d;
     struct enc e;
@@ -49,7 +49,7 @@ static int raise_client_end_number(struct store *s, const struct cursor *c, stru
     return row_put(s, &e, TABLE_CLIENT, key_slice(session), PUT_SET);
 }
 
-static int raise_client_end_numbers(struct store *s)
+static int raise_client_done_counters(struct store *s)
 {
     struct cursor c;
     struct key at = {0};
@@ -57,7 +57,7 @@ static int raise_client_end_numbers(struct store *s)
     if (!error)
         error = cursor_seek(&c, SLICE_EMPTY);
     while (!error) {
-        error = raise_client_end_number(s, &c, &at);
+        error = raise_client_done_counter(s, &c, &at);
         key_add_u8(&at, 0); /* the next possible key */
         if (!error)
             error = cursor_seek(&c, key_slice(&at));
@@ -68,7 +68,7 @@ static int raise_client_end_numbers(struct store *s)
 
 /* Adds a placeholder for a lapsed worker. Jobs that were in doubt in the copy may have run since,
  * on workers that the copy does not know. */
-static int add_unknown_worker(struct store *s)
+static int add_placeholder_worker(struct store *s)
 {
     static const uint8_t zeros[SESSION_ID_BYTES];
     const struct boot_worker row = {.lapsed = true};
@@ -87,6 +87,6 @@ int raise_epoch_and_ids(struct store *s, const struct raise *r)
     if (!error)
         error = meta_put_number(s, META_ID_HIGH, compute_raised_id(r));
     if (!error)
-        error = raise_client_end_numbers(s);
-    return error ? error : add_unknown_worker(s);
+        error = raise_client_done_counters(s);
+    return error ? error : add_placeholder_worker(s);
 }

@@ -318,10 +318,10 @@ static int (*const checks[TABLE_COUNT])(struct verify *, struct slice key, struc
     [TABLE_GROUP] = verify_group,
     [TABLE_LINE] = verify_line_row,
     [TABLE_TURN] = verify_flow_index_row,
-    [TABLE_STOPPING] = verify_stopping,
+    [TABLE_STOPPING] = verify_stopping_row,
     [TABLE_BATCH] = verify_batch,
     [TABLE_UNFINISHED] = verify_unfinished_row,
-    [TABLE_RESULT] = verify_result,
+    [TABLE_RESULT] = verify_result_row,
     [TABLE_STEP] = verify_step,
 };
 

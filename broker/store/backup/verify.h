@@ -118,17 +118,17 @@ int verify_limit(struct verify *v, struct slice key, struct slice value);
 int verify_group(struct verify *v, struct slice key, struct slice value);
 int verify_line_row(struct verify *v, struct slice key, struct slice value);
 int verify_flow_index_row(struct verify *v, struct slice key, struct slice value);
-int verify_stopping(struct verify *v, struct slice key, struct slice value);
+int verify_stopping_row(struct verify *v, struct slice key, struct slice value);
 int verify_batch(struct verify *v, struct slice key, struct slice value);
 int verify_unfinished_row(struct verify *v, struct slice key, struct slice value);
-int verify_result(struct verify *v, struct slice key, struct slice value);
+int verify_result_row(struct verify *v, struct slice key, struct slice value);
 int verify_step(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
 int verify_job_steps(struct verify *v, struct slice key, const struct job_head *job);
-int verify_job_in_group(struct verify *v, struct slice key, const struct record *job,
-                        struct queue_tally *q);
-int verify_job_in_batches(struct verify *v, struct slice key, const struct record *job,
-                          struct queue_tally *q);
+int tally_job_in_group(struct verify *v, struct slice key, const struct record *job,
+                       struct queue_tally *q);
+int tally_job_in_batches(struct verify *v, struct slice key, const struct record *job,
+                         struct queue_tally *q);
 int verify_waiter_in_line(struct verify *v, struct slice key);
 int verify_batch_on_agenda(struct verify *v, struct slice key);
 int verify_unique_key(struct verify *v, struct slice key, uint64_t id);

@@ -20,7 +20,7 @@ static int check_blocked_waiter(struct verify *v, struct slice key, const struct
     bool swept = false;
     for (struct slice names = job->spec.after; names.len;) {
         int error = job_batch_read(v->reader, job_batch_names_shift(&names), &job_batch);
-        if (!error && !job_batch_is_complete(&job_batch))
+        if (!error && !job_batch_all_completed(&job_batch))
             error =
                 row_get(v->reader, TABLE_LINE, key_waiter(&k, job_batch.number, job->head.id), &d);
         if (error)
@@ -34,8 +34,8 @@ static int check_blocked_waiter(struct verify *v, struct slice key, const struct
                                 "it is blocked, and its batches do not keep it back");
 }
 
-int verify_job_in_batches(struct verify *v, struct slice key, const struct record *job,
-                          struct queue_tally *q)
+int tally_job_in_batches(struct verify *v, struct slice key, const struct record *job,
+                         struct queue_tally *q)
 {
     const struct job_head *head = &job->head;
     if (job->spec.batch.len && head->state == JOB_PARKED)
@@ -116,7 +116,7 @@ int verify_unfinished_row(struct verify *v, struct slice key, struct slice value
     return d.bad ? verify_damaged(v, TABLE_UNFINISHED, key) : 0;
 }
 
-int verify_result(struct verify *v, struct slice key, struct slice value)
+int verify_result_row(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     struct kept_result r;

@@ -32,8 +32,8 @@ int verify_report_unless(struct verify *v, enum table table, struct slice key, i
     return 0;
 }
 
-int verify_job_in_group(struct verify *v, struct slice key, const struct record *job,
-                        struct queue_tally *q)
+int tally_job_in_group(struct verify *v, struct slice key, const struct record *job,
+                       struct queue_tally *q)
 {
     struct key k;
     struct group_record g;
@@ -54,8 +54,8 @@ int verify_job_in_group(struct verify *v, struct slice key, const struct record 
 
 /* A group that waits only for a time or a worker would be forgotten without a row in the flow
  * index. */
-static int check_index_row(struct verify *v, struct slice key, struct slice queue,
-                           const struct group_record *g)
+static int verify_group_is_indexed(struct verify *v, struct slice key, struct slice queue,
+                                   const struct group_record *g)
 {
     struct key k;
     struct dec d;
@@ -99,7 +99,7 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
         q->balance.blocked -= g.state.blocked * verify_weight(key);
         q->balance.reserved -= g.state.reserved * verify_weight(key);
     }
-    int error = check_index_row(v, key, queue, &g);
+    int error = verify_group_is_indexed(v, key, queue, &g);
     if (error || !g.state.owner)
         return error;
     error = row_get(v->reader, TABLE_STOPPING, key_u64(&k, g.state.owner), &d);
@@ -140,7 +140,7 @@ int verify_line_row(struct verify *v, struct slice key, struct slice value)
 }
 
 /* The row stands for the groups of its queue that follow `position`. */
-static int verify_sweep(struct verify *v, struct slice key, struct slice position)
+static int verify_sweep_position(struct verify *v, struct slice key, struct slice position)
 {
     struct slice all = agenda_key_group(key);
     return key_starts(position, all.data, all.len) ? 0 : verify_damaged(v, TABLE_TURN, key);
@@ -160,13 +160,13 @@ int verify_flow_index_row(struct verify *v, struct slice key, struct slice value
     else if (!good || !flow_index_decode(&d, &r))
         return verify_damaged(v, TABLE_TURN, key);
     else if (key_u32_at(key, 0) == 0)
-        return verify_sweep(v, key, r.group);
+        return verify_sweep_position(v, key, r.group);
     int error = group_read(v->reader, r.group, &g);
     good = !error && slice_eq(key_group_index(&k, &g, r.group), key);
     return verify_report_unless(v, TABLE_TURN, key, error, good, "no group has this turn");
 }
 
-int verify_stopping(struct verify *v, struct slice key, struct slice value)
+int verify_stopping_row(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     struct stopping_record r;

@@ -59,7 +59,7 @@ static int check_whole_job(struct verify *v, struct slice key, const struct reco
         verify_problem(v, TABLE_READY, key, "a job with a group that has no row by id");
     if (job->head.flags & (JOB_STEPS | JOB_ASLEEP))
         verify_problem(v, TABLE_READY, key, "a job with steps that has no row by id");
-    return verify_job_in_batches(v, key, job, NULL);
+    return tally_job_in_batches(v, key, job, NULL);
 }
 
 int verify_ready(struct verify *v, struct slice key, struct slice value)
@@ -133,8 +133,8 @@ int verify_job(struct verify *v, struct slice key, struct slice value)
     if (!error)
         error = verify_job_steps(v, key, h);
     if (!error)
-        error = verify_job_in_batches(v, key, &r, lane->queue);
-    return error ? error : verify_job_in_group(v, key, &r, lane->queue);
+        error = tally_job_in_batches(v, key, &r, lane->queue);
+    return error ? error : tally_job_in_group(v, key, &r, lane->queue);
 }
 
 int verify_due(struct verify *v, struct slice key, struct slice value)

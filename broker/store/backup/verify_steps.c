@@ -10,7 +10,8 @@ static bool totals_match(const struct step_totals *totals, const struct step_lis
     return list->count > 0 && value_bytes == totals->value_bytes;
 }
 
-static int check_parked_bytes(struct verify *v, struct slice key, const struct step_totals *totals)
+static int check_parked_bytes_cover_steps(struct verify *v, struct slice key,
+                                          const struct step_totals *totals)
 {
     struct dec d;
     struct parked_record parked;
@@ -37,7 +38,7 @@ static int check_steps(struct verify *v, struct slice key, const struct job_head
                                     "its steps do not match their totals");
     if (job->flags & JOB_ASLEEP && !steps_allow_sleep(job, awaited))
         verify_problem(v, TABLE_JOB, key, "it is asleep, but does not wait for an open step");
-    return job->state == JOB_PARKED ? check_parked_bytes(v, key, &totals) : 0;
+    return job->state == JOB_PARKED ? check_parked_bytes_cover_steps(v, key, &totals) : 0;
 }
 
 int verify_job_steps(struct verify *v, struct slice key, const struct job_head *job)

@@ -39,7 +39,8 @@ int recorder_put(struct engine *e, enum table table, struct slice key, struct sl
     return recorder_forward_error(e, error);
 }
 
-int recorder_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value)
+int recorder_get_for_delete(struct engine *e, enum table table, struct slice key,
+                            struct slice *ret_value)
 {
     struct recorder *r = recorder_of(e);
     int error = engine_pick(e->copy, table, key, ret_value);
@@ -50,7 +51,7 @@ int recorder_pick(struct engine *e, enum table table, struct slice key, struct s
     return recorder_forward_error(e, error);
 }
 
-int recorder_drop(struct engine *e, enum table table)
+int recorder_delete_picked(struct engine *e, enum table table)
 {
     struct recorder *r = recorder_of(e);
     const struct picked *picked = &r->picked[table];
@@ -67,7 +68,7 @@ int recorder_open_cursor(struct cursor *c)
     return cursor_open(c, c->engine->copy, c->table);
 }
 
-uint64_t recorder_spread(struct engine *e, uint64_t places)
+uint64_t recorder_estimate_write_bytes(struct engine *e, uint64_t places)
 {
     return engine_spread(e->copy, places);
 }

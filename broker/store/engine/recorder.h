@@ -26,9 +26,10 @@ int recorder_forward_error(struct engine *e, int error);
 int recorder_get(struct engine *e, enum table table, struct slice key, struct slice *ret_value);
 int recorder_put(struct engine *e, enum table table, struct slice key, struct slice value,
                  enum put_mode mode);
-int recorder_pick(struct engine *e, enum table table, struct slice key, struct slice *ret_value);
-int recorder_drop(struct engine *e, enum table table);
+int recorder_get_for_delete(struct engine *e, enum table table, struct slice key,
+                            struct slice *ret_value);
+int recorder_delete_picked(struct engine *e, enum table table);
 int recorder_open_cursor(struct cursor *c);
-uint64_t recorder_spread(struct engine *e, uint64_t places);
+uint64_t recorder_estimate_write_bytes(struct engine *e, uint64_t places);
 
 #endif

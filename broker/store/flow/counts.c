@@ -20,7 +20,7 @@ __attribute__((format(printf, 2, 3))) static void record_miscount(struct store *
     s->flow.miscounted = true;
 }
 
-int miscount_copy_to_batch(struct store *s, struct batch *b)
+int miscount_attach_to_commit(struct store *s, struct batch *b)
 {
     b->miscount = SLICE_EMPTY;
     if (!s->flow.miscounted)

@@ -95,16 +95,16 @@ int job_batch_totals(struct store *s, struct job_batch_totals *ret) MUSTER_MUSTC
 /* ---- rejoin.c: for --salvage, which rebuilds groups and job batches in an empty store ---- */
 
 /* Creates a group with the limit, hold, rate and owner of `old`. The group's counts start at 0. */
-int group_rebuild(struct store *s, struct slice key,
-                  const struct group_state *old) MUSTER_MUSTCHECK;
+int group_restore_settings(struct store *s, struct slice key,
+                           const struct group_state *old) MUSTER_MUSTCHECK;
 /* Writes a job batch whose counts the caller has corrected. Call it before storing the batch's
  * members and waiters. */
 int job_batch_rebuild(struct store *s, struct slice name,
                       const struct job_batch *job_batch) MUSTER_MUSTCHECK;
 /* Like gate_on_submit(), for a salvaged job that has passed the gate before. A ready job stays
  * ready if its group allows that. */
-int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *head,
-                     const struct job_spec *spec) MUSTER_MUSTCHECK;
+int gate_on_salvaged_job(struct store *s, const struct lane *lane, struct job_head *head,
+                         const struct job_spec *spec) MUSTER_MUSTCHECK;
 
 /* ---- counts.c ---- */
 
@@ -123,7 +123,7 @@ static inline void queue_count_down(struct store *s, const struct queue *queue, 
 }
 
 /* Sets b->miscount to the wrong count that the transaction has found, if any. Call at its end. */
-int miscount_copy_to_batch(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
+int miscount_attach_to_commit(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
 
 /* ---- flow_index.c: table TURN, which indexes groups by what they wait for ---- */
 

@@ -79,7 +79,7 @@ static int move_index_row(struct store *s, struct group_edit *g, struct slice ke
 }
 
 /* A group without jobs stays on the agenda until its hold is over and its rate has recovered. */
-static int reindex_empty_line(struct store *s, struct group_edit *g)
+static int reindex_group_with_empty_line(struct store *s, struct group_edit *g)
 {
     struct key k;
     const struct group_state *state = &g->record.state;
@@ -103,13 +103,13 @@ int group_reindex(struct store *s, struct group_edit *g)
     if (r->state.reserved > r->state.active)
         group_report_miscount(s, g, "reserved starts");
     if (error == MUSTER_ENOTFOUND) {
-        error = mixed_reindex(s, g, GROUP_OWNED);
-        return error ? error : reindex_empty_line(s, g);
+        error = mixed_update_sublines(s, g, GROUP_OWNED);
+        return error ? error : reindex_group_with_empty_line(s, g);
     }
     if (error)
         return error;
     struct group_verdict v = group_verdict(s, g, first.id, first.ordered);
-    error = mixed_reindex(s, g, first.ordered ? GROUP_OWNED : v.obstacle);
+    error = mixed_update_sublines(s, g, first.ordered ? GROUP_OWNED : v.obstacle);
     if (error)
         return error;
     if (v.obstacle != GROUP_FREE) {
@@ -145,8 +145,8 @@ static int read_band_row(struct store *s, struct slice from, struct key *ret_key
     return error;
 }
 
-int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
-                     struct flow_index_record *ret)
+int flow_index_first_in_band(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
+                             struct flow_index_record *ret)
 {
     struct key from;
     return read_band_row(s, key_mark(&from, lane, priority), ret_key, ret);
@@ -184,7 +184,7 @@ int flow_index_waiting_since(struct store *s, uint32_t lane, uint8_t priority, u
 /* ---- for the core ---- */
 
 /* The caller has allocated ret->bands with room for all noted bands. */
-static int fill_report(struct store *s, struct flow_report *ret)
+static int fill_flow_report(struct store *s, struct flow_report *ret)
 {
     struct key k;
     struct dec d;
@@ -200,7 +200,7 @@ static int fill_report(struct store *s, struct flow_report *ret)
         struct band_turns band = {.lane = (uint32_t)(noted >> 8), .priority = (uint8_t)noted};
         if (!band.lane)
             continue;
-        error = flow_index_first(s, band.lane, band.priority, &k, &row);
+        error = flow_index_first_in_band(s, band.lane, band.priority, &k, &row);
         band.waiting = !error || subline_first(s, band.lane, band.priority, &k, &row.group);
         ret->bands[ret->band_count++] = band;
     }
@@ -225,11 +225,11 @@ int flow_index_report(struct store *s, struct batch *b)
     if (!r || !r->bands)
         return store_nomem(s);
     b->flow = r;
-    return fill_report(s, r);
+    return fill_flow_report(s, r);
 }
 
 /* Skips from band to band, so that the time does not depend on the number of groups. */
-static int mark_all_bands_changed(struct store *s)
+static int mark_indexed_bands_changed(struct store *s)
 {
     struct key from, k;
     struct dec d;
@@ -255,11 +255,11 @@ int flow_index_boot(struct store *s, struct page *page, struct boot *boot)
     int error = row_first(s, TABLE_STOPPING, SLICE_EMPTY, 0, &k, &d);
     boot->stopping = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)
-        error = mark_all_bands_changed(s);
+        error = mark_indexed_bands_changed(s);
     if (error)
         return error;
     boot->flow.bands = page_alloc(page, s->flow.bands.count * sizeof(*boot->flow.bands));
-    error = boot->flow.bands ? fill_report(s, &boot->flow) : store_nomem(s);
+    error = boot->flow.bands ? fill_flow_report(s, &boot->flow) : store_nomem(s);
     flow_discard_edits(s);
     return error;
 }

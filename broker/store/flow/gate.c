@@ -12,7 +12,7 @@ static int edit_group_of_job(struct store *s, const struct lane *lane, const str
         (void)store_misuse(s, "the name of a group is too long", spec->group_key.len);
         return MUSTER_EINVAL;
     }
-    return group_edit(s, key_group(&k, lane->queue_name, spec->group_key), ret);
+    return group_open_for_edit(s, key_group(&k, lane->queue_name, spec->group_key), ret);
 }
 
 static struct line_record line_record_of(const struct job_head *head, bool ordered)
@@ -24,7 +24,7 @@ static struct line_record line_record_of(const struct job_head *head, bool order
                                 .ordered = ordered};
 }
 
-static bool is_in_group(const struct job_head *head)
+static bool has_joined_group(const struct job_head *head)
 {
     return (head->flags & (JOB_GROUPED | JOB_AWAITS)) == JOB_GROUPED;
 }
@@ -76,8 +76,8 @@ static int remove_from_group(struct store *s, struct group_edit *g, const struct
     return row_drop(s, TABLE_LINE, key_slice(&k));
 }
 
-int gate_update_group_counts(struct store *s, struct group_edit *g, const struct job_head *old,
-                             const struct job_head *head, bool ordered)
+int gate_update_counts_and_line(struct store *s, struct group_edit *g, const struct job_head *old,
+                                const struct job_head *head, bool ordered)
 {
     int error = remove_from_group(s, g, old, ordered);
     return error ? error : add_to_group(s, g, head, ordered);
@@ -95,7 +95,7 @@ void gate_mark_ready(struct group_edit *g, struct job_head *head, bool ordered)
         g->record.state.owner = head->id;
 }
 
-static void clear_owner(struct group_edit *g, uint64_t id)
+static void clear_owner_if_job(struct group_edit *g, uint64_t id)
 {
     if (g->record.state.owner == id)
         g->record.state.owner = 0;
@@ -144,10 +144,10 @@ static int admit_or_block_due_job(struct store *s, const struct lane *lane,
                                   const struct job_spec *spec, struct job_head *head)
 {
     struct group_edit *g;
-    int error = head->flags & JOB_AWAITS ? job_batch_waiter_set_state(s, spec, head) : 0;
+    int error = head->flags & JOB_AWAITS ? job_batch_waiter_decide_state(s, spec, head) : 0;
     if (!error && job_waits_for_batches(head))
-        return job_batch_waiter_link(s, spec->after, head->id);
-    if (error || !is_in_group(head))
+        return job_batch_waiter_join_lines(s, spec->after, head->id);
+    if (error || !has_joined_group(head))
         return error;
     error = edit_group_of_job(s, lane, spec, &g);
     if (error)
@@ -169,10 +169,10 @@ int gate_on_submit(struct store *s, const struct lane *lane, struct job_head *he
 int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
                         struct job_head *head)
 {
-    int error = job_batch_waiter_set_state(s, spec, head);
+    int error = job_batch_waiter_decide_state(s, spec, head);
     if (error || job_waits_for_batches(head))
         return error;
-    error = job_batch_waiter_unlink(s, spec->after, head->id);
+    error = job_batch_waiter_leave_lines(s, spec->after, head->id);
     if (error || head->state != JOB_READY)
         return error;
     head->due_ms = s->now_ms;
@@ -181,7 +181,7 @@ int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct j
 
 /* Whether a debounce has postponed the job. Like any delayed job, it joins the line when it is
  * due. */
-static bool is_postponed(const struct job_head *head, const struct job_spec *spec)
+static bool is_postponed_by_debounce(const struct job_head *head, const struct job_spec *spec)
 {
     return head->state == JOB_SCHEDULED && spec->unique_key.len && !(head->flags & JOB_STARTED);
 }
@@ -196,18 +196,18 @@ static int apply_update_to_group(struct store *s, const struct lane *lane, const
         error = remove_from_group(s, g, &old->head, ordered);
     if (error)
         return error;
-    mixed_untrack_job(s, g, &old->head, op->update.ran);
+    mixed_uncount_fresh_or_idle(s, g, &old->head, op->update.ran);
     if (head->state != JOB_READY) {
         head->flags &= ~(uint32_t)GATE_FLAGS;
-        if (is_postponed(head, &old->spec))
-            clear_owner(g, head->id);
+        if (is_postponed_by_debounce(head, &old->spec))
+            clear_owner_if_job(g, head->id);
     } else if (old->head.state != JOB_READY || op->update.requeue) {
         admit_or_block(s, g, head, ordered);
     } else if (op->update.starts) {
         confirm_start_or_block(s, g, head, &old->spec);
     }
     if (head->state == JOB_PARKED && old->spec.skip_parked)
-        clear_owner(g, head->id);
+        clear_owner_if_job(g, head->id);
     return add_to_group(s, g, head, ordered);
 }
 
@@ -223,13 +223,14 @@ int gate_on_job_update(struct store *s, const struct lane *lane, const struct op
     int error = 0;
     head->flags = (head->flags & ~(uint32_t)JOB_STORE_FLAGS) | (old->head.flags & JOB_STORE_FLAGS);
     if (spec->batch.len)
-        error = job_batch_move_member(s, spec->batch, head->id, member_state_of(&old->head),
-                                      member_state_of(head));
+        error = job_batch_change_member_state(s, spec->batch, head->id, member_state_of(&old->head),
+                                              member_state_of(head));
     if (error)
         return error;
     if (!(head->flags & JOB_AWAITS))
-        return is_in_group(head) ? apply_update_to_group(s, lane, op, old, head) : 0;
-    error = job_waits_for_batches(head) ? job_batch_waiter_unlink(s, spec->after, head->id) : 0;
+        return has_joined_group(head) ? apply_update_to_group(s, lane, op, old, head) : 0;
+    error =
+        job_waits_for_batches(head) ? job_batch_waiter_leave_lines(s, spec->after, head->id) : 0;
     head->flags &= ~(uint32_t)JOB_BLOCKED;
     return error || head->state != JOB_READY ? error : admit_or_block_due_job(s, lane, spec, head);
 }
@@ -247,7 +248,7 @@ static int stopping_put(struct store *s, uint64_t id, const struct stopping_reco
     return row_put(s, &e, TABLE_STOPPING, key_u64(&k, id), PUT_SET);
 }
 
-static bool may_still_run(const struct end_row *end)
+static bool may_run_after_cancel(const struct end_row *end)
 {
     return end && end->by_hand && (end->ran || end->doubt);
 }
@@ -263,12 +264,12 @@ static int remove_ended_from_group(struct store *s, const struct lane *lane,
         error = remove_from_group(s, g, &job->head, job->spec.ordered);
     if (error)
         return error;
-    mixed_untrack_job(s, g, &job->head, end && end->ran);
+    mixed_uncount_fresh_or_idle(s, g, &job->head, end && end->ran);
     stopping->group = g->key;
-    if (may_still_run(end))
+    if (may_run_after_cancel(end))
         g->record.state.active++;
     else
-        clear_owner(g, job->head.id);
+        clear_owner_if_job(g, job->head.id);
     return 0;
 }
 
@@ -279,11 +280,11 @@ static int record_member_end(struct store *s, const struct lane *lane, const str
     /* The core may have expired the job before it learned that the job was not needed. */
     bool not_needed =
         end && end->state == JOB_CANCELLED && !end->by_hand && job->head.flags & JOB_NOT_NEEDED;
-    enum member_state to = may_still_run(end) ? MEMBER_STOPPING : MEMBER_LOST;
+    enum member_state to = may_run_after_cancel(end) ? MEMBER_STOPPING : MEMBER_LOST;
     if (completed || not_needed)
         to = MEMBER_COMPLETED;
-    int error =
-        job_batch_move_member(s, job->spec.batch, job->head.id, member_state_of(&job->head), to);
+    int error = job_batch_change_member_state(s, job->spec.batch, job->head.id,
+                                              member_state_of(&job->head), to);
     if (error || !completed || !job->spec.keep_result)
         return error;
     return job_batch_keep_result(
@@ -310,14 +311,15 @@ int gate_on_job_end(struct store *s, const struct lane *lane, struct record *job
         return store_damaged(s, TABLE_JOB, key_u64(&k, job->head.id));
     uint64_t epoch = end && end->ran ? s->epoch + 1 : s->epoch;
     struct stopping_record stopping = {.epoch = epoch, .batch = spec->batch};
-    int error = is_in_group(&job->head) ? remove_ended_from_group(s, lane, job, end, &stopping) : 0;
+    int error =
+        has_joined_group(&job->head) ? remove_ended_from_group(s, lane, job, end, &stopping) : 0;
     if (!error && job_waits_for_batches(&job->head))
-        error = job_batch_waiter_unlink(s, spec->after, job->head.id);
+        error = job_batch_waiter_leave_lines(s, spec->after, job->head.id);
     if (!error)
         error = job_batch_waiter_count_down(s, spec->after);
     if (!error && spec->batch.len)
         error = record_member_end(s, lane, job, end);
-    if (!error && may_still_run(end) && (stopping.group.len || stopping.batch.len))
+    if (!error && may_run_after_cancel(end) && (stopping.group.len || stopping.batch.len))
         error = stopping_put(s, job->head.id, &stopping);
     spec->batch = spec->after = SLICE_EMPTY;
     return error;
@@ -326,15 +328,16 @@ int gate_on_job_end(struct store *s, const struct lane *lane, struct record *job
 static int release_stopping_run(struct store *s, struct slice key, const struct stopping_record *r)
 {
     struct group_edit *g = NULL;
-    int error =
-        r->batch.len ? job_batch_move_member(s, r->batch, 0, MEMBER_STOPPING, MEMBER_LOST) : 0;
+    int error = r->batch.len
+                    ? job_batch_change_member_state(s, r->batch, 0, MEMBER_STOPPING, MEMBER_LOST)
+                    : 0;
     if (!error && r->group.len)
-        error = group_edit(s, r->group, &g);
+        error = group_open_for_edit(s, r->group, &g);
     if (error)
         return error;
     if (g) {
         group_count_down(s, g, &g->record.state.active, "active jobs");
-        clear_owner(g, key_u64_at(key, 0));
+        clear_owner_if_job(g, key_u64_at(key, 0));
     }
     return row_drop(s, TABLE_STOPPING, key);
 }
@@ -353,7 +356,7 @@ int gate_on_run_stopped(struct store *s, uint64_t id, bool goes_on)
     return goes_on ? stopping_put(s, id, &r) : release_stopping_run(s, key_slice(&k), &r);
 }
 
-int gate_release_stopping(struct store *s, uint32_t most, bool *ret_more)
+int gate_release_old_stopping_runs(struct store *s, uint32_t most, bool *ret_more)
 {
     struct key from = {0}, k;
     struct dec d;

@@ -23,7 +23,7 @@ int group_effective_limit(struct store *s, struct slice queue, const struct grou
                           struct limit *ret)
 {
     struct limit each_group;
-    int error = limit_of_each_group(s, queue, &each_group);
+    int error = limit_read_for_each_group(s, queue, &each_group);
     *ret = group_limit(state, &each_group);
     return error;
 }
@@ -36,7 +36,7 @@ struct group_verdict group_verdict(const struct store *s, const struct group_edi
 }
 
 /* Clears a hold that is over, and forgets starts that no longer count under the current rate. */
-static void expire_hold_and_rate(const struct store *s, struct group_edit *g)
+static void expire_hold_and_clamp_rate(const struct store *s, struct group_edit *g)
 {
     struct group_state *state = &g->record.state;
     struct limit limit = group_limit(state, &g->each_group);
@@ -55,15 +55,15 @@ static int load_group(struct store *s, struct group_edit *g)
     int error = group_read(s, g->key, &g->record);
     g->stored = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)
-        error = limit_of_each_group(s, queue, &g->each_group);
+        error = limit_read_for_each_group(s, queue, &g->each_group);
     if (!error)
-        expire_hold_and_rate(s, g);
+        expire_hold_and_clamp_rate(s, g);
     return error;
 }
 
 /* A group has a row only while it has jobs, an owner, a limit of its own or a row in the flow
  * index. */
-static int write_group(struct store *s, const struct group_edit *g)
+static int write_or_drop_group(struct store *s, const struct group_edit *g)
 {
     struct enc e;
     const struct group_state *state = &g->record.state;
@@ -79,7 +79,7 @@ static int write_group(struct store *s, const struct group_edit *g)
     return row_put(s, &e, TABLE_GROUP, g->key, PUT_SET);
 }
 
-static void free_first_group(struct flow *flow)
+static void free_first_group_edit(struct flow *flow)
 {
     struct group_edit *g = flow->first;
     flow->first = g->next;
@@ -93,15 +93,15 @@ static int groups_flush(struct store *s)
     while (s->flow.first && !error) {
         error = group_reindex(s, s->flow.first);
         if (!error)
-            error = write_group(s, s->flow.first);
-        free_first_group(&s->flow);
+            error = write_or_drop_group(s, s->flow.first);
+        free_first_group_edit(&s->flow);
     }
     if (!error && s->flow.edited.count != 0)
         return store_misuse(s, "changed groups were not written", s->flow.edited.count);
     return error;
 }
 
-int group_edit(struct store *s, struct slice key, struct group_edit **ret)
+int group_open_for_edit(struct store *s, struct slice key, struct group_edit **ret)
 {
     struct flow *flow = &s->flow;
     *ret = strmap_get(&flow->edited, key);
@@ -138,7 +138,7 @@ void flow_discard_edits(struct store *s)
 {
     job_batches_discard_edits(s);
     while (s->flow.first)
-        free_first_group(&s->flow);
+        free_first_group_edit(&s->flow);
     idmap_fini(&s->flow.bands);
     idmap_init(&s->flow.bands);
 }
@@ -148,7 +148,7 @@ int op_limit(struct store *s, struct batch *b, struct op *op)
     (void)b;
     struct key k;
     const struct limit_row *row = &op->limit.row;
-    int error = limit_row_put(s, row);
+    int error = limit_row_put_or_drop(s, row);
     if (error || row->scope != LIMIT_OF_EACH_GROUP)
         return error;
     error = flow_flush(s); /* the groups in memory have a copy of the old limit */
@@ -163,12 +163,12 @@ int op_group_limit(struct store *s, struct batch *b, struct op *op)
     struct group_edit *g;
     const struct limit_change *change = &op->group_limit.change;
     struct limit_view *view = &op->group_limit.view;
-    int error = group_edit(s, key_group(&k, change->to.name, change->to.group), &g);
+    int error = group_open_for_edit(s, key_group(&k, change->to.name, change->to.group), &g);
     if (error)
         return error;
     struct group_state *state = &g->record.state;
     op->result = limit_apply_change(change, &state->own, &state->hold) ? 0 : MUSTER_EINVAL;
-    expire_hold_and_rate(s, g);
+    expire_hold_and_clamp_rate(s, g);
     *view = (struct limit_view){.row = change->to, .used = state->active};
     view->row.limit = state->own;
     view->row.hold = state->hold;

@@ -17,7 +17,8 @@ struct group_edit {
 
 /* Finds or creates a group in memory; flow_flush() writes it. The pointer is valid until the next
  * flow_flush(), or the next call of this function for another group. */
-int group_edit(struct store *s, struct slice key, struct group_edit **ret) MUSTER_MUSTCHECK;
+int group_open_for_edit(struct store *s, struct slice key,
+                        struct group_edit **ret) MUSTER_MUSTCHECK;
 /* Says what would block this job now if it were the first in its group's line. */
 struct group_verdict group_verdict(const struct store *s, const struct group_edit *g, uint64_t id,
                                    bool ordered);
@@ -36,15 +37,15 @@ void gate_mark_ready(struct group_edit *g, struct job_head *head, bool ordered);
 /* Makes the job's head blocked. The caller adds the job to the line. */
 void gate_mark_blocked(struct job_head *head);
 /* Updates the group's counts and line for the new head of a job. */
-int gate_update_group_counts(struct store *s, struct group_edit *g, const struct job_head *old,
-                             const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;
+int gate_update_counts_and_line(struct store *s, struct group_edit *g, const struct job_head *old,
+                                const struct job_head *head, bool ordered) MUSTER_MUSTCHECK;
 /* Puts a blocked waiter through the gate again. If its job batches still block it, nothing changes.
  * The slices of `spec` must stay valid after writes. */
 int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct job_spec *spec,
                         struct job_head *head) MUSTER_MUSTCHECK;
 /* Releases up to `most` cancelled runs that no worker has reported since the broker started.
  * *ret_more says whether more are left. */
-int gate_release_stopping(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
+int gate_release_old_stopping_runs(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
 
 static inline uint64_t pack_lane_and_priority(uint32_t lane, uint8_t priority)
 {
@@ -59,8 +60,8 @@ int line_seek(struct store *s, const struct group_record *group, const struct li
 int flow_index_mark_band_changed(struct store *s, uint64_t band) MUSTER_MUSTCHECK;
 /* Reads the first group that waits for a worker in the band. Returns MUSTER_ENOTFOUND if there is
  * none. */
-int flow_index_first(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
-                     struct flow_index_record *ret) MUSTER_MUSTCHECK;
+int flow_index_first_in_band(struct store *s, uint32_t lane, uint8_t priority, struct key *ret_key,
+                             struct flow_index_record *ret) MUSTER_MUSTCHECK;
 /* Writes a row of the flow index. `record` is NULL for a group or job batch on the agenda. */
 int flow_index_put(struct store *s, struct slice key,
                    const struct flow_index_record *record) MUSTER_MUSTCHECK;
@@ -81,15 +82,15 @@ struct subline;
 int mixed_track_job(struct store *s, struct group_edit *g, const struct line_record *job,
                     bool blocked) MUSTER_MUSTCHECK;
 /* Call when a blocked job of the group has become ready. */
-void mixed_count_fresh_job(const struct store *s, const struct group_edit *g);
+void mixed_count_newly_ready_job(const struct store *s, const struct group_edit *g);
 /* Call when a job of the group changes or ends. `ran` says whether a worker had the job. */
-void mixed_untrack_job(const struct store *s, struct group_edit *g, const struct job_head *old,
-                       bool ran);
+void mixed_uncount_fresh_or_idle(const struct store *s, struct group_edit *g,
+                                 const struct job_head *old, bool ran);
 uint64_t mixed_idle_count(const struct store *s, struct slice key);
 /* Updates a group's sublines, as part of group_reindex(). `obstacle` is what blocks the group's
  * unordered jobs. */
-int mixed_reindex(struct store *s, const struct group_edit *g,
-                  enum group_obstacle obstacle) MUSTER_MUSTCHECK;
+int mixed_update_sublines(struct store *s, const struct group_edit *g,
+                          enum group_obstacle obstacle) MUSTER_MUSTCHECK;
 /* Lets the sublines of groups that no limit blocks wait for their bands. Call at the end of a
  * transaction. */
 int mixed_enqueue_sublines(struct store *s) MUSTER_MUSTCHECK;
@@ -126,20 +127,21 @@ enum member_state { MEMBER_PENDING, MEMBER_STOPPING, MEMBER_PARKED, MEMBER_COMPL
 int job_batch_find(struct store *s, struct slice name, struct job_batch *ret) MUSTER_MUSTCHECK;
 /* Finds a job batch, or creates it from `fresh`. If `fresh` is NULL, the batch must exist. This
  * writes nothing, and the pointer is valid until job_batches_flush(). */
-int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
-                   struct job_batch_edit **ret) MUSTER_MUSTCHECK;
+int job_batch_open_for_edit(struct store *s, struct slice name, const struct job_batch *fresh,
+                            struct job_batch_edit **ret) MUSTER_MUSTCHECK;
 int job_batches_flush(struct store *s) MUSTER_MUSTCHECK;
 void job_batches_discard_edits(struct store *s);
 /* Moves a member from one of the job batch's counts to another. After a submit, only this function
  * changes those counts. */
-int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum member_state from,
-                          enum member_state to) MUSTER_MUSTCHECK;
+int job_batch_change_member_state(struct store *s, struct slice name, uint64_t id,
+                                  enum member_state from, enum member_state to) MUSTER_MUSTCHECK;
 /* Keeps a member's result, unless the disk is nearly full. */
 int job_batch_keep_result(struct store *s, struct slice name,
                           const struct kept_result *r) MUSTER_MUSTCHECK;
 /* Deletes an expired job batch, given its `row` on the agenda. The results go first, and each uses
  * up one of *steps_left, which must not be 0. */
-int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left) MUSTER_MUSTCHECK;
+int job_batch_delete_expired(struct store *s, struct slice row,
+                             uint32_t *steps_left) MUSTER_MUSTCHECK;
 
 static inline void job_batch_seal(const struct store *s, struct job_batch *job_batch)
 {
@@ -151,11 +153,11 @@ static inline void job_batch_seal(const struct store *s, struct job_batch *job_b
  * after writes ---- */
 
 /* Checks the job batches of a waiter that is due, and makes its head ready, blocked or unwanted. */
-int job_batch_waiter_set_state(struct store *s, const struct job_spec *spec,
-                               struct job_head *head) MUSTER_MUSTCHECK;
+int job_batch_waiter_decide_state(struct store *s, const struct job_spec *spec,
+                                  struct job_head *head) MUSTER_MUSTCHECK;
 /* Adds the waiter to the line of each of its job batches that has not completed. */
-int job_batch_waiter_link(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
-int job_batch_waiter_unlink(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
+int job_batch_waiter_join_lines(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
+int job_batch_waiter_leave_lines(struct store *s, struct slice names, uint64_t id) MUSTER_MUSTCHECK;
 /* Lowers the count of waiters in each job batch. Call when the waiter leaves the store. */
 int job_batch_waiter_count_down(struct store *s, struct slice names) MUSTER_MUSTCHECK;
 /* Finds the first waiter in the job batch's line whose ID is at least `sweep_from`. Returns

@@ -22,7 +22,7 @@ static bool is_batch_access_denied(const struct op *op, const struct job_batch *
 }
 
 /* The name of the job batch that records how much of the jobs' source has been submitted. */
-static struct slice source_job_batch_name(const struct op *op)
+static struct slice batch_name_tracking_source(const struct op *op)
 {
     return op->submit.spec->batch.len ? op->submit.spec->batch : op->submit.spec->after;
 }
@@ -39,7 +39,7 @@ static int check_source_position(struct store *s, const struct op *op,
 {
     struct job_batch job_batch;
     const struct job_batch_terms *terms = &op->submit.terms;
-    int error = find_batch_or_empty(s, source_job_batch_name(op), &job_batch);
+    int error = find_batch_or_empty(s, batch_name_tracking_source(op), &job_batch);
     bool fits = (!job_batch.number || job_batch.source == terms->source) &&
                 terms->position <= job_batch.position;
     set_refusal_if(!fits, SUBMIT_BATCH_CONFLICT, result);
@@ -65,7 +65,7 @@ int job_batches_check_submit(struct store *s, const struct op *op, struct job_ba
         set_refusal_if(is_batch_access_denied(op, &job_batch), SUBMIT_DENIED, ret);
         set_refusal_if(job_batch.members < op->submit.terms.expect, SUBMIT_TOO_FEW_MEMBERS, ret);
         bool leads_back =
-            own.sealed_ms && job_batch.low <= own.number && !job_batch_is_complete(&job_batch);
+            own.sealed_ms && job_batch.low <= own.number && !job_batch_all_completed(&job_batch);
         set_refusal_if(leads_back || slice_eq(name, spec->batch), SUBMIT_BATCH_CYCLE, ret);
     }
     if (ret->outcome == SUBMIT_DENIED)
@@ -81,7 +81,7 @@ static int find_or_create_batch(struct store *s, const struct lane *lane, struct
 {
     const struct job_batch fresh = {
         .number = id, .low = id, .created_ms = s->now_ms, .queue = lane->queue_name};
-    return job_batch_edit(s, name, &fresh, ret);
+    return job_batch_open_for_edit(s, name, &fresh, ret);
 }
 
 static int add_awaited_batch(struct store *s, struct job_batch_edit *own,
@@ -89,7 +89,7 @@ static int add_awaited_batch(struct store *s, struct job_batch_edit *own,
 {
     struct job_batch *job_batch = &own->record;
     uint32_t count = job_batch_names_count(job_batch->after);
-    if (!job_batch_is_complete(&awaited->record) && awaited->record.low < job_batch->low)
+    if (!job_batch_all_completed(&awaited->record) && awaited->record.low < job_batch->low)
         job_batch->low = awaited->record.low;
     if (count == AFTER_NAMES_MAX || job_batch_names_contain(job_batch->after, awaited->name))
         return 0;
@@ -119,14 +119,14 @@ int job_batches_seal_awaited(struct store *s, const struct op *op, const struct 
     return error;
 }
 
-static int count_members_and_waiters(struct store *s, const struct op *op, const struct lane *lane,
-                                     uint64_t count)
+static int add_member_and_waiter_counts(struct store *s, const struct op *op,
+                                        const struct lane *lane, uint64_t count)
 {
     const struct job_spec *spec = op->submit.spec;
     struct job_batch_edit *e;
     int error = 0;
     for (struct slice names = spec->after; names.len && !error;) {
-        error = job_batch_edit(s, job_batch_names_shift(&names), NULL, &e);
+        error = job_batch_open_for_edit(s, job_batch_names_shift(&names), NULL, &e);
         if (!error)
             e->record.waiters += count;
     }
@@ -147,10 +147,10 @@ int job_batches_record_submit(struct store *s, const struct op *op, const struct
     struct job_batch_edit *e;
     bool advances = terms->source && result->known < op->submit.count;
     bool seals = terms->seal && op->submit.spec->batch.len;
-    int error = fresh ? count_members_and_waiters(s, op, lane, fresh) : 0;
+    int error = fresh ? add_member_and_waiter_counts(s, op, lane, fresh) : 0;
     if (error || result->outcome != SUBMIT_NEW || !(advances || seals))
         return error;
-    error = find_or_create_batch(s, lane, source_job_batch_name(op), op->submit.first_id, &e);
+    error = find_or_create_batch(s, lane, batch_name_tracking_source(op), op->submit.first_id, &e);
     if (!error && advances) {
         e->record.source = terms->source;
         e->record.position = terms->position + op->submit.count;

@@ -4,19 +4,20 @@
 
 /* Removes the first name from `names`, and reads that job batch. A batch is kept as long as a
  * waiter names it, so a missing one means damage. */
-static int read_next_job_batch(struct store *s, struct slice *names, struct job_batch *ret)
+static int pop_name_and_read_batch(struct store *s, struct slice *names, struct job_batch *ret)
 {
     struct slice name = job_batch_names_shift(names);
     int error = job_batch_find(s, name, ret);
     return error == MUSTER_ENOTFOUND ? store_damaged(s, TABLE_BATCH, name) : error;
 }
 
-int job_batch_waiter_set_state(struct store *s, const struct job_spec *spec, struct job_head *head)
+int job_batch_waiter_decide_state(struct store *s, const struct job_spec *spec,
+                                  struct job_head *head)
 {
     struct job_batch job_batch;
     enum waiter_verdict all = WAITER_MAY_GO;
     for (struct slice names = spec->after; names.len;) {
-        int error = read_next_job_batch(s, &names, &job_batch);
+        int error = pop_name_and_read_batch(s, &names, &job_batch);
         if (error)
             return error;
         enum waiter_verdict one = job_batch_waiter_verdict(&job_batch, spec->run_if);
@@ -36,26 +37,26 @@ int job_batch_waiter_set_state(struct store *s, const struct job_spec *spec, str
 }
 
 /* A completed job batch never changes again, so the waiter need not be in its line. */
-int job_batch_waiter_link(struct store *s, struct slice names, uint64_t id)
+int job_batch_waiter_join_lines(struct store *s, struct slice names, uint64_t id)
 {
     struct key k;
     struct job_batch job_batch;
     int error = 0;
     while (names.len && !error) {
-        error = read_next_job_batch(s, &names, &job_batch);
-        if (!error && !job_batch_is_complete(&job_batch))
+        error = pop_name_and_read_batch(s, &names, &job_batch);
+        if (!error && !job_batch_all_completed(&job_batch))
             error = row_put_empty(s, TABLE_LINE, key_waiter(&k, job_batch.number, id));
     }
     return error;
 }
 
-int job_batch_waiter_unlink(struct store *s, struct slice names, uint64_t id)
+int job_batch_waiter_leave_lines(struct store *s, struct slice names, uint64_t id)
 {
     struct key k;
     struct job_batch job_batch;
     int error = 0;
     while (names.len && !error) {
-        error = read_next_job_batch(s, &names, &job_batch);
+        error = pop_name_and_read_batch(s, &names, &job_batch);
         if (!error)
             error = row_drop(s, TABLE_LINE, key_waiter(&k, job_batch.number, id));
     }
@@ -67,7 +68,7 @@ int job_batch_waiter_count_down(struct store *s, struct slice names)
     struct job_batch_edit *e;
     int error = 0;
     while (names.len && !error) {
-        error = job_batch_edit(s, job_batch_names_shift(&names), NULL, &e);
+        error = job_batch_open_for_edit(s, job_batch_names_shift(&names), NULL, &e);
         if (error)
             break;
         job_batch_count_down(s, e, &e->record.waiters, "waiters");

@@ -52,8 +52,8 @@ int job_batch_find(struct store *s, struct slice name, struct job_batch *ret)
     return e ? 0 : job_batch_read(s, name, ret);
 }
 
-int job_batch_edit(struct store *s, struct slice name, const struct job_batch *fresh,
-                   struct job_batch_edit **ret)
+int job_batch_open_for_edit(struct store *s, struct slice name, const struct job_batch *fresh,
+                            struct job_batch_edit **ret)
 {
     struct job_batch job_batch;
     *ret = strmap_get(&s->flow.batches, name);
@@ -193,7 +193,7 @@ static unsigned decided_run_if_bits(const struct job_batch *job_batch)
 
 /* Has the waiters checked again if the job batch has decided a condition since `before`. Call this
  * after each change, because a waiter may have been blocked between two changes that cancel out. */
-static void plan_sweep_if_decided(struct job_batch *job_batch, unsigned before)
+static void plan_waiter_recheck_if_decided(struct job_batch *job_batch, unsigned before)
 {
     if (decided_run_if_bits(job_batch) & ~before)
         job_batch->sweep_from = 1;
@@ -208,15 +208,15 @@ static bool counts_add_up(const struct job_batch *job_batch)
            rest + job_batch->pending + job_batch->lost >= job_batch->members;
 }
 
-int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum member_state from,
-                          enum member_state to)
+int job_batch_change_member_state(struct store *s, struct slice name, uint64_t id,
+                                  enum member_state from, enum member_state to)
 {
     struct job_batch_edit *e;
     if (from == MEMBER_COMPLETED || from == MEMBER_LOST)
         return store_misuse(s, "a member of a job batch changed after its end", id);
     if (from == to)
         return 0;
-    int error = job_batch_edit(s, name, NULL, &e);
+    int error = job_batch_open_for_edit(s, name, NULL, &e);
     if (error)
         return error;
     struct job_batch *job_batch = &e->record;
@@ -239,7 +239,7 @@ int job_batch_move_member(struct store *s, struct slice name, uint64_t id, enum 
         job_batch->failed_job = id;
         job_batch->failed_ms = s->now_ms;
     }
-    plan_sweep_if_decided(job_batch, before);
+    plan_waiter_recheck_if_decided(job_batch, before);
     return 0;
 }
 
@@ -253,12 +253,12 @@ static int mark_batch_cancelled(struct store *s, struct slice name, const struct
     if (error || found.cancelled || job_batch_state(&found) == JOB_BATCH_COMPLETED ||
         !access_covers(access, found.queue))
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    error = job_batch_edit(s, name, NULL, &e);
+    error = job_batch_open_for_edit(s, name, NULL, &e);
     if (error)
         return error;
     e->record.cancelled = true;
     job_batch_seal(s, &e->record);
-    plan_sweep_if_decided(&e->record, decided_run_if_bits(&found));
+    plan_waiter_recheck_if_decided(&e->record, decided_run_if_bits(&found));
     return 0;
 }
 
@@ -298,7 +298,7 @@ int job_batch_keep_result(struct store *s, struct slice name, const struct kept_
     struct key k;
     struct enc e;
     struct job_batch_edit *edit;
-    int error = job_batch_edit(s, name, NULL, &edit);
+    int error = job_batch_open_for_edit(s, name, NULL, &edit);
     if (error)
         return error;
     if (s->refuse) {
@@ -315,14 +315,14 @@ int job_batch_keep_result(struct store *s, struct slice name, const struct kept_
 }
 
 /* Deleted results count as dropped, so that nobody mistakes the remaining ones for all results. */
-int job_batch_expire(struct store *s, struct slice row, uint32_t *steps_left)
+int job_batch_delete_expired(struct store *s, struct slice row, uint32_t *steps_left)
 {
     struct key k;
     struct job_batch_edit *e;
     struct kept_result r = {0};
     if (*steps_left == 0)
         return store_misuse(s, "no step is left to delete a job batch", 0);
-    int error = job_batch_edit(s, agenda_key_batch_name(row), NULL, &e);
+    int error = job_batch_open_for_edit(s, agenda_key_batch_name(row), NULL, &e);
     if (error)
         return error;
     struct job_batch *job_batch = &e->record;

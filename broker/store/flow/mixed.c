@@ -184,8 +184,8 @@ static void free_group(struct mixed_group *m)
 
 /* A group's idle jobs are counted twice, because the first count leaves out fresh jobs and starts
  * that the store has just refused. */
-static void plan_idle_count(struct store *s, const struct group_edit *g, struct mixed_group *m,
-                            bool wanted)
+static void schedule_idle_recount(struct store *s, const struct group_edit *g,
+                                  struct mixed_group *m, bool wanted)
 {
     if (!wanted)
         m->counts_due = 0;
@@ -200,7 +200,7 @@ static void plan_idle_count(struct store *s, const struct group_edit *g, struct 
 /* The group's sublines join their heaps only at the end of the transaction. The core then asks for
  * all of their bands at once, so the band that has freed a slot of the group does not always get
  * it. */
-int mixed_reindex(struct store *s, const struct group_edit *g, enum group_obstacle obstacle)
+int mixed_update_sublines(struct store *s, const struct group_edit *g, enum group_obstacle obstacle)
 {
     const struct group_state *state = &g->record.state;
     struct mixed_group *m = find_mixed_group(s, g->key);
@@ -225,7 +225,7 @@ int mixed_reindex(struct store *s, const struct group_edit *g, enum group_obstac
         (obstacle == GROUP_FULL && state->active) || (obstacle == GROUP_RATE && state->reserved);
     /* An idle job's start would be refused for a ready one that has not been counted yet. */
     bool partly_idle = state->idle && state->idle < state->active;
-    plan_idle_count(s, g, m, ready_jobs_hinder || partly_idle);
+    schedule_idle_recount(s, g, m, ready_jobs_hinder || partly_idle);
     if (list_empty(&m->sublines) && !m->idle)
         free_group(strmap_remove(&s->mixed.by_key, m->key));
     return error;
@@ -294,7 +294,7 @@ uint64_t mixed_idle_count(const struct store *s, struct slice key)
     return m ? m->idle : 0;
 }
 
-void mixed_count_fresh_job(const struct store *s, const struct group_edit *g)
+void mixed_count_newly_ready_job(const struct store *s, const struct group_edit *g)
 {
     struct mixed_group *m = find_mixed_group(s, g->key);
     if (m)
@@ -302,8 +302,8 @@ void mixed_count_fresh_job(const struct store *s, const struct group_edit *g)
 }
 
 /* Counting too few idle jobs is safe, and the next count corrects it. */
-void mixed_untrack_job(const struct store *s, struct group_edit *g, const struct job_head *old,
-                       bool ran)
+void mixed_uncount_fresh_or_idle(const struct store *s, struct group_edit *g,
+                                 const struct job_head *old, bool ran)
 {
     struct mixed_group *m = old->state == JOB_READY ? find_mixed_group(s, g->key) : NULL;
     if (!m)
@@ -344,7 +344,7 @@ int mixed_recount_idle_jobs(struct store *s, struct op *op)
         struct group_edit *g;
         if (m->counts_due == 0)
             return store_misuse(s, "a group's idle jobs were counted too often", m->idle);
-        error = group_edit(s, m->key, &g);
+        error = group_open_for_edit(s, m->key, &g);
         if (error)
             break;
         struct group_state *state = &g->record.state;
@@ -361,7 +361,8 @@ int mixed_recount_idle_jobs(struct store *s, struct op *op)
 
 /* ---- after a start ---- */
 
-static int load_line_sublines(struct store *s, const struct group_record *r, uint32_t *rows_left)
+static int build_sublines_from_line(struct store *s, const struct group_record *r,
+                                    uint32_t *rows_left)
 {
     struct mixed_groups *all = &s->mixed;
     struct line_record job;
@@ -376,7 +377,7 @@ static int load_line_sublines(struct store *s, const struct group_record *r, uin
         all->survey_priority = line_sort_priority(&job);
         if (job.ordered)
             continue;
-        error = group_edit(s, key_slice(&all->survey_group), &g);
+        error = group_open_for_edit(s, key_slice(&all->survey_group), &g);
         if (!error)
             error = extend_or_create_subline(s, g, &job, job.id);
     }
@@ -400,8 +401,8 @@ int mixed_load_sublines(struct store *s)
         if (!slice_eq(key_slice(&k), key_slice(&all->survey_group)))
             all->survey_id = all->survey_priority = 0;
         all->survey_group = k;
-        error =
-            r.lane || !r.state.blocked ? MUSTER_ENOTFOUND : load_line_sublines(s, &r, &rows_left);
+        error = r.lane || !r.state.blocked ? MUSTER_ENOTFOUND
+                                           : build_sublines_from_line(s, &r, &rows_left);
         if (error != MUSTER_ENOTFOUND)
             break;
         key_after(&all->survey_group, key_slice(&k));

@@ -86,7 +86,7 @@ static int recheck_batch_waiters(struct unblocking *u, struct slice name)
     struct job_batch_edit *e;
     uint32_t steps_kept = u->steps_left / 2;
     uint64_t id;
-    int error = job_batch_edit(u->s, name, NULL, &e);
+    int error = job_batch_open_for_edit(u->s, name, NULL, &e);
     if (!error && e->record.agenda_ms != AGENDA_WAITERS_MS)
         return store_damaged(u->s, TABLE_BATCH, name);
     while (!error && (error = job_batch_waiter_next(u->s, &e->record, &id)) == 0) {
@@ -103,7 +103,7 @@ static int recheck_batch_waiters(struct unblocking *u, struct slice name)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static int recheck_due_batches(struct unblocking *u)
+static int recheck_due_batch_waiters(struct unblocking *u)
 {
     struct key from, k;
     struct dec d;
@@ -143,7 +143,7 @@ static int unblock_job(struct unblocking *u, struct group_edit *g, const struct 
         return error;
     struct job_head blocked = job.head;
     gate_mark_ready(g, &job.head, first->ordered);
-    mixed_count_fresh_job(s, g);
+    mixed_count_newly_ready_job(s, g);
     job.head.seq = next_seq(u);
     job.head.due_ms = group_waiting_since(g, first);
     error = add_job_to_answer(u, &job);
@@ -154,7 +154,7 @@ static int unblock_job(struct unblocking *u, struct group_edit *g, const struct 
     if (!error)
         error = unique_reclaim(s, &job.head, last_unblocked_record(u)->spec.unique_key);
     if (!error)
-        error = gate_update_group_counts(s, g, &blocked, &job.head, first->ordered);
+        error = gate_update_counts_and_line(s, g, &blocked, &job.head, first->ordered);
     if (!error)
         error = place_leave(s, lane, &blocked);
     return error ? error : place_enter(s, lane, &job.head, 0);
@@ -174,13 +174,13 @@ static bool may_unblock(const struct store *s, const struct key *row, const stru
 
 /* Unblocks up to `share` jobs of the group that has this row in the flow index, and reindexes the
  * group. */
-static int unblock_group(struct unblocking *u, const struct key *row, struct slice key,
-                         uint32_t share)
+static int unblock_jobs_of_group(struct unblocking *u, const struct key *row, struct slice key,
+                                 uint32_t share)
 {
     struct key k;
     struct group_edit *g;
     struct line_record first;
-    int error = group_edit(u->s, key, &g);
+    int error = group_open_for_edit(u->s, key, &g);
     if (!error && !slice_eq(key_group_index(&k, &g->record, g->key), key_slice(row)))
         return store_damaged(u->s, TABLE_TURN, key_slice(row));
     for (; !error && share > 0 && u->steps_left > 0; share--) {
@@ -193,14 +193,14 @@ static int unblock_group(struct unblocking *u, const struct key *row, struct sli
     return error && error != MUSTER_ENOTFOUND ? error : group_reindex(u->s, g);
 }
 
-/* Like unblock_group(), for a subline. The loop always ends with a seek, because the subline's
- * position in its heap depends on its next job. */
+/* Like unblock_jobs_of_group(), for a subline. The loop always ends with a seek, because the
+ * subline's position in its heap depends on its next job. */
 static int unblock_subline(struct unblocking *u, struct subline *sub, struct slice key,
                            uint32_t share)
 {
     struct group_edit *g;
     struct line_record next;
-    int error = group_edit(u->s, key, &g);
+    int error = group_open_for_edit(u->s, key, &g);
     while (!error && (error = subline_seek(u->s, g, sub, &u->reads_left, &next)) == 0) {
         if (share == 0 || u->steps_left == 0 ||
             group_verdict(u->s, g, next.id, false).obstacle != GROUP_FREE)
@@ -226,8 +226,9 @@ static int process_agenda(struct unblocking *u)
             break;
         }
         struct slice row = key_slice(&k);
-        error = agenda_key_batch_name(row).len ? job_batch_expire(u->s, row, &u->steps_left)
-                                               : unblock_group(u, &k, agenda_key_group(row), 1);
+        error = agenda_key_batch_name(row).len
+                    ? job_batch_delete_expired(u->s, row, &u->steps_left)
+                    : unblock_jobs_of_group(u, &k, agenda_key_group(row), 1);
     }
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
@@ -246,7 +247,7 @@ static int find_next_group(const struct unblocking *u, const struct hungry_band 
     struct key k;
     struct flow_index_record row = {0};
     ret->sub = NULL;
-    int error = flow_index_first(u->s, band->lane, band->priority, &k, &row);
+    int error = flow_index_first_in_band(u->s, band->lane, band->priority, &k, &row);
     if (error && error != MUSTER_ENOTFOUND)
         return error;
     if (u->reads_left > 0)
@@ -277,7 +278,7 @@ static int unblock_band(struct unblocking *u, const struct hungry_band *band, ui
         error = find_next_group(u, band, &upcoming);
         if (!error)
             error = upcoming.sub ? unblock_subline(u, upcoming.sub, upcoming.group, share)
-                                 : unblock_group(u, &upcoming.key, upcoming.group, share);
+                                 : unblock_jobs_of_group(u, &upcoming.key, upcoming.group, share);
         got += op->unblock.count - before;
     }
     /* Report the empty band: the core may still count on sublines that an aborted transaction has
@@ -345,7 +346,7 @@ static int reindex_queue_groups(struct unblocking *u)
     for (uint32_t n = 0; n < u->op->unblock.most && !error; n++) {
         error = row_first(s, TABLE_GROUP, key_after(&from, key_slice(&last)), all.len, &last, &d);
         if (!error)
-            error = group_edit(s, key_slice(&last), &g);
+            error = group_open_for_edit(s, key_slice(&last), &g);
     }
     if (error)
         return error == MUSTER_ENOTFOUND ? flow_index_drop(s, key_slice(&row)) : error;
@@ -357,7 +358,7 @@ static int run_unblock_phases(struct unblocking *u)
 {
     struct op *op = u->op;
     int error = op->unblock.settle
-                    ? gate_release_stopping(u->s, op->unblock.most, &op->unblock.unsettled)
+                    ? gate_release_old_stopping_runs(u->s, op->unblock.most, &op->unblock.unsettled)
                     : 0;
     if (!error)
         error = flow_flush(u->s);
@@ -368,7 +369,7 @@ static int run_unblock_phases(struct unblocking *u)
     if (!error)
         error = flow_flush(u->s);
     if (!error)
-        error = recheck_due_batches(u);
+        error = recheck_due_batch_waiters(u);
     if (!error)
         error = reindex_queue_groups(u);
     if (!error)

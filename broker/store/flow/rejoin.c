@@ -2,10 +2,10 @@
  * rows may be from different commits, so the gate's rules are applied to them again. */
 #include "broker/store/flow/inner.h"
 
-int group_rebuild(struct store *s, struct slice key, const struct group_state *old)
+int group_restore_settings(struct store *s, struct slice key, const struct group_state *old)
 {
     struct group_edit *g;
-    int error = group_edit(s, key, &g);
+    int error = group_open_for_edit(s, key, &g);
     if (!error)
         g->record.state = (struct group_state){
             .owner = old->owner, .paid_ns = old->paid_ns, .hold = old->hold, .own = old->own};
@@ -18,7 +18,7 @@ int job_batch_rebuild(struct store *s, struct slice name, const struct job_batch
 {
     struct job_batch_edit *e;
     uint64_t now_ms = s->now_ms;
-    int error = job_batch_edit(s, name, job_batch, &e);
+    int error = job_batch_open_for_edit(s, name, job_batch, &e);
     if (error)
         return error;
     e->record.agenda_ms = e->record.sweep_from = 0;
@@ -40,7 +40,7 @@ static int add_job_to_group(struct store *s, const struct lane *lane, struct job
     static const struct job_head outside = {.state = JOB_PARKED};
     struct key k;
     struct group_edit *g;
-    int error = group_edit(s, key_group(&k, lane->queue_name, spec->group_key), &g);
+    int error = group_open_for_edit(s, key_group(&k, lane->queue_name, spec->group_key), &g);
     if (error)
         return error;
     enum group_obstacle obstacle = group_verdict(s, g, head->id, spec->ordered).obstacle;
@@ -50,11 +50,11 @@ static int add_job_to_group(struct store *s, const struct lane *lane, struct job
     }
     if (!g->record.state.owner && should_own_group(head, spec))
         g->record.state.owner = head->id;
-    return gate_update_group_counts(s, g, &outside, head, spec->ordered);
+    return gate_update_counts_and_line(s, g, &outside, head, spec->ordered);
 }
 
-int gate_rebuild_job(struct store *s, const struct lane *lane, struct job_head *head,
-                     const struct job_spec *spec)
+int gate_on_salvaged_job(struct store *s, const struct lane *lane, struct job_head *head,
+                         const struct job_spec *spec)
 {
     if (job_waits_for_batches(head)) {
         head->state = JOB_READY;

@@ -71,7 +71,7 @@ struct extent {                         /* total of all tables */
     uint64_t records, leaves, branches; /* leaves: pages with rows */
 };
 
-static int measure_tables(struct lmdb_engine *l, struct extent *ret)
+static int sum_table_stats(struct lmdb_engine *l, struct extent *ret)
 {
     for (int t = 0; t < TABLE_COUNT; t++) {
         MDB_stat stat;
@@ -97,7 +97,7 @@ uint64_t lmdb_estimate_write_bytes(struct engine *e, uint64_t places)
     struct extent all = {0};
     if (2 * (leaves + branches) * l->page_bytes > GROW_STEP) {
         bool open = l->txn != NULL; /* the write-ahead log keeps a transaction open */
-        if ((open || lmdb_begin(e) == 0) && measure_tables(l, &all) == 0) {
+        if ((open || lmdb_begin(e) == 0) && sum_table_stats(l, &all) == 0) {
             leaves = leaves < all.leaves ? leaves : all.leaves;
             branches = branches < all.branches ? branches : all.branches;
         }
@@ -178,7 +178,7 @@ int engine_lmdb_size(struct engine *e, uint64_t *ret_records, uint64_t *ret_byte
 {
     struct lmdb_engine *l = lmdb_of(e);
     struct extent all = {0};
-    int error = measure_tables(l, &all);
+    int error = sum_table_stats(l, &all);
     *ret_records = all.records;
     *ret_bytes = (all.leaves + all.branches) * l->page_bytes;
     return error;

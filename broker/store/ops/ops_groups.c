@@ -4,7 +4,7 @@
 
 /* Converts a time from the clock for delays to Unix ms. Returns 0 if the time has passed, or never
  * comes. */
-static uint64_t to_wall_time(const struct store *s, uint64_t ms)
+static uint64_t future_time_to_unix_ms(const struct store *s, uint64_t ms)
 {
     return ms > s->smooth_ms && ms != UINT64_MAX ? s->now_ms + (ms - s->smooth_ms) : 0;
 }
@@ -12,7 +12,7 @@ static uint64_t to_wall_time(const struct store *s, uint64_t ms)
 static int fill_group_view(struct store *s, struct slice queue, const struct group_state *g,
                            struct group_view *ret)
 {
-    uint64_t until_ms = to_wall_time(s, g->hold.until_ms);
+    uint64_t until_ms = future_time_to_unix_ms(s, g->hold.until_ms);
     ret->state = *g;
     ret->state.hold = (struct hold){until_ms, until_ms ? g->hold.by : 0};
     return group_effective_limit(s, queue, g, &ret->limit);
@@ -32,7 +32,7 @@ static int describe_blocking_job(struct store *s, const struct group_record *g,
         view->first = (struct job_head){.id = first.id, .lane = first.lane};
         view->verdict =
             group_find_obstacle(&g->state, &view->limit, first.id, first.ordered, s->smooth_ms);
-        view->verdict.until_ms = to_wall_time(s, view->verdict.until_ms);
+        view->verdict.until_ms = future_time_to_unix_ms(s, view->verdict.until_ms);
     } else if (error == MUSTER_ENOTFOUND && g->state.owner) {
         const struct job_head stopping = {.id = g->state.owner, .state = JOB_CANCELLED};
         error = job_get(s, g->state.owner, &owner);

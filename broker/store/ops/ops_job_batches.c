@@ -39,7 +39,7 @@ int view_add_awaited_batch(struct store *s, struct page *page, struct job_view *
     return 0;
 }
 
-int job_batch_narrow_id_range(struct store *s, struct slice wanted, uint64_t *after)
+int job_batch_skip_earlier_ids(struct store *s, struct slice wanted, uint64_t *after)
 {
     struct job_batch batch;
     if (!job_batch_filter_is_exact(wanted))
@@ -73,8 +73,8 @@ static int hide_forbidden_failed_job(struct store *s, const struct access *acces
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-static int hide_forbidden_awaited(struct store *s, const struct access *access, struct page *page,
-                                  struct job_batch *batch)
+static int hide_forbidden_awaited_batches(struct store *s, const struct access *access,
+                                          struct page *page, struct job_batch *batch)
 {
     uint8_t *names = page_alloc(page, batch->after.len);
     struct enc shown = {names};
@@ -96,7 +96,7 @@ static int hide_forbidden_awaited(struct store *s, const struct access *access, 
     return 0;
 }
 
-static int hide_other_queues(struct store *s, struct op *op, struct page *page)
+static int hide_forbidden_references(struct store *s, struct op *op, struct page *page)
 {
     int error = history_flush(s);
     for (uint32_t i = 0; i < op->batches.count && !error; i++) {
@@ -104,7 +104,7 @@ static int hide_other_queues(struct store *s, struct op *op, struct page *page)
         if (batch->failed_job)
             error = hide_forbidden_failed_job(s, op->access, batch);
         if (!error && batch->after.len)
-            error = hide_forbidden_awaited(s, op->access, page, batch);
+            error = hide_forbidden_awaited_batches(s, op->access, page, batch);
     }
     return error;
 }
@@ -206,7 +206,7 @@ int op_batches(struct store *s, struct batch *b, struct op *op)
         error = job_batch_filter_is_exact(op->batches.name) ? describe_one_batch(s, op, page)
                                                             : list_job_batches(s, op, page);
     if (!error && !access_is_whole(op->access))
-        error = hide_other_queues(s, op, page);
+        error = hide_forbidden_references(s, op, page);
     return page_answer(page, op, error);
 }
 

@@ -547,7 +547,7 @@ static int list(struct listing *l)
     int error = history_flush(l->s);
     error = error ? error : flow_flush(l->s);
     error = error ? error
-                  : job_batch_narrow_id_range(l->s, l->op->list.search.batch, &l->op->list.after);
+                  : job_batch_skip_earlier_ids(l->s, l->op->list.search.batch, &l->op->list.after);
     l->op->list.last = l->falling ? l->op->list.before : l->op->list.after;
     if (l->falling && l->end < l->op->list.last)
         l->op->list.last = l->end;

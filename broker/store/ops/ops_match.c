@@ -161,7 +161,7 @@ int op_match(struct store *s, struct batch *b, struct op *op)
     op->match.count = 0;
     op->match.at = op->match.from;
     int error = flow_flush(s);
-    error = error ? error : job_batch_narrow_id_range(s, op->match.batch, &m.after);
+    error = error ? error : job_batch_skip_earlier_ids(s, op->match.batch, &m.after);
     if (!error && !op->match.from.by_id)
         error = walk(&m, TABLE_READY, match_lanes);
     /* Never returns jobs of both halves in one call, since those with a row by id cost more to

@@ -45,7 +45,7 @@ static uint64_t deadline_of(const struct store *s, const struct job_head *head,
     return spec->expires_ms ? min_u64(ms, spec->expires_ms) : ms;
 }
 
-static uint64_t next_read_time(const struct store *s, uint64_t deadline_ms)
+static uint64_t next_scan_time(const struct store *s, uint64_t deadline_ms)
 {
     uint64_t ms = min_u64(deadline_ms, s->now_ms + READ_AGAIN_MS);
     return (ms + GRAIN_MS - 1) / GRAIN_MS * GRAIN_MS;
@@ -104,7 +104,7 @@ static int add_to_spans(struct store *s, uint64_t band, uint64_t first_id, uint6
                         uint64_t ms)
 {
     struct deadlines *d = &s->deadlines;
-    struct span added = {{band, first_id}, {band, last_id}, next_read_time(s, ms), true};
+    struct span added = {{band, first_id}, {band, last_id}, next_scan_time(s, ms), true};
     size_t at = count_spans_up_to(d, added.first);
     d->due_ms = min_u64(d->due_ms, added.due_ms);
     if (at == 0 || !can_merge_spans(&d->spans[at - 1], &added))
@@ -159,7 +159,7 @@ struct search {
 /* Decodes a row that may have a deadline. A plain row without options has none, and a reference's
  * job is found in table JOB. A damaged row is skipped, so that it does not stop the others; whoever
  * needs that job reports it. */
-static bool decode_job_with_spec(const struct cursor *c, struct record *ret)
+static bool decode_if_job_has_spec(const struct cursor *c, struct record *ret)
 {
     struct dec d;
     return row_kind(c->value) == ROW_JOB_SPEC && frame_open(c->table, c->key, c->value, &d) &&
@@ -173,7 +173,7 @@ static void collect_row_if_overdue(struct search *x, const struct cursor *c, str
 {
     struct record r;
     uint64_t now_ms = x->s->now_ms;
-    uint64_t ms = decode_job_with_spec(c, &r) ? deadline_of(x->s, &r.head, &r.spec) : UINT64_MAX;
+    uint64_t ms = decode_if_job_has_spec(c, &r) ? deadline_of(x->s, &r.head, &r.spec) : UINT64_MAX;
     if (ms == UINT64_MAX || !lane_row_find(x->s, r.head.lane))
         return;
     if (ms <= now_ms) {
@@ -185,7 +185,7 @@ static void collect_row_if_overdue(struct search *x, const struct cursor *c, str
     if (piece->due_ms == UINT64_MAX)
         piece->first = at;
     piece->last = at;
-    piece->due_ms = min_u64(piece->due_ms, next_read_time(x->s, ms));
+    piece->due_ms = min_u64(piece->due_ms, next_scan_time(x->s, ms));
 }
 
 static bool is_answer_full(const struct search *x)

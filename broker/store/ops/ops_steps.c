@@ -69,7 +69,7 @@ static int find_job(struct step_edit *x)
 
 /* Finds the job of a run, or refuses the request. The core has already checked the run of a job
  * that it has in memory. Any other job can only be running if its last run was lost. */
-static int find_running_job(struct step_edit *x)
+static int find_running_job_or_refuse(struct step_edit *x)
 {
     const struct job_head *head = &x->job.head;
     int error = find_job(x);
@@ -83,7 +83,7 @@ static int find_running_job(struct step_edit *x)
 /* ---- changing the job ---- */
 
 /* With a delay of 0, the job is due after a restart whatever the clock says then. */
-static void make_due(const struct store *s, struct job_head *head)
+static void wake_job_head(const struct store *s, struct job_head *head)
 {
     head->flags &= ~(uint32_t)JOB_ASLEEP;
     head->due_ms = s->smooth_ms;
@@ -127,15 +127,15 @@ static int update_job_after_step(struct step_edit *x)
     if (ends_expiry)
         x->job.spec.expires_ms = 0;
     if (wakes)
-        make_due(x->s, &head);
+        wake_job_head(x->s, &head);
     if (head.flags == x->job.head.flags && !ends_expiry)
         return 0;
     int error = write_job_head(x, &head);
     return error || !wakes ? error : add_woken_job_to_answer(x, &head);
 }
 
-int steps_update_head(struct store *s, struct op *op, const struct job_head *old,
-                      struct job_head *head)
+int steps_on_job_update(struct store *s, struct op *op, const struct job_head *old,
+                        struct job_head *head)
 {
     const struct attempt *attempt = op->update.attempt;
     head->flags &= ~(uint32_t)(JOB_STEPS | JOB_ASLEEP);
@@ -151,7 +151,7 @@ int steps_update_head(struct store *s, struct op *op, const struct job_head *old
     if (for_step && awaited->state == STEP_OPEN) {
         head->flags |= JOB_ASLEEP;
     } else if (for_step && awaited->signal_hash) {
-        make_due(s, head);
+        wake_job_head(s, head);
         op->update.stored = *head;
     }
     page_free(page);
@@ -244,7 +244,7 @@ static bool is_step_type_compatible(const struct step *step, enum step_type type
 static int write_step_for_run(struct step_edit *x)
 {
     struct step *step = x->step;
-    int error = find_running_job(x);
+    int error = find_running_job_or_refuse(x);
     if (!error && !x->op->result)
         error = load_or_init_step(x);
     if (error || x->op->result)
@@ -282,7 +282,8 @@ static int hash_signal(struct step_edit *x, uint64_t *ret)
 }
 
 /* Answers a signal for a step that cannot change. */
-static int answer_late_signal(struct step_edit *x, const struct step *step, uint64_t hash)
+static int answer_signal_for_closed_step(struct step_edit *x, const struct step *step,
+                                         uint64_t hash)
 {
     x->op->step.duplicate = step->signal_hash == hash;
     if (x->op->step.duplicate)
@@ -297,7 +298,7 @@ static int answer_late_signal(struct step_edit *x, const struct step *step, uint
 }
 
 /* A sender whose answer was lost repeats the signal, and the job may have ended meanwhile. */
-static int answer_signal_after_end(struct step_edit *x, uint64_t hash)
+static int answer_signal_for_ended_job(struct step_edit *x, uint64_t hash)
 {
     struct store *s = x->s;
     struct history_entry entry;
@@ -315,7 +316,7 @@ static int answer_signal_after_end(struct step_edit *x, uint64_t hash)
     error = steps_unpack(s, job.steps, 0, x->page, &list);
     for (uint32_t i = 0; i < list.count && !error; i++)
         if (slice_eq(list.steps[i].name, x->request->name) && list.steps[i].state != STEP_OPEN)
-            return answer_late_signal(x, &list.steps[i], hash);
+            return answer_signal_for_closed_step(x, &list.steps[i], hash);
     return error ? error
                  : refuse_step_request(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
 }
@@ -342,7 +343,7 @@ static int apply_signal(struct step_edit *x)
     if (!error)
         error = find_job(x);
     if (error == MUSTER_ENOTFOUND)
-        return answer_signal_after_end(x, hash);
+        return answer_signal_for_ended_job(x, hash);
     if (!error)
         error = load_or_init_step(x);
     if (!error && !origin_matches(x))
@@ -355,7 +356,7 @@ static int apply_signal(struct step_edit *x)
     if (error)
         return error;
     if (!step_is_awaitable(x->step))
-        return answer_late_signal(x, x->step, hash);
+        return answer_signal_for_closed_step(x, x->step, hash);
     if (x->step->type == STEP_CALL && x->request->state == STEP_DONE &&
         !is_array(x->request->value))
         return refuse_step_request(
@@ -395,7 +396,7 @@ int op_steps(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
     struct step_edit x = step_edit_begin(s, op);
-    int error = x.page ? find_running_job(&x) : store_nomem(s);
+    int error = x.page ? find_running_job_or_refuse(&x) : store_nomem(s);
     if (!error && !op->result)
         error = steps_read(s, &x.job.head, SIZE_MAX, x.page, &op->step.list);
     return page_answer(x.page, op, error);

@@ -214,7 +214,7 @@ static uint8_t admit(const struct columns *col, uint32_t index, bool merges)
 static int submit_one(struct store *s, struct op *op, struct lane *lane, struct columns *col,
                       uint32_t index)
 {
-    const struct job_spec spec = job_keys_shift(&col->job_keys, op->submit.spec);
+    const struct job_spec spec = job_keys_pop_into_spec(&col->job_keys, op->submit.spec);
     struct slice args = column_shift(&col->arg_lengths, &col->args);
     struct slice key = column_shift(&col->key_lengths, &col->keys);
     uint64_t holder = 0;

@@ -139,7 +139,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);
     if (!error)
-        error = steps_update_head(s, op, &present.head, &head);
+        error = steps_on_job_update(s, op, &present.head, &head);
     if (!error && job_is_gated(&present.spec))
         error = update_gated(s, lane, op, &present, &head);
     if (!error)

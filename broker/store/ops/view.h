@@ -14,7 +14,7 @@ int view_add_awaited_batch(struct store *s, struct page *page,
                            struct job_view *job) MUSTER_MUSTCHECK;
 /* Raises *after to just below the first ID that a filter for batches can match. UINT64_MAX: it
  * matches none. Call flow_flush() first. */
-int job_batch_narrow_id_range(struct store *s, struct slice wanted,
-                              uint64_t *after) MUSTER_MUSTCHECK;
+int job_batch_skip_earlier_ids(struct store *s, struct slice wanted,
+                               uint64_t *after) MUSTER_MUSTCHECK;
 
 #endif

@@ -35,7 +35,7 @@ int commit_log_configure_session(struct commit_log *l)
  * none of our commits is in progress. That takes two statements, because a statement that has
  * waited does not see what was committed meanwhile. Taking the lock is a commit too, so once a
  * synchronous replica has confirmed it, the replica also has our earlier commits. */
-static int read_last_commit_number(struct commit_log *l, uint64_t *ret)
+static int reconnect_and_read_last_commit(struct commit_log *l, uint64_t *ret)
 {
     uint64_t epoch;
     int error = db_reopen(&l->db);
@@ -57,10 +57,10 @@ static int read_last_commit_number(struct commit_log *l, uint64_t *ret)
                                   "SELECT max(number) FROM muster.log WHERE shard = %u", l->shard);
 }
 
-static int send_commit_if_missing(struct commit_log *l, struct slice changes)
+static int reconnect_and_resend_if_missing(struct commit_log *l, struct slice changes)
 {
     uint64_t last;
-    int error = read_last_commit_number(l, &last);
+    int error = reconnect_and_read_last_commit(l, &last);
     if (error || last == l->number + 1)
         return error;
     return last == l->number ? send_commit(l, changes) : MUSTER_EGONE;
@@ -87,13 +87,13 @@ int commit_log_append(struct commit_log *l, struct slice changes)
 {
     int error = send_commit(l, changes);
     for (int pause_ms = 1; (error == MUSTER_ECLOSED || error == MUSTER_EBUSY) &&
-                           !serving_is_past_shutdown(l->db.serving);) {
+                           !serving_shutdown_deadline_passed(l->db.serving);) {
         if (error == MUSTER_EBUSY)
             describe_lock_holder(l);
         serving_set_problem(l->db.serving, l->db.part, l->db.error);
         poll(NULL, 0, pause_ms);
         pause_ms = pause_ms < PAUSE_MAX / 2 ? 2 * pause_ms : PAUSE_MAX;
-        error = send_commit_if_missing(l, changes);
+        error = reconnect_and_resend_if_missing(l, changes);
     }
     if (error == MUSTER_EGONE)
         snprintf(l->db.error, sizeof l->db.error, "%s", LOG_ROLLED_BACK);

@@ -36,7 +36,7 @@ static struct slice find_url_password(const char *address)
 
 /* Whether libpq would mistake a part of the password for a host, a port or the like, and so might
  * quote it in an error. */
-static bool password_is_misread(const char *address)
+static bool is_password_misparsed(const char *address)
 {
     struct slice password = find_url_password(address);
     return password.len && strcspn((const char *)password.data, "@/") < password.len;
@@ -63,7 +63,7 @@ static void format_redacted_error(struct db *db, const char *before, const char 
 
 /* Refuses an address that is not a connection string. libpq would treat it as the name of a local
  * database. */
-static int check_address(struct db *db)
+static int check_connection_string(struct db *db)
 {
     char *why = NULL;
     PQconninfoOption *options = PQconninfoParse(db->address, &why);
@@ -126,7 +126,7 @@ static int explain_connect_failure(struct db *db)
                  "PostgreSQL is in recovery or read-only there: give the address of the primary, "
                  "or all hosts (postgresql://one,two/...)");
     else
-        format_redacted_error(db, "", worst, password_is_misread(db->address),
+        format_redacted_error(db, "", worst, is_password_misparsed(db->address),
                               memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
                                   ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names"
                                   : "");
@@ -150,7 +150,8 @@ static int open_connection(struct db *db)
         snprintf(db->error, sizeof db->error, "out of memory");
         return MUSTER_ENOMEM;
     }
-    (void)PQsetNoticeReceiver(db->conn, db_on_notice, db); /* otherwise libpq prints notices */
+    (void)PQsetNoticeReceiver(db->conn, db_note_unreplicated_commit,
+                              db); /* otherwise libpq prints notices */
     /* Sending to a stalled server must not block. */
     return PQstatus(db->conn) == CONNECTION_OK && !PQsetnonblocking(db->conn, 1)
                ? 0
@@ -219,7 +220,7 @@ int db_open(struct db *db, const char *address, const char *name)
 {
     db->address = address;
     snprintf(db->name, sizeof db->name, "%s", name);
-    int error = check_address(db);
+    int error = check_connection_string(db);
     return error ? error : open_session(db);
 }
 

@@ -46,7 +46,7 @@ static int record_result_error(struct db *db, PGresult *result)
 
 /* If the wait for a synchronous replica is cancelled, PostgreSQL only warns, and reports success.
  * The warning is recognized by its source function, because its text may be translated. */
-void db_on_notice(void *arg, const PGresult *notice)
+void db_note_unreplicated_commit(void *arg, const PGresult *notice)
 {
     struct db *db = arg;
     const char *source = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
@@ -95,7 +95,7 @@ bool db_await(struct db *db, uint64_t limit_ms)
         buffered = poll(&fd, 1, buffered ? 0 : POLL_MS) > 0 && PQsslInUse(db->conn);
         if (!PQconsumeInput(db->conn))
             return true;
-        if (db->serving && serving_is_past_shutdown(db->serving))
+        if (db->serving && serving_shutdown_deadline_passed(db->serving))
             return false;
         if (db->serving && db->part < SERVING_PARTS && clock_ms() - asked_ms > HANGS_MS)
             serving_set_problem(db->serving, db->part, "PostgreSQL does not answer");
@@ -123,7 +123,7 @@ static PGresult *run_query(struct db *db, const char *sql)
     return await_last_result(db, PQsendQuery(db->conn, sql));
 }
 
-static int check_and_clear(struct db *db, PGresult *result)
+static int check_and_free_result(struct db *db, PGresult *result)
 {
     int error = check_result(db, result);
     if (!error)
@@ -133,7 +133,7 @@ static int check_and_clear(struct db *db, PGresult *result)
 
 int db_run_script(struct db *db, const char *sql)
 {
-    return check_and_clear(db, run_query(db, sql));
+    return check_and_free_result(db, run_query(db, sql));
 }
 
 int db_run(struct db *db, const char *format, ...)
@@ -165,7 +165,7 @@ int db_run_with_bytes(struct db *db, struct slice bytes, const char *text, const
     const int lengths[] = {(int)bytes.len, 0}, formats[] = {1, 0};
     FORMAT_SQL(sql, format);
     int sent = PQsendQueryParams(db->conn, sql, text ? 2 : 1, NULL, values, lengths, formats, 1);
-    return check_and_clear(db, await_last_result(db, sent));
+    return check_and_free_result(db, await_last_result(db, sent));
 }
 
 int db_query_rows(struct db *db, PGresult **ret, const char *text, const char *format, ...)

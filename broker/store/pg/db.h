@@ -51,7 +51,7 @@ void db_close(struct db *db);
 /* ---- db.c ---- */
 
 /* The connection's receiver of notices; `arg` is the struct db. */
-void db_on_notice(void *arg, const PGresult *notice);
+void db_note_unreplicated_commit(void *arg, const PGresult *notice);
 /* Waits until PQgetResult() would not block. Returns false if `limit_ms` pass or the broker shuts
  * down first. */
 bool db_await(struct db *db, uint64_t limit_ms);

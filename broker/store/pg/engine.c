@@ -125,7 +125,7 @@ static bool pg_free_space_or_wait(struct engine *e)
     struct commit_log *l = &pg_of(e)->log;
     if (!pg_of(e)->full)
         return engine_release(e->copy);
-    if (serving_is_past_shutdown(l->db.serving))
+    if (serving_shutdown_deadline_passed(l->db.serving))
         return false;
     if (release_reserve(pg_of(e)))
         return true;
@@ -160,10 +160,10 @@ static const struct engine_type pg_type = {
     .abort = pg_abort,
     .get = recorder_get,
     .put = recorder_put,
-    .pick = recorder_pick,
-    .drop = recorder_drop,
+    .pick = recorder_get_for_delete,
+    .drop = recorder_delete_picked,
     .open = recorder_open_cursor,
-    .spread = recorder_spread,
+    .spread = recorder_estimate_write_bytes,
     .room = pg_measure_room,
     .release = pg_free_space_or_wait,
     .taken = pg_queue_inbox_delete,

@@ -19,7 +19,7 @@
 
 /* If only the network connection broke, the server or a pooler may still have our old session,
  * which holds the lock. No other broker has this name while the epoch is ours. */
-static int end_former_session(struct heartbeat *b)
+static int terminate_former_connection(struct heartbeat *b)
 {
     int error = db_run(
         &b->db, "SELECT pg_terminate_backend(pid) FROM " LOCK_HOLDER " AND application_name = '%s'",
@@ -46,7 +46,7 @@ static int regain_lock(struct heartbeat *b)
     if (!error)
         error = db_query_numbers(&b->db, &got, 1, "SELECT pg_try_advisory_lock(%d, %u)::int",
                                  LOCK_CLASS, b->shard);
-    return error || got ? error : end_former_session(b);
+    return error || got ? error : terminate_former_connection(b);
 }
 
 /* Returns MUSTER_ENOTFOUND if the epoch has changed, or if a pooler has given us a different

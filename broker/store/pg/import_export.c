@@ -91,7 +91,7 @@ static int close_and_explain_error(struct moving *x, int error)
 
 /* The snapshot's commit number leaves a gap. A log that starts with 1, or that continues an old
  * local copy, would look complete, and a broker would not load the snapshot. */
-static int write_first_snapshot(struct moving *x, struct engine *from)
+static int replace_shard_with_snapshot(struct moving *x, struct engine *from)
 {
     struct db *db = &x->s.db;
     uint32_t shard = x->m->shard;
@@ -129,7 +129,7 @@ int pg_import_shard(const struct pg_move *m, char *why, size_t why_size)
         error = fail_with_reason(&x, MUSTER_EINVAL,
                                  "the database has jobs of it; restore into an empty one");
     if (!error)
-        error = write_first_snapshot(&x, from);
+        error = replace_shard_with_snapshot(&x, from);
     engine_destroy(from);
     return close_and_explain_error(&x, error);
 }
@@ -156,7 +156,7 @@ static int check_inbox_is_empty(struct moving *x)
 }
 
 /* A move to the same place may be repeated, since it may have been interrupted. */
-static int check_move_out(struct moving *x, const char *place)
+static int check_export_is_allowed(struct moving *x, const char *place)
 {
     int error = file_find(x->m->data, DATA_FILE, x->why, x->why_size);
     if (error == MUSTER_ENOTFOUND)
@@ -227,7 +227,7 @@ int pg_export_shard(const struct pg_move *m, char *why, size_t why_size)
         error = lmdb_file_claim(m->data, CLAIM_WRITE, &lock_fd, why, why_size);
     describe_destination(m->data, place);
     if (!error)
-        error = check_move_out(&x, place);
+        error = check_export_is_allowed(&x, place);
     if (!error)
         error = load_and_verify_copy(&x, &copy);
     if (!error) /* jobs from SQL may have arrived while the copy was loaded */
@@ -237,7 +237,7 @@ int pg_export_shard(const struct pg_move *m, char *why, size_t why_size)
     if (!error)
         error = mark_as_moved(&x, place);
     if (!error) {
-        error = local_copy_promote(&copy);
+        error = local_copy_make_data_file(&copy);
         if (error)
             snprintf(why, why_size, "%s", copy.why);
     }

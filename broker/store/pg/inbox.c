@@ -119,7 +119,7 @@ static uint64_t number_at(const PGresult *rows, int row, int column)
 /* Jobs that were submitted before any broker existed go to the first broker that reads the inbox,
  * even if their transactions commit later. They get our transaction's number, so that they count as
  * new. */
-static int begin_pass(struct inbox *i)
+static int claim_orphans_and_begin_pass(struct inbox *i)
 {
     PGresult *rows;
     int error = db_query_rows(
@@ -178,7 +178,7 @@ static int visit_rows_and_advance(struct inbox *i, const PGresult *rows, inbox_r
 int inbox_read(struct inbox *i, uint32_t limit, inbox_row_fn *row, void *user)
 {
     PGresult *rows;
-    int error = i->in_pass ? 0 : begin_pass(i);
+    int error = i->in_pass ? 0 : claim_orphans_and_begin_pass(i);
     if (!error)
         error = db_query_rows(
             &i->db, &rows, (const char *)i->done.data,

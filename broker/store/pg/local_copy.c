@@ -89,7 +89,7 @@ static int abandon_damaged_copy(struct local_copy *c)
     return MUSTER_EIO;
 }
 
-static int load_position(struct local_copy *c)
+static int load_commit_position(struct local_copy *c)
 {
     struct guard g;
     guard_arm(&g);
@@ -108,7 +108,7 @@ static int load_position(struct local_copy *c)
 static int open_engine(struct local_copy *c)
 {
     int error = engine_lmdb(&c->engine, &c->options, c->why, sizeof c->why);
-    return error ? error : load_position(c);
+    return error ? error : load_commit_position(c);
 }
 
 static void close_engine(struct local_copy *c)
@@ -117,7 +117,7 @@ static void close_engine(struct local_copy *c)
     c->engine = NULL;
 }
 
-static int read_untrusted_position(struct local_copy *c)
+static int open_readonly_and_load_position(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES];
     int error = folder_find_data(c->directory, c->why, sizeof c->why);
@@ -129,16 +129,16 @@ static int read_untrusted_position(struct local_copy *c)
         error = engine_lmdb_file(&c->engine, path, FILE_READ, c->why, sizeof c->why);
     if (error)
         return error;
-    error = load_position(c);
+    error = load_commit_position(c);
     return c->engine ? error : MUSTER_EDAMAGED; /* see abandon_damaged_copy() */
 }
 
 /* Reads the last commit of a copy that cannot be trusted, because it may be the only one with
  * commits that the database has lost. A damaged copy counts as empty. If the copy only cannot be
  * read now, this fails, so that it is not deleted. */
-static int load_untrusted_position(struct local_copy *c)
+static int load_untrusted_copy_position(struct local_copy *c)
 {
-    int error = read_untrusted_position(c);
+    int error = open_readonly_and_load_position(c);
     close_engine(c);
     if (error == MUSTER_ENOTFOUND || error == MUSTER_EDAMAGED || error == MUSTER_ENEWER) {
         c->epoch = c->number = 0;
@@ -173,7 +173,7 @@ int local_copy_open(struct local_copy *c, const struct store_options *options)
     c->options.directory = c->directory;
     c->options.copy = true;
     c->options.warn = NULL; /* the database has what the copy lacks */
-    return was_made_in_this_boot(c) ? open_engine(c) : load_untrusted_position(c);
+    return was_made_in_this_boot(c) ? open_engine(c) : load_untrusted_copy_position(c);
 }
 
 void local_copy_close(struct local_copy *c)
@@ -182,7 +182,7 @@ void local_copy_close(struct local_copy *c)
     buf_fini(&c->position_row);
 }
 
-int local_copy_promote(struct local_copy *c)
+int local_copy_make_data_file(struct local_copy *c)
 {
     close_engine(c);
     int error = move_data_file(c, c->data);

@@ -37,7 +37,7 @@ void local_copy_invalidate(const char *data);
 int local_copy_catch_up(struct local_copy *c, struct db *db, uint32_t shard) MUSTER_MUSTCHECK;
 
 /* Closes the copy, and makes it the data file of its data directory. */
-int local_copy_promote(struct local_copy *c) MUSTER_MUSTCHECK;
+int local_copy_make_data_file(struct local_copy *c) MUSTER_MUSTCHECK;
 
 /* Records in the engine's current transaction that it contains everything up to commit `number`. */
 int local_copy_write_position(struct local_copy *c, uint64_t epoch,

@@ -247,7 +247,7 @@ static int warn_of_submitting_readers(struct db *db, struct buf *ret_text)
     return 0;
 }
 
-static int prepare_database(struct db *db, struct buf *ret_text)
+static int migrate_and_create_views(struct db *db, struct buf *ret_text)
 {
     int error = db_run(db, "BEGIN; SELECT pg_advisory_xact_lock(hashtext('muster'))");
     if (!error)
@@ -264,7 +264,7 @@ int pg_migrate(const char *address, struct buf *ret_text)
     struct db db = {0};
     int error = db_open(&db, address, "musterd --migrate");
     if (!error)
-        error = prepare_database(&db, ret_text);
+        error = migrate_and_create_views(&db, ret_text);
     if (error && *db.error) {
         buf_reset(ret_text);
         (void)buf_printf(ret_text, "%s", db.error);

@@ -102,7 +102,7 @@ static int write_snapshot_and_trim_log(struct writing *w)
     return error;
 }
 
-static int create_snapshot(struct snapshots *s)
+static int snapshot_local_copy(struct snapshots *s)
 {
     char why[256];
     struct writing w = {.s = s};
@@ -187,7 +187,7 @@ static int run_snapshot_loop(struct snapshots *s)
             error = connect_and_read_sizes(s);
         }
         if (!error && s->log_bytes > s->least && s->log_bytes > 2 * s->last_bytes)
-            error = create_snapshot(s);
+            error = snapshot_local_copy(s);
         if (!error && clock_ms() >= s->refill_ms)
             error = refill_reserve(s);
     }

@@ -21,7 +21,7 @@ struct standby {
     uint64_t beat, moved_ms; /* the last beat seen, and when it changed */
 };
 
-static int forward_lock_error(struct standby *s, int error)
+static int copy_lock_connection_error(struct standby *s, int error)
 {
     if (error)
         snprintf(s->copy->why, sizeof s->copy->why, "%s", s->lock->error);
@@ -49,7 +49,7 @@ static int publish_disk_state(struct standby *s)
 /* Terminates the connections of a broker whose beat has stopped, because they may hold locks,
  * including the shard's. The same goes for a standby that got the lock and was cut off before it
  * could serve. */
-static int terminate_silent_broker(struct standby *s, uint64_t beat)
+static int terminate_broker_if_silent(struct standby *s, uint64_t beat)
 {
     uint32_t shard = s->options->shard;
     uint64_t now_ms = clock_ms(), ended;
@@ -72,11 +72,11 @@ static int watch_serving_broker(struct standby *s, uint64_t beat)
 {
     s->options->serving->stood_by = true;
     int error = publish_disk_state(s);
-    return error ? error : terminate_silent_broker(s, beat);
+    return error ? error : terminate_broker_if_silent(s, beat);
 }
 
 /* Call while holding the shard's lock. Waits for a commit that is in progress. */
-static int raise_epoch(struct standby *s, uint64_t *ret_epoch)
+static int raise_epoch_unless_moved(struct standby *s, uint64_t *ret_epoch)
 {
     uint32_t shard = s->options->shard;
     PGresult *moved;
@@ -97,7 +97,7 @@ static int raise_epoch(struct standby *s, uint64_t *ret_epoch)
 
 /* Takes over if the lock is free, and otherwise applies the new commits. *ret_epoch stays 0 while
  * another broker serves. */
-static int try_take_over(struct standby *s, uint64_t *ret_epoch)
+static int take_over_or_catch_up(struct standby *s, uint64_t *ret_epoch)
 {
     uint32_t shard = s->options->shard;
     uint64_t found[2] = {0}; /* whether we have the lock; the beat */
@@ -108,10 +108,10 @@ static int try_take_over(struct standby *s, uint64_t *ret_epoch)
     if (!error && found[0]) /* the database may have been migrated meanwhile */
         error = schema_check(s->lock);
     if (!error && found[0])
-        error = raise_epoch(s, ret_epoch);
+        error = raise_epoch_unless_moved(s, ret_epoch);
     else if (!error)
         error = watch_serving_broker(s, found[1]);
-    return error || found[0] ? forward_lock_error(s, error)
+    return error || found[0] ? copy_lock_connection_error(s, error)
                              : local_copy_catch_up(s->copy, s->log, shard);
 }
 
@@ -131,7 +131,7 @@ int takeover_wait_for_shard(struct local_copy *c, struct db *log, struct db *loc
         .copy = c, .log = log, .lock = lock, .options = options, .moved_ms = clock_ms()};
     for (;;) {
         *ret_epoch = 0;
-        int error = try_take_over(&s, ret_epoch);
+        int error = take_over_or_catch_up(&s, ret_epoch);
         serving_set_problem(options->serving, SERVING_BEAT, error ? c->why : NULL);
         if (*ret_epoch || (error && error != MUSTER_ECLOSED))
             return error;

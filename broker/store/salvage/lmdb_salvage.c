@@ -319,7 +319,7 @@ static bool strip_table_prefix(enum table table, struct slice key, struct slice 
     return ret->len && key.len <= KEY_BYTES_MAX && (!prefix || key.data[0] == prefix);
 }
 
-static bool deliver_row(struct lmdb_salvage *x, struct walk *w, const struct node *n)
+static bool pass_row_to_callback(struct lmdb_salvage *x, struct walk *w, const struct node *n)
 {
     struct dec d;
     struct slice key;
@@ -345,7 +345,7 @@ static bool deliver_row(struct lmdb_salvage *x, struct walk *w, const struct nod
 
 static void read_tree(struct lmdb_salvage *x, uint64_t tables, struct db root)
 {
-    struct walk w = {.on_node = deliver_row, .tables = tables};
+    struct walk w = {.on_node = pass_row_to_callback, .tables = tables};
     walk_tree(x, &w, root);
     memset(w.gap.high, 0xff, GAP_KEY_BYTES);
     if (w.gap_open)
@@ -374,17 +374,17 @@ static void finalize_gaps(struct lmdb_salvage *x, uint64_t tables, const struct 
 
 /* Returns a bit for each table in this table's tree, if this table is the first of them; otherwise
  * 0. A loop over all tables thus handles each tree once. */
-static uint64_t tables_if_first_in_tree(int table)
+static uint64_t tree_tables_if_first(int table)
 {
     uint64_t tables = table_bits_of_tree(slice_str(table_tree_name((enum table)table)));
     return tables & ((1ull << table) - 1) ? 0 : tables;
 }
 
-int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
-                              row_reader *on_damaged, void *user)
+int lmdb_salvage_read_current_rows(struct lmdb_salvage *x, row_reader *on_current,
+                                   row_reader *on_damaged, void *user)
 {
     struct walk free_lists = {.on_node = mark_free_pages}, roots = {.on_node = record_tree_root};
-    struct walk rest = {.on_node = deliver_row, .tables = ALL_TABLES};
+    struct walk rest = {.on_node = pass_row_to_callback, .tables = ALL_TABLES};
     bool has_meta = x->meta.page_bytes;
     x->on_row = on_current;
     x->on_damaged = on_damaged;
@@ -395,30 +395,30 @@ int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
         walk_tree(x, &roots, x->meta.main_db);
     }
     for (int t = 0; t < TABLE_COUNT; t++)
-        if (tables_if_first_in_tree(t) && x->tables[t].has_root)
-            read_tree(x, tables_if_first_in_tree(t), x->tables[t].root);
+        if (tree_tables_if_first(t) && x->tables[t].has_root)
+            read_tree(x, tree_tables_if_first(t), x->tables[t].root);
     if (x->free_known && !free_lists.damaged)
         scan_unvisited_leaves(x, &rest, min_u64(x->meta.last_page + 1, x->pages), false);
     for (int t = 0; t < TABLE_COUNT; t++) {
         bool known = x->tables[t].has_root ||
                      (has_meta && !roots.damaged); /* or the file has no such tree */
-        if (tables_if_first_in_tree(t))
-            finalize_gaps(x, tables_if_first_in_tree(t), known ? &x->tables[t].root : NULL);
+        if (tree_tables_if_first(t))
+            finalize_gaps(x, tree_tables_if_first(t), known ? &x->tables[t].root : NULL);
     }
     return x->error;
 }
 
-int lmdb_salvage_read_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
-                             void *user)
+int lmdb_salvage_read_stray_rows(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
+                                 void *user)
 {
-    struct walk w = {.on_node = deliver_row, .tables = tables};
+    struct walk w = {.on_node = pass_row_to_callback, .tables = tables};
     x->on_row = on_stray;
     x->user = user;
     scan_unvisited_leaves(x, &w, x->pages, true);
     return x->error;
 }
 
-bool lmdb_salvage_is_outdated(const struct lmdb_salvage *file)
+bool lmdb_salvage_may_lack_commits(const struct lmdb_salvage *file)
 {
     return file->meta_damaged || file->out_of_order;
 }

@@ -23,17 +23,17 @@ void lmdb_salvage_close(struct lmdb_salvage **file);
 
 /* Reads the current rows; call it only once. `on_damaged` gets the rows whose checksum is wrong, if
  * their table is known. Returns 0, MUSTER_ENOMEM, or the error of a callback. */
-int lmdb_salvage_read_current(struct lmdb_salvage *x, row_reader *on_current,
-                              row_reader *on_damaged, void *user) MUSTER_MUSTCHECK;
-/* Reads the intact strays of the tables whose bits are set. Call after lmdb_salvage_read_current(),
- * which has the same errors. */
-int lmdb_salvage_read_strays(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
-                             void *user) MUSTER_MUSTCHECK;
+int lmdb_salvage_read_current_rows(struct lmdb_salvage *x, row_reader *on_current,
+                                   row_reader *on_damaged, void *user) MUSTER_MUSTCHECK;
+/* Reads the intact strays of the tables whose bits are set. Call after
+ * lmdb_salvage_read_current_rows(), which has the same errors. */
+int lmdb_salvage_read_stray_rows(struct lmdb_salvage *x, uint64_t tables, row_reader *on_stray,
+                                 void *user) MUSTER_MUSTCHECK;
 
-/* ---- after lmdb_salvage_read_current() ---- */
+/* ---- after lmdb_salvage_read_current_rows() ---- */
 
 /* Whether the current rows may be those of an earlier commit, or of several. */
-bool lmdb_salvage_is_outdated(const struct lmdb_salvage *file);
+bool lmdb_salvage_may_lack_commits(const struct lmdb_salvage *file);
 
 #define GAP_KEY_BYTES 16
 

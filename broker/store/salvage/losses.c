@@ -21,13 +21,13 @@ static bool may_have_unidentified_losses(const struct queue_balance *b)
 
 /* ---- jobs whose IDs are known ---- */
 
-static bool is_accounted_for(struct rebuild *r, uint64_t id)
+static bool is_job_accounted_for(struct rebuild *r, uint64_t id)
 {
     struct record job;
     return idmap_get(&r->finished, id) || idmap_get(&r->lost, id) || job_get(r->to, id, &job) == 0;
 }
 
-static int record_lost_job(struct rebuild *r, uint64_t id)
+static int record_loss_and_drop_checkpoint(struct rebuild *r, uint64_t id)
 {
     struct key k;
     int error = row_drop(r->to, TABLE_CHECKPOINT, key_u64(&k, id));
@@ -39,25 +39,25 @@ static int record_lost_job(struct rebuild *r, uint64_t id)
 static int report_lost_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
 {
     char text[JOB_ID_TEXT_BYTES];
-    if (is_accounted_for(r, id))
+    if (is_job_accounted_for(r, id))
         return 0;
     const struct lane *lane = idmap_get(&r->lanes, lane_number);
     job_id_format(id, text);
     if (lane) {
-        rebuild_queue_balance(r, lane)->named++;
+        rebuild_find_queue_balance(r, lane)->named++;
         rebuild_report_note(r, NOTE_LOST_JOB, "lost: job %s of kind %.*s in queue %.*s", text,
                             SLICE_FMT(lane->kind), SLICE_FMT(lane->queue_name));
     } else {
         rebuild_report_note(r, NOTE_LOST_JOB, "lost: job %s", text);
     }
     r->named++;
-    return record_lost_job(r, id);
+    return record_loss_and_drop_checkpoint(r, id);
 }
 
 /* An idempotency key outlives its job, so a missing job may only have left the history. But if the
  * job is lost and its key stayed, a second submit would be mistaken for a duplicate. */
-static int report_loss_from_key(struct rebuild *r, enum table table, struct slice key,
-                                struct slice value)
+static int report_loss_from_idempotency_key(struct rebuild *r, enum table table, struct slice key,
+                                            struct slice value)
 {
     struct key k;
     struct dec d;
@@ -68,14 +68,14 @@ static int report_loss_from_key(struct rebuild *r, enum table table, struct slic
         !frame_open(table, key, value, &d) || !key_decode(&d, &holder))
         return 0;
     const struct queue_balance *balance = strmap_get(&r->balances, queue);
-    if ((balance && !may_have_unidentified_losses(balance)) || is_accounted_for(r, holder.id) ||
+    if ((balance && !may_have_unidentified_losses(balance)) || is_job_accounted_for(r, holder.id) ||
         !lmdb_salvage_is_in_gap(r->remains->file, TABLE_JOB, key_u64(&k, holder.id)))
         return 0;
     job_id_format(holder.id, text);
     rebuild_report_note(r, NOTE_LOST_JOB,
                         "may be lost: job %s in queue %.*s, unless it had finished", text,
                         SLICE_FMT(queue));
-    return record_lost_job(r, holder.id);
+    return record_loss_and_drop_checkpoint(r, holder.id);
 }
 
 static int report_loss_from_index(struct rebuild *r, enum table table, struct slice key,
@@ -100,7 +100,7 @@ static int report_loss_from_index(struct rebuild *r, enum table table, struct sl
     return 0;
 }
 
-int losses_report_known_jobs(struct rebuild *r)
+int losses_report_identified_jobs(struct rebuild *r)
 {
     static const enum table indexes[] = {TABLE_READY, TABLE_DUE, TABLE_PARKED, TABLE_LINE};
     size_t at = 0;
@@ -110,7 +110,7 @@ int losses_report_known_jobs(struct rebuild *r)
         error = report_lost_job(r, id, pointer_to_number(lane));
     for (size_t i = 0; i < sizeof indexes / sizeof *indexes && !error; i++)
         error = rebuild_for_each_row(r, indexes[i], report_loss_from_index);
-    return error ? error : rebuild_for_each_row(r, TABLE_KEY, report_loss_from_key);
+    return error ? error : rebuild_for_each_row(r, TABLE_KEY, report_loss_from_idempotency_key);
 }
 
 /* ---- other jobs ---- */
@@ -169,7 +169,7 @@ static void report_ready_gaps(struct rebuild *r)
     const struct gap *gaps = lmdb_salvage_gaps(r->remains->file, TABLE_READY, &count);
     for (const struct lane *lane; (lane = idmap_next(&r->to->lanes, &at, NULL)) != NULL;)
         for (size_t i = 0;
-             i < count && may_have_unidentified_losses(rebuild_queue_balance(r, lane)); i++)
+             i < count && may_have_unidentified_losses(rebuild_find_queue_balance(r, lane)); i++)
             report_gap_in_lane(r, &gaps[i], lane);
 }
 
@@ -187,7 +187,7 @@ static void report_job_gaps(struct rebuild *r)
 
 static bool is_table_incomplete(const struct rebuild *r, enum table table)
 {
-    return r->dropped[table] || remains_have_gaps(r->remains, table);
+    return r->dropped[table] || remains_table_has_gaps(r->remains, table);
 }
 
 static void report_job_losses(struct rebuild *r)

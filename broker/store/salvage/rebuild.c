@@ -70,7 +70,8 @@ static int check_row(struct rebuild *r, enum table table, struct slice key, stru
     return !error && r->filter.problems ? MUSTER_ENOTFOUND : error;
 }
 
-int rebuild_copy_row(struct rebuild *r, enum table table, struct slice key, struct slice value)
+int rebuild_copy_row_if_valid(struct rebuild *r, enum table table, struct slice key,
+                              struct slice value)
 {
     int error = check_row(r, table, key, value);
     if (!error)
@@ -111,7 +112,7 @@ static int copy_client(struct rebuild *r, enum table table, struct slice key, st
         client_decode(&d, &client))
         error =
             row_put_empty(r->to, TABLE_CLIENT_USE, key_use(&k, client.used_ms / HOUR_MS, key.data));
-    return error ? error : rebuild_copy_row(r, table, key, value);
+    return error ? error : rebuild_copy_row_if_valid(r, table, key, value);
 }
 
 /* Unique keys are rebuilt with their jobs. The key of a lost job is freed, so that it can be
@@ -123,23 +124,26 @@ static int copy_idempotency_key(struct rebuild *r, enum table table, struct slic
     struct key_record holder;
     bool is_lost = frame_open(table, key, value, &d) && key_decode(&d, &holder) &&
                    idmap_get(&r->lost, holder.id);
-    return is_lost || key.data[0] == UNIQUE_KEY_MARK ? 0 : rebuild_copy_row(r, table, key, value);
+    return is_lost || key.data[0] == UNIQUE_KEY_MARK
+               ? 0
+               : rebuild_copy_row_if_valid(r, table, key, value);
 }
 
 static int copy_mark(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     bool has_lane = key.len > 4 && lane_row_find(r->to, key_u32_at(key, 0));
-    return has_lane ? rebuild_copy_row(r, table, key, value) : 0;
+    return has_lane ? rebuild_copy_row_if_valid(r, table, key, value) : 0;
 }
 
 /* A scheduler skips a file whose hash the broker has. So the hashes are copied only if no schedule
  * is lost. */
-static int copy_schedule_source(struct rebuild *r, enum table table, struct slice key,
-                                struct slice value)
+static int copy_schedule_file_hashes(struct rebuild *r, enum table table, struct slice key,
+                                     struct slice value)
 {
-    bool complete = !r->dropped[TABLE_SCHEDULE] && !remains_have_gaps(r->remains, TABLE_SCHEDULE);
+    bool complete =
+        !r->dropped[TABLE_SCHEDULE] && !remains_table_has_gaps(r->remains, TABLE_SCHEDULE);
     bool wanted = complete && key_starts(key, META_SOURCE, strlen(META_SOURCE));
-    return wanted ? rebuild_copy_row(r, table, key, value) : 0;
+    return wanted ? rebuild_copy_row_if_valid(r, table, key, value) : 0;
 }
 
 static int put_schedule_state(struct store *s, struct slice key, const struct schedule_state *state)
@@ -160,7 +164,7 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
     struct schedule_record schedule;
     struct schedule_state state;
     if (key.len != 4 || !frame_open(table, key, value, &d) || !schedule_decode(&d, &schedule))
-        return rebuild_copy_row(r, table, key, value);
+        return rebuild_copy_row_if_valid(r, table, key, value);
     bool has_state = schedule_state_get(r->from, key_u32_at(key, 0), &state) == 0;
     if (!has_state)
         state = (struct schedule_state){.paused = true, .through_ms = r->to->now_ms};
@@ -184,7 +188,7 @@ static int copy_ledger(struct rebuild *r, enum table table, struct slice key, st
         return 0;
     if (state.last.judged_ms && state.last.nominal_ms == key_u64_at(key, 4))
         return ledger_put(r->to, key_u32_at(key, 0), &state.last);
-    return rebuild_copy_row(r, table, key, value);
+    return rebuild_copy_row_if_valid(r, table, key, value);
 }
 
 /* ---- all tables ---- */
@@ -193,8 +197,8 @@ static int copy_history_and_settings(struct rebuild *r)
 {
     int error = rebuild_for_each_row(r, TABLE_HISTORY, copy_history);
     if (!error)
-        error = rebuild_for_each_row(r, TABLE_DEFAULTS, rebuild_copy_row);
-    return error ? error : rebuild_for_each_row(r, TABLE_LIMIT, rebuild_copy_row);
+        error = rebuild_for_each_row(r, TABLE_DEFAULTS, rebuild_copy_row_if_valid);
+    return error ? error : rebuild_for_each_row(r, TABLE_LIMIT, rebuild_copy_row_if_valid);
 }
 
 /* Each table comes after those that it refers to. */
@@ -204,11 +208,15 @@ static int copy_remaining_tables(struct rebuild *r)
         enum table table;
         row_visitor *visit;
     } steps[] = {
-        {TABLE_KEY, copy_idempotency_key},   {TABLE_MARK, copy_mark},
-        {TABLE_WORKER, rebuild_copy_row},    {TABLE_CLIENT, copy_client},
-        {TABLE_SUBMITTED, rebuild_copy_row}, {TABLE_DONE, rebuild_copy_row},
-        {TABLE_SCHEDULE, copy_schedule},     {TABLE_LEDGER, copy_ledger},
-        {TABLE_META, copy_schedule_source},
+        {TABLE_KEY, copy_idempotency_key},
+        {TABLE_MARK, copy_mark},
+        {TABLE_WORKER, rebuild_copy_row_if_valid},
+        {TABLE_CLIENT, copy_client},
+        {TABLE_SUBMITTED, rebuild_copy_row_if_valid},
+        {TABLE_DONE, rebuild_copy_row_if_valid},
+        {TABLE_SCHEDULE, copy_schedule},
+        {TABLE_LEDGER, copy_ledger},
+        {TABLE_META, copy_schedule_file_hashes},
     };
     int error = 0;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)
@@ -249,8 +257,8 @@ static int write_meta_rows(struct rebuild *r, const struct verify *old)
 static int fill_store(struct rebuild *r)
 {
     static int (*const steps[])(struct rebuild *) = {
-        copy_history_and_settings, rebuild_lanes,        rebuild_job_batches, rebuild_jobs,
-        losses_report_known_jobs,  copy_remaining_tables};
+        copy_history_and_settings,     rebuild_lanes,        rebuild_job_batches, rebuild_jobs,
+        losses_report_identified_jobs, copy_remaining_tables};
     struct verify old = {.engine = r->from->engine}; /* for the numbers that it collects */
     int error = verify_records(&old);
     r->id_high = old.id_high > old.id_seen ? old.id_high : old.id_seen;

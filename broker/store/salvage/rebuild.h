@@ -60,8 +60,8 @@ typedef int row_visitor(struct rebuild *, enum table, struct slice key, struct s
 /* Visits the table's rows in the remains, and commits from time to time. */
 int rebuild_for_each_row(struct rebuild *r, enum table table, row_visitor *visit) MUSTER_MUSTCHECK;
 /* Copies the row, unless --verify would object to it. */
-int rebuild_copy_row(struct rebuild *r, enum table table, struct slice key,
-                     struct slice value) MUSTER_MUSTCHECK;
+int rebuild_copy_row_if_valid(struct rebuild *r, enum table table, struct slice key,
+                              struct slice value) MUSTER_MUSTCHECK;
 uint64_t rebuild_new_id(struct rebuild *r);
 void rebuild_report_note(struct rebuild *r, enum note note, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -75,7 +75,7 @@ int rebuild_lanes(struct rebuild *r) MUSTER_MUSTCHECK;
 int rebuild_find_or_add_lane(struct rebuild *r, uint32_t number,
                              struct lane **ret) MUSTER_MUSTCHECK;
 int rebuild_pause_queue(struct rebuild *r, const struct lane *lane) MUSTER_MUSTCHECK;
-struct queue_balance *rebuild_queue_balance(struct rebuild *r, const struct lane *lane);
+struct queue_balance *rebuild_find_queue_balance(struct rebuild *r, const struct lane *lane);
 
 /* ---- rebuild_jobs.c ---- */
 
@@ -102,7 +102,7 @@ struct slice rebuild_find_spoiled_job_batch(const struct rebuild *r, struct slic
 
 /* Reports the missing jobs that an index still names, and fills r->lost. Call after
  * rebuild_jobs(). */
-int losses_report_known_jobs(struct rebuild *r) MUSTER_MUSTCHECK;
+int losses_report_identified_jobs(struct rebuild *r) MUSTER_MUSTCHECK;
 /* Reports everything else that is or may be lost. Call this last. */
 void losses_report(struct rebuild *r);
 

@@ -17,7 +17,7 @@ struct job_batch_census {
 
 /* ---- counting the jobs that were found ---- */
 
-static struct job_batch_census *find_or_add_counts(struct rebuild *r, struct slice name,
+static struct job_batch_census *find_or_add_census(struct rebuild *r, struct slice name,
                                                    const struct lane *lane)
 {
     struct job_batch_census *c = strmap_get(&r->batches, name);
@@ -60,13 +60,13 @@ static int count_job_in_batches(struct rebuild *r, enum table table, struct slic
         return error == MUSTER_ENOTFOUND ? 0 : error;
     for (struct slice names = spec->after; names.len;) {
         struct job_batch_census *awaited =
-            find_or_add_counts(r, job_batch_names_shift(&names), lane);
+            find_or_add_census(r, job_batch_names_shift(&names), lane);
         if (!awaited)
             return MUSTER_ENOMEM;
         awaited->waiters++;
     }
     struct job_batch_census *own =
-        spec->batch.len ? find_or_add_counts(r, spec->batch, lane) : NULL;
+        spec->batch.len ? find_or_add_census(r, spec->batch, lane) : NULL;
     if (own)
         count_member(own, &job);
     return spec->batch.len && !own ? MUSTER_ENOMEM : 0;
@@ -114,8 +114,8 @@ static int ensure_unique_number(struct rebuild *r, struct job_batch *job_batch)
     return idmap_put(&r->job_batch_numbers, job_batch->number, r);
 }
 
-static int write_job_batch(struct rebuild *r, struct slice name, struct job_batch *job_batch,
-                           struct job_batch_census *c, uint64_t missing)
+static int repair_and_write_batch(struct rebuild *r, struct slice name, struct job_batch *job_batch,
+                                  struct job_batch_census *c, uint64_t missing)
 {
     uint64_t old_number = job_batch->number;
     c->written = true;
@@ -165,12 +165,12 @@ static int copy_job_batch(struct rebuild *r, enum table table, struct slice key,
                             "cannot complete: batch %.*s may have got members in the lost commits",
                             SLICE_FMT(key));
     }
-    return write_job_batch(r, key, &job_batch, c, missing);
+    return repair_and_write_batch(r, key, &job_batch, c, missing);
 }
 
 /* Makes up a job batch whose row is lost. Its number is its lowest member's ID, because no member
  * may be below the number. */
-static int replace_lost_job_batch(struct rebuild *r, struct job_batch_census *c)
+static int recreate_lost_job_batch(struct rebuild *r, struct job_batch_census *c)
 {
     uint64_t now_ms = r->to->now_ms;
     struct job_batch job_batch = {.number = c->lowest_id,
@@ -181,7 +181,7 @@ static int replace_lost_job_batch(struct rebuild *r, struct job_batch_census *c)
     rebuild_report_note(r, NOTE_BATCH,
                         "cannot complete: batch %.*s has lost the count of its members",
                         SLICE_FMT(c->name));
-    return write_job_batch(r, c->name, &job_batch, c, 1);
+    return repair_and_write_batch(r, c->name, &job_batch, c, 1);
 }
 
 int rebuild_job_batches(struct rebuild *r)
@@ -193,7 +193,7 @@ int rebuild_job_batches(struct rebuild *r)
     if (!error)
         error = rebuild_for_each_row(r, TABLE_BATCH, copy_job_batch);
     for (struct job_batch_census *c; !error && (c = strmap_next(&r->batches, &at)) != NULL;)
-        error = c->written ? 0 : replace_lost_job_batch(r, c);
+        error = c->written ? 0 : recreate_lost_job_batch(r, c);
     return error;
 }
 

@@ -55,7 +55,7 @@ static int copy_group(struct rebuild *r, enum table table, struct slice key, str
     }
     if (!can_own_group(r, group.state.owner, key))
         group.state.owner = 0;
-    return group_rebuild(r->to, key, &group.state);
+    return group_restore_settings(r->to, key, &group.state);
 }
 
 /* ---- parking ---- */
@@ -89,14 +89,14 @@ static int park_job(struct rebuild *r, struct found_job *job, const char *reason
         ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT | JOB_ASLEEP);
     job_id_format(head->id, id);
     rebuild_report_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
-    return error || !batch.len
-               ? error
-               : job_batch_move_member(r->to, batch, head->id, MEMBER_PENDING, MEMBER_PARKED);
+    return error || !batch.len ? error
+                               : job_batch_change_member_state(r->to, batch, head->id,
+                                                               MEMBER_PENDING, MEMBER_PARKED);
 }
 
 static int pause_queue_for_strays(struct rebuild *r, const struct lane *lane)
 {
-    struct queue_balance *balance = rebuild_queue_balance(r, lane);
+    struct queue_balance *balance = rebuild_find_queue_balance(r, lane);
     if (balance->held_back)
         return 0;
     balance->held_back = true;
@@ -139,7 +139,7 @@ static int hold_back_stale_job(struct rebuild *r, const struct lane *lane, struc
     return 0;
 }
 
-static int park_if_steps_lost(struct rebuild *r, struct found_job *job)
+static int park_or_report_lost_steps(struct rebuild *r, struct found_job *job)
 {
     static const char reason[] =
         "steps or signals may be lost; a retry runs such steps again, and waits for such signals";
@@ -221,7 +221,7 @@ static int write_inline_ready_job(struct store *s, struct lane *lane, const stru
 
 /* Makes up the last attempt of a failing job if its record is lost, because lists find failing jobs
  * by their attempts. */
-static int replace_lost_attempt(struct rebuild *r, const struct job_head *head)
+static int recreate_lost_attempt(struct rebuild *r, const struct job_head *head)
 {
     struct key k;
     struct dec d;
@@ -241,7 +241,7 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
         error = rebuild_find_or_add_lane(r, head->lane, &lane);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    struct queue_balance *balance = rebuild_queue_balance(r, lane);
+    struct queue_balance *balance = rebuild_find_queue_balance(r, lane);
     if (job.origin == ORIGIN_CURRENT)
         balance->current++;
     else
@@ -253,11 +253,11 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
     if (!error)
         error = hold_back_if_unsafe(r, lane, &job);
     if (!error && job.lacks_steps)
-        error = park_if_steps_lost(r, &job);
+        error = park_or_report_lost_steps(r, &job);
     if (!error)
-        error = replace_lost_attempt(r, head);
+        error = recreate_lost_attempt(r, head);
     if (!error)
-        error = gate_rebuild_job(r->to, lane, head, &job.record.spec);
+        error = gate_on_salvaged_job(r->to, lane, head, &job.record.spec);
     if (error)
         return error;
     return job.has_row ? write_job_with_row(r, lane, &job, was_parked)
@@ -272,7 +272,7 @@ static int copy_attempt(struct rebuild *r, enum table table, struct slice key, s
     bool wanted = key.len == 16 && job_get(r->to, key_u64_at(key, 0), &job) == 0 &&
                   job_get(r->from, job.head.id, &job) == 0 &&
                   key_u64_at(key, 8) <= job.head.attempts;
-    return wanted ? rebuild_copy_row(r, table, key, value) : 0;
+    return wanted ? rebuild_copy_row_if_valid(r, table, key, value) : 0;
 }
 
 int rebuild_jobs(struct rebuild *r)
@@ -284,5 +284,5 @@ int rebuild_jobs(struct rebuild *r)
         error = rebuild_for_each_row(r, TABLE_READY, copy_job);
     if (!error)
         error = rebuild_for_each_row(r, TABLE_ATTEMPT, copy_attempt);
-    return error ? error : rebuild_for_each_row(r, TABLE_CHECKPOINT, rebuild_copy_row);
+    return error ? error : rebuild_for_each_row(r, TABLE_CHECKPOINT, rebuild_copy_row_if_valid);
 }

@@ -27,7 +27,7 @@ enum origin remains_job_origin(const struct remains *r, enum table table, uint64
     return (enum origin)pointer_to_number(idmap_get(&r->origins[table == TABLE_JOB], id));
 }
 
-bool remains_have_gaps(const struct remains *r, enum table table)
+bool remains_table_has_gaps(const struct remains *r, enum table table)
 {
     size_t count = 0;
     if (r->file)
@@ -48,7 +48,7 @@ static int add_row(struct remains *r, enum table table, struct slice key, struct
     return error ? error : engine_begin(r->rows);
 }
 
-static int record_lane_copy(struct remains *r, struct slice key, struct slice value)
+static int record_lane_names(struct remains *r, struct slice key, struct slice value)
 {
     struct dec d;
     struct lane_record lane;
@@ -76,7 +76,7 @@ static int record_lane_copy(struct remains *r, struct slice key, struct slice va
 static int add_current_row(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
-    int error = table == TABLE_LANE ? record_lane_copy(g->r, key, value) : 0;
+    int error = table == TABLE_LANE ? record_lane_names(g->r, key, value) : 0;
     return error ? error : add_row(g->r, table, key, value);
 }
 
@@ -91,7 +91,7 @@ static bool decode_job_unchecked(struct slice value, struct record *ret)
 
 /* Records the ID of a damaged job that is only in READY, because no index names such a job. Its ID
  * and lane are in both the key and the value, and are trusted if the two agree. */
-static int record_damaged_job(void *user, enum table table, struct slice key, struct slice value)
+static int record_damaged_job_id(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
     struct record job;
@@ -123,7 +123,7 @@ static int add_stray_row(void *user, enum table table, struct slice key, struct 
 {
     struct gathering *g = user;
     if (table == TABLE_LANE)
-        return record_lane_copy(g->r, key, value);
+        return record_lane_names(g->r, key, value);
     if (table != TABLE_HISTORY)
         return add_stray_job(g, table, key, value);
     bool newer = key.len == 8 && key_u64_at(key, 0) > g->history_last;
@@ -157,10 +157,10 @@ static uint64_t read_last_history_number(struct engine *rows)
 static int gather_strays(struct gathering *g)
 {
     struct remains *r = g->r;
-    bool knows_high = read_id_high(r->rows) || !remains_have_gaps(r, TABLE_META);
+    bool knows_high = read_id_high(r->rows) || !remains_table_has_gaps(r, TABLE_META);
     g->id_high = r->commits_lost && knows_high ? read_id_high(r->rows) : UINT64_MAX;
     g->history_last = r->commits_lost ? read_last_history_number(r->rows) : UINT64_MAX;
-    return lmdb_salvage_read_strays(r->file, STRAY_TABLES, add_stray_row, g);
+    return lmdb_salvage_read_stray_rows(r->file, STRAY_TABLES, add_stray_row, g);
 }
 
 /* ---- the log ---- */
@@ -180,7 +180,7 @@ static int read_log(struct remains *r, const char *directory, struct log *ret)
     struct slice key = slice_str(META_FORMAT), value, plain;
     bool has_format = engine_get(r->rows, TABLE_META, key, &value) == 0;
     bool stamped = has_format && wal_stamp_decode(value, &round, &plain);
-    r->commits_lost = !has_format || lmdb_salvage_is_outdated(r->file);
+    r->commits_lost = !has_format || lmdb_salvage_may_lack_commits(r->file);
     if (!stamped)
         return r->commits_lost ? wal_file_salvage(directory, NULL, &ret->changes, &ret->gapless)
                                : 0;
@@ -210,7 +210,7 @@ static int gather_rows(struct remains *r, const char *directory)
     struct gathering g = {.r = r};
     struct log log = {0};
     buf_init(&log.changes, WAL_BYTES);
-    int error = lmdb_salvage_read_current(r->file, add_current_row, record_damaged_job, &g);
+    int error = lmdb_salvage_read_current_rows(r->file, add_current_row, record_damaged_job_id, &g);
     if (!error)
         error = read_log(r, directory, &log);
     if (!error)

@@ -40,7 +40,7 @@ void remains_fini(struct remains *r);
 
 /* Says where the job's row was found. `table` is TABLE_READY or TABLE_JOB. */
 enum origin remains_job_origin(const struct remains *r, enum table table, uint64_t id);
-bool remains_have_gaps(const struct remains *r, enum table table);
+bool remains_table_has_gaps(const struct remains *r, enum table table);
 
 /* Stores a number other than 0 as the value of a map, whose values are pointers. */
 static inline void *number_to_pointer(uint32_t number)

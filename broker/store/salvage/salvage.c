@@ -72,7 +72,7 @@ static int build_store(struct salvaging *s)
     return error;
 }
 
-static int build_with_report(struct salvaging *s)
+static int build_store_with_report(struct salvaging *s)
 {
     char path[FILE_PATH_BYTES];
     int error = file_path(path, s->work, SALVAGE_REPORT, s->why, s->why_size);
@@ -117,7 +117,7 @@ static void remove_work_folder(const char *work)
 
 /* Sets x->aside to the folder damaged-N, where N is the last existing number plus `ahead`. Leaves
  * it empty if N is 0. */
-static int find_aside_folder(struct salvaging *s, unsigned ahead)
+static int choose_aside_folder_path(struct salvaging *s, unsigned ahead)
 {
     char name[32];
     unsigned count = 0;
@@ -151,7 +151,7 @@ static int link_into_aside_folder(struct salvaging *s, const char *folder, const
 static int preserve_damaged_files(struct salvaging *s)
 {
     bool made;
-    int error = find_aside_folder(s, 1);
+    int error = choose_aside_folder_path(s, 1);
     if (!error)
         error = folder_for_new(s->x->aside, NULL, &made, s->why, s->why_size);
     if (!error)
@@ -184,15 +184,15 @@ static int replace_data_file(struct salvaging *s)
     return error;
 }
 
-static int salvage_locked(struct salvaging *s)
+static int salvage_under_lock(struct salvaging *s)
 {
     bool made;
     remove_work_folder(s->work); /* left by an interrupted run */
     if (!s->x->damaged.verify.problems)
-        return find_aside_folder(s, 0);
+        return choose_aside_folder_path(s, 0);
     int error = folder_for_new(s->work, NULL, &made, s->why, s->why_size);
     if (!error)
-        error = build_with_report(s);
+        error = build_store_with_report(s);
     file_remove(s->work, REMAINS_FILE);
     if (!error)
         error = verify_new_store(s);
@@ -207,7 +207,7 @@ static int salvage_locked(struct salvaging *s)
     return error;
 }
 
-static const char *shell_quote_mark(const char *word)
+static const char *quote_mark_if_needed(const char *word)
 {
     return word[strcspn(word, " \t\"$&;()<>|*?")] ? "'" : "";
 }
@@ -222,8 +222,8 @@ void salvage_append_advice(int error, const char *data, char *why, size_t why_si
     const char *program = program_invocation_name;
     snprintf(why + len, why_size - len,
              ". To save what can still be read, run: %s%s%s --salvage --data %s%s%s",
-             shell_quote_mark(program), program, shell_quote_mark(program), shell_quote_mark(data),
-             data, shell_quote_mark(data));
+             quote_mark_if_needed(program), program, quote_mark_if_needed(program),
+             quote_mark_if_needed(data), data, quote_mark_if_needed(data));
 }
 
 void salvage_append_backup_advice(int error, char *why, size_t why_size)
@@ -255,7 +255,7 @@ int salvage_run(struct salvage *x, char *why, size_t why_size)
     if (!error)
         error = lmdb_file_claim(x->data, CLAIM_WRITE, &lock, why, why_size);
     if (!error)
-        error = salvage_locked(&s);
+        error = salvage_under_lock(&s);
     if (lock >= 0)
         close(lock);
     return error;

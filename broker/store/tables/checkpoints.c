@@ -73,7 +73,7 @@ static int is_run_parked_as_lost(struct store *s, const struct checkpoint *c,
     return error;
 }
 
-static int checkpoint_put(struct store *s, const struct checkpoint *c)
+static int checkpoint_put_if_newer(struct store *s, const struct checkpoint *c)
 {
     struct enc e;
     struct key k;
@@ -107,7 +107,7 @@ int op_checkpoint(struct store *s, struct batch *b, struct op *op)
         if (!accepted)
             error = is_run_parked_as_lost(s, c, op->checkpoint.access, &accepted);
         if (!error && accepted)
-            error = checkpoint_put(s, c);
+            error = checkpoint_put_if_newer(s, c);
     }
     return error;
 }

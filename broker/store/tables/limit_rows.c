@@ -49,7 +49,7 @@ bool limit_row_decode(struct slice key, struct slice value, struct limit_row *re
     return !d.bad;
 }
 
-int limit_of_each_group(struct store *s, struct slice queue, struct limit *ret)
+int limit_read_for_each_group(struct store *s, struct slice queue, struct limit *ret)
 {
     struct dec d;
     struct key k;
@@ -62,7 +62,7 @@ int limit_of_each_group(struct store *s, struct slice queue, struct limit *ret)
     return d.bad ? store_damaged(s, TABLE_LIMIT, key_slice(&k)) : 0;
 }
 
-int limit_row_put(struct store *s, const struct limit_row *row)
+int limit_row_put_or_drop(struct store *s, const struct limit_row *row)
 {
     struct enc e;
     struct key k;

@@ -216,8 +216,8 @@ int verdict_queue_full(struct store *s, const struct verdict_op *fired, int *ret
     struct verdict_op v = *fired;
     *ret_result = 0;
     v.run_count -= v.run_count && v.runs[v.run_count - 1] == v.row.job;
-    ledger_row_set_missed(&v.row);
-    int error = verdict_misses_if_queue_full(&v) ? verdict_carry_out(s, &v, ret_result) : 0;
+    ledger_row_set_queue_full(&v.row);
+    int error = verdict_is_missed_when_full(&v) ? verdict_carry_out(s, &v, ret_result) : 0;
     if (!*ret_result)
         *ret_result = MUSTER_EQUEUE_FULL;
     return error;

@@ -226,7 +226,7 @@ int steps_drop(struct store *s, const struct job_head *job)
 /* ---- in the history: the number of steps, then each one's name and record ---- */
 
 /* Empties `bytes` unless they fit into *room. If they fit, *room shrinks by their length. */
-static void charge_budget_or_clear(struct slice *bytes, size_t *room)
+static void keep_slice_if_fits(struct slice *bytes, size_t *room)
 {
     if (bytes->len > *room)
         *bytes = SLICE_EMPTY;
@@ -238,8 +238,8 @@ static int pack_step_list(struct store *s, const struct step_list *list, size_t 
     size_t bound = VAR_BYTES_MAX, messages_max = PACKED_MESSAGES_BYTES;
     for (uint32_t i = 0; i < list->count; i++) {
         struct step *step = &list->steps[i];
-        charge_budget_or_clear(&step->value, &values_max);
-        charge_budget_or_clear(&step->message, &messages_max);
+        keep_slice_if_fits(&step->value, &values_max);
+        keep_slice_if_fits(&step->message, &messages_max);
         bound += step_max_encoded_size(step);
     }
     uint8_t *place = buf_reserve(&s->gather, bound);

@@ -62,7 +62,7 @@ int steps_unpack(struct store *s, struct slice packed, size_t value_max, struct 
 /* For op_update(): keeps the flags of steps in the job's new head, which the core does not know.
  * Puts the job to sleep if it snoozes for a step, and drops the steps for a retry from the start.
  */
-int steps_update_head(struct store *s, struct op *op, const struct job_head *old,
-                      struct job_head *head) MUSTER_MUSTCHECK;
+int steps_on_job_update(struct store *s, struct op *op, const struct job_head *old,
+                        struct job_head *head) MUSTER_MUSTCHECK;
 
 #endif

@@ -52,7 +52,7 @@ struct slice wal_strip_stamp(enum table table, struct slice key, struct slice va
 }
 
 /* A log is created only after the data file has a store, so a log without a store means damage. */
-static int refuse_stray_log(const char *directory, char *why, size_t why_size)
+static int refuse_log_without_store(const char *directory, char *why, size_t why_size)
 {
     int error = file_find(directory, WAL_FILE, why, why_size);
     if (error)
@@ -71,7 +71,7 @@ int wal_read_pending(struct engine *e, const char *directory, struct buf *ret, b
     *ret_torn = false;
     int error = engine_get(e, TABLE_META, key, &value);
     if (error == MUSTER_ENOTFOUND)
-        return refuse_stray_log(directory, why, why_size);
+        return refuse_log_without_store(directory, why, why_size);
     if (error) {
         snprintf(why, why_size, "%s", e->error);
         return error;

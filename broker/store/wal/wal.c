@@ -37,7 +37,7 @@ static struct wal *wal_of(struct engine *e)
 }
 
 /* Like store_misuse(), for an engine: reports an error that only a bug can cause. */
-static int wal_misuse(struct engine *e, const char *what)
+static int report_wal_bug(struct engine *e, const char *what)
 {
     snprintf(e->error, sizeof e->error, BUG_TEXT("%s"), what);
     return MUSTER_EINVAL;
@@ -59,7 +59,7 @@ static int wal_begin_transaction(struct engine *e)
 {
     struct wal *w = wal_of(e);
     if (w->open && w->recorder.wrote)
-        return wal_misuse(e, "a transaction was neither committed nor aborted");
+        return report_wal_bug(e, "a transaction was neither committed nor aborted");
     recorder_reset(&w->recorder);
     if (w->failed || w->open)
         return w->failed;
@@ -77,11 +77,11 @@ static void abort_lmdb(struct engine *e)
 /* Commits LMDB's transaction. With `keep_logging`, the data file is stamped with the log's next
  * round. Otherwise it is complete by itself, and nothing is logged until a later write-back stamps
  * it. */
-static int write_back(struct engine *e, bool keep_logging)
+static int commit_to_data_file(struct engine *e, bool keep_logging)
 {
     struct wal *w = wal_of(e);
     if (w->changes > 0 && w->logged.len == 0)
-        return wal_misuse(e, "changes were logged for a data file without a stamp");
+        return report_wal_bug(e, "changes were logged for a data file without a stamp");
     struct wal_round next = {w->file.round.file, w->file.round.number + 1};
     struct buf undo;
     buf_init(&undo, WAL_BYTES);
@@ -106,7 +106,7 @@ static int write_back_and_stop_logging(struct engine *e)
     if (!wal_of(e)->logged.len)
         return wal_of(e)->failed;
     int error = wal_begin_transaction(e);
-    return error ? error : write_back(e, false);
+    return error ? error : commit_to_data_file(e, false);
 }
 
 int wal_write_back(struct engine *e)
@@ -126,7 +126,7 @@ static void wal_abort(struct engine *e)
 }
 
 /* Whether the transaction's `count` changes may go to the log instead of the data file. */
-static bool can_log(const struct wal *w, uint64_t count)
+static bool can_append_to_log(const struct wal *w, uint64_t count)
 {
     bool is_stamped = w->logged.len > 0;
     return w->disk_has_room && is_stamped && w->changes + count <= ROUND_CHANGES_MAX &&
@@ -142,7 +142,7 @@ static int try_append_to_log(struct wal *w, bool *ret_logged)
         return 0;
     struct slice changes = buf_slice(&w->recorder.changes);
     uint64_t count = write_set_count(changes);
-    uint8_t *space = can_log(w, count) ? buf_reserve(&w->logged, changes.len) : NULL;
+    uint8_t *space = can_append_to_log(w, count) ? buf_reserve(&w->logged, changes.len) : NULL;
     if (!space)
         return 0;
     int error = wal_file_append(&w->file, changes);
@@ -161,10 +161,10 @@ static int wal_commit(struct engine *e)
     struct wal *w = wal_of(e);
     bool logged;
     if (!w->open)
-        return wal_misuse(e, "a transaction was committed that had not begun");
+        return report_wal_bug(e, "a transaction was committed that had not begun");
     int error = try_append_to_log(w, &logged);
     if (!error && !logged)
-        return write_back(e, w->disk_has_room);
+        return commit_to_data_file(e, w->disk_has_room);
     if (error) {
         snprintf(e->error, sizeof e->error, "writing " WAL_FILE ": %s", strerror(errno));
         w->failed = error;
@@ -198,7 +198,7 @@ static bool wal_release_space(struct engine *e)
 
 /* ---- beginning and ending ---- */
 
-struct engine *wal_unwrap_engine(struct engine *e)
+struct engine *wal_close_and_unwrap(struct engine *e)
 {
     struct wal *w = wal_of(e);
     struct engine *lmdb = e->copy;
@@ -214,7 +214,7 @@ struct engine *wal_unwrap_engine(struct engine *e)
 
 static void wal_destroy(struct engine *e)
 {
-    engine_destroy(wal_unwrap_engine(e));
+    engine_destroy(wal_close_and_unwrap(e));
 }
 
 static const struct engine_type wal_type = {
@@ -223,10 +223,10 @@ static const struct engine_type wal_type = {
     .abort = wal_abort,
     .get = recorder_get,
     .put = recorder_put,
-    .pick = recorder_pick,
-    .drop = recorder_drop,
+    .pick = recorder_get_for_delete,
+    .drop = recorder_delete_picked,
     .open = recorder_open_cursor,
-    .spread = recorder_spread,
+    .spread = recorder_estimate_write_bytes,
     .room = wal_measure_room,
     .release = wal_release_space,
     .destroy = wal_destroy,

@@ -15,13 +15,13 @@ int wal_recover(const char *directory, char *why, size_t why_size) MUSTER_MUSTCH
 
 /* Creates a log, and returns an engine that owns `lmdb`. On an error, returns NULL and sets `why`.
  * The engine keeps LMDB's transaction open, so only one thread may use it, up to and including
- * wal_unwrap_engine(). */
+ * wal_close_and_unwrap(). */
 struct engine *wal_wrap_engine(struct engine *lmdb, const struct store_options *options, char *why,
                                size_t why_size);
 /* Commits the logged changes to the data file, which is then complete without the log. Call outside
  * of a transaction. */
 int wal_write_back(struct engine *e) MUSTER_MUSTCHECK;
 /* Frees the engine and returns LMDB's. Deletes the log if the data file does not need it. */
-struct engine *wal_unwrap_engine(struct engine *e);
+struct engine *wal_close_and_unwrap(struct engine *e);
 
 #endif

@@ -143,7 +143,7 @@ static struct head decode_head_at(const uint8_t *log, size_t at)
     return h;
 }
 
-static bool record_fits(struct head h, size_t at)
+static bool record_fits_in_log(struct head h, size_t at)
 {
     return h.len <= WAL_CHANGES_MAX && at + WAL_HEAD_BYTES + h.len <= WAL_BYTES;
 }
@@ -158,7 +158,7 @@ static bool is_record_intact(const uint8_t *log, size_t at, struct wal_round rou
     enc_u32(&e, h.len);
     enc_u64(&e, round.file);
     enc_u64(&e, round.number);
-    return record_fits(h, at) &&
+    return record_fits_in_log(h, at) &&
            h.sum == crc32c(crc32c(0, head, sizeof head), log + at + WAL_HEAD_BYTES, h.len);
 }
 
@@ -181,7 +181,7 @@ static enum tail classify_tail_with_head(const uint8_t *log, size_t end, struct 
                                          uint8_t blank)
 {
     size_t bytes = WAL_HEAD_BYTES + (size_t)h.len;
-    if (!record_fits(h, end))
+    if (!record_fits_in_log(h, end))
         return TAIL_DAMAGED;
     for (size_t at = SECTOR_BYTES; at < bytes; at += SECTOR_BYTES)
         if (h.round.number > 1 || count_repeated_bytes(log, end + at, blank) >= SECTOR_BYTES)

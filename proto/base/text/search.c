@@ -108,7 +108,7 @@ static bool matches_field(struct slice word, struct slice name, struct slice val
     return value.len == word.len && skip_prefix(&word, value);
 }
 
-static void search_field(struct text_search *s, struct slice name, struct slice value)
+static void match_field_terms(struct text_search *s, struct slice name, struct slice value)
 {
     uint32_t open = name.len && value.len ? s->fields & ~s->found : 0;
     for (uint32_t i = 0; open >> i; i++)
@@ -180,7 +180,7 @@ static void search_number(struct text_search *s, struct slice key, const struct 
     else
         len = snprintf(text, sizeof text, "%.15g", bits_to_double(number, h->size));
     (void)text_search_in_text(s, slice_of(text, (size_t)len));
-    search_field(s, key, slice_of(text, (size_t)len));
+    match_field_terms(s, key, slice_of(text, (size_t)len));
 }
 
 /* The array or map that is being read. */
@@ -200,12 +200,12 @@ static struct slice search_scalar(struct text_search *s, struct slice key, const
         text = slice_of(rest->data, number < rest->len ? (size_t)number : rest->len);
         slice_skip(rest, text.len);
         (void)text_search_in_text(s, text);
-        search_field(s, key, text);
+        match_field_terms(s, key, text);
     } else if (h->kind == HEAD_OTHER) {
-        search_field(s, key,
-                     slice_str(number == 0xc3   ? "true"
-                               : number == 0xc2 ? "false"
-                                                : "null"));
+        match_field_terms(s, key,
+                          slice_str(number == 0xc3   ? "true"
+                                    : number == 0xc2 ? "false"
+                                                     : "null"));
     } else {
         search_number(s, key, h, number);
     }
@@ -245,10 +245,10 @@ bool text_search_in_value(struct text_search *s, struct slice value)
 
 bool text_search_in_job(struct text_search *s, const struct text_search_job *job)
 {
-    search_field(s, slice_str("worker"), job->worker);
-    search_field(s, slice_str("schedule"), job->schedule);
-    search_field(s, slice_str("group"), job->group);
-    search_field(s, slice_str("batch"), job->batch);
+    match_field_terms(s, slice_str("worker"), job->worker);
+    match_field_terms(s, slice_str("schedule"), job->schedule);
+    match_field_terms(s, slice_str("group"), job->group);
+    match_field_terms(s, slice_str("batch"), job->batch);
     return text_search_in_text(s, job->kind) || text_search_in_text(s, job->code) ||
            text_search_in_text(s, job->message) || text_search_in_text(s, job->meta) ||
            text_search_in_value(s, job->args) || text_search_in_value(s, job->result);
